@@ -36,6 +36,7 @@ __all__ = [
     "SCHEDULES",
     "SEAL_KEYS",
     "SNAPSHOTS",
+    "TOPIC_ROUTER",
     "TRIGGERS",
     "WAKEUPS",
     "pipeline_run",
@@ -75,6 +76,7 @@ SCHEDULER: Final = "/scheduler"
 SCHEDULES: Final = "/schedules"
 SEAL_KEYS: Final = "/seal_keys"
 SNAPSHOTS: Final = "/snapshots"
+TOPIC_ROUTER: Final = "/topic_router"
 TRIGGERS: Final = "/triggers"
 WAKEUPS: Final = "/wakeups"
 

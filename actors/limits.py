@@ -200,6 +200,21 @@ WEBHOOK_WINDOW_S: Final = 300  # an older or later timestamp is refused (401)
 WEBHOOK_HEADER_BYTES: Final = 4 * 1024  # of headers given to what it starts; the rest is left out
 WEBHOOK_WAIT_MS: Final = 30_000  # a longer wait is refused with InvalidSpec
 
+# -- topics
+PARTITIONS: Final = 4_096  # of all topics; a topic beyond that is refused with Busy (429)
+TOPIC_PARTITIONS: Final = 256  # of one topic; refused with InvalidInput
+TOPIC_COPIES: Final = 3  # of each partition; a cluster of fewer voters has one at each
+TOPIC_BATCH_BYTES: Final = 1024 * 1024  # of a batch of records as it is stored; TooLarge (413)
+TOPIC_REQUEST_S: Final = 15  # without an answer of a partition's owner; then it fails (503)
+TOPIC_WAIT_S: Final = 60  # that a read waits for a record; then it is answered without one
+TOPICS_DISK_PERCENT: Final = 50  # of the data's file system for topics; then producing is refused
+
+# -- the logs of topics on disk
+
+# -- consumer jobs
+
+# -- groups of consumers
+
 # -- job logs
 LOG_LINE_BYTES: Final = 256 * 1024  # a longer line is cut into pieces, marked as such
 LOG_ATTEMPT_BYTES: Final = 256 * 1024 * 1024  # the middle is dropped; a marker says how much

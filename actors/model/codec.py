@@ -34,18 +34,22 @@ from actors.model.secret import SealKey, Secret
 from actors.model.session import Session
 from actors.model.spec import JobSpec
 from actors.model.token import Token
+from actors.model.topic import Cursor, Grant, Group, Topic
 from actors.model.trigger import TriggerRecord
 
 __all__ = ["NOUNS", "SCHEMA", "decode", "encode", "is_readable"]
 
-SCHEMA: Final = 3  # the newest that this node reads
+SCHEMA: Final = 4  # the newest that this node reads
 
 # Which schema a noun needs that has fields of a later one than the first, by its type.
 _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Attempt: lambda attempt: 3 if attempt.gpus else 1,
     Broadcast: lambda _: 3,
     Content: lambda _: 2,
+    Cursor: lambda _: 4,
     Definition: lambda definition: 2 if definition.is_packed else 1,
+    Grant: lambda _: 4,
+    Group: lambda _: 4,
     JobSpec: lambda spec: (
         3
         if spec.gpu or spec.checkpoint or spec.module_digest or spec.source
@@ -59,6 +63,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Registration: lambda _: 3,
     Pipeline: lambda pipeline: 3 if pipeline.source else 1,
     Run: lambda run: 2 if run.inputs_digest or run.outputs_digest else 1,
+    Topic: lambda _: 4,
 }
 
 NOUNS: Final[dict[str, Any]] = {
@@ -68,8 +73,10 @@ NOUNS: Final[dict[str, Any]] = {
     "closed": bool,
     "cluster": Leader | Level,
     "content": Content | bytes,
+    "cursor": Cursor,
     "definition": Definition | bytes,
     "delivery": Delivery,
+    "group": Group,
     "hook": HookRecord,
     "idempotency": IdempotencyKey,
     "job": Job,
@@ -79,6 +86,7 @@ NOUNS: Final[dict[str, Any]] = {
     "module": Module,
     "node": NodeRecord,
     "output": Output,
+    "partition": Grant,
     "payload": bytes,
     "permit": Permit,
     "pipeline": Pipeline,
@@ -96,6 +104,7 @@ NOUNS: Final[dict[str, Any]] = {
     "task": Task,
     "template": JobSpec,
     "token": Token,
+    "topic": Topic,
     "trigger": TriggerRecord,
     "webhook": str,
 }

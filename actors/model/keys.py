@@ -15,11 +15,13 @@ __all__ = [
     "closed",
     "cluster",
     "content",
+    "cursor",
     "definition",
     "deliveries_of",
     "delivery",
     "delivery_of_chunk",
     "delivery_parts",
+    "group",
     "hook",
     "idempotency",
     "job",
@@ -32,6 +34,7 @@ __all__ = [
     "node",
     "output",
     "outputs_of",
+    "partition",
     "payload",
     "payloads_of",
     "permit",
@@ -58,6 +61,7 @@ __all__ = [
     "tasks_of",
     "template",
     "token",
+    "topic",
     "trigger",
     "webhook",
 ]
@@ -335,3 +339,23 @@ def delivery_parts(key: str) -> tuple[str, int, int]:
     _, name, place = key.split("/")
     revision, _, k = place.partition("-")
     return name, int(revision), int(k)
+
+
+def topic(name: str) -> str:
+    """A topic by its name."""
+    return f"topic/{name}"
+
+
+def partition(partition_id: str) -> str:
+    """Who owns a partition, and who has its copies."""
+    return f"partition/{partition_id}"
+
+
+def group(topic_id: str, name: str) -> str:
+    """A group of consumers of a topic; without a name, the prefix of all."""
+    return f"group/{topic_id}/{name}"
+
+
+def cursor(partition_id: str, group_name: str) -> str:
+    """How far a group has read a partition; without a name, the prefix of all groups."""
+    return f"cursor/{partition_id}/{group_name}"

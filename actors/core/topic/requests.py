@@ -1,0 +1,115 @@
+"""What any actor or door of a node asks about a partition, and the answers.
+
+They are asked of `/topic_router`, which finds the owner and tries again through a takeover. A
+`partition` is a partition's id. They fail with NotFound for a deleted topic, and with an
+`Unavailable` when no owner has answered within TOPIC_REQUEST_S. Only acknowledged records are seen.
+"""
+
+from __future__ import annotations
+
+from typing import ClassVar, Final
+
+import msgspec
+
+__all__ = [
+    "REQUEST_TYPES",
+    "Describe",
+    "Described",
+    "Fetch",
+    "Fetched",
+    "Lag",
+    "Located",
+    "OffsetAt",
+    "Produce",
+    "Produced",
+    "Request",
+]
+
+
+class Produce(msgspec.Struct, frozen=True):
+    """Append one batch, which the caller has checked and given an id (`batch.with_id`).
+
+    A repeat of the id is answered like the first; with another fingerprint it fails with
+    IdempotencyMismatch. It also fails with ReadOnly and Busy. After an AskTimeout it may be there.
+    """
+
+    bulk: ClassVar[str] = "batch"
+    partition: str
+    batch: bytes
+
+
+class Produced(msgspec.Struct, frozen=True):
+    """The records are on a majority of disks, at the offsets from `base` up to `end`."""
+
+    base: int
+    end: int
+    is_repeat: bool = False
+
+
+class Fetch(msgspec.Struct, frozen=True):
+    """Read from an offset, or from the start if that is higher; wait for a record if none is there.
+
+    `max_bytes` is at most TOPIC_BATCH_BYTES, `wait_ms` at most TOPIC_WAIT_S. Ask with a timeout of
+    `wait_ms` and TOPIC_REQUEST_S, or with none. It fails with Corrupt for a damaged record.
+    """
+
+    partition: str
+    offset: int
+    max_bytes: int
+    wait_ms: int = 0
+
+
+class Fetched(msgspec.Struct, frozen=True):
+    """Whole batches, of which the first may begin below the offset; the next read is at `next`.
+
+    `start` and `end` are the partition's. Without batches `next` may still be above the offset:
+    compaction and a restore leave offsets without records.
+    """
+
+    bulk: ClassVar[str] = "batches"
+    batches: bytes
+    next: int
+    start: int
+    end: int
+
+
+class Describe(msgspec.Struct, frozen=True):
+    """Ask how a partition is, and how far behind its end each of these offsets is."""
+
+    partition: str
+    offsets: tuple[int, ...] = ()
+
+
+class Lag(msgspec.Struct, frozen=True):
+    """The records from an offset on, and how long ago the first of them was appended."""
+
+    records: int
+    age_ms: int
+
+
+class Described(msgspec.Struct, frozen=True):
+    """`in_sync` are the nodes whose copies keep up, the owner among them."""
+
+    start: int
+    end: int
+    records: int
+    size_bytes: int
+    in_sync: tuple[str, ...]
+    lags: tuple[Lag, ...] = ()
+
+
+class OffsetAt(msgspec.Struct, frozen=True):
+    """Ask for the first record with this timestamp or a later one."""
+
+    partition: str
+    timestamp_ms: int
+
+
+class Located(msgspec.Struct, frozen=True):
+    """The offset of the record; the partition's end when there is none."""
+
+    offset: int
+
+
+Request = Produce | Fetch | Describe | OffsetAt
+REQUEST_TYPES: Final = (Describe, Described, Fetch, Fetched, Located, OffsetAt, Produce, Produced)

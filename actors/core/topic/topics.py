@@ -1,0 +1,71 @@
+"""Making and deleting a topic."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from actors import limits
+from actors.core.homes import ranked, ranks
+from actors.core.store.txn import Txn, absent, at
+from actors.core.view import View
+from actors.errors import Busy, NotFound
+from actors.model import keys
+from actors.model.codec import encode
+from actors.model.event import EventDraft
+from actors.model.topic import Grant, Topic
+
+__all__ = ["create_topic", "delete_topic", "find_topic"]
+
+
+def find_topic(view: View, name: str) -> Topic:
+    """Return the topic of a name. Raises NotFound."""
+    entry = view.get(keys.topic(name))
+    if entry is None:
+        raise NotFound(
+            f"there is no topic {name[:80]!r}",
+            remedy="`jobctl stream list` shows the topics, `jobctl stream create` makes one",
+        )
+    topic: Topic = entry.noun
+    return topic
+
+
+def create_topic(view: View, voters: Sequence[str], name: str, topic: Topic) -> Txn:
+    """Return the transaction that makes a topic and grants its partitions. Raises Busy."""
+    if view.count("partition") + topic.partitions > limits.PARTITIONS:
+        raise Busy(
+            f"the cluster would have more than {limits.PARTITIONS} partitions (PARTITIONS)",
+            remedy="delete a topic, or ask for fewer partitions",
+        )
+    key = keys.topic(name)
+    ops = [(key, encode(topic))]
+    for partition in map(topic.partition_id, range(topic.partitions)):
+        up = ranks(view, voters, partition)
+        down = [node for node in ranked(tuple(voters), partition) if node not in up]
+        session = view.get(keys.session(up[0]))
+        grant = Grant(
+            name,
+            epoch=1,
+            granted=view.revision,
+            owner=up[0],
+            session=session.revision if session is not None else 0,
+            copies=(),
+            next_copies=(*up, *down)[: limits.TOPIC_COPIES],
+            is_switching=True,
+        )
+        ops.append((keys.partition(partition), encode(grant)))
+    told = EventDraft("jobd:stream:created", key, {"topic": name, "partitions": topic.partitions})
+    return Txn((absent(key),), tuple(ops), (told,), now_ms=topic.created_ms)
+
+
+def delete_topic(view: View, name: str, now_ms: int) -> Txn:
+    """Return the transaction that deletes a topic; each node then removes its copies.
+
+    Raises NotFound.
+    """
+    topic, key = find_topic(view, name), keys.topic(name)
+    entry = view.get(key)
+    assert entry is not None, "it was found"
+    gone = [key, *[keys.partition(topic.partition_id(n)) for n in range(topic.partitions)]]
+    told = EventDraft("jobd:stream:deleted", key, {"topic": name})
+    ops = tuple([(each, None) for each in gone])
+    return Txn((at(key, entry.revision),), ops, (told,), now_ms=now_ms)

@@ -1,0 +1,73 @@
+"""Topics in the store: their settings, who owns each partition, and how far groups have read.
+
+Records are never in the store. They are in the logs of a partition's copies.
+"""
+
+from __future__ import annotations
+
+from typing import Literal
+
+import msgspec
+
+__all__ = ["Cursor", "Grant", "Group", "Topic"]
+
+
+class Topic(msgspec.Struct, frozen=True, array_like=True):
+    """topic/<name>. The `id` tells it from a deleted topic of the same name.
+
+    `retention_bytes` is for each partition. A retention of 0 has no limit.
+    """
+
+    id: str
+    partitions: int
+    created_ms: int
+    retention_ms: int = 7 * 24 * 3600 * 1000
+    retention_bytes: int = 0
+    compact: bool = False  # only the last record of each key is kept
+    allow_loops: bool = False
+
+    def partition_id(self, number: int) -> str:
+        """Return the name of a partition in the store, among actors and on disk."""
+        return f"{self.id}-{number:03d}"
+
+
+class Grant(msgspec.Struct, frozen=True, array_like=True):
+    """partition/<partition id>: which session appends in this epoch, and which nodes have copies.
+
+    `session` is the revision of the owner's session, `granted` the revision at which the epoch was
+    decided. `next_copies` are filled while `copies` acknowledge. In an epoch that `is_switching`
+    nothing is acknowledged until the store names them as the `copies`.
+    """
+
+    topic: str
+    epoch: int
+    granted: int
+    owner: str
+    session: int
+    copies: tuple[str, ...]
+    next_copies: tuple[str, ...] = ()
+    is_switching: bool = False
+
+    @property
+    def nodes(self) -> tuple[str, ...]:
+        """The nodes that have a copy or are getting one."""
+        return (*self.copies, *[node for node in self.next_copies if node not in self.copies])
+
+
+class Group(msgspec.Struct, frozen=True, array_like=True):
+    """group/<topic id>/<name>: who reads a topic together, jobs of a trigger or outside clients."""
+
+    kind: Literal["jobs", "clients"]
+    created_ms: int
+
+
+class Cursor(msgspec.Struct, frozen=True, array_like=True):
+    """cursor/<partition id>/<group>: the next offset that a group has not processed.
+
+    While `job` processes the records from `offset` to `end`, retention waits for it.
+    """
+
+    offset: int
+    updated_ms: int = 0
+    job: str = ""
+    end: int = 0
