@@ -210,6 +210,9 @@ TOPIC_WAIT_S: Final = 60  # that a read waits for a record; then it is answered 
 TOPICS_DISK_PERCENT: Final = 50  # of the data's file system for topics; then producing is refused
 
 # -- the logs of topics on disk
+TOPIC_BATCH_RECORDS: Final = 10_000  # in a batch; more are refused with TooLarge (413)
+TOPIC_BATCH_HEADERS: Final = 50_000  # of all records of a batch; more are refused with TooLarge
+TOPIC_UNPACKED_BYTES: Final = 4 * 1024 * 1024  # of a compressed batch's records; TooLarge (413)
 
 # -- consumer jobs
 
