@@ -217,6 +217,8 @@ TOPIC_UNPACKED_BYTES: Final = 4 * 1024 * 1024  # of a compressed batch's records
 # -- consumer jobs
 
 # -- groups of consumers
+GROUPS: Final = 10_000  # of all topics; a group beyond that is refused with Busy (429)
+CURSORS: Final = 100_000  # one for each group and partition; a group beyond is refused with Busy
 
 # -- job logs
 LOG_LINE_BYTES: Final = 256 * 1024  # a longer line is cut into pieces, marked as such

@@ -9,7 +9,7 @@ from typing import Literal
 
 import msgspec
 
-__all__ = ["Cursor", "Grant", "Group", "Topic"]
+__all__ = ["Cursor", "Grant", "Group", "Member", "Start", "Topic"]
 
 
 class Topic(msgspec.Struct, frozen=True, array_like=True):
@@ -54,11 +54,51 @@ class Grant(msgspec.Struct, frozen=True, array_like=True):
         return (*self.copies, *[node for node in self.next_copies if node not in self.copies])
 
 
+class Start(msgspec.Struct, frozen=True, array_like=True):
+    """Where a group begins to read: at an end of each partition, at `time_ms` or at `offsets`.
+
+    `offsets` are (partition, offset). In a partition that they don't name a new group begins at
+    the end, and a group that is reset stays where it is.
+    """
+
+    at: Literal["earliest", "latest", "time", "offsets"] = "latest"
+    time_ms: int = 0
+    offsets: tuple[tuple[int, int], ...] = ()
+
+
+class Member(msgspec.Struct, frozen=True, array_like=True):
+    """An outside consumer in its group.
+
+    The `session` of `node` takes its heartbeats. It is to have the partitions of `target`, and
+    `owns` (partition, the generation that gave it) until it gives them up. `generation` is the
+    group's when what it may read last changed.
+    """
+
+    id: str
+    node: str
+    session: int
+    timeout_ms: int
+    generation: int = 0
+    target: tuple[int, ...] = ()
+    owns: tuple[tuple[int, int], ...] = ()
+
+
 class Group(msgspec.Struct, frozen=True, array_like=True):
-    """group/<topic id>/<name>: who reads a topic together, jobs of a trigger or outside clients."""
+    """group/<topic id>/<name>: who reads a topic together, jobs of a trigger or outside clients.
+
+    `generation` counts the changes of who reads what, and `changed_ms` is the time of the last.
+    `behind` are the cursors, as (partition, offset), that were found below retention at
+    `expired_ms`.
+    """
 
     kind: Literal["jobs", "clients"]
     created_ms: int
+    topic: str = ""
+    generation: int = 0
+    changed_ms: int = 0
+    members: tuple[Member, ...] = ()
+    behind: tuple[tuple[int, int], ...] = ()
+    expired_ms: int = 0
 
 
 class Cursor(msgspec.Struct, frozen=True, array_like=True):
