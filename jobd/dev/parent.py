@@ -32,6 +32,7 @@ from jobd.dev.fork_server import ForkServer
 __all__ = ["DIRECTORY", "run"]
 
 DIRECTORY: Final = "jobd-dev"
+_ANSWER_S: Final = 10.0
 _CANCEL_S: Final = 1.0
 _ROOT: Final = Path(__file__).parents[2]
 
@@ -112,8 +113,7 @@ async def _main(
             await told
         work.cancel()
         click.echo("\nstopping …")
-        with suppress(TimeoutError):
-            await asyncio.wait_for(asyncio.to_thread(_cancel_running, directory), _CANCEL_S)
+        await _end_jobs(directory)
     finally:
         control.close()
         await cluster.stop()
@@ -146,7 +146,7 @@ async def _beside(do: Callable[[], None]) -> None:
         else:
             done.set_result(None)
 
-    threading.Thread(target=act, name="demo", daemon=True).start()
+    threading.Thread(target=act, name="client", daemon=True).start()
     await asyncio.wrap_future(done)
 
 
@@ -154,13 +154,13 @@ def _shown(path: Path) -> str:
     return str(path.relative_to(Path.cwd()) if path.is_relative_to(Path.cwd()) else path)
 
 
-def _client(directory: Path, timeout_s: float) -> Client:
+def _client(directory: Path) -> Client:
     given = Given(data=str(directory))
-    return Client(lambda: discover(given, os.environ), timeout_s=timeout_s)
+    return Client(lambda: discover(given, os.environ), timeout_s=_ANSWER_S)
 
 
 def _submit_demo(directory: Path) -> None:
-    client = _client(directory, 10.0)
+    client = _client(directory)
     collected = client.submit("/broadcast", body=BROADCAST, query={"wait": "5s"}).json
     click.echo("\n".join(map(unmarked, broadcast_lines(collected))) + "\n")
     jobs = demo_jobs(_ROOT, ("actors",), "*.py")
@@ -174,17 +174,22 @@ def _submit_demo(directory: Path) -> None:
     click.echo(f"\n{invitation(client)}")
 
 
-def _cancel_running(directory: Path) -> None:
-    """Give what runs the chance to end in order; what does not is killed with its node."""
-    deadline = time.monotonic() + _CANCEL_S
+async def _end_jobs(directory: Path) -> None:
+    """Give what runs a moment to end in order; what does not is killed with its node.
+
+    After that moment the nodes stop, so a request that is under way then fails: that is no error.
+    """
     try:
-        client = _client(directory, _CANCEL_S)
-        while time.monotonic() < deadline:
-            running = client.get("/jobs", state="running", limit=500)["items"]
-            if not running:
-                return
-            for job in running:
-                client.request("POST", f"/jobs/{job['id']}/cancel", body={"reason": "it all ends"})
-            time.sleep(0.05)
+        await asyncio.wait_for(_beside(partial(_cancel_running, directory)), _CANCEL_S)
+    except TimeoutError:
+        pass
     except Failure as failure:
         click.echo(f"jobs were not cancelled: {failure.cause}", err=True)
+
+
+def _cancel_running(directory: Path) -> None:
+    client = _client(directory)
+    while running := client.get("/jobs", state="running", limit=500)["items"]:
+        for job in running:
+            client.request("POST", f"/jobs/{job['id']}/cancel", body={"reason": "it all ends"})
+        time.sleep(0.05)

@@ -69,6 +69,11 @@ class Dev:
         assert self._process.wait(20) == 0
         return time.monotonic() - began
 
+    def rest(self) -> str:
+        """Return what it has said since the last `read`, once it has ended."""
+        assert self._process.stdout is not None
+        return str(self._process.stdout.read())
+
     def end(self) -> None:
         if self._process.poll() is None:
             for pid in self.pids():
@@ -138,6 +143,14 @@ def test_it_ends_at_once_while_it_submits_the_demo(tmp_path: Path) -> None:
         assert dev.interrupt() <= _ENDS_S
     finally:
         dev.end()
+
+
+def test_a_cancel_that_is_under_way_when_the_nodes_stop_is_no_error(dev: Dev) -> None:
+    dev.jobctl("job", "create", "left", "--", "sleep", "1000")
+    until(lambda: "left" in dev.jobctl("job", "list", "--state", "running"))
+    dev.jobctl("dev", "cut", "node1")  # the first that is asked: its writes wait for the others
+    dev.interrupt()
+    assert dev.rest() == "\nstopping …\n"
 
 
 def test_what_is_no_development_cluster_is_not_broken(tmp_path: Path) -> None:
