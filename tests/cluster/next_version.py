@@ -10,6 +10,8 @@ import shutil
 from pathlib import Path
 from typing import Final
 
+from actors.model.codec import SCHEMA
+
 __all__ = ["NAME", "next_version"]
 
 NAME: Final = "next"
@@ -31,8 +33,8 @@ def agreed_version("""
         "DIRECT if via is None": "header_of(hello) if via is None",
     },
     "actors/model/codec.py": {
-        "\nSCHEMA: Final = 3": "\nSCHEMA: Final = 4",
-        "int]]] = {": "int]]] = {\n    Job: lambda job: 4 if job.labels else 1,",
+        f"\nSCHEMA: Final = {SCHEMA}": f"\nSCHEMA: Final = {SCHEMA + 1}",
+        "int]]] = {": "int]]] = {\n    Job: lambda job: SCHEMA if job.labels else 1,",
     },
 }
 
