@@ -69,6 +69,7 @@ SNAPSHOT_KEEP_S: Final = 60  # without a request for its next page; then the don
 BEHIND_S: Final = 2  # a node that is further behind the others, a heartbeat aside, is not ready
 FEED_COMMITS: Final = 65_536  # a slower subscriber rescans the state
 FEED_TAKE: Final = 4_096  # changes taken in one turn
+LEVEL_WAIT_S: Final = 10  # a write waits so long for the level of a new cluster; then it is refused
 RULES_RETRIES: Final = 8  # decisions repeated after a conflict; then the request fails with Busy
 
 # -- the log on disk

@@ -19,7 +19,7 @@ from actors.model import keys
 from actors.model.codec import SCHEMA, encode
 from actors.model.level import Level
 
-__all__ = ["check_level", "level_of", "not_yet", "raise_level"]
+__all__ = ["check_level", "is_about_to_rise", "level_of", "not_yet", "raise_level"]
 
 _FIRST = 1
 
@@ -51,15 +51,31 @@ def raise_level(view: View, voters: Iterable[str], now_ms: int) -> Txn | None:
 def not_yet(view: View, txn: Txn) -> Conflict | None:
     """Return why a transaction is refused that puts what not every node can read yet (V2)."""
     level = level_of(view)
-    if level >= SCHEMA or all(value is None or value[0] <= level for _, value in txn.ops):
+    if level >= SCHEMA or _needed(txn) <= level:
         return None
-    needed = max(value[0] for _, value in txn.ops if value is not None)
-    older = sorted(e.noun.name for _, e in view.scan("node/") if e.noun.level < needed)
+    older = _older(view, txn)
     return Conflict(
         "some nodes of the cluster run a version that can't read this yet"
         + (f": {', '.join(older)}" if older else ""),
         remedy="upgrade every node; `jobctl cluster` shows when the level has risen",
     )
+
+
+def is_about_to_rise(view: View, txn: Txn) -> bool:
+    """Return whether the level is too low for a transaction, though no node is known to be older.
+
+    A cluster that has just formed is ready a moment before its leader raises the level.
+    """
+    return _needed(txn) > level_of(view) and not _older(view, txn)
+
+
+def _needed(txn: Txn) -> int:
+    return max((value[0] for _, value in txn.ops if value is not None), default=_FIRST)
+
+
+def _older(view: View, txn: Txn) -> list[str]:
+    needed = _needed(txn)
+    return sorted(e.noun.name for _, e in view.scan("node/") if e.noun.level < needed)
 
 
 def check_level(view: View, reads: int = SCHEMA) -> None:

@@ -4,22 +4,18 @@ from __future__ import annotations
 
 import os
 import sys
-import time
 import webbrowser
-from typing import Final
 
 import click
 
 from actors import limits
 from actors.errors import Unavailable
 from jobd.cli.client import Client
-from jobd.cli.failure import CONFLICT, Failure
+from jobd.cli.failure import Failure
 from jobd.cli.output import note
 from jobd.ui.export import export
 
 __all__ = ["invitation", "ui"]
-
-_LEVEL_WAIT_S: Final = 20.0  # a new cluster stores no link until its level has risen
 
 
 @click.group(invoke_without_command=True)
@@ -54,16 +50,11 @@ def build() -> None:
 
 def invitation(client: Client) -> str:
     """Return what a demo prints about the UI, with a new login link."""
-    deadline = time.monotonic() + _LEVEL_WAIT_S
-    while True:
-        try:
-            link = _login_link(client)
-        except Failure as failure:
-            if failure.exit_code != CONFLICT or time.monotonic() > deadline:
-                return f"`jobctl ui` opens the admin UI at {client.url}."
-            time.sleep(0.1)
-        else:
-            return f"The admin UI (this link logs in once; `jobctl ui` opens another):\n{link}"
+    try:
+        link = _login_link(client)
+    except Failure:
+        return f"`jobctl ui` opens the admin UI at {client.url}."
+    return f"The admin UI (this link logs in once; `jobctl ui` opens another):\n{link}"
 
 
 def _login_link(client: Client) -> str:

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 
 from actors.core import broadcast
-from actors.core.level import raise_level
 from actors.core.peers import Peers
 from actors.core.placement import NodeRoom
 from actors.core.store.txn import Txn, with_checks
@@ -14,7 +13,6 @@ from actors.model import keys
 from actors.model.broadcast import BROADCAST_TERMINAL, Broadcast, BroadcastSpec
 from actors.model.cause import Cause
 from actors.runtime.trace import CURRENT
-from jobd.api.catch_up import one_request
 from jobd.api.gateway import RequestKey, Written
 from jobd.api.gateway.reads import Reads
 from jobd.api.gateway.repeats import Repeats
@@ -63,11 +61,6 @@ class Broadcasts:
         """Start a broadcast once; return its id too. Raises Busy, Conflict, InvalidSpec."""
         writer, clock = self._repeats.writer, self._repeats.clock
         await writer.catch_up()  # no check can name the set of all nodes
-        # A cluster that has just formed is ready a moment before its agents raise its level.
-        with one_request():  # not a write of the caller, of which a script has one per call
-            await writer.write(
-                lambda: raise_level(self._state, self._peers.voters(), clock.now_ms())
-            )
         group_id = self._repeats.new_id()
 
         def decide() -> Txn:

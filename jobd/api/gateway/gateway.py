@@ -81,7 +81,7 @@ class Gateway:
         self._stage_backup = own.stage_backup
         contact = Contact(peers, clock, failure_timeout_ms)
         self._others = PeerReader(host, peers.node, peers.alive)
-        self._writer = writer = Writer(host, contact)
+        self._writer = writer = Writer(host, state, contact)
         self._repeats = repeats = Repeats(state, writer, clock=clock, new_id=new_id)
         self._reads = reads = Reads(host, state, artifacts, self._others)
         secrets = Secrets(vault, state, writer, clock=clock)

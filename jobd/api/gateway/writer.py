@@ -11,7 +11,8 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Final, TypeVar
 
-from actors import addresses, limits
+from actors import addresses, errors, limits
+from actors.core.level import is_about_to_rise, not_yet
 from actors.core.spec.long_check import LongCheckError, in_short
 from actors.core.store.txn import (
     ABSENT,
@@ -47,15 +48,16 @@ __all__ = ["Writer", "check_match", "check_place", "deletion"]
 
 T = TypeVar("T")
 _BARRIER_S: Final = 10.0
-_SESSION_PAUSE_S: Final = 0.05
+_PAUSE_S: Final = 0.05
 _LOOK: Final = "check whether it does before you send it again"
 
 
 class Writer:
     """Submits a door's transactions and waits until they are durable."""
 
-    def __init__(self, host: LoopHost, contact: Contact) -> None:
+    def __init__(self, host: LoopHost, view: View, contact: Contact) -> None:
         self._host = host
+        self._view = view
         self._contact = contact
         self._under_way: set[tuple[str, str]] = set()  # (owner, idempotency key)
 
@@ -113,14 +115,26 @@ class Writer:
                     job_id=job_id,
                     remedy=f"{again}, here or to another node",
                 ) from error
+            except errors.Conflict:  # of `not_yet`
+                if isinstance(txn, Txn) and await self._level_rises(txn):
+                    continue
+                raise
             catch_up.is_done = True  # it was judged here, behind all that was acknowledged before
             if isinstance(result, Committed):
                 return result.revision
             if isinstance(result, Conflict):
                 _check_caller(catch_up, result)
             if isinstance(result, Stale):
-                await asyncio.sleep(_SESSION_PAUSE_S)  # the node is opening a new session
+                await asyncio.sleep(_PAUSE_S)  # the node is opening a new session
         raise Busy("the state changes too fast to decide", remedy="try again in a moment")
+
+    async def _level_rises(self, txn: Txn) -> bool:
+        """Wait while the level is about to rise; return whether it now allows a transaction."""
+        for _ in range(round(limits.LEVEL_WAIT_S / _PAUSE_S)):
+            if not is_about_to_rise(self._view, txn):
+                break
+            await asyncio.sleep(_PAUSE_S)
+        return not_yet(self._view, txn) is None
 
     async def _decided(self, decide: Callable[[], T], catch_up: CatchUp) -> T:
         """Return what is decided; what no transaction will put to the test, from a view of now."""

@@ -176,7 +176,6 @@ def test_it_survives_the_loss_of_its_node_and_a_restart(tmp_path: Path) -> None:
     """
     with cluster.running([tmp_path / f"n{number}" for number in (1, 2, 3)]) as three:
         first, second, third = three.nodes
-        until(lambda: third.call("GET", "/cluster")["level"] >= 3)
         job = third.ended(submit(third, code, placement={"node": third.name}))
         assert job["state"] == "succeeded", job["detail"]
         third.end()

@@ -13,7 +13,6 @@ from actors import addresses
 from actors.core.broadcast.members import count, status
 from actors.core.homes import ranks
 from actors.core.spec.broadcast import parse_broadcast
-from actors.execution import agent
 from actors.model import keys
 from actors.model.broadcast import BROADCAST_TERMINAL
 from actors.model.codec import SCHEMA
@@ -59,13 +58,6 @@ def test_it_ends_elsewhere_when_its_home_is_gone(fault: str, jobs_before: int) -
     assert states == dict.fromkeys(sim.names, ("ok", "")) | {home: ("missing", "lost")}
     sim.rest()
     assert truth.count("job") == 3 and truth.get(keys.broadcast(begun[0])) == entry
-
-
-def test_it_does_not_wait_for_the_level_of_a_new_cluster(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(agent, "raise_level", lambda *_: None)
-    sim, begun = _Cluster(), list[str]()
-    _start(sim, "1:0", begun.append)
-    sim.wait(lambda: bool(begun), 10)
 
 
 class Broadcasts(Campaign):
