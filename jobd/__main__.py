@@ -21,7 +21,7 @@ from actors.errors import (
     Unauthenticated,
 )
 from jobd import config as configuration
-from jobd.cli.streams import exit_code_of, streams
+from jobd.cli.stdio import exit_code_of, streams
 from jobd.keys_command import keys
 
 __all__ = ["main"]

@@ -17,7 +17,7 @@ from jobd.cli.discovery import Given
 from jobd.cli.failure import CANCELLED, USAGE, Failure
 from jobd.cli.output import note_problems
 from jobd.cli.session import Session
-from jobd.cli.streams import exit_code_of, streams
+from jobd.cli.stdio import exit_code_of, streams
 
 __all__ = ["cli", "main"]
 

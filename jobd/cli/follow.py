@@ -21,7 +21,7 @@ from jobd.cli.client import Client
 from jobd.cli.failure import Failure
 from jobd.cli.output import note
 from jobd.cli.progress import telling_why
-from jobd.cli.streams import output_is_lost
+from jobd.cli.stdio import output_is_lost
 
 __all__ = [
     "cancelling_on_interrupt",

@@ -27,7 +27,7 @@ from jobd.cli.output import (
 )
 from jobd.cli.progress import why_lines
 from jobd.cli.session import Session, pass_session
-from jobd.cli.streams import outlive_output
+from jobd.cli.stdio import outlive_output
 from jobd.cli.watch import watch, watch_option
 
 __all__ = ["job"]

@@ -39,7 +39,7 @@ from jobd.cli.job_spec import (
 )
 from jobd.cli.output import note, note_warnings, output_option, print_items, print_one
 from jobd.cli.session import Session, pass_session
-from jobd.cli.streams import outlive_output
+from jobd.cli.stdio import outlive_output
 from jobd.cli.working_directory import read_job_file, settle, settle_document
 
 __all__ = ["batch", "create", "run"]

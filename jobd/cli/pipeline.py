@@ -26,7 +26,7 @@ from jobd.cli.output import (
 from jobd.cli.run import print_runs, state_option
 from jobd.cli.run_follow import exit_as_run, see_run_end
 from jobd.cli.session import Session, pass_session
-from jobd.cli.streams import outlive_output
+from jobd.cli.stdio import outlive_output
 from jobd.cli.working_directory import settle_document
 
 __all__ = ["pipeline"]

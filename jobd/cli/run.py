@@ -25,7 +25,7 @@ from jobd.cli.output import (
 from jobd.cli.run_follow import ENDED_RUN, exit_as_run, see_run_end
 from jobd.cli.run_graph import COLOURS, graph_lines
 from jobd.cli.session import Session, pass_session
-from jobd.cli.streams import outlive_output
+from jobd.cli.stdio import outlive_output
 from jobd.cli.watch import watch, watch_option
 
 __all__ = ["print_runs", "runs", "state_option"]
