@@ -10,6 +10,7 @@ __all__ = [
     "AUDIT",
     "BROADCASTS",
     "CHECKPOINTS",
+    "CONSUMERS",
     "DETECTOR",
     "DIALLER",
     "DIRECTORY",
@@ -49,6 +50,7 @@ AGENT: Final = "/agent"
 API: Final = "/api"
 BROADCASTS: Final = "/broadcasts"
 CHECKPOINTS: Final = "/checkpoints"
+CONSUMERS: Final = "/consumers"
 DETECTOR: Final = "/detector"
 DIALLER: Final = "/dialler"
 DIRECTORY: Final = "/directory"

@@ -216,6 +216,15 @@ TOPIC_BATCH_HEADERS: Final = 50_000  # of all records of a batch; more are refus
 TOPIC_UNPACKED_BYTES: Final = 4 * 1024 * 1024  # of a compressed batch's records; TooLarge (413)
 
 # -- consumer jobs
+CONSUMER_BATCH_RECORDS: Final = 10_000  # a larger `batch_size` is refused with InvalidSpec
+CONSUMER_BATCH_BYTES: Final = (
+    1024 * 1024
+)  # of a job's records, at least one; the rest is the next's
+CONSUMER_INPUT_BYTES: Final = (
+    5 * 512 * 1024
+)  # of them as JSON; the attempt fails with reason `spawn`
+CONSUMER_CONCURRENCY: Final = 32  # jobs at a time for a partition; refused with InvalidSpec
+CONSUMER_KEEP_S: Final = 300  # then the record of a batch's job that succeeded is evicted
 
 # -- groups of consumers
 GROUPS: Final = 10_000  # of all topics; a group beyond that is refused with Busy (429)

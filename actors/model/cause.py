@@ -19,6 +19,7 @@ CauseKind = Literal[
     "hook",
     "job",
     "broadcast",
+    "stream",
 ]
 
 
@@ -27,7 +28,8 @@ class Cause(msgspec.Struct, frozen=True, array_like=True):
 
     `id`: of a schedule or backfill `<schedule>@<nominal time, RFC 3339>`, of an event
     `<revision>-<k>`, of a webhook `<path>/<delivery id>`, of a run, a broadcast, a retried job,
-    or a job within which it was submitted or emitted, its id.
+    or a job within which it was submitted or emitted, its id. Of a stream it is
+    `<topic>/<partition>/<first offset>-<last offset>`, and then `/<job>` if a job produced them.
     `depth` counts the links before it that JobD made by itself, not what jobs submitted.
     """
 

@@ -51,7 +51,9 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Grant: lambda _: 4,
     Group: lambda _: 4,
     JobSpec: lambda spec: (
-        3
+        4
+        if spec.batch
+        else 3
         if spec.gpu or spec.checkpoint or spec.module_digest or spec.source
         else 2
         if spec.input_digest
@@ -64,6 +66,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Pipeline: lambda pipeline: 3 if pipeline.source else 1,
     Run: lambda run: 2 if run.inputs_digest or run.outputs_digest else 1,
     Topic: lambda _: 4,
+    TriggerRecord: lambda trigger: 4 if trigger.stream else 1,
 }
 
 NOUNS: Final[dict[str, Any]] = {
@@ -72,6 +75,7 @@ NOUNS: Final[dict[str, Any]] = {
     "clientkey": ClientKey,
     "closed": bool,
     "cluster": Leader | Level,
+    "consumer": str,
     "content": Content | bytes,
     "cursor": Cursor,
     "definition": Definition | bytes,

@@ -14,6 +14,7 @@ __all__ = [
     "client_key",
     "closed",
     "cluster",
+    "consumer",
     "content",
     "cursor",
     "definition",
@@ -302,6 +303,11 @@ def trigger(name: str) -> str:
 def webhook(path: str) -> str:
     """Whose a path of inbound webhooks is: the name of its trigger."""
     return f"webhook/{path}"
+
+
+def consumer(topic_name: str, group_name: str) -> str:
+    """The name of a group's trigger; without a group, the prefix of all of a topic."""
+    return f"consumer/{topic_name}/{group_name}"
 
 
 def hook(name: str) -> str:

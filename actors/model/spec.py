@@ -13,7 +13,8 @@ import msgspec
 from actors.model.gpu import GpuRequest
 from actors.model.recurrence import Recurrence
 from actors.model.resources import Resources
-from actors.model.trigger import EventSource, WebhookSource
+from actors.model.topic import Batch
+from actors.model.trigger import EventSource, StreamSource, WebhookSource
 
 __all__ = [
     "Backoff",
@@ -82,8 +83,8 @@ class Limits(msgspec.Struct, frozen=True, array_like=True):
 class Trigger(msgspec.Struct, frozen=True, array_like=True):
     """When a job becomes due: at a moment or after a delay; neither means now.
 
-    With a recurrence, events or a webhook the spec is not a job, but what a schedule's or a
-    trigger's jobs are made of.
+    With a recurrence, events, a webhook or a stream the spec is not a job, but what a schedule's
+    or a trigger's jobs are made of.
     """
 
     at_ms: int | None = None
@@ -91,11 +92,12 @@ class Trigger(msgspec.Struct, frozen=True, array_like=True):
     recurrence: Recurrence | None = None
     events: EventSource | None = None
     webhook: WebhookSource | None = None
+    stream: StreamSource | None = None
 
     @property
     def defines(self) -> bool:
         """Whether a spec with this trigger defines something that starts jobs."""
-        return self.recurrence is not None or self.is_given_input
+        return self.recurrence is not None or self.stream is not None or self.is_given_input
 
     @property
     def is_given_input(self) -> bool:
@@ -168,6 +170,7 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     checkpoint: Checkpoint | None = None
     module_digest: str = ""  # of a stored module, as it was when the job was accepted
     source: str = ""  # the YAML text that it was read from, if that is kept
+    batch: Batch | None = None  # of a stream trigger's job: the records that are its input
 
     @property
     def fanned_out(self) -> bool:

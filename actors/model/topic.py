@@ -9,7 +9,7 @@ from typing import Literal
 
 import msgspec
 
-__all__ = ["Cursor", "Grant", "Group", "Member", "Start", "Topic"]
+__all__ = ["Batch", "Cursor", "Grant", "Group", "Member", "Span", "Start", "Topic"]
 
 
 class Topic(msgspec.Struct, frozen=True, array_like=True):
@@ -101,13 +101,50 @@ class Group(msgspec.Struct, frozen=True, array_like=True):
     expired_ms: int = 0
 
 
+class Span(msgspec.Struct, frozen=True, array_like=True):
+    """The records from `offset` up to `end` that a group of jobs has taken and not processed.
+
+    `job` was made for `size` of them. Without a job they wait for jobs of at most `size` records.
+    """
+
+    offset: int
+    end: int
+    size: int
+    job: str = ""
+
+
 class Cursor(msgspec.Struct, frozen=True, array_like=True):
     """cursor/<partition id>/<group>: the next offset that a group has not processed.
 
-    While `job` processes the records from `offset` to `end`, retention waits for it.
+    The other fields are for groups of jobs. From `offset` up to `end` all is processed but the
+    `spans`, which are in order. A topic of dead letters is redriven up to `until`.
     """
 
     offset: int
     updated_ms: int = 0
-    job: str = ""
     end: int = 0
+    spans: tuple[Span, ...] = ()
+    paused: str = ""  # why no job is started
+    until: int = 0
+    fires: int = 0  # the jobs that were started
+
+    @property
+    def job(self) -> str:
+        """The first job under way, "" for none. While there is one, retention keeps `offset`."""
+        return next((span.job for span in self.spans if span.job), "")
+
+
+class Batch(msgspec.Struct, frozen=True, array_like=True):
+    """The records that a job was made for: from `offset` up to `end`, of about `size_bytes`."""
+
+    topic: str
+    group: str
+    partition_id: str
+    offset: int
+    end: int
+    size_bytes: int
+
+    @property
+    def partition(self) -> int:
+        """The partition's number."""
+        return int(self.partition_id.rpartition("-")[2])

@@ -1,19 +1,21 @@
-"""Triggers: what waits for an event or a webhook, and what it starts then.
+"""Triggers: what waits for an event, a webhook or records, and what it starts then.
 
 `trigger/<name>` is the record, and for an event trigger it holds the place up to which events were
 looked at. `webhook/<path>` names the trigger that a path belongs to: one path, one trigger.
+Likewise `consumer/<topic>/<group>` names the one trigger of a group.
 """
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, Literal
 
 import msgspec
 
 from actors.model.event import Place, Where
 from actors.model.target import Target
+from actors.model.topic import Start
 
-__all__ = ["EventSource", "TriggerRecord", "WebhookSource"]
+__all__ = ["EventSource", "StreamSource", "TriggerRecord", "WebhookSource"]
 
 
 class EventSource(msgspec.Struct, frozen=True, array_like=True):
@@ -31,6 +33,23 @@ class WebhookSource(msgspec.Struct, frozen=True, array_like=True):
     secrets: tuple[str, ...] = ()
     wait_ms: int = 0  # 0: answered as soon as it is started
     where: Where = ()
+
+
+class StreamSource(msgspec.Struct, frozen=True, array_like=True):
+    """Batches of a topic's records, `concurrency` at a time in each partition."""
+
+    topic: str
+    group: str = ""  # a stored trigger has one; in a spec it may be left to the job's name
+    start_from: Start = Start()
+    batch_size: int = 10
+    batch_timeout_ms: int = 5_000
+    concurrency: int = 1
+    on_failure: Literal["dead_letter", "skip", "pause"] = "dead_letter"
+
+    @property
+    def dead_letters(self) -> str:
+        """The name of the topic for records that can't be processed."""
+        return f"{self.topic}.dlq.{self.group}"
 
 
 class TriggerRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
@@ -52,3 +71,5 @@ class TriggerRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     # A node of an earlier version that writes the record loses these: only people read them.
     refusal: str = ""  # why it refused last
     refused_ms: int = 0
+    stream: StreamSource | None = None
+    paused: bool = False  # of a stream: no job is started
