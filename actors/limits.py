@@ -214,6 +214,13 @@ TOPICS_DISK_PERCENT: Final = 50  # of the data's file system for topics; then pr
 TOPIC_BATCH_RECORDS: Final = 10_000  # in a batch; more are refused with TooLarge (413)
 TOPIC_BATCH_HEADERS: Final = 50_000  # of all records of a batch; more are refused with TooLarge
 TOPIC_UNPACKED_BYTES: Final = 4 * 1024 * 1024  # of a compressed batch's records; TooLarge (413)
+TOPIC_JOURNAL_BYTES: Final = 128 * 1024 * 1024  # of each of two journals; then the other is reused
+TOPIC_JOURNAL_SPARE_BYTES: Final = 1024 * 1024  # of a journal, for changes without records
+TOPIC_SEGMENT_BYTES: Final = 64 * 1024 * 1024  # a new segment is begun
+TOPIC_SEGMENT_BATCHES: Final = 32_768  # in a segment; a new one is begun
+TOPIC_SEGMENT_S: Final = 24 * 3600  # since a segment's first batch; a new one is begun
+TOPIC_OPEN_FILES: Final = 128  # for writing, and for reading; the least recently used is closed
+TOPIC_COMPACTION_KEYS: Final = 250_000  # that a pass remembers; the rest waits for the next pass
 
 # -- consumer jobs
 CONSUMER_BATCH_RECORDS: Final = 10_000  # a larger `batch_size` is refused with InvalidSpec

@@ -83,6 +83,10 @@ class DiskFile:
         while at < len(data):  # a short write is followed by the error that caused it
             at += os.pwrite(self._fd, memoryview(data)[at:], offset + at)
 
+    def allocate(self, size: int) -> None:
+        """Grow the file to a size, with room on the disk for all of it."""
+        os.posix_fallocate(self._fd, 0, size)
+
     def truncate(self, size: int) -> None:
         """Cut the file off at a size."""
         os.ftruncate(self._fd, size)
@@ -104,6 +108,11 @@ class Disk:
     def open(self, path: Path) -> DiskFile:
         """Open an existing file."""
         return DiskFile(os.open(path, os.O_RDWR | os.O_CLOEXEC))
+
+    def begin(self, path: Path) -> DiskFile:
+        """Open a file, making it and its directory if they are missing. It syncs nothing."""
+        path.parent.mkdir(mode=0o700, exist_ok=True)
+        return DiskFile(os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600))
 
     def create(self, path: Path, size: int) -> DiskFile:
         """Create a file of zeros, durable with its size, so that later writes only overwrite.

@@ -149,27 +149,29 @@ def _framed(base: int, epoch: int, head: bytes, rest: bytes) -> bytes:
 
 def encode(records: Sequence[Record], *, gzip: bool = False) -> bytes:
     """Return a new batch of at least one record. The records' offsets are ignored."""
-    count = len(records)
-    return _framed(0, -1, *_covered(records, range(count), count - 1, _NO_ID, gzip))
+    count, first = len(records), records[0].timestamp_ms
+    body, newest = _encode_records(records, range(count), first, gzip)
+    head = _COVERED.pack(_GZIP if gzip else 0, count - 1, first, newest, *_NO_ID, count)
+    return _framed(0, -1, head, body)
 
 
 def with_records(batch: bytes, records: Sequence[Record]) -> bytes:
     """Return a batch with only these of its records, at least one; its bounds and id stay."""
     old = header(batch)
+    attributes, last, first, _, *id_, _ = _COVERED.unpack_from(batch, _FRAME.size)
     deltas = [record.offset - old.base for record in records]
-    id_ = _ID.unpack_from(batch, _ID_AT)
-    gzip = _COVERED.unpack_from(batch, _FRAME.size)[0] == _GZIP
-    covered = _covered(records, deltas, old.end - old.base - 1, id_, gzip)
-    return _framed(old.base, old.epoch, *covered)
+    body, newest = _encode_records(records, deltas, first, attributes == _GZIP)
+    head = _COVERED.pack(attributes, last, first, newest, *id_, len(records))
+    return _framed(old.base, old.epoch, head, body)
 
 
-def _covered(
-    records: Sequence[Record], deltas: Iterable[int], last: int, id_: tuple[int, ...], gzip: bool
-) -> tuple[bytes, bytes]:
-    """Return what the CRC covers: the rest of the header, and the records."""
+def _encode_records(
+    records: Sequence[Record], deltas: Iterable[int], first: int, gzip: bool
+) -> tuple[bytes, int]:
+    """Return the records with timestamps relative to `first`, and the latest timestamp."""
     short = _short_varints()
-    first = newest = previous = records[0].timestamp_ms
-    stamp = b"\0\0"  # the attributes and the timestamp delta
+    newest = previous = records[0].timestamp_ms
+    stamp = b"\0" + _varint(previous - first)  # the attributes and the timestamp delta
     parts: list[bytes] = []
     for delta, (_, timestamp, key, value, pairs) in zip(deltas, records, strict=True):
         if timestamp != previous:
@@ -190,9 +192,7 @@ def _covered(
         size += len(head) + len(value_size) + len(tail)
         parts += (short[size] if size < _SHORT else _varint(size), head, value_size, value, tail)
     body = b"".join(parts)
-    if gzip:
-        body = zlib.compress(body, wbits=_GZIP_WINDOW)
-    return _COVERED.pack(_GZIP if gzip else 0, last, first, newest, *id_, len(records)), body
+    return zlib.compress(body, wbits=_GZIP_WINDOW) if gzip else body, newest
 
 
 def _encode_pairs(pairs: RecordHeaders) -> bytes:
