@@ -119,7 +119,7 @@ SPEC_PROBLEMS: Final = 100  # the search for more ends
 CHECK_STEPS: Final = (
     250_000  # of a value's check; of a request's, with one a byte: then InvalidSpec
 )
-CHECKS_WAITING: Final = 64  # large specs to be read; further ones are refused with Busy (429)
+CHECKS_WAITING: Final = 64  # large requests to be read; further ones are refused with Busy (429)
 DURATION_MS: Final = 10 * 365 * 24 * 3600 * 1000  # a longer one is refused with InvalidSpec
 CATCHUP_RUNS: Final = (
     256  # overdue fires of one schedule that still start a job; older ones are missed
@@ -208,6 +208,9 @@ TOPIC_COPIES: Final = 3  # of each partition; a cluster of fewer voters has one 
 TOPIC_BATCH_BYTES: Final = 1024 * 1024  # of a batch of records as it is stored; TooLarge (413)
 TOPIC_REQUEST_S: Final = 15  # without an answer of a partition's owner; then it fails (503)
 TOPIC_WAIT_S: Final = 60  # that a read waits for a record; then it is answered without one
+TOPIC_DESCRIBE_S: Final = 1  # without an answer; then a view shows the partition as unavailable
+TOPIC_PAGE_RECORDS: Final = 2_000  # of a page of records as JSON; a larger `limit` is refused
+TAILED_PARTITIONS: Final = 2_048  # that tails at a node follow; a further tail gets Busy (429)
 TOPICS_DISK_PERCENT: Final = 50  # of the data's file system for topics; then producing is refused
 
 # -- the logs of topics on disk
@@ -275,6 +278,7 @@ HISTORY_KEEP_BYTES: Final = 10 * 1024 * 1024 * 1024  # the oldest days go
 # -- audit
 AUDIT_QUEUE: Final = 10_000  # records not yet written; further changes are refused with Busy
 AUDIT_REFUSALS: Final = 60  # kinds of refusals told apart in ten minutes; the rest counts as one
+AUDIT_FREQUENT: Final = 1_000  # likewise, of what is counted, such as a token producing to a topic
 AUDIT_SEGMENT_BYTES: Final = 4 * 1024 * 1024  # a new segment is begun
 AUDIT_KEEP_BYTES: Final = 1024 * 1024 * 1024  # the oldest segment goes; the trail says so
 AUDIT_KEEP_S: Final = 365 * 24 * 3600  # likewise

@@ -14,12 +14,15 @@ Rules
    WINDOW_MS at most AUDIT_REFUSALS records, and one each for the repeats when it is over.
 4. The oldest segments go by a record that has the digest of the last line which went: the chain
    stays whole over it.
+5. What is done many times a second, such as producing records, is counted likewise, by token,
+   subject and outcome: written one by one it would push all else out of the trail.
 """
 
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
+from operator import attrgetter
 from typing import Final, Literal, NamedTuple
 
 import msgspec
@@ -33,8 +36,10 @@ __all__ = [
     "AuditDraft",
     "AuditRecord",
     "Chain",
+    "Frequent",
     "Head",
     "Refusals",
+    "Repeats",
     "Verdict",
     "Walk",
     "decode_line",
@@ -63,7 +68,7 @@ class AuditDraft(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     remote: str = ""
     request: str = ""  # the request's id, as in the answer and in the node's log
     args: str = ""  # SHA-256 of the body, unless that is confidential
-    count: int = 1  # a refusal's: so many of them since the last record
+    count: int = 1  # of what is counted: so many of them since the last record
 
 
 class AuditRecord(AuditDraft, frozen=True, kw_only=True, omit_defaults=True):
@@ -177,10 +182,15 @@ class Walk:
         return ""
 
 
-class Refusals:
-    """Counts what repeats within a window. Bounded, whatever comes."""
+class Repeats:
+    """Counts what repeats within a window, of at most so many kinds. Bounded, whatever comes."""
 
-    def __init__(self) -> None:
+    def __init__(
+        self, kind_of: Callable[[AuditDraft], tuple[str, ...]], most: int, decision: Decision
+    ) -> None:
+        self._kind_of = kind_of
+        self._most = most
+        self._decision = decision
         self._since_ms = 0
         self._repeats: dict[tuple[str, ...], AuditDraft] = {}  # the last of a kind, and how many
         self._others = 0
@@ -191,15 +201,15 @@ class Refusals:
         return bool(self._repeats)
 
     def take(self, draft: AuditDraft) -> list[AuditDraft]:
-        """Take a refusal; return what is to be written now."""
+        """Take one more; return what is to be written now."""
         out = self.end(draft.time_ms)
         if not self._repeats:
             self._since_ms = draft.time_ms
-        kind = (draft.door, draft.remote, draft.actor, draft.outcome)
+        kind = self._kind_of(draft)
         known = self._repeats.get(kind)
         if known is not None:
             self._repeats[kind] = msgspec.structs.replace(draft, count=known.count + 1)
-        elif len(self._repeats) < limits.AUDIT_REFUSALS:
+        elif len(self._repeats) < self._most:
             self._repeats[kind] = msgspec.structs.replace(draft, count=0)
             out.append(draft)
         else:
@@ -216,10 +226,26 @@ class Refusals:
                 AuditDraft(
                     time_ms=now_ms,
                     operation=_OTHERS,
-                    decision="denied",
+                    decision=self._decision,
                     outcome=_OTHERS,
                     count=self._others,
                 )
             )
         self._repeats, self._others = {}, 0
         return repeats
+
+
+class Refusals(Repeats):
+    """Counts refusals (rule 3)."""
+
+    def __init__(self) -> None:
+        kind_of = attrgetter("door", "remote", "actor", "outcome")
+        super().__init__(kind_of, limits.AUDIT_REFUSALS, "denied")
+
+
+class Frequent(Repeats):
+    """Counts what is done many times a second (rule 5)."""
+
+    def __init__(self) -> None:
+        kind_of = attrgetter("operation", "subject", "actor", "outcome")
+        super().__init__(kind_of, limits.AUDIT_FREQUENT, "allowed")

@@ -41,6 +41,9 @@ class Audit(Protocol):
     def deny(self, draft: AuditDraft) -> None:
         """Record a refusal; repeats are counted."""
 
+    def count(self, draft: AuditDraft) -> None:
+        """Record what is done many times a second; repeats are counted."""
+
     async def read(
         self, before: int, limit: int, wanted: Callable[[AuditRecord], bool]
     ) -> AuditPage:
@@ -51,11 +54,14 @@ class Audit(Protocol):
 
 
 @contextmanager
-def recorded(audit: Audit, draft: AuditDraft, *, by_anybody: bool = False) -> Iterator[None]:
+def recorded(
+    audit: Audit, draft: AuditDraft, *, by_anybody: bool = False, counted: bool = False
+) -> Iterator[None]:
     """Record what is done within, with its outcome. Raises ReadOnly and Busy before it is done.
 
     What was broken off, by its caller or by a fault, has the outcome `unknown`. `by_anybody`: it
     needs no credential, so what fails is counted as a refusal: else anybody could fill the trail.
+    What is `counted` would fill it, too.
     """
     audit.admit()
     outcome = "unknown"
@@ -69,5 +75,7 @@ def recorded(audit: Audit, draft: AuditDraft, *, by_anybody: bool = False) -> It
         told = replace(draft, subject=draft.subject[:SUBJECT_CHARS], outcome=outcome)
         if by_anybody and outcome not in ("ok", "unknown"):
             audit.deny(replace(told, decision="denied"))
+        elif counted:
+            audit.count(told)
         else:
             audit.note(told)

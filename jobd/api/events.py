@@ -26,7 +26,7 @@ from jobd.api.submitter import submitter_of
 if TYPE_CHECKING:
     from jobd.api.gateway.gateway import Gateway
 
-__all__ = ["ROUTES", "EventPageView", "JobEventQuery", "events_about"]
+__all__ = ["ROUTES", "EventPageView", "Filter", "JobEventQuery", "events_about", "read_filters"]
 
 PAGE_EVENTS: Final = 200
 FILTER_LOOKS: Final = 20
@@ -117,7 +117,7 @@ async def list_events(call: Call[EventQuery, None]) -> Reply:
     """List events in order."""
     query = call.query
     types = _split(query.types)
-    after, where = _after(query.after), _where(query.filter)
+    after, where = _after(query.after), read_filters(query.filter)
     if query.tail is not None:
         if where:
             raise InvalidInput("tail does not go with filter", remedy="Use types and subject.")
@@ -198,7 +198,7 @@ async def stream_events(call: Call[FollowQuery, None]) -> Stream:
     """Follow events; a `gap` item says that some are no longer kept."""
     resumed = call.last_event_id or call.query.after
     after = _after(resumed) if resumed else (call.gateway.view.revision, _LAST)
-    types, where = _split(call.query.types), _where(call.query.filter)
+    types, where = _split(call.query.types), read_filters(call.query.filter)
     return Stream(_follow(call.gateway, after, types, call.query.subject, where))
 
 
@@ -245,8 +245,8 @@ def _items(events: Iterable[Event], where: Where) -> list[Item]:
     return [Item("event", _view(event), event.id) for event in wanted]
 
 
-def _where(texts: Sequence[str]) -> Where:
-    """Read filters. Raises InvalidInput."""
+def read_filters(texts: Sequence[str]) -> Where:
+    """Read filters of the form path=value. Raises InvalidInput."""
     if len(texts) > limits.EVENT_FILTERS:
         raise InvalidInput(f"more than {limits.EVENT_FILTERS} filters (EVENT_FILTERS)")
     found = []

@@ -36,8 +36,8 @@ class _Thread:
         """Return what a reader returns there. Raises Busy, and what it raises."""
         if self._waiting >= limits.CHECKS_WAITING:
             raise Busy(
-                f"{self._waiting} large specs wait to be read (CHECKS_WAITING)",
-                remedy="Wait for as long as Retry-After says; a simpler schema takes less.",
+                f"{self._waiting} large requests wait to be read (CHECKS_WAITING)",
+                remedy="Wait for as long as Retry-After says; a simpler request takes less.",
             )
         self._waiting += 1
         try:

@@ -38,7 +38,17 @@ from jobd.api.query import ChangeQuery, NoQuery, ReadQuery, SenderQuery, parse_q
 if TYPE_CHECKING:
     from jobd.api.gateway.gateway import Gateway
 
-__all__ = ["ANY_TYPE", "JSON", "SSE", "Handler", "Request", "Route", "encode_value", "perform"]
+__all__ = [
+    "ANY_TYPE",
+    "JSON",
+    "SSE",
+    "Handler",
+    "Request",
+    "Route",
+    "decode_body",
+    "encode_value",
+    "perform",
+]
 
 JSON: Final = "application/json"
 SSE: Final = "text/event-stream"
@@ -65,6 +75,7 @@ class Route:
     summary: str
     query: type[NoQuery] = ChangeQuery
     body: Any = None
+    reads_body: bool = False  # it may be large: the handler gets its bytes, for `decode_body`
     accepts: tuple[str, ...] = (JSON,)
     content: Callable[[], dict[str, Any]] | None = None  # JSON Schema of a body of bytes
     example: Any = None  # of a body
@@ -73,6 +84,7 @@ class Route:
     produces: str = JSON
     repeatable: bool = False  # a repeat under one Idempotency-Key replays the first answer
     confidential: bool = False  # its body or its answer holds a secret
+    counted: bool = False  # it comes many times a second: the audit trail counts its repeats
     etag: bool = False  # its answer names the object's revision
     conditional: bool = False  # takes If-Match
     headers: tuple[str, ...] = ()  # of its answer, beside those of every answer
@@ -124,7 +136,8 @@ async def perform(route: Route, gateway: Gateway, clock: Clock, request: Request
     with one_request(request.principal.credentials, request.script) as catch_up:
         if route.changes:
             draft = audit_draft(route, request, clock())
-            with recorded(gateway.audit, draft, by_anybody=route.scope == "public"):
+            by_anybody = route.scope == "public"
+            with recorded(gateway.audit, draft, by_anybody=by_anybody, counted=route.counted):
                 return await _change(route, await _call(route, gateway, clock, request), catch_up)
         answer = await _read(route, await _call(route, gateway, clock, request), catch_up)
     if isinstance(answer, Stream):
@@ -179,8 +192,11 @@ async def _while_valid(items: Items, gateway: Gateway, clock: Clock, principal: 
 
 
 def audit_draft(route: Route, request: Request, now_ms: int) -> AuditDraft:
-    """Return what the audit trail says of a request; what is confidential has no digest there."""
-    told = bool(request.body) and not route.confidential
+    """Return what the audit trail says of a request.
+
+    What is confidential or counted has no digest there.
+    """
+    told = bool(request.body) and not (route.confidential or route.counted)
     return AuditDraft(
         time_ms=now_ms,
         operation=route.operation,
@@ -254,14 +270,19 @@ def encode_value(reply: Reply) -> bytes:
 
 
 def _bind(route: Route, raw: bytes) -> Any:
-    if route.body is bytes:
+    if route.body is bytes or route.reads_body:
         return raw
     if route.body is None:
         if raw.translate(None, b" \t\r\n") not in (b"", b"{}"):
             raise InvalidInput("this route takes no body")
         return None
+    return decode_body(route.body, raw)
+
+
+def decode_body(body: Any, raw: bytes) -> Any:
+    """Return a body as the struct that its route names. Raises InvalidInput."""
     try:
-        return _decoder(route.body).decode(raw or b"{}")
+        return _decoder(body).decode(raw or b"{}")
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as e:
         raise InvalidInput(f"the body is not what this route takes: {e}") from None
 

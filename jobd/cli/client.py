@@ -21,7 +21,7 @@ from jobd.cli import failure
 from jobd.cli.discovery import DEFAULT_URL, Found
 from jobd.cli.failure import Failure
 from jobd.cli.output import note
-from jobd.cli.server_events import Event, read_events
+from jobd.cli.server_events import Event, Parse, read_events
 from jobd.discovery import is_loopback, may_go
 from jobd.job_context import headers_of
 
@@ -220,11 +220,17 @@ class Client:
 
     def wait(self, path: str, **query: Any) -> Any:
         """Return the JSON of a GET that may find the node restarting."""
+        return self.read(path, query).json
+
+    def read(self, path: str, query: dict[str, Any]) -> Answer:
+        """Return the answer of a GET that may find the node restarting."""
         if self._reached:
             self._meet()
-        return self._patiently(lambda: self.request("GET", path, query=query)).json
+        return self._patiently(lambda: self.request("GET", path, query=query))
 
-    def stream(self, path: str, query: dict[str, Any], after: str = "") -> Iterator[Event]:
+    def stream(
+        self, path: str, query: dict[str, Any], after: str = "", *, parse: Parse = json.loads
+    ) -> Iterator[Event]:
         """Yield the events of a stream, across reconnections, until the caller stops.
 
         Resumes after the last id, so nothing is repeated or left out that the server does not tell
@@ -235,7 +241,7 @@ class Client:
         since, failures = time.monotonic(), 0
         while True:
             try:
-                for event in self._stream_once(path, query, after):
+                for event in self._stream_once(path, query, after, parse):
                     since, failures = time.monotonic(), 0
                     after = event[1] or after
                     yield event
@@ -256,7 +262,9 @@ class Client:
                 raise lost
             self._pause()
 
-    def _stream_once(self, path: str, query: dict[str, Any], after: str) -> Iterator[Event]:
+    def _stream_once(
+        self, path: str, query: dict[str, Any], after: str, parse: Parse
+    ) -> Iterator[Event]:
         connection = self._connect(STREAM_TIMEOUT_S)
         try:
             headers = {"Last-Event-ID": after} if after else {}
@@ -264,7 +272,7 @@ class Client:
             if response.status != 200:
                 raise _failed(Answer(response.status, response.headers, response.read()))
             self._reached = True
-            yield from read_events(response)
+            yield from read_events(response, parse)
         finally:
             connection.close()
 
@@ -399,5 +407,5 @@ def _why(error: Exception) -> str:
 
 
 def path_of(noun: str, name: str) -> str:
-    """Return the path of what has a name: a schedule, trigger, hook, pipeline or secret."""
+    """Return the path of what has a name: a schedule, trigger, hook, pipeline, secret or stream."""
     return f"/{noun}s/{quote(name, safe='')}"

@@ -40,6 +40,7 @@ ENTRY_POINTS: Final = {
     "sql": "jobd.cli.sql:sql",
     "status": "jobd.cli.node:status",
     "store": "jobd.cli.store:store",
+    "stream": "jobd.cli.stream:stream",
     "token": "jobd.cli.token:token",
     "top": "jobd.cli.top:top",
     "trigger": "jobd.cli.trigger:trigger",

@@ -36,6 +36,7 @@ __all__ = [
     "SCHEDULE",
     "SECRET",
     "TOKEN",
+    "TOPIC",
     "TRIGGER",
     "Live",
 ]
@@ -177,6 +178,11 @@ def _triggers(client: Client, typed: str) -> Iterator[Proposal]:
         yield trigger["name"], trigger["starts"] or trigger["emits"]
 
 
+def _topics(client: Client, typed: str) -> Iterator[Proposal]:
+    for topic in client.get("/streams", prefix=typed, limit=LIMIT)["items"]:
+        yield topic["name"], f"{topic['records']} records"
+
+
 def _values(client: Client, typed: str) -> Iterator[Proposal]:
     """Keys, once the namespace is typed: there is no list of namespaces."""
     namespace, slash, prefix = typed.partition("/")
@@ -197,4 +203,5 @@ BROADCAST: Final = Live("broadcast", _broadcasts, kind="broadcast")
 SCHEDULE: Final = Live("schedule", _schedules, kind="schedule")
 SECRET: Final = Live("secret", _secrets, kind="secret")
 TOKEN: Final = Live("token", _tokens, kind="token")
+TOPIC: Final = Live("topic", _topics, kind="stream")
 TRIGGER: Final = Live("trigger", _triggers, kind="trigger")

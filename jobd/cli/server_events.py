@@ -4,15 +4,16 @@ from __future__ import annotations
 
 import http.client
 import json
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
-__all__ = ["Event", "read_events"]
+__all__ = ["Event", "Parse", "read_events"]
 
 Event = tuple[str, str, Any]  # (event, id, data)
+Parse = Callable[[str], Any]  # reads the data
 
 
-def read_events(response: http.client.HTTPResponse) -> Iterator[Event]:
+def read_events(response: http.client.HTTPResponse, parse: Parse = json.loads) -> Iterator[Event]:
     """Read server-sent events; comments (heartbeats) and the retry time only keep it alive."""
     fields: dict[str, str] = {}
     for raw in response:
@@ -21,5 +22,5 @@ def read_events(response: http.client.HTTPResponse) -> Iterator[Event]:
             name, _, value = line.partition(": ")
             fields[name] = value
         elif not line and "data" in fields:
-            yield fields.get("event", "message"), fields.get("id", ""), json.loads(fields["data"])
+            yield fields.get("event", "message"), fields.get("id", ""), parse(fields["data"])
             fields = {}

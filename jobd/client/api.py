@@ -12,6 +12,7 @@ from jobd.client.pipelines import Pipelines, Runs
 from jobd.client.retry import Nodes
 from jobd.client.schedules import Schedules
 from jobd.client.sections import KeyValues, Members, Secrets, Tokens
+from jobd.client.streams import Streams
 
 __all__ = ["Api"]
 
@@ -31,6 +32,7 @@ class Api(JobVerbs[C], EventVerbs[C], NodeVerbs[C]):
     tokens: Tokens[C] = Tokens()
     members: Members[C] = Members()
     schedules: Schedules[C] = Schedules()
+    streams: Streams[C] = Streams()
 
     _nodes: Nodes
 

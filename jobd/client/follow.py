@@ -6,6 +6,7 @@ from typing import Any
 
 import msgspec
 
+from jobd.api.failure import error_of
 from jobd.api.message import ApiItem, ApiRequest
 from jobd.client.operation import Operation
 
@@ -47,11 +48,16 @@ class Follow:
         return msgspec.structs.replace(request, headers=headers)
 
     def read(self, item: ApiItem) -> Any:
-        """Return what an item says, or a Gap, and stand behind it; None for one that shows life."""
+        """Return what an item says, or a Gap, and stand behind it; None for one that shows life.
+
+        Raises the error that ends a stream.
+        """
         self._after = item.id or self._after
         if item.event == self._ends_with:
             self.is_over = True
             return None
+        if item.event == "problem":
+            raise error_of(msgspec.json.decode(item.data)["status"], item.data)
         if item.event in ("gap", "unreachable"):
             return Gap(msgspec.json.decode(item.data))
         kind = self._kinds.get(item.event)

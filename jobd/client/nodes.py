@@ -33,10 +33,15 @@ from jobd.client.operation import (
 )
 from jobd.client.verb import Verbs, listing, verb
 
-__all__ = ["EventVerbs", "NodeVerbs", "list_nodes"]
+__all__ = ["EventVerbs", "NodeVerbs", "filters_of", "list_nodes"]
 
 C = TypeVar("C")
 _LAST: Final = 2**31  # behind every event of a revision
+
+
+def filters_of(where: Mapping[str, Any] | None) -> list[str]:
+    """Return values that data must have, by path, as the filters of a query."""
+    return [f"{path}={msgspec.json.encode(at).decode()}" for path, at in (where or {}).items()]
 
 
 def list_nodes() -> Operation[list[NodeView]]:
@@ -62,10 +67,7 @@ class EventVerbs(Verbs[C]):
         lost when the link breaks; a `Gap` stands for events that are no longer kept. Without
         `follow` it ends with the last event there is.
         """
-        filters = [
-            f"{path}={msgspec.json.encode(value).decode()}" for path, value in (where or {}).items()
-        ]
-        query = {"types": types, "subject": subject, "filter": filters}
+        query = {"types": types, "subject": subject, "filter": filters_of(where)}
         if follow:
             # With a place from the beginning nothing is lost if the link breaks before the first.
             begin = after or f"{(yield _status()).revision}-{_LAST}"

@@ -12,7 +12,8 @@ from typing import Any, Final
 
 import msgspec
 
-from actors.model.ids import ID_RE, MODULE_RE, NAME_RE
+from actors import limits
+from actors.model.ids import ID_RE, MODULE_RE, NAME_RE, TOPIC_RE
 from jobd.api.call import MOST_TAGS
 from jobd.api.problem import STATUS, ProblemDetails
 from jobd.api.query import ReadQuery
@@ -34,6 +35,8 @@ _SEGMENTS: Final = {
     "module": {"type": "string", "pattern": f"^{MODULE_RE.pattern}$"},
     "key": {"type": "string", "pattern": "^[!-~]{1,256}$"},
     "path": _NAME,
+    "topic": {"type": "string", "pattern": f"^{TOPIC_RE.pattern}$"},
+    "partition": {"type": "integer", "minimum": 0, "maximum": limits.TOPIC_PARTITIONS - 1},
 }
 _ETAG: Final = {"type": "string", "pattern": '^"[0-9]+(-gzip|-deflate)?"$'}
 _TAG: Final = '"[0-9]{1,16}(-gzip|-deflate)?"'
@@ -53,8 +56,12 @@ _HEADERS: Final[dict[str, tuple[str, dict[str, Any]]]] = {
     "RateLimit-Policy": ("The rate", {"type": "string"}),
     "Retry-After": ("Seconds to wait", _COUNT),
     "WWW-Authenticate": ("The scheme of the credential", {"type": "string"}),
+    "X-JobD-End-Offset": ("The offset that the next record of the partition gets", _COUNT),
+    "X-JobD-From-Offset": ("Where this read begins; skip the records below it", _COUNT),
+    "X-JobD-Next-Offset": ("Where the next read begins", _COUNT),
     "X-JobD-Revision": ("The revision that the answer shows, or holds at", _COUNT),
     "X-JobD-Stale": ("Milliseconds since this node last heard a majority of the voters", _COUNT),
+    "X-JobD-Start-Offset": ("The first offset that the partition still has", _COUNT),
     "X-Request-ID": ("The request's id, also in the node's log", {"type": "string"}),
 }
 _SENT: Final[dict[str, tuple[str, dict[str, Any]]]] = {

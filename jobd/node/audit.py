@@ -22,7 +22,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from actors import addresses, limits
-from actors.core.audit import WINDOW_MS, AuditDraft, AuditRecord, Head, Refusals, Verdict
+from actors.core.audit import WINDOW_MS, AuditDraft, AuditRecord, Frequent, Head, Refusals, Verdict
 from actors.core.audit_port import AuditLog, AuditPage
 from actors.core.view import View
 from actors.errors import Busy, JobdError, ReadOnly
@@ -47,6 +47,7 @@ class NodeAudit:
         self._clock = clock
         self._waiting: deque[AuditDraft] = deque()
         self._refusals = Refusals()
+        self._frequent = Frequent()
         self._failure = ""  # why the last batch was not written
         self._writing: asyncio.Task[None] | None = None
         self._window: asyncio.TimerHandle | None = None
@@ -71,9 +72,11 @@ class NodeAudit:
 
     def deny(self, draft: AuditDraft) -> None:
         """Record a refusal; repeats are counted, and dropped where there is no room."""
-        self._note_refusals(self._refusals.take(draft))
-        if self._window is None:
-            self._end_window_later()
+        self._note_counted(self._refusals.take(draft))
+
+    def count(self, draft: AuditDraft) -> None:
+        """Record what is done many times a second; repeats are counted."""
+        self._note_counted(self._frequent.take(draft))
 
     def own(self, operation: str, subject: str) -> AuditDraft:
         """Return the draft of what the node does by itself."""
@@ -87,20 +90,17 @@ class NodeAudit:
             door="node",
         )
 
-    def _note_refusals(self, drafts: list[AuditDraft]) -> None:
+    def _note_counted(self, drafts: list[AuditDraft]) -> None:
         for draft in drafts:
             if len(self._waiting) < limits.AUDIT_QUEUE:
                 self.note(draft)
+        if self._window is None and (self._refusals.is_open or self._frequent.is_open):
+            loop = asyncio.get_running_loop()
+            self._window = loop.call_later(WINDOW_MS / 1000, self._end_window)
 
-    def _end_window_later(self) -> None:
-        loop = asyncio.get_running_loop()
-        self._window = loop.call_later(WINDOW_MS / 1000, self._end_window)
-
-    def _end_window(self) -> None:
-        self._window = None
-        self._note_refusals(self._refusals.end(self._clock.now_ms()))
-        if self._refusals.is_open:
-            self._end_window_later()
+    def _end_window(self, ahead_ms: int = 0) -> None:
+        self._window, now_ms = None, self._clock.now_ms() + ahead_ms
+        self._note_counted(self._refusals.end(now_ms) + self._frequent.end(now_ms))
 
     async def _write(self) -> None:
         """Hand over what waits; what comes meanwhile is the next batch."""
@@ -123,7 +123,7 @@ class NodeAudit:
         """Write what waits, if that takes no longer."""
         if self._window is not None:
             self._window.cancel()
-        self._note_refusals(self._refusals.end(self._clock.now_ms() + WINDOW_MS))
+        self._end_window(WINDOW_MS)
         if self._writing is not None:
             with suppress(TimeoutError):
                 await asyncio.wait_for(self._writing, within_s)

@@ -34,9 +34,11 @@ __all__ = [
     "encode",
     "header",
     "headers",
+    "is_compressed",
     "is_intact",
     "partition_of",
     "placed",
+    "unpacked",
     "with_id",
     "with_records",
 ]
@@ -117,6 +119,16 @@ def is_intact(batches: bytes, at: int = 0) -> bool:
     if magic != _MAGIC or not at + HEADER_BYTES <= end <= len(batches):
         return False
     return bool(google_crc32c.value(batches[at + _FRAME.size : end]) == crc)
+
+
+def is_compressed(batches: bytes, at: int = 0) -> bool:
+    """Return whether the records of the batch that begins at this byte are compressed."""
+    return bool(_COVERED.unpack_from(batches, at + _FRAME.size)[0] == _GZIP)
+
+
+def unpacked(batch: bytes) -> bytes:
+    """Return the bytes of the records of one checked batch."""
+    return _unpacked(batch[HEADER_BYTES:], _GZIP if is_compressed(batch) else 0)
 
 
 def placed(batch: bytes, base: int, epoch: int) -> bytes:

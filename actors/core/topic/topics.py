@@ -1,20 +1,23 @@
-"""Making and deleting a topic."""
+"""Making, changing and deleting a topic."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from msgspec.structs import replace
 
 from actors import limits
 from actors.core.homes import ranked, ranks
 from actors.core.store.txn import Txn, absent, at
-from actors.core.view import View
-from actors.errors import Busy, NotFound
+from actors.core.view import Entry, View
+from actors.errors import Busy, Conflict, NotFound
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.event import EventDraft
 from actors.model.topic import Grant, Topic
 
-__all__ = ["create_topic", "delete_topic", "find_topic"]
+__all__ = ["change_topic", "create_topic", "delete_topic", "find_topic", "new_topic"]
 
 
 def find_topic(view: View, name: str) -> Topic:
@@ -27,6 +30,12 @@ def find_topic(view: View, name: str) -> Topic:
         )
     topic: Topic = entry.noun
     return topic
+
+
+def new_topic(id_: str, settings: Mapping[str, Any], now_ms: int) -> Topic:
+    """Return a topic with these fields. By default a compacted one has no retention."""
+    topic = Topic(id_, 1, now_ms)
+    return replace(replace(topic, retention_ms=0) if settings.get("compact") else topic, **settings)
 
 
 def create_topic(view: View, voters: Sequence[str], name: str, topic: Topic) -> Txn:
@@ -55,6 +64,24 @@ def create_topic(view: View, voters: Sequence[str], name: str, topic: Topic) -> 
         ops.append((keys.partition(partition), encode(grant)))
     told = EventDraft("jobd:stream:created", key, {"topic": name, "partitions": topic.partitions})
     return Txn((absent(key),), tuple(ops), (told,), now_ms=topic.created_ms)
+
+
+def change_topic(name: str, entry: Entry, settings: Mapping[str, Any], now_ms: int) -> Txn | None:
+    """Return the transaction that sets these fields of a topic, None if it has them.
+
+    Raises Conflict for another number of partitions.
+    """
+    topic: Topic = entry.noun
+    changed, key = replace(topic, **settings), keys.topic(name)
+    if changed.partitions != topic.partitions:
+        raise Conflict(
+            f"the number of partitions can't change: the topic {name} has {topic.partitions}",
+            remedy="make another topic: with another number, keys would go to other partitions",
+        )
+    if changed == topic:
+        return None
+    told = EventDraft("jobd:stream:changed", key, {"topic": name})
+    return Txn((at(key, entry.revision),), ((key, encode(changed)),), (told,), now_ms=now_ms)
 
 
 def delete_topic(view: View, name: str, now_ms: int) -> Txn:

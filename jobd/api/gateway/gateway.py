@@ -50,6 +50,7 @@ from jobd.api.gateway.registrations import Registrations
 from jobd.api.gateway.repeats import Repeats
 from jobd.api.gateway.schedules import Schedules
 from jobd.api.gateway.secrets import Secrets
+from jobd.api.gateway.topics import Topics
 from jobd.api.gateway.webhooks import Webhooks
 from jobd.api.gateway.writer import Writer, check_place, deletion
 
@@ -97,6 +98,7 @@ class Gateway:
         self.pipelines = Pipelines(repeats, reads.wait)
         self.logins = Logins(repeats)
         self.broadcasts = Broadcasts(repeats, reads, secrets.check, peers, own.rooms)
+        self.topics = Topics(repeats, host, peers, contact)
         self.barrier = writer.barrier
         self.strangers_barrier = StrangersBarrier(writer.barrier).wait
         self.submit_job = jobs.submit

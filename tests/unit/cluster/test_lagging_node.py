@@ -16,7 +16,7 @@ from actors.core import dag
 from actors.core.job import accept
 from actors.core.session import open_session
 from actors.core.store.txn import Txn
-from actors.errors import InvalidSpec, NotFound, PreconditionFailed, Unauthenticated
+from actors.errors import InvalidInput, InvalidSpec, NotFound, PreconditionFailed, Unauthenticated
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.event import Event
@@ -308,6 +308,43 @@ async def receive_webhook(a: Node, b: Node) -> None:
     assert (await b.ask("receive_webhook", b'{"n": 1}', path="in")).value.result == "emitted"
     await a.ask("put_trigger", EMITS, name="t")
     assert (await b.ask("receive_webhook", b'{"n": 2}', path="in")).value.result == "emitted"
+
+
+# -- topics
+
+
+async def topic_made(node: Node, partitions: int = 1) -> None:
+    await node.ask("put_topic", {"partitions": partitions}, topic="t")
+
+
+@case
+async def put_topic(a: Node, b: Node) -> None:
+    """What it was before is a change, though this node has not seen the one in between."""
+    await topic_made(a)
+    b.replica.catch_up()
+    await a.ask("put_topic", {"compact": True}, topic="t")
+    await b.ask("put_topic", {"compact": False}, topic="t")
+    assert not seen(a, keys.topic("t")).compact
+
+
+@case
+async def delete_topic(a: Node, b: Node) -> None:
+    await topic_made(a)
+    await b.ask("delete_topic", topic="t")
+    assert seen(a, keys.topic("t")) is None
+
+
+@case
+async def produce_records(a: Node, b: Node) -> None:
+    """The topic is found: what is refused is the record."""
+    await topic_made(a)
+    await refused(b.ask("produce_records", {"records": [{}]}, topic="t"), InvalidInput)
+
+
+@case
+async def produce_batch(a: Node, b: Node) -> None:
+    await topic_made(a)
+    await refused(b.ask("produce_batch", b"no batch", topic="t"), InvalidInput)
 
 
 # -- values, secrets and tokens

@@ -34,7 +34,7 @@ class MemoryAudit:
         lines, self._chain.head = self._chain.extend([draft])
         self.lines += lines.splitlines()
 
-    deny = note
+    deny = count = note
 
     async def read(
         self, before: int, limit: int, wanted: Callable[[AuditRecord], bool]

@@ -51,7 +51,13 @@ def produced(text: bytes) -> Record:
     ids=lambda each: str(each)[:20],
 )
 def test_a_value_is_in_exactly_one_field(value: bytes | None, field: dict[str, Any]) -> None:
-    place = {"partition": 2, "offset": 7, "timestamp": 5, "key": None, "headers": {}}
+    place: dict[str, Any] = {
+        "partition": 2,
+        "offset": 7,
+        "timestamp": 5,
+        "key": None,
+        "headers": {},
+    }
     assert shown(Record(7, 5, None, value)) == place | field
 
 

@@ -1,0 +1,374 @@
+"""Handlers of records: produce and read them as JSON, or as the batches that are stored."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+from typing import Annotated, Any, Final, NamedTuple, TypeVar
+
+import msgspec
+from msgspec import Meta
+
+from actors import limits
+from actors.core.topic import batch
+from actors.core.topic.batch import Record
+from actors.core.topic.intake import admitted, split
+from actors.core.topic.json_form import NewRecord, RecordView, view_of
+from actors.core.topic.requests import Fetched, Produced
+from actors.core.topic.start import check_partition
+from actors.core.topic.topics import find_topic
+from actors.errors import InvalidInput, NotFound
+from actors.model.topic import Topic
+from jobd.api.call import Call, Reply, once
+from jobd.api.catch_up import catch_up_of_request
+from jobd.api.gateway import Written
+from jobd.api.kv import BYTES
+from jobd.api.query import (
+    ChangeQuery,
+    Number,
+    ReadQuery,
+    Since,
+    Wait,
+    moment_or_ago,
+    wait_seconds,
+)
+from jobd.api.reading import beside_loop
+from jobd.api.route import Route, decode_body
+from jobd.api.submitter import submitter_of
+
+__all__ = [
+    "END",
+    "FROM",
+    "NEXT",
+    "ROUTES",
+    "START",
+    "Page",
+    "Partition",
+    "Placed",
+    "PlacedBatch",
+    "PlacedRecords",
+    "RecordPage",
+    "read_page",
+    "topic_of",
+]
+
+T = TypeVar("T")
+
+FROM: Final = "X-JobD-From-Offset"
+NEXT: Final = "X-JobD-Next-Offset"
+START: Final = "X-JobD-Start-Offset"
+END: Final = "X-JobD-End-Offset"
+_ON_LOOP_BYTES: Final = 256 * 1024
+_ON_LOOP_RECORDS: Final = 2_000  # some five milliseconds
+
+Partition = Annotated[int, Meta(ge=0, lt=limits.TOPIC_PARTITIONS)]
+
+
+class RecordsBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """Records to produce."""
+
+    records: Annotated[list[NewRecord], Meta(min_length=1, max_length=limits.TOPIC_BATCH_RECORDS)]
+
+
+class Placed(msgspec.Struct, frozen=True, gc=False):
+    """Where a record is."""
+
+    partition: int
+    offset: int
+
+
+class PlacedRecords(msgspec.Struct, frozen=True):
+    """Where the records of a request are, in its order."""
+
+    items: list[Placed]
+
+
+class PlacedBatch(msgspec.Struct, frozen=True):
+    """The records of a batch are at the offsets from `offset` up to `end`."""
+
+    partition: int
+    offset: int
+    end: int
+
+
+class BatchQuery(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """With `topic_id`, a topic that was deleted and made again is not found."""
+
+    partition: Partition = 0
+    topic_id: str | None = None
+
+
+class FromQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """From `offset` on, or from the first record `since` a moment or so long ago (`10m`).
+
+    Without either, or below the partition's start, from its start. Where there is no record yet,
+    the answer waits for one for up to `wait`.
+    """
+
+    offset: Number | None = None
+    since: Since | None = None
+    wait: Wait | None = None
+
+
+class RecordQuery(FromQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """A page has at most `limit` records, and ends early after 1 MiB."""
+
+    limit: Annotated[int, Meta(ge=1, le=limits.TOPIC_PAGE_RECORDS)] = 100
+
+
+class FetchQuery(FromQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """With `topic_id`, a topic that was deleted and made again is not found."""
+
+    partition: Partition = 0
+    topic_id: str | None = None
+    max_bytes: Annotated[int, Meta(ge=1, le=limits.TOPIC_BATCH_BYTES)] = limits.TOPIC_BATCH_BYTES
+
+
+class RecordPage(msgspec.Struct, frozen=True):
+    """Records in order. The next page begins at `next_offset`; all is read when that is `end`.
+
+    `start` and `end` are the partition's. Some offsets between them may have no record.
+    """
+
+    items: list[RecordView]
+    next_offset: int
+    start: int
+    end: int
+
+
+class Page(NamedTuple):
+    """Records, and the offset behind them."""
+
+    records: list[Record]
+    next: int
+
+
+def topic_of(call: Call[Any, Any], topic_id: str | None = None) -> Topic:
+    """Return the topic of the path, if it is the one of this id. Raises NotFound."""
+    name = call.path("topic")
+    topic = find_topic(call.gateway.view, name)
+    if topic_id not in (None, topic.id):
+        raise NotFound(f"the topic {name!r} was deleted; another one has its name now")
+    return topic
+
+
+# -- producing
+
+
+async def produce_records(call: Call[ChangeQuery, bytes]) -> Reply:
+    """Produce records. The answer comes when they are on the disks of a majority of their copies.
+
+    A record goes to the partition that it names, else to that of its key (murmur2, as in Kafka);
+    the others of a request all go to one. The records for one partition are appended together and
+    in order, and take at most 1 MiB. A request for several partitions is not atomic: after
+    `outcome_unknown` some may have theirs, and the same body under the same Idempotency-Key adds
+    only what is missing.
+    """
+    topic, cause = topic_of(call), await submitter_of(call)
+    is_small = len(call.body) <= _ON_LOOP_BYTES
+    body: RecordsBody = await _done(partial(_records_body, call.body), is_small)
+    repeat = _Repeat.of(call)
+    work = partial(split, topic, body.records, repeat.id, cause, call.clock())
+    batches, partitions = await _done(work, is_small and len(body.records) <= _ON_LOOP_RECORDS)
+    produced = await _produce(call, topic, batches, repeat)
+    offsets = {number: iter(range(each.base, each.end)) for number, each in produced.items()}
+    items = [Placed(number, next(offsets[number])) for number in partitions]
+    return _reply(call, repeat, produced, PlacedRecords(items))
+
+
+async def produce_batch(call: Call[BatchQuery, bytes]) -> Reply:
+    """Produce one RecordBatch v2, plain or with gzip, to a partition. It is stored as it comes."""
+    topic, number = topic_of(call, call.query.topic_id), call.query.partition
+    check_partition(topic, number)
+    cause, repeat = await submitter_of(call), _Repeat.of(call)
+    checked = await _done(partial(admitted, call.body, cause), _is_light(call.body))
+    produced = await _produce(call, topic, {number: checked}, repeat)
+    placed = PlacedBatch(number, produced[number].base, produced[number].end)
+    return _reply(call, repeat, produced, placed)
+
+
+class _Repeat(NamedTuple):
+    """What a repeat of a request is known by: its key, that key with its token, and its body."""
+
+    key: str
+    id: str
+    fingerprint: bytes
+
+    @classmethod
+    def of(cls, call: Call[Any, bytes]) -> _Repeat:
+        owner, key, body_hash = call.request_key("produce")
+        if key is None and (script := catch_up_of_request().script) is not None:
+            key = f"{script.attempt}/{script.fence}/{script.call}"
+        key = key or call.gateway.topics.new_id()
+        return cls(key, f"{owner} {key}", body_hash.encode())
+
+
+async def _produce(
+    call: Call[Any, bytes], topic: Topic, batches: dict[int, bytes], repeat: _Repeat
+) -> dict[int, Produced]:
+    known = {n: batch.with_id(each, repeat.id, repeat.fingerprint) for n, each in batches.items()}
+    return await call.gateway.topics.produce(topic, known, repeat.key)
+
+
+def _reply(
+    call: Call[Any, bytes], repeat: _Repeat, produced: dict[int, Produced], value: Any
+) -> Reply:
+    is_repeat = all(each.is_repeat for each in produced.values())
+    return once(Written(call.gateway.view.revision, is_repeat, repeat.key), value)
+
+
+def _records_body(body: bytes) -> RecordsBody:
+    try:
+        body.decode()  # `data` is taken as it is, and its strings are not looked at
+    except UnicodeDecodeError as error:
+        raise InvalidInput(f"the body is not UTF-8 at byte {error.start}") from None
+    records: RecordsBody = decode_body(RecordsBody, body)
+    return records
+
+
+# -- reading
+
+
+async def list_records(call: Call[RecordQuery, None]) -> Reply:
+    """Read the records of a partition in order. Only acknowledged records are seen."""
+    text = call.path("partition")
+    if not (text.isascii() and text.isdecimal() and len(text) < 10):
+        raise InvalidInput(f"a partition is a number from 0 on, not {text[:40]!r}")
+    number = int(text)
+    offset, fetched = await _fetch(call, topic_of(call), number, limits.TOPIC_BATCH_BYTES)
+
+    def shown(page: Page) -> RecordPage:
+        items = [view_of(number, record) for record in page.records]
+        return RecordPage(items, page.next, fetched.start, fetched.end)
+
+    return Reply(await read_page(fetched, offset, call.query.limit, shown))
+
+
+async def fetch_batches(call: Call[FetchQuery, None]) -> Reply:
+    """Read whole batches (RecordBatch v2) of a partition, as they are stored.
+
+    They take at most `max_bytes`, but there is at least one if there is a record. The first may
+    have records below the offset. The headers say where this read and the next begin, and where
+    the partition starts and ends.
+    """
+    query = call.query
+    offset, fetched = await _fetch(
+        call, topic_of(call, query.topic_id), query.partition, query.max_bytes
+    )
+    offsets = {FROM: offset, NEXT: fetched.next, START: fetched.start, END: fetched.end}
+    return Reply(fetched.batches, headers={name: str(at) for name, at in offsets.items()})
+
+
+async def _fetch(
+    call: Call[Any, None], topic: Topic, number: int, max_bytes: int
+) -> tuple[int, Fetched]:
+    """Return the offset at which the read begins, and what is there."""
+    query: FromQuery = call.query
+    check_partition(topic, number)
+    topics, partition = call.gateway.topics, topic.partition_id(number)
+    offset, wait_s = query.offset or 0, wait_seconds(query.wait or "0")
+    if query.since is not None:
+        if query.offset is not None:
+            raise InvalidInput("offset does not go with since", remedy="Give one of them.")
+        since_ms = moment_or_ago("since", query.since, call.clock())
+        offset = await topics.offset_at(partition, max(since_ms, 0))
+    fetched = await topics.fetch(partition, offset, max_bytes=max_bytes, wait_s=wait_s)
+    return max(offset, fetched.start), fetched
+
+
+async def read_page(fetched: Fetched, offset: int, limit: int, use: Callable[[Page], T]) -> T:
+    """Return what a function makes of the first records that were fetched from an offset on.
+
+    Raises Busy, Corrupt.
+    """
+    return await _done(lambda: use(_page(fetched, offset, limit)), _is_light(fetched.batches))
+
+
+def _page(fetched: Fetched, offset: int, limit: int) -> Page:
+    """Decode batch by batch: a few compressed ones may hold more than a page should."""
+    offset = max(offset, fetched.start)
+    records: list[Record] = []
+    at = size_bytes = 0
+    for header in batch.headers(fetched.batches):
+        one, at = fetched.batches[at : at + header.size], at + header.size
+        records += batch.decode(one, offset, limit - len(records))
+        size_bytes += len(batch.unpacked(one))
+        if records and (len(records) == limit or size_bytes >= limits.TOPIC_BATCH_BYTES):
+            return Page(records, records[-1].offset + 1)
+    return Page(records, fetched.next)
+
+
+# -- keeping the loop free
+
+
+def _is_light(batches: bytes) -> bool:
+    """Return whether it takes little to go through the records of these batches."""
+    if len(batches) > _ON_LOOP_BYTES:
+        return False
+    at = records = 0
+    while at + batch.HEADER_BYTES <= len(batches):
+        header = batch.header(batches, at)
+        records += max(header.count, 1)
+        if records > _ON_LOOP_RECORDS or batch.is_compressed(batches, at):
+            return False
+        at += max(header.size, batch.HEADER_BYTES)
+    return True
+
+
+async def _done(work: Callable[[], T], is_light: bool) -> T:
+    return work() if is_light else await beside_loop(work)
+
+
+ROUTES: Final = (
+    Route(
+        "POST",
+        "/streams/{topic}/records",
+        "write",
+        produce_records,
+        "Produce records",
+        body=RecordsBody,
+        reads_body=True,
+        example={"records": [{"key": "customer-7", "data": {"orderId": 1}}]},
+        returns=PlacedRecords,
+        status=201,
+        repeatable=True,
+        counted=True,
+    ),
+    Route(
+        "GET",
+        "/streams/{topic}/partitions/{partition}/records",
+        "read",
+        list_records,
+        "Read the records of a partition",
+        query=RecordQuery,
+        returns=RecordPage,
+        errors=("corrupt",),
+    ),
+    Route(
+        "POST",
+        "/streams/{topic}/batches",
+        "write",
+        produce_batch,
+        "Produce a batch of records as it is stored",
+        query=BatchQuery,
+        body=bytes,
+        accepts=(BYTES,),
+        body_limit="TOPIC_BATCH_BYTES",
+        returns=PlacedBatch,
+        status=201,
+        repeatable=True,
+        counted=True,
+    ),
+    Route(
+        "GET",
+        "/streams/{topic}/batches",
+        "read",
+        fetch_batches,
+        "Read batches of records as they are stored",
+        query=FetchQuery,
+        returns=bytes,
+        produces=BYTES,
+        headers=(FROM, NEXT, START, END),
+        errors=("corrupt",),
+    ),
+)

@@ -1,0 +1,277 @@
+"""Handlers of /streams: topics, their settings and how their partitions are."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from itertools import islice
+from typing import Annotated, Any, Final
+
+import msgspec
+from msgspec import Meta
+
+from actors import limits
+from actors.core.spec.quantity import DURATION_PATTERN, SIZE_PATTERN, duration_ms, size
+from actors.core.topic.requests import Describe, Described
+from actors.core.topic.topics import find_topic
+from actors.core.view import Entry, View
+from actors.errors import InvalidInput
+from actors.model import keys
+from actors.model.ids import TOPIC_RE
+from actors.model.topic import Grant, Topic
+from jobd.api.call import Call, Reply
+from jobd.api.cursor import page_of
+from jobd.api.query import ChangeQuery, ListQuery, ReadQuery
+from jobd.api.route import Route
+from jobd.api.stamp import Stamp, stamp
+
+__all__ = ["ROUTES", "PartitionView", "TopicDetail", "TopicPage", "TopicSettings", "TopicView"]
+
+UNLIMITED: Final = "unlimited"
+Retention = Annotated[str, Meta(extra_json_schema={"pattern": f"^{UNLIMITED}$|{DURATION_PATTERN}"})]
+Size = Annotated[str, Meta(extra_json_schema={"pattern": f"^{UNLIMITED}$|{SIZE_PATTERN}"})]
+
+
+class TopicQuery(ListQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """Topics whose names begin with `prefix`."""
+
+    prefix: str = ""
+
+
+class TopicBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """The settings of a topic. What is left out stays as it is, or has its default in a new one.
+
+    `partitions` (1) can't change. `retention` (`7d`; `unlimited` with `compact`) is how long
+    records are kept, `retention_size` (`unlimited`) how much of each partition. `compact` keeps
+    only the last record of each key. `allow_loops` lets jobs consume records however many jobs led
+    to them.
+    """
+
+    partitions: Annotated[int, Meta(ge=1, le=limits.TOPIC_PARTITIONS)] | None = None
+    retention: Retention | None = None
+    retention_size: Size | None = None
+    compact: bool | None = None
+    allow_loops: bool | None = None
+
+
+class TopicSettings(msgspec.Struct, frozen=True, kw_only=True):
+    """A topic. `id` tells it from a deleted one of its name. A retention of null has no limit."""
+
+    name: str
+    id: str
+    revision: int
+    created_at: Stamp
+    partition_count: int
+    retention_ms: int | None
+    retention_bytes: int | None
+    compact: bool
+    allow_loops: bool
+
+
+class TopicView(TopicSettings, frozen=True, kw_only=True):
+    """A topic with what its partitions hold, but for those that are `unavailable` just now."""
+
+    records: int
+    size_bytes: int
+    unavailable: int
+
+
+class TopicPage(msgspec.Struct, frozen=True):
+    """Topics by name."""
+
+    items: list[TopicView]
+    next_cursor: str | None
+
+
+class PartitionView(msgspec.Struct, frozen=True, kw_only=True):
+    """A partition with its offsets from `start` up to `end`; nodes are given by their ids.
+
+    While it is not `available`, only its owner and its copies are known.
+    """
+
+    partition: int
+    owner: str
+    copies: tuple[str, ...]
+    available: bool
+    in_sync: tuple[str, ...] = ()
+    start: int | None = None
+    end: int | None = None
+    records: int | None = None
+    size_bytes: int | None = None
+
+
+class TopicDetail(TopicView, frozen=True, kw_only=True):
+    """A topic with each of its partitions."""
+
+    partitions: list[PartitionView]
+
+
+async def list_topics(call: Call[TopicQuery, None]) -> Reply:
+    """List the topics. A partition that doesn't answer within a second counts as unavailable."""
+    found, cursor = page_of(call, keys.topic(""), _settings, prefix=call.query.prefix)
+    topics = [find_topic(call.gateway.view, each.name) for each in found]
+    asked = [request for topic in topics for request in _questions(topic)]
+    answers = iter(await call.gateway.topics.describe(asked))
+    items = [
+        TopicView(**_fields(each, list(islice(answers, each.partition_count)))) for each in found
+    ]
+    return Reply(TopicPage(items, cursor))
+
+
+async def get_topic(call: Call[ReadQuery, None]) -> Reply:
+    """Return a topic with its partitions; one that is silent for a second is unavailable."""
+    name, view = call.path("topic"), call.gateway.view
+    topic, settings = find_topic(view, name), _settings_of(view, name)
+    grants = [entry.noun for _, entry in view.scan(keys.partition(topic.id))]
+    answers = await call.gateway.topics.describe(_questions(topic))
+    partitions = [_partition(n, grants[n], answer) for n, answer in enumerate(answers)]
+    return Reply(TopicDetail(**_fields(settings, answers), partitions=partitions))
+
+
+async def put_topic(call: Call[ChangeQuery, TopicBody]) -> Reply:
+    """Make a topic (201), or change the settings that the body names (200).
+
+    `If-Match` and `If-None-Match: *` make it conditional.
+    """
+    name, body = call.path("topic"), call.body
+    if not TOPIC_RE.fullmatch(name):
+        raise InvalidInput(
+            f"{name[:80]!r} is not a valid name for a topic, such as orders.created",
+            remedy="Take up to 200 lower-case letters, digits, dots, dashes and underscores.",
+        )
+    settings = {
+        "partitions": body.partitions,
+        "retention_ms": _retention_ms(body.retention),
+        "retention_bytes": _retention_bytes(body.retention_size),
+        "compact": body.compact,
+        "allow_loops": body.allow_loops,
+    }
+    is_new = await call.gateway.topics.put(
+        name,
+        {field: value for field, value in settings.items() if value is not None},
+        if_match=call.if_match,
+        if_none_match=call.if_none_match,
+    )
+    shown = _settings_of(call.gateway.view, name)
+    return Reply(shown, status=201 if is_new else 200, etag=shown.revision)
+
+
+async def delete_topic(call: Call[ChangeQuery, None]) -> Reply:
+    """Delete a topic with all its records. `If-Match` makes it conditional."""
+    revision = await call.gateway.topics.delete(call.path("topic"), if_match=call.if_match)
+    return Reply(revision=revision)
+
+
+def _retention_ms(text: str | None) -> int | None:
+    if text is None:
+        return None
+    ms = duration_ms(text)
+    if text != UNLIMITED and not 0 < (ms or 0) <= limits.DURATION_MS:
+        wanted = f"{UNLIMITED}, or a duration from 1ms to ten years such as 7d"
+        raise InvalidInput(f"retention must be {wanted}, not {text[:40]!r}")
+    return ms or 0
+
+
+def _retention_bytes(text: str | None) -> int | None:
+    if text is None:
+        return None
+    size_bytes = size(text)
+    if text != UNLIMITED and not 0 < (size_bytes or 0) < 2**53:
+        wanted = f"{UNLIMITED}, or a size from 1B to 9000TB such as 10GiB"
+        raise InvalidInput(f"retention_size must be {wanted}, not {text[:40]!r}")
+    return size_bytes or 0
+
+
+def _questions(topic: Topic) -> list[Describe]:
+    return [Describe(topic.partition_id(number)) for number in range(topic.partitions)]
+
+
+def _settings_of(view: View, name: str) -> TopicSettings:
+    find_topic(view, name)
+    entry = view.get(keys.topic(name))
+    assert entry is not None, "it was found"
+    return _settings(name, entry)
+
+
+def _settings(name: str, entry: Entry) -> TopicSettings:
+    topic: Topic = entry.noun
+    return TopicSettings(
+        name=name,
+        id=topic.id,
+        revision=entry.revision,
+        created_at=stamp(topic.created_ms),
+        partition_count=topic.partitions,
+        retention_ms=topic.retention_ms or None,
+        retention_bytes=topic.retention_bytes or None,
+        compact=topic.compact,
+        allow_loops=topic.allow_loops,
+    )
+
+
+def _fields(settings: TopicSettings, answers: Sequence[Described | None]) -> dict[str, Any]:
+    """Return the fields of a TopicView."""
+    known = [answer for answer in answers if answer is not None]
+    return msgspec.structs.asdict(settings) | {
+        "records": sum(answer.records for answer in known),
+        "size_bytes": sum(answer.size_bytes for answer in known),
+        "unavailable": len(answers) - len(known),
+    }
+
+
+def _partition(number: int, grant: Grant, answer: Described | None) -> PartitionView:
+    shown = PartitionView(partition=number, owner=grant.owner, copies=grant.nodes, available=False)
+    if answer is None:
+        return shown
+    return msgspec.structs.replace(
+        shown,
+        available=True,
+        in_sync=answer.in_sync,
+        start=answer.start,
+        end=answer.end,
+        records=answer.records,
+        size_bytes=answer.size_bytes,
+    )
+
+
+ROUTES: Final = (
+    Route(
+        "GET",
+        "/streams",
+        "read",
+        list_topics,
+        "List the topics",
+        query=TopicQuery,
+        returns=TopicPage,
+    ),
+    Route(
+        "GET",
+        "/streams/{topic}",
+        "read",
+        get_topic,
+        "Get a topic with its partitions",
+        query=ReadQuery,
+        returns=TopicDetail,
+    ),
+    Route(
+        "PUT",
+        "/streams/{topic}",
+        "write",
+        put_topic,
+        "Make a topic, or change its settings",
+        body=TopicBody,
+        example={"partitions": 3, "retention": "7d"},
+        returns=TopicSettings,
+        others=(201,),
+        errors=("conflict",),
+        etag=True,
+        conditional=True,
+    ),
+    Route(
+        "DELETE",
+        "/streams/{topic}",
+        "write",
+        delete_topic,
+        "Delete a topic",
+        status=204,
+        conditional=True,
+    ),
+)

@@ -1,0 +1,284 @@
+"""jobctl stream: topics, and their records as JSON, one a line."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import islice
+from typing import IO, Any, Final
+
+import click
+import msgspec
+
+from actors import limits
+from jobd.cli.client import Client, Refused, path_of
+from jobd.cli.complete import TOPIC
+from jobd.cli.failure import USAGE, Failure
+from jobd.cli.output import (
+    Column,
+    age,
+    field_lines,
+    note,
+    output_option,
+    print_items,
+    print_lines,
+    print_one,
+    table_lines,
+)
+from jobd.cli.session import Session, pass_session
+from jobd.cli.stream_input import requests_of
+
+__all__ = ["stream"]
+
+_PARTITION: Final = click.IntRange(0, limits.TOPIC_PARTITIONS - 1)
+_UNITS_MS: Final = (("d", 86_400_000), ("h", 3_600_000), ("m", 60_000), ("s", 1_000), ("ms", 1))
+
+
+def _retention(item: dict[str, Any]) -> str:
+    ms, size_bytes = item["retention_ms"], item["retention_bytes"]
+    parts = [next(f"{ms // size}{unit}" for unit, size in _UNITS_MS if not ms % size)] if ms else []
+    parts += [f"{size_bytes}B"] if size_bytes else []
+    return ",".join(parts + ["compact"] * item["compact"]) or "unlimited"
+
+
+def _count(item: dict[str, Any]) -> str:
+    away = f" ({item['unavailable']} unavailable)" if item["unavailable"] else ""
+    return f"{item['partition_count']}{away}"
+
+
+def _number(title: str, field: str) -> Column:
+    return title, lambda item: "" if item[field] is None else str(item[field])
+
+
+_TOPICS: Final[tuple[Column, ...]] = (
+    ("NAME", lambda item: item["name"]),
+    ("PARTITIONS", _count),
+    _number("RECORDS", "records"),
+    _number("BYTES", "size_bytes"),
+    ("RETENTION", _retention),
+    ("AGE", lambda item: age(item["created_at"])),
+)
+
+
+class _Page(msgspec.Struct):
+    """A page of records, each as the node wrote it: no number in it is rounded."""
+
+    items: list[msgspec.Raw]
+    next_offset: int
+    end: int
+
+
+@click.group()
+def stream() -> None:
+    """Make topics; produce and read their records."""
+
+
+@stream.command("create")
+@click.argument("topic", type=TOPIC)
+@click.option(
+    "--partitions",
+    type=click.IntRange(1, limits.TOPIC_PARTITIONS),
+    help="How many partitions it has, for good.  [default: 1]",
+)
+@click.option(
+    "--retention",
+    metavar="DURATION",
+    help="How long records are kept, or unlimited.  [default: 7d; unlimited with --compact]",
+)
+@click.option(
+    "--retention-size", metavar="SIZE", help="How much of each partition is kept, or unlimited."
+)
+@click.option("--compact/--no-compact", default=None, help="Keep only the last record of each key.")
+@click.option(
+    "--allow-loops/--no-allow-loops",
+    default=None,
+    help="Let jobs consume records however many jobs led to them.",
+)
+@pass_session
+def create_topic(session: Session, /, topic: str, **settings: Any) -> None:
+    """Make a topic, or change the settings that are given."""
+    answer = session.client.request("PUT", path_of("stream", topic), body=settings)
+    note(f"stream/{topic} {'created' if answer.status == 201 else 'configured'}")
+
+
+@stream.command("list")
+@click.option("--prefix", default="", help="Only topics whose names begin with this.")
+@click.option("--limit", type=click.IntRange(1, 500), default=50, show_default=True)
+@click.option("--cursor", help="Continue from this cursor.")
+@output_option
+@pass_session
+def list_topics(session: Session, prefix: str, limit: int, cursor: str | None, form: str) -> None:
+    """List the topics."""
+    body = session.client.get("/streams", prefix=prefix, limit=limit, cursor=cursor)
+    print_items(form, body, kind="stream", columns=_TOPICS, key="name")
+
+
+@stream.command("get")
+@click.argument("topic", type=TOPIC)
+@output_option
+@pass_session
+def get_topic(session: Session, topic: str, form: str) -> None:
+    """Show a topic with its partitions."""
+    body = session.client.get(path_of("stream", topic))
+    if form not in ("table", "wide"):
+        print_one(form, body, name=f"stream/{topic}")
+        return
+    names = {node["id"]: node["name"] for node in session.client.get("/nodes")["items"]}
+
+    def named(nodes: Sequence[str]) -> str:
+        return ",".join(names.get(node, node) for node in nodes)
+
+    columns: list[Column] = [
+        _number("PARTITION", "partition"),
+        ("OWNER", lambda item: named([item["owner"]])),
+        ("COPIES", lambda item: named(item["copies"])),
+        ("IN SYNC", lambda item: named(item["in_sync"]) if item["available"] else "unavailable"),
+        *[_number(field.upper(), field) for field in ("start", "end", "records")],
+        _number("BYTES", "size_bytes"),
+    ]
+    partitions = body.pop("partitions")
+    print_lines([*field_lines(form, body), "", *table_lines(columns, partitions)])
+
+
+@stream.command("delete")
+@click.argument("topic", type=TOPIC)
+@click.option("--if-match", type=int, metavar="REVISION", help="Only if it is at this revision.")
+@pass_session
+def delete_topic(session: Session, topic: str, if_match: int | None) -> None:
+    """Delete a topic with all its records."""
+    headers = {} if if_match is None else {"If-Match": f'"{if_match}"'}
+    session.client.request("DELETE", path_of("stream", topic), headers=headers)
+    note(f"stream/{topic} deleted")
+
+
+@stream.command()
+@click.argument("topic", type=TOPIC)
+@click.argument("file", type=click.File("rb"), default="-")
+@click.option("--key", help="The key of all records: it picks their partition.")
+@click.option("--partition", type=_PARTITION, help="The partition of all records.")
+@click.option("--header", "headers", multiple=True, metavar="NAME=VALUE", help="Of all records.")
+@click.option(
+    "--records", "are_records", is_flag=True, help="A line is a whole record, as consume prints it."
+)
+@pass_session
+def produce(
+    session: Session,
+    topic: str,
+    file: IO[bytes],
+    key: str | None,
+    partition: int | None,
+    headers: tuple[str, ...],
+    are_records: bool,
+) -> None:
+    """Produce a record of each line of a file, or of stdin.
+
+    Lines are sent in batches as they come, each once also through a restart of the node. Empty
+    lines are passed over.
+    """
+    if are_records and (key is not None or partition is not None or headers):
+        raise Failure("--records does not go with --key, --partition or --header", exit_code=USAGE)
+    shared = None if are_records else {"key": key, "partition": partition, "headers": _of(headers)}
+    path, count = path_of("stream", topic), 0
+    if file.isatty():
+        session.client.get(path)
+        note("Type a record a line; Ctrl-D ends.")
+    try:
+        for records, body in requests_of(file, shared):
+            sent = {"Content-Type": "application/json"}
+            session.client.submit(f"{path}/records", body=body, headers=sent)
+            count += records
+    except (Failure, KeyboardInterrupt):
+        if count:
+            note(f"jobctl: the first {_records(count)} produced")
+        raise
+    if not count:
+        session.client.get(path)
+    note(f"{_records(count)} produced")
+
+
+@stream.command()
+@click.argument("topic", type=TOPIC)
+@click.option("--partition", "partitions", type=_PARTITION, multiple=True, help="Only these.")
+@click.option("--offset", type=click.IntRange(0), help="From this offset on, in each partition.")
+@click.option("--since", metavar="MOMENT|DURATION", help="From this moment on, or so long ago.")
+@click.option("--limit", type=click.IntRange(1), help="At most so many records.")
+@pass_session
+def consume(
+    session: Session,
+    topic: str,
+    partitions: tuple[int, ...],
+    offset: int | None,
+    since: str | None,
+    limit: int | None,
+) -> None:
+    """Print the records that a topic has, as JSON, one a line.
+
+    It reads one partition after the other to its end. `tail` follows a topic.
+    """
+    client, path = session.client, path_of("stream", topic)
+    for number in sorted(set(partitions)) or range(client.get(path)["partition_count"]):
+        records = f"{path}/partitions/{number}/records"
+        for page in _pages(client, records, {"offset": offset, "since": since}, limit):
+            click.echo(b"\n".join(page).decode())
+            if limit is not None and not (limit := limit - len(page)):
+                return
+
+
+@stream.command()
+@click.argument("topic", type=TOPIC)
+@click.option("--partition", type=_PARTITION, multiple=True, help="Only these.")
+@click.option("--key", help="Only records with this key.")
+@click.option("--header", multiple=True, metavar="NAME=VALUE", help="Only with this header.")
+@click.option("--filter", multiple=True, metavar="PATH=VALUE", help="Only with this data.")
+@click.option(
+    "-n", "--last", type=click.IntRange(1, limits.LIST_ITEMS), help="Begin with the last so many."
+)
+@click.option("--since", metavar="MOMENT|DURATION", help="Begin at this moment, or so long ago.")
+@click.option("--limit", type=click.IntRange(1), help="End after so many records.")
+@pass_session
+def tail(session: Session, /, topic: str, limit: int | None, **query: Any) -> None:
+    """Follow a topic until Ctrl-C, and print its records as JSON, one a line."""
+    for line in islice(_tail(session.client, topic, query), limit):
+        click.echo(line)
+
+
+def _records(count: int) -> str:
+    return "1 record" if count == 1 else f"{count} records"
+
+
+def _of(headers: Sequence[str]) -> dict[str, list[str]]:
+    """Return the headers of NAME=VALUE texts."""
+    found: dict[str, list[str]] = {}
+    for text in headers:
+        name, equals, value = text.partition("=")
+        if not name or not equals:
+            raise Failure(f"--header takes NAME=VALUE, not {text!r}", exit_code=USAGE)
+        found.setdefault(name, []).append(value)
+    return found
+
+
+def _pages(
+    client: Client, path: str, query: dict[str, Any], limit: int | None
+) -> Iterator[list[msgspec.Raw]]:
+    """Yield the records of a partition until the end that it had at the first read."""
+    end = None
+    while True:
+        query["limit"] = min(limit or limits.TOPIC_PAGE_RECORDS, limits.TOPIC_PAGE_RECORDS)
+        page = msgspec.json.decode(client.read(path, query).body, type=_Page)
+        if page.items:
+            yield page.items
+        end = page.end if end is None else end
+        if page.next_offset >= end:
+            return
+        query, limit = {"offset": page.next_offset}, limit and limit - len(page.items)
+
+
+def _tail(client: Client, topic: str, query: dict[str, Any]) -> Iterator[str]:
+    for name, _, text in client.stream(f"{path_of('stream', topic)}/tail", query, parse=str):
+        if name == "record":
+            yield text
+        elif name == "gap":
+            told = "offsets {from} to {to} of partition {partition} are no longer kept"
+            note(f"jobctl: {told.format_map(msgspec.json.decode(text))}")
+        elif name == "problem":
+            problem = msgspec.json.decode(text)
+            raise Refused(problem["status"], problem)

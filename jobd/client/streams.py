@@ -1,0 +1,180 @@
+"""`client.streams`: topics and their records."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, NamedTuple, TypeVar
+
+import msgspec
+
+from actors import limits
+from actors.core.topic import batch
+from actors.core.topic.batch import Record
+from actors.core.topic.json_form import RecordView
+from jobd.api.message import ApiReply
+from jobd.api.topic_records import END, FROM, NEXT, START, Placed, PlacedRecords
+from jobd.api.topics import TopicDetail, TopicPage, TopicSettings, TopicView
+from jobd.client.flow import Items, mint_key, pages
+from jobd.client.follow import Follow, Gap
+from jobd.client.nodes import filters_of
+from jobd.client.operation import Operation, nothing, operation, read, reads_as, reads_items
+from jobd.client.verb import Section, listing, verb
+
+__all__ = ["Records", "Streams", "fetch_records", "get_topic"]
+
+C = TypeVar("C")
+
+
+class Records(NamedTuple):
+    """Records of a partition, in order. The next read begins at `next_offset`.
+
+    `start` and `end` are the partition's: all is read when `next_offset` is `end`.
+    """
+
+    records: list[Record]
+    next_offset: int
+    start: int
+    end: int
+
+
+def get_topic(topic: str) -> Operation[TopicDetail]:
+    """Return a topic with its partitions."""
+    return read("get_topic", reads_as(TopicDetail), params={"topic": topic})
+
+
+def fetch_records(
+    topic: str,
+    partition: int,
+    offset: int | None,
+    *,
+    since: str | None = None,
+    wait_s: float = 0.0,
+    max_bytes: int | None = None,
+    topic_id: str | None = None,
+) -> Operation[Records]:
+    """Read batches as they are stored, and decode them here."""
+
+    def decoded(reply: ApiReply) -> Records:
+        after, start, end = (int(reply.headers[name]) for name in (NEXT, START, END))
+        return Records(batch.decode(reply.body, int(reply.headers[FROM])), after, start, end)
+
+    query = {
+        "partition": partition,
+        "offset": offset,
+        "since": since,
+        "wait": f"{int(wait_s * 1_000)}ms" if wait_s else None,
+        "max_bytes": max_bytes,
+        "topic_id": topic_id,
+    }
+    return read("fetch_batches", decoded, params={"topic": topic}, query=query, takes_s=wait_s)
+
+
+class Streams(Section[C]):
+    """Topics: durable, partitioned logs of records."""
+
+    @verb
+    def create(
+        self,
+        topic: str,
+        *,
+        partitions: int | None = None,
+        retention: str | None = None,
+        retention_size: str | None = None,
+        compact: bool | None = None,
+        allow_loops: bool | None = None,
+    ) -> Operation[TopicSettings]:
+        """Make a topic, or change the settings that are given: `retention="30d"`.
+
+        Raises Conflict when it is there with another number of partitions.
+        """
+        settings = {
+            "partitions": partitions,
+            "retention": retention,
+            "retention_size": retention_size,
+            "compact": compact,
+            "allow_loops": allow_loops,
+        }
+        body = msgspec.json.encode(settings)
+        return operation("put_topic", reads_as(TopicSettings), params={"topic": topic}, body=body)
+
+    @verb
+    def get(self, topic: str) -> Operation[TopicDetail]:
+        """Return a topic with its partitions. Raises NotFound."""
+        return get_topic(topic)
+
+    @listing
+    def list(self, prefix: str = "") -> Items[TopicView]:
+        """Yield the topics by name."""
+        return pages("list_topics", TopicPage, query={"prefix": prefix})
+
+    @verb
+    def delete(self, topic: str) -> Operation[None]:
+        """Delete a topic with all its records. Raises NotFound."""
+        return operation("delete_topic", nothing, params={"topic": topic}, again="once")
+
+    @verb
+    def produce(
+        self,
+        topic: str,
+        records: Iterable[Mapping[str, Any] | RecordView],
+        *,
+        idempotency_key: str | None = None,
+    ) -> Operation[Sequence[Placed]]:
+        """Produce records such as `{"key": "a", "data": {"id": 1}}`, once; return their offsets.
+
+        They are durable when this returns. For many records, `producer` is faster.
+        """
+        return operation(
+            "produce_records",
+            reads_items(PlacedRecords),
+            params={"topic": topic},
+            body=msgspec.json.encode({"records": [*records]}),
+            key=mint_key(idempotency_key),
+        )
+
+    @verb
+    def fetch(
+        self,
+        topic: str,
+        partition: int = 0,
+        offset: int | None = None,
+        *,
+        since: str | None = None,
+        wait_s: float = 0.0,
+        max_bytes: int = limits.TOPIC_BATCH_BYTES,
+    ) -> Operation[Records]:
+        """Read records of a partition: from its start, an offset, or `since` a moment or `10m`.
+
+        Keys and values are bytes. Where there is no record yet it waits for up to `wait_s`.
+        """
+        return fetch_records(
+            topic, partition, offset, since=since, wait_s=wait_s, max_bytes=max_bytes
+        )
+
+    @listing
+    def tail(
+        self,
+        topic: str,
+        *,
+        partitions: Sequence[int] = (),
+        key: str | None = None,
+        headers: Mapping[str, str] | None = None,
+        where: Mapping[str, Any] | None = None,
+        last: int | None = None,
+        since: str | None = None,
+    ) -> Items[RecordView | Gap]:
+        """Yield records as they come; first the `last` so many, or those `since` a moment.
+
+        `where` has values that the data must have, by path. Nothing is lost when the link breaks; a
+        `Gap` stands for records that are no longer kept. Raises NotFound when the topic is deleted.
+        """
+        query = {
+            "partition": partitions,
+            "key": key,
+            "header": [f"{name}={value}" for name, value in (headers or {}).items()],
+            "filter": filters_of(where),
+            "last": last,
+            "since": since,
+        }
+        stream = operation("tail_topic", nothing, params={"topic": topic}, query=query)
+        yield Follow(stream, {"record": RecordView})
