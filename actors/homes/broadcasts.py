@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable
 from typing import ClassVar, Final
 
 import msgspec
 
-from actors import addresses, limits
+from actors import limits
 from actors.core import broadcast, buckets, job
 from actors.core.due import earliest
 from actors.core.history_port import ReduceQuery
@@ -18,8 +18,7 @@ from actors.core.store.txn import Txn
 from actors.core.view import Change, View
 from actors.homes.evicting_home import EvictingHome
 from actors.model import keys
-from actors.runtime import Context, Effect, Effects, Tell, handles
-from actors.store.replica_messages import Subscribe
+from actors.runtime import Context, Effects, handles
 
 __all__ = ["BroadcastHome", "QueryAnswer"]
 
@@ -55,9 +54,12 @@ class BroadcastHome(EvictingHome):
         self._query = query
         self._open: set[str] = set()
         self._queries: dict[str, broadcast.Queried | None] = {}  # None: under way
-        self._subscribed: tuple[str, ...] = self.follows
 
     # -- the feed
+
+    def needed(self) -> tuple[str, ...]:
+        """Follow jobs only while a broadcast is open."""
+        return self.follows if self._open else _WHILE_IDLE
 
     def rescan(self) -> Effects:
         """Derive everything from the state."""
@@ -112,14 +114,6 @@ class BroadcastHome(EvictingHome):
             self._queries[key] = None
             self._query(key, query)
         return None
-
-    def decide(self) -> Iterator[Effect]:
-        """Do what is due. Jobs wake this actor only while a broadcast is open."""
-        kinds = self.follows if self._open else _WHILE_IDLE
-        if kinds != self._subscribed:
-            self._subscribed = kinds
-            yield Tell(addresses.REPLICA, Subscribe(kinds))
-        yield from super().decide()
 
     @handles(QueryAnswer)
     def query_answered(self, message: QueryAnswer, context: Context) -> Effects:

@@ -208,9 +208,9 @@ class EventReader(Home):
 
     @handles(EventsCame)
     def events_came(self, message: EventsCame, context: Context) -> Effects:
-        """Read on."""
+        """Read on, if a record waits for events."""
         self._is_due = True
-        return self.decide()
+        return self.decide() if self._watching else None
 
     @handles(_ReadAgain)
     def read_again(self, message: _ReadAgain, context: Context) -> Effects:

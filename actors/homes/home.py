@@ -128,6 +128,7 @@ class Home(StoreActor):
 
     def decide(self) -> Iterator[Effect]:
         """Do what is due, and set the timer for what is next."""
+        yield from self.subscribe_again()
         now_ms = self.clock.now_ms()
         if self._turns.have_moved(now_ms):
             self.moved()

@@ -7,7 +7,7 @@ long ago and definitions that nothing refers to.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import ClassVar
+from typing import ClassVar, Final
 
 from sortedcontainers import SortedList
 
@@ -26,16 +26,19 @@ from actors.runtime import Context, Effect, Effects, Tell, handles
 
 __all__ = ["RunHome"]
 
+_WHILE_IDLE: Final = ("run", "step", "runslot", "definition", "session")
+
 
 class RunHome(EvictingHome):
     """One per node; a node alone is the home of all runs."""
 
     kinds: ClassVar = ("run/",)  # steps are looked at with their run
-    follows: ClassVar = ("run", "step", "job", "runslot", "definition", "session")
+    follows: ClassVar = (*_WHILE_IDLE, "job")
     _retention: dag.RunRetention
 
     def __init__(self, view: View, peers: Peers) -> None:
         super().__init__(view, peers, keys.run)
+        self._open: set[str] = set()
         self._changed: dict[str, list[str]] = {}  # run → its steps that changed
         self._has_moved = False  # since the last pass: what is found then is not a repair
         self._lines: dict[str, SortedList] = {}  # prefix of a limit's places → runs that wait
@@ -43,8 +46,13 @@ class RunHome(EvictingHome):
 
     # -- the feed
 
+    def needed(self) -> tuple[str, ...]:
+        """Follow jobs only while a run is open."""
+        return self.follows if self._open else _WHILE_IDLE
+
     def rescan(self) -> Effects:
         """Derive everything from the state."""
+        self._open.clear()
         self._changed.clear()
         self._lines.clear()
         self._line_of.clear()
@@ -80,6 +88,7 @@ class RunHome(EvictingHome):
         """Update what is derived from a run, which is new, has changed or is gone."""
         super().update(key)
         run_id, entry = keys.last(key), self.view.get(key)
+        self._open.discard(run_id)
         if entry is None:
             self.evicted(run_id)
             self._line_up(run_id, None)
@@ -87,6 +96,7 @@ class RunHome(EvictingHome):
         run: Run = entry.noun
         self._line_up(run_id, run)
         if run.state not in RUN_TERMINAL:
+            self._open.add(run_id)
             self._changed.setdefault(run_id, [])
             self._retention.hold(run_id, run.reuses)
             return

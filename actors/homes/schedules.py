@@ -20,6 +20,7 @@ from actors.runtime import Effects
 __all__ = ["ScheduleHome"]
 
 _STARTED: Final = ("job/", "run/")
+_WHILE_IDLE: Final = ("schedule", "session")
 
 
 class ScheduleHome(Home):
@@ -27,7 +28,7 @@ class ScheduleHome(Home):
 
     grows = True
     kinds: ClassVar = ("schedule/",)
-    follows: ClassVar = ("schedule", "job", "run", "session")
+    follows: ClassVar = (*_WHILE_IDLE, "job", "run")
     per_turn = 8  # a decision takes about 0.3 ms
     longest_timer_s = 5.0  # the wall clock may step, by a sleep too, and fires are to be on time
 
@@ -41,6 +42,10 @@ class ScheduleHome(Home):
         self._has_retimed = False
 
     # -- the feed
+
+    def needed(self) -> tuple[str, ...]:
+        """Follow jobs and runs only while a schedule waits for the end of one."""
+        return self.follows if self._waiting else _WHILE_IDLE
 
     def rescan(self) -> Effects:
         """Derive everything from the state."""

@@ -58,6 +58,7 @@ class StoreActor(LoopActor):
         super().__init__()
         self.view = view
         self._cursor = -1
+        self._subscribed = self.follows
         self._in_flight: dict[str, int | None] = {}  # entity → revision awaited from the feed
 
     # -- for subclasses
@@ -73,6 +74,10 @@ class StoreActor(LoopActor):
     def decide(self) -> Effects:
         """Return what is to be done now; called after every change and every answer."""
         raise NotImplementedError
+
+    def needed(self) -> tuple[str, ...]:
+        """Return the kinds of `follows` that matter now: commits of others don't wake it."""
+        return self.follows
 
     def decided(self, entity: str, result: Result) -> Effects:
         """Note the answer to a transaction; by default the feed says what matters."""
@@ -108,7 +113,7 @@ class StoreActor(LoopActor):
         """Read the changes after the cursor, and decide."""
         if self._cursor == self.view.revision:
             return
-        changes = self.view.changes(self._cursor, limits.FEED_TAKE, self.follows)
+        changes = self.view.changes(self._cursor, limits.FEED_TAKE, self.needed())
         if changes is None:
             yield from self._rescan()
         else:
@@ -121,6 +126,12 @@ class StoreActor(LoopActor):
             if full:
                 yield Tell(self.address, Nudge())
         yield from self.decide() or ()
+
+    def subscribe_again(self) -> Iterator[Effect]:
+        """Subscribe to what is `needed` now; the answer is a nudge, so no commit is missed."""
+        if (kinds := self.needed()) != self._subscribed:
+            self._subscribed = kinds
+            yield Tell(addresses.REPLICA, Subscribe(kinds))
 
     def _rescan(self) -> Iterator[Effect]:
         self._cursor = self.view.revision

@@ -17,6 +17,7 @@ from actors.model.event import Event, EventDraft
 from actors.store.replica import Nudge, SubmitTxn
 from tests.sim.cluster import host
 from tests.sim.cluster.nodes import Cluster
+from tests.sim.cluster.scenarios import _Cluster
 
 KEYS = [keys.kv("reminders", f"{i}") for i in range(20)]
 COMMIT_MS = 150
@@ -125,3 +126,19 @@ def test_a_lost_nudge_costs_time_only(world: World, monkeypatch: pytest.MonkeyPa
     world.put(world.host.true_ms + 1_000)
     world.until_all(60)
     assert {home.repairs for home in world.homes.values()} == {0}
+
+
+class _WithSchedules(_Cluster):
+    def boot(self) -> None:
+        self.machines["a"].schedules = True
+        super().boot()
+
+
+@pytest.mark.parametrize("home", [addresses.RUNS, addresses.SCHEDULES, addresses.BROADCASTS])
+def test_jobs_do_not_wake_a_home_that_waits_for_none(home: str) -> None:
+    sim = _WithSchedules()
+    cell = sim.host.cells[host.at("a", home)]
+    before, jobs = cell.handled, 10
+    for _ in range(jobs):
+        sim.until_ended(sim.submit(), 10)
+    assert cell.handled - before < jobs

@@ -10,7 +10,7 @@ from actors.core.store.state import State
 from actors.core.store.subscribers import Subscribers
 from actors.core.store.txn import Result, Txn
 from actors.model.epoch import Epoch, Member
-from actors.runtime import Context, Effects, Fail, LoopActor, LoopHost, Reply, handles
+from actors.runtime import Context, Effects, Fail, LoopActor, LoopHost, Reply, Tell, handles
 from actors.store.replica_messages import (
     EVENTS,
     Barrier,
@@ -88,7 +88,7 @@ class Replica(LoopActor):
     def subscribe(self, message: Subscribe, context: Context) -> Effects:
         assert context.sender is not None
         self._subscribers.add(context.sender, message.kinds, self._state.revision)
-        return None
+        return [Tell(context.sender, Nudge())]
 
     @handles(SubmitTxn)
     def submit(self, message: SubmitTxn, context: Context) -> Effects:
