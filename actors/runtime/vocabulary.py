@@ -2,6 +2,9 @@
 
 A type that is not in it is neither encoded nor decoded. What another process may send that is not
 trusted (a client, or a process that it relays for) must also be exposed, with a scope.
+
+A type may name one field of bytes in the class variable `bulk`. When that is large, it travels as
+a blob, on the bulk lane.
 """
 
 from __future__ import annotations
@@ -66,13 +69,17 @@ class Vocabulary:
         name = type(value).__name__
         if name not in self._decoders:
             raise TypeError(f"{name} is not a message between processes")
+        blobs = ()
+        bulk = getattr(value, "bulk", "")
+        if bulk and len(getattr(value, bulk)) > limits.BLOB_FROM_BYTES:
+            blobs, value = (getattr(value, bulk),), msgspec.structs.replace(value, **{bulk: b""})
         try:
             body = _ENCODER.encode(value)
         except (ValueError, OverflowError) as error:  # as of a text that is not Unicode
             raise TypeError(f"it can't be sent: {error}") from None
         if len(body) > limits.ENVELOPE_BYTES // 2:
             raise TooLarge(f"a message of {len(body)} bytes, over {limits.ENVELOPE_BYTES // 2}")
-        return name, msgspec.Raw(body), ()
+        return name, msgspec.Raw(body), blobs
 
     def decode(self, name: str, body: msgspec.Raw, blobs: tuple[Blob, ...] = ()) -> Any:
         """Return the message. Raises BadFrame for an unknown type or a body that is none."""
@@ -83,10 +90,15 @@ class Vocabulary:
                 return _invoke(*decode_value(memoryview(body), blobs))
             decoder = self._decoders.get(name)
             if decoder is not None:
-                return decoder.decode(body)
+                return _with_bulk(decoder.decode(body), blobs)
         except (msgspec.MsgspecError, TypeError, ValueError, RecursionError) as error:
             raise BadFrame(f"not a {name[:64] or 'value'}: {error}") from None
         raise BadFrame(f"no message type {name[:64]!r}")
+
+
+def _with_bulk(message: Any, blobs: tuple[Blob, ...]) -> Any:
+    bulk = getattr(message, "bulk", "") if blobs else ""
+    return msgspec.structs.replace(message, **{bulk: bytes(blobs[0])}) if bulk else message
 
 
 def _invoke(method: Any, args: Any, kwargs: Any, call: Any = 0, *later: Any) -> Invoke:
