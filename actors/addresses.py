@@ -28,6 +28,7 @@ __all__ = [
     "JOIN",
     "LOAD_SERIES",
     "LOG",
+    "PARTITIONS",
     "PEER_DOOR",
     "REGISTRATIONS",
     "REPLICA",
@@ -37,9 +38,14 @@ __all__ = [
     "SCHEDULES",
     "SEAL_KEYS",
     "SNAPSHOTS",
+    "TOPIC_JOURNAL",
+    "TOPIC_READER",
     "TOPIC_ROUTER",
+    "TOPIC_UPKEEP",
+    "TOPIC_WRITER",
     "TRIGGERS",
     "WAKEUPS",
+    "partition",
     "pipeline_run",
     "slot",
     "supervisor",
@@ -69,6 +75,7 @@ INCOMING: Final = "/incoming"
 JOB_CALLS: Final = "/job_calls"
 JOIN: Final = "/join"
 LOG: Final = "/log"
+PARTITIONS: Final = "/partitions"
 PEER_DOOR: Final = "/peer_door"
 REPLICA: Final = "/replica"
 RUN_LOG: Final = "/run_log"
@@ -78,9 +85,18 @@ SCHEDULER: Final = "/scheduler"
 SCHEDULES: Final = "/schedules"
 SEAL_KEYS: Final = "/seal_keys"
 SNAPSHOTS: Final = "/snapshots"
+TOPIC_JOURNAL: Final = "/topic_journal"
+TOPIC_READER: Final = "/topic_reader"
 TOPIC_ROUTER: Final = "/topic_router"
+TOPIC_UPKEEP: Final = "/topic_upkeep"
+TOPIC_WRITER: Final = "/topic_writer"
 TRIGGERS: Final = "/triggers"
 WAKEUPS: Final = "/wakeups"
+
+
+def partition(partition_id: str) -> str:
+    """The entity of a partition, at each node that has a copy of it."""
+    return f"/partition/{partition_id}"
 
 
 def pipeline_run(run_id: str) -> str:

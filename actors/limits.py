@@ -204,6 +204,16 @@ WEBHOOK_WAIT_MS: Final = 30_000  # a longer wait is refused with InvalidSpec
 # -- topics
 PARTITIONS: Final = 4_096  # of all topics; a topic beyond that is refused with Busy (429)
 TOPIC_PARTITIONS: Final = 256  # of one topic; refused with InvalidInput
+TOPIC_REQUESTS: Final = 16_384  # under way at one node; further ones are refused with Busy (429)
+PARTITION_PENDING_BYTES: Final = 8 * 1024 * 1024  # appended, not yet acknowledged; then Busy (429)
+TOPICS_PENDING_BYTES: Final = 32 * 1024 * 1024  # likewise, of all partitions of one node
+PARTITION_WAITING_READS: Final = 4_096  # further ones are refused with Busy (429)
+TOPIC_REPEATS: Final = 16  # of a batch that wait for its acknowledgement; the oldest is tried again
+TOPIC_IDS: Final = 16_384  # last batches of a topic whose repeat is recognised; then it is appended
+PARTITION_IDS: Final = 256  # of these, each partition keeps its share and at least so many
+TOPIC_CATCH_UPS: Final = 8  # partitions that send one node older records at a time; others wait
+TOPIC_UPKEEP_S: Final = 5  # between two looks of a partition at retention and compaction
+TOMBSTONE_KEEP_S: Final = 24 * 3600  # then compaction removes a record without a value
 TOPIC_COPIES: Final = 3  # of each partition; a cluster of fewer voters has one at each
 TOPIC_BATCH_BYTES: Final = 1024 * 1024  # of a batch of records as it is stored; TooLarge (413)
 TOPIC_REQUEST_S: Final = 15  # without an answer of a partition's owner; then it fails (503)

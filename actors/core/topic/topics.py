@@ -8,14 +8,14 @@ from typing import Any
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.homes import ranked, ranks
 from actors.core.store.txn import Txn, absent, at
+from actors.core.topic.grants import first_grant
 from actors.core.view import Entry, View
 from actors.errors import Busy, Conflict, NotFound
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.event import EventDraft
-from actors.model.topic import Grant, Topic
+from actors.model.topic import Topic
 
 __all__ = ["change_topic", "create_topic", "delete_topic", "find_topic", "new_topic"]
 
@@ -48,19 +48,7 @@ def create_topic(view: View, voters: Sequence[str], name: str, topic: Topic) -> 
     key = keys.topic(name)
     ops = [(key, encode(topic))]
     for partition in map(topic.partition_id, range(topic.partitions)):
-        up = ranks(view, voters, partition)
-        down = [node for node in ranked(tuple(voters), partition) if node not in up]
-        session = view.get(keys.session(up[0]))
-        grant = Grant(
-            name,
-            epoch=1,
-            granted=view.revision,
-            owner=up[0],
-            session=session.revision if session is not None else 0,
-            copies=(),
-            next_copies=(*up, *down)[: limits.TOPIC_COPIES],
-            is_switching=True,
-        )
+        grant = first_grant(view, voters, name, partition)
         ops.append((keys.partition(partition), encode(grant)))
     told = EventDraft("jobd:stream:created", key, {"topic": name, "partitions": topic.partitions})
     return Txn((absent(key),), tuple(ops), (told,), now_ms=topic.created_ms)

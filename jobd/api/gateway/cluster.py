@@ -12,6 +12,7 @@ from actors.core.homes import home_key, ranks
 from actors.core.level import level_of
 from actors.core.peers import Peers
 from actors.core.store.txn import Txn, at
+from actors.core.topic.grants import check_removal
 from actors.errors import Conflict, NotFound
 from actors.model import keys
 from actors.model.epoch import Member
@@ -179,6 +180,7 @@ class Cluster:
     def _without(self, node: str) -> ChangeEpoch:
         epoch, alive = self._own.group().epoch, self._peers.alive()
         change = membership.remove(epoch, node, alive=alive, now_ms=self._clock.now_ms())
+        check_removal(self._state, node)
         return ChangeEpoch(change.txn, change.epoch)
 
     def _forget(self, node: str) -> Txn:
@@ -196,6 +198,7 @@ class Cluster:
                 f"node {node} has no vote, and attempts that are not decided yet: {running}",
                 remedy="remove it again once they are requeued or have failed",
             )
+        check_removal(self._state, node)
         checks = tuple(at(name, entry.revision) for name, entry in known)
         ops = tuple((name, None) for name, _ in known)
         return Txn(checks, ops, now_ms=self._clock.now_ms())

@@ -15,6 +15,8 @@ from actors.core.history import Batch
 from actors.core.history_port import ReadRange
 from actors.core.joining import JOIN_TYPES, reachable
 from actors.core.snapshot import SNAPSHOT_TYPES
+from actors.core.topic.messages import COPY_TYPES
+from actors.core.topic.requests import REQUEST_TYPES
 from actors.core.view import View
 from actors.errors import Forbidden
 from actors.model import keys
@@ -39,9 +41,11 @@ NODE_TYPES: Final = (
     Packet,
     Batch,
     ReadRange,
+    *COPY_TYPES,
     *FORMATION_TYPES,
     *JOIN_TYPES,
     *PEER_TYPES,
+    *REQUEST_TYPES,
     *SNAPSHOT_TYPES,
 )
 _REMOVED: Final = (

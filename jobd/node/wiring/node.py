@@ -26,6 +26,7 @@ from actors.cluster.detector import NodeReport
 from actors.cluster.peer_door import PeerDoor
 from actors.cluster.seal_keys import SealKeys
 from actors.core import buckets
+from actors.core.ageing import Ageing
 from actors.core.cluster_clock import ClusterClock
 from actors.core.homes import Homes
 from actors.core.peers import Peers
@@ -52,6 +53,8 @@ from actors.runtime.clock import SystemClock
 from actors.runtime.link import Link
 from actors.store.replica import Settle
 from actors.store.wakeups import Wakeups
+from actors.topics.local import LocalNode
+from actors.topics.partitions import HandOver
 from jobd import __version__
 from jobd.api.event_tail import EventTails
 from jobd.api.gateway.gateway import Gateway
@@ -85,6 +88,7 @@ from jobd.node.wiring.links import NodeLinks
 from jobd.node.wiring.pipelines import start_pipelines
 from jobd.node.wiring.port_keys import join_keys, open_keys
 from jobd.node.wiring.seal_box import open_seal_box
+from jobd.node.wiring.topics import open_topic_log, start_topics
 
 __all__ = ["Node"]
 
@@ -122,6 +126,7 @@ class Node:
         self._actors = PinnedActors(self.host)
         self.spans = open_export(config.telemetry.otlp_endpoint, directory.node_id)
         self._disk = open_disk(config, directory)
+        self._topic_log = open_topic_log(directory.path)
         self.state = self._disk.recovered.state
         recovered = self._disk.recovered
         self._group = recovered.group.finish(
@@ -203,6 +208,7 @@ class Node:
             addresses.SCHEDULES,
             lambda: ScheduleHome(state, self.peers, self.metrics.schedules.observe_lateness),
         )
+        start_topics(actors, self.host, self._for_topics(), self._topic_log, self._storage_failed)
         start_pipelines(actors, self.host, state, self.peers, homes)
         start_hooks(
             actors,
@@ -232,6 +238,16 @@ class Node:
         )
         start_broadcasts(actors, self.host, state, self.peers, self._history)
         self._expose()
+
+    def _for_topics(self) -> LocalNode:
+        return LocalNode(
+            self._directory.node_id,
+            self.state,
+            incarnation=lambda: self._directory.incarnation,
+            voters=lambda: self._group.epoch.nodes,
+            has_room=self._topic_log.has_room,
+            ageing=Ageing(self._clock),
+        )
 
     def _seal_keys(self) -> SealKeys:
         def make_ready() -> None:
@@ -382,11 +398,12 @@ class Node:
             self.fatal.set_result(error)
 
     async def leave(self) -> None:
-        """Have the others know at once, unless jobs go on without this node."""
-        try:
-            await self.host.ask(addresses.AGENT, Leave(), timeout_s=_LEAVE_S)
-        except JobdError as error:
-            _log.info("the others will find out by themselves: %s", error)
+        """Hand over partitions, and have the others know unless jobs go on without this node."""
+        for address, message in ((addresses.PARTITIONS, HandOver()), (addresses.AGENT, Leave())):
+            try:
+                await self.host.ask(address, message, timeout_s=_LEAVE_S)
+            except JobdError as error:
+                _log.info("the others will find out by themselves: %s", error)
 
     async def stop(self) -> None:
         """End the actors; running jobs stay with the job supervisor.
@@ -408,6 +425,8 @@ class Node:
             if self.arrived.done():
                 raise JobdError(late, remedy="start the node again") from None
             _log.warning("%s", late)
+        else:
+            await asyncio.to_thread(self._topic_log.close)
         await self._fetch.close()
         await self._history.close()
         await self._probe.close()

@@ -1,0 +1,154 @@
+"""Who owns a partition, and which nodes have its copies. The store arbitrates.
+
+Rules of this file:
+G1  An owner is a session. When that has ended, the first copy in the order of preference claims
+    the next epoch. Every other change is the owner's.
+G2  The order of preference is the rendezvous order, so owners are spread over the nodes. Nodes that
+    drain or have no vote come last.
+G3  Copies change one at a time, and only with the voters. The new one is filled first. Then an
+    epoch seals the old copies and puts its marker on the new ones, and only then does the store
+    name these. Every change but that last one begins a new epoch.
+G4  A node is not removed while a partition can't be sealed without it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any, NamedTuple
+
+from msgspec.structs import replace
+
+from actors import limits
+from actors.core.homes import ranked
+from actors.core.topic.owner import Owner, majority, seal_quorum
+from actors.core.view import View
+from actors.errors import Conflict
+from actors.model import keys
+from actors.model.topic import Grant
+
+__all__ = ["Plan", "check_removal", "claimed", "first_grant", "heir_of", "owners_change", "plan_of"]
+
+
+class Plan(NamedTuple):
+    """What the store says about the nodes of one partition, at a revision.
+
+    `sessions` are those of its nodes that are up, `order` those that may own, the preferred first.
+    `next_copies` is what the grant's should be.
+    """
+
+    revision: int
+    sessions: dict[str, int]
+    order: tuple[str, ...]
+    next_copies: tuple[str, ...]
+
+
+def first_grant(view: View, voters: Sequence[str], topic: str, partition: str) -> Grant:
+    """Return the grant of a new partition. It has no copies to seal."""
+    copies = _first_copies(view, voters, partition)
+    session = _session(view, copies[0])
+    return Grant(topic, 1, view.revision, copies[0], session, (), copies, is_switching=True)
+
+
+def plan_of(view: View, voters: Sequence[str], partition: str, grant: Grant) -> Plan:
+    """Return the plan of a partition."""
+    sessions = {node: session for node in grant.nodes if (session := _session(view, node))}
+    may_own = [n for n in ranked(grant.copies or grant.next_copies, partition) if n in sessions]
+    order = sorted(may_own, key=lambda node: (node not in voters, _drains(view, node)))
+    if grant.copies:
+        wanted = _next_copies(view, voters, partition, grant)
+    elif len(sessions) < majority(len(grant.next_copies)):
+        others = [n for n in _first_copies(view, voters, partition) if n != grant.owner]
+        wanted = (grant.owner, *others)[: limits.TOPIC_COPIES]
+    else:
+        wanted = grant.next_copies
+    return Plan(view.revision, sessions, tuple(order), wanted)
+
+
+def claimed(grant: Grant, plan: Plan, node: str) -> Grant | None:
+    """Return the grant with which a node takes over, None when it is not to (G1)."""
+    if plan.sessions.get(grant.owner) == grant.session or plan.order[:1] != (node,):
+        return None
+    return _next_epoch(grant, plan, node)
+
+
+def heir_of(owner: Owner, plan: Plan, *, is_unfit: bool) -> str:
+    """Return the node to which a serving owner is to hand over, "" when it stays (G2)."""
+    for node in plan.order:
+        if node == owner.grant.owner:
+            if not is_unfit:
+                break
+        elif owner.is_fit(node):
+            return node
+    return ""
+
+
+def owners_change(owner: Owner, plan: Plan, heir: str) -> Grant | None:
+    """Return the grant that an owner is to put now, None when nothing is to change."""
+    grant = owner.grant
+    if owner.is_deposed:
+        return _next_epoch(grant, plan, grant.owner)
+    if owner.later_log in plan.sessions:
+        return _next_epoch(grant, plan, owner.later_log)
+    if grant.is_switching and owner.has_majority:
+        return replace(grant, copies=grant.next_copies, next_copies=(), is_switching=False)
+    if set(plan.next_copies) != set(grant.next_copies):
+        return _next_epoch(grant, plan, grant.owner, next_copies=plan.next_copies)
+    if not owner.is_serving:
+        return None
+    if heir:
+        return _next_epoch(grant, plan, heir) if owner.has_all(heir) else None
+    new = [node for node in grant.next_copies if node not in grant.copies]
+    if grant.next_copies and all(map(owner.is_in_sync, new)):
+        return _next_epoch(grant, plan, grant.owner, is_switching=True)
+    return None
+
+
+def check_removal(view: View, node: str) -> None:
+    """Raise Conflict when a partition needs a node that is to be removed (G4)."""
+    for key, entry in view.scan(keys.partition("")):
+        copies: tuple[str, ...] = entry.noun.copies
+        others = [each for each in copies if each != node and _session(view, each)]
+        if node in copies and len(others) < seal_quorum(len(copies)):
+            raise Conflict(
+                f"partition {int(key[-3:])} of the topic {entry.noun.topic} "
+                f"has too few copies without node {node}",
+                remedy="start the nodes that `jobctl stream get` shows as its copies, wait until "
+                "it has more of them, or delete the topic",
+            )
+
+
+def _next_epoch(grant: Grant, plan: Plan, node: str, **changes: Any) -> Grant:
+    """Begin an epoch. A switch that was under way is given up, unless it makes the first copies."""
+    changes.setdefault("is_switching", not grant.copies)
+    session = plan.sessions[node]
+    return replace(
+        grant, epoch=grant.epoch + 1, granted=plan.revision, owner=node, session=session, **changes
+    )
+
+
+def _first_copies(view: View, voters: Sequence[str], partition: str) -> tuple[str, ...]:
+    order = sorted(ranked(tuple(voters), partition), key=lambda node: not _session(view, node))
+    return tuple(order[: limits.TOPIC_COPIES])
+
+
+def _next_copies(
+    view: View, voters: Sequence[str], partition: str, grant: Grant
+) -> tuple[str, ...]:
+    """Return the copies without one that has no vote and with one more voter, () for no change."""
+    gone = [node for node in grant.copies if node not in voters and node != grant.owner][:1]
+    kept = [node for node in grant.copies if node not in gone]
+    free = [n for n in ranked(tuple(voters), partition) if n not in kept and _session(view, n)]
+    free.sort(key=lambda node: node not in grant.next_copies)  # one that is being filled stays
+    copies = (*kept, *free[:1])[: limits.TOPIC_COPIES]
+    return () if copies == grant.copies else copies
+
+
+def _session(view: View, node: str) -> int:
+    """Return the session of a node, 0 when it is not up."""
+    entry = view.get(keys.session(node))
+    return entry.revision if entry is not None and entry.noun.state == "up" else 0
+
+
+def _drains(view: View, node: str) -> bool:
+    entry = view.get(keys.node(node))
+    return entry is not None and bool(entry.noun.drain)

@@ -1,0 +1,46 @@
+"""What the owner of a partition asks its other copies. Each answers with the state of its log."""
+
+from __future__ import annotations
+
+from typing import ClassVar, Final
+
+import msgspec
+
+from actors.core.topic.port import EpochStart, LogState
+
+__all__ = ["COPY_TYPES", "AppendBatches", "CopyState", "Seal"]
+
+
+class Seal(msgspec.Struct, frozen=True):
+    """Promise to take nothing from an earlier epoch."""
+
+    epoch: int
+
+
+class AppendBatches(msgspec.Struct, frozen=True):
+    """The owner's log from `base` up to `end`. It begins at `start`.
+
+    `epochs` are those of its log; they are left out for a copy that has the present one. Below
+    `acknowledged` nothing changes any more, and below `everywhere` all copies have everything.
+    """
+
+    bulk: ClassVar[str] = "batches"
+    epoch: int
+    epochs: tuple[EpochStart, ...]
+    start: int
+    base: int
+    end: int
+    batches: bytes
+    acknowledged: int = 0
+    everywhere: int = 0
+
+
+class CopyState(msgspec.Struct, frozen=True):
+    """What is durable at a copy. One that `is_unfit` should not become the owner for now."""
+
+    log: LogState
+    is_unfit: bool = False
+    is_full: bool = False
+
+
+COPY_TYPES: Final = (AppendBatches, CopyState, Seal)

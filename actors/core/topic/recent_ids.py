@@ -1,0 +1,46 @@
+"""The ids of a partition's last batches, by which its owner recognises a repeat."""
+
+from __future__ import annotations
+
+from collections import OrderedDict
+from collections.abc import Iterable
+
+from actors import limits
+from actors.core.topic.batch import Header
+from actors.core.topic.requests import Produced
+from actors.errors import IdempotencyMismatch
+
+__all__ = ["RecentIds", "ids_kept"]
+
+
+def ids_kept(partitions: int) -> int:
+    """Return how many ids each partition of a topic keeps."""
+    return max(limits.PARTITION_IDS, limits.TOPIC_IDS // partitions)
+
+
+class RecentIds:
+    """Begins with (id, fingerprint, base, end) of the batches in the log, the oldest first."""
+
+    def __init__(self, kept: int, found: Iterable[tuple[int, int, int, int]]) -> None:
+        self._kept = kept
+        self._batches = OrderedDict((each[0], each[1:]) for each in found)
+
+    def repeated(self, header: Header) -> Produced | None:
+        """Return where an earlier batch with this id is. Raises IdempotencyMismatch."""
+        known = self._batches.get(header.id)
+        if known is None:
+            return None
+        fingerprint, base, end = known
+        if fingerprint != header.fingerprint:
+            raise IdempotencyMismatch(
+                "this idempotency key came with other records before",
+                remedy="use a new key for new records",
+            )
+        return Produced(base, end, is_repeat=True)
+
+    def add(self, header: Header, base: int, end: int) -> None:
+        """Remember a batch, and forget the oldest beyond the bound."""
+        if header.id >= 0:
+            self._batches[header.id] = (header.fingerprint, base, end)
+            if len(self._batches) > self._kept:
+                self._batches.popitem(last=False)

@@ -1,0 +1,428 @@
+"""The actor of a partition at each of its copies. At one of them it is the owner.
+
+Rules of this file:
+P1  It does nothing before the node's session is in the view, and takes only epochs that the view
+    has. So it removes its copy only when no epoch that it has taken still counts on it.
+P2  A copy answers only with what is durable, after all that it was asked to write.
+P3  After a write that failed it forgets all that it had in memory, as after a crash.
+P4  A copy that finds damage hands over. It removes its files and is filled again once all the
+    other copies have what it had.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Iterator
+from typing import Any, ClassVar, Final, NamedTuple
+
+import msgspec
+
+from actors import addresses, limits
+from actors.core.store.txn import Stale, Txn, at
+from actors.core.topic import grants
+from actors.core.topic.copy import Copy, first_safe_epoch
+from actors.core.topic.messages import AppendBatches, CopyState, Seal
+from actors.core.topic.owner import Owner
+from actors.core.topic.port import LogState, Slice
+from actors.core.topic.recent_ids import RecentIds, ids_kept
+from actors.core.topic.requests import Describe, Fetch, OffsetAt, Produce, Request
+from actors.errors import Corrupt, Unavailable
+from actors.model import keys
+from actors.model.codec import encode
+from actors.model.topic import Grant, Topic
+from actors.runtime import (
+    After,
+    Answered,
+    Ask,
+    Context,
+    Effect,
+    Effects,
+    Fail,
+    Failed,
+    LoopActor,
+    Reply,
+    ReplyTo,
+    handles,
+)
+from actors.store.replica_messages import SubmitTxn
+from actors.topics.journal import Persist
+from actors.topics.local import LocalNode
+from actors.topics.reader import FindExpired, ReadIds
+from actors.topics.replication import Asking, PauseIsOver, Replication
+from actors.topics.serving import Reading, Serving, WaitIsOver
+from actors.topics.upkeep import Compact
+
+__all__ = ["Look", "Partition"]
+
+_log: Final = logging.getLogger(__name__)
+_RETRY_S: Final = 1.0
+
+
+class Look(msgspec.Struct, frozen=True):
+    """The store may say something new about the partition or its nodes."""
+
+    system_lane: ClassVar[bool] = True
+
+
+class _Retry(msgspec.Struct, frozen=True):
+    """Try again what failed: a write, a transaction, or the reading of ids."""
+
+    what: str
+
+
+class _Advance(msgspec.Struct, frozen=True):
+    pass
+
+
+class _Upkeep(msgspec.Struct, frozen=True):
+    pass
+
+
+class _Task(NamedTuple):
+    """The tag of the partition's own questions, of which each kind has one at a time."""
+
+    what: str
+    epoch: int = 0
+
+
+class Partition(LoopActor):
+    """An entity. Without a copy it has no timer, and goes when it is idle."""
+
+    mailbox_limit = limits.TOPIC_REQUESTS
+
+    def __init__(self, local: LocalNode, partition: str) -> None:
+        super().__init__()
+        self._local = local
+        self._id = partition
+        self._key = keys.partition(partition)
+        self._revision = -1  # of the grant
+        self._grant: Grant | None = None  # None also when this node is not one of its nodes
+        self._plan: grants.Plan | None = None
+        self._copy: Copy | None = None
+        self._afresh = False  # the files are to be removed
+        self._floor = 0  # the first epoch that it may take, if it has removed them itself
+        self._damaged_below = 0  # the end of the log when damage was found
+        self._owner: Owner | None = None
+        self._replication: Replication | None = None
+        self._serving: Serving | None = None
+        self._heir = ""
+        self._tasks: set[str] = set()
+        self._answers: list[ReplyTo | None] = []  # that wait for the next write
+        self._answers_writing: list[ReplyTo | None] = []
+        local.release(partition)
+
+    # -- the store
+
+    def on_start(self) -> Effects:
+        """Find out what the partition is to this node."""
+        return [*self._follow(), *self._advance()]
+
+    @handles(Look)
+    def look(self, message: Look, context: Context) -> Effects:
+        """Read the store again."""
+        return self.on_start()
+
+    def _follow(self) -> Iterator[Effect]:
+        """Take what the view says."""
+        local = self._local
+        if self._revision < 0 and local.session is None:
+            return
+        entry = local.view.get(self._key)
+        had_copy = self._revision < 0 or self._grant is not None
+        self._revision = entry.revision if entry is not None else 0
+        self._grant = grant = entry.noun if entry and local.id in entry.noun.nodes else None
+        if grant is None:
+            yield from self._forget()
+            self._afresh |= had_copy
+            return
+        self._plan = plan = grants.plan_of(local.view, local.voters(), self._id, grant)
+        is_mine = grant.owner == local.id and grant.session == local.session
+        if self._owner is not None and (not is_mine or self._owner.epoch != grant.epoch):
+            yield from self._resign()
+        if is_mine and self._owner is None and self._copy is not None:
+            self._owner = Owner(grant, self._copy)
+            self._replication = Replication(local, self._id, self._owner)
+        if self._owner is not None and self._replication is not None:
+            self._owner.grant = grant
+            self._replication.follow(plan.sessions)
+
+    def _catch_up(self) -> Iterator[Effect]:
+        """Follow the store before a message is handled, if the grant has changed."""
+        entry = self._local.view.get(self._key)
+        if (entry.revision if entry is not None else 0) != self._revision:
+            yield from self._follow()
+
+    def _resign(self) -> Iterator[Effect]:
+        if self._serving is not None:
+            yield from self._serving.close()
+        self._owner = self._replication = self._serving = None
+        self._heir = ""
+        self._local.release(self._id)
+
+    def _forget(self) -> Iterator[Effect]:
+        """Drop all that is in memory of the copy."""
+        yield from self._resign()
+        error = Unavailable("the copy is not there")
+        yield from [Fail(reply, error) for reply in (*self._answers_writing, *self._answers)]
+        self._copy, self._answers, self._answers_writing = None, [], []
+        self._damaged_below = 0
+
+    # -- every step ends here
+
+    def _advance(self) -> Iterator[Effect]:
+        """Do all that is due now."""
+        owner = self._owner
+        if owner is not None and self._replication is not None:
+            done = owner.advance()
+            self._local.count_unacknowledged(self._id, owner.tail_bytes)
+            if done and self._serving is not None:
+                yield from self._serving.acknowledged(done)
+            yield from self._replication.send()
+            if self._serving is None and owner.has_majority:
+                kept = ids_kept(self._topic().partitions)
+                yield from self._begin("ids", addresses.TOPIC_READER, ReadIds(self._id, kept))
+        yield from self._persist()
+        yield from self._change_grant()
+
+    def _persist(self) -> Iterator[Effect]:
+        """Write what is to be written, or read the state of a copy that is not in memory."""
+        copy = self._copy
+        if "write" in self._tasks:
+            return
+        if self._afresh or (copy.writes if copy is not None else self._grant):
+            writes = copy.writes if copy is not None else []
+            yield from self._begin(
+                "write", addresses.TOPIC_JOURNAL, Persist(self._id, tuple(writes), self._afresh)
+            )
+            writes.clear()
+            self._afresh = False
+            self._answers_writing, self._answers = self._answers, []
+        elif self._answers:
+            yield from self._report(self._answers)
+
+    def _change_grant(self) -> Iterator[Effect]:
+        grant, plan, owner = self._grant, self._plan, self._owner
+        if grant is None or plan is None or self._copy is None:
+            return
+        if owner is None:
+            wanted = grants.claimed(grant, plan, self._local.id)
+        else:
+            is_unfit = self._is_unfit()
+            self._heir = grants.heir_of(owner, plan, is_unfit=is_unfit) if owner.is_serving else ""
+            wanted = grants.owners_change(owner, plan, self._heir)
+        if wanted is not None and "grant" not in self._tasks:
+            checks, ops = (at(self._key, self._revision),), ((self._key, encode(wanted)),)
+            txn = Txn(checks, ops, now_ms=self.clock.now_ms())
+            yield from self._begin("grant", addresses.REPLICA, SubmitTxn(txn))
+
+    def _begin(self, what: str, address: str, question: Any) -> Iterator[Effect]:
+        if what not in self._tasks:
+            self._tasks.add(what)
+            epoch = self._owner.epoch if self._owner is not None else 0
+            yield Ask(address, question, _Task(what, epoch), timeout_s=None)
+
+    def _is_unfit(self) -> bool:
+        return self._local.is_stopping or self._damaged_below > 0 or not self._local.has_room()
+
+    def _topic(self) -> Topic:
+        assert self._grant is not None, "only a copy asks"
+        entry = self._local.view.get(keys.topic(self._grant.topic))
+        assert entry is not None, "a topic goes with its grants"
+        topic: Topic = entry.noun
+        return topic
+
+    # -- as a follower
+
+    @handles(Seal, AppendBatches)
+    def follow_owner(self, message: Seal | AppendBatches, context: Context) -> Iterator[Effect]:
+        """Promise or append, and answer once that is durable."""
+        yield from self._catch_up()
+        copy, grant = self._copy, self._grant
+        if copy is None or grant is None or message.epoch > grant.epoch:
+            yield Fail(context.reply, Unavailable("the copy does not know this epoch yet"))
+        else:
+            self._answers.append(context.reply)
+            if isinstance(message, Seal):
+                copy.promise(message.epoch)
+            elif 0 < self._damaged_below <= message.everywhere and self._owner is None:
+                yield from self._refill(grant)
+            elif not message.batches or self._local.has_room():
+                copy.take(message)
+        yield from self._advance()
+
+    def _refill(self, grant: Grant) -> Iterator[Effect]:
+        _log.warning("the damaged copy of a partition of %s is filled again", grant.topic)
+        yield from self._forget()
+        self._afresh = True
+        self._floor = grant.epoch + 1
+        self._copy = Copy(self._id, LogState(), self._floor)
+        self._copy.promise(self._floor)
+
+    def _report(self, replies: list[ReplyTo | None]) -> Iterator[Effect]:
+        if replies and self._copy is not None:
+            state = CopyState(self._copy.report(), self._is_unfit(), not self._local.has_room())
+            yield from [Reply(reply, state) for reply in replies]
+            replies.clear()
+
+    # -- as the owner
+
+    @handles(Produce, Fetch, Describe, OffsetAt)
+    def request(self, message: Request, context: Context) -> Iterator[Effect]:
+        """Serve a request, or fail it so that the router tries again."""
+        yield from self._catch_up()
+        serving, owner, reply = self._serving, self._owner, context.reply
+        if serving is None or owner is None or not owner.is_serving:
+            yield Fail(reply, self._why_not_serving())
+        elif isinstance(message, Fetch):
+            yield from serving.fetch(message, reply)
+        elif not isinstance(message, Produce):
+            yield from serving.look_up(message, reply)
+        elif self._heir:
+            yield Fail(reply, Unavailable("the partition is changing its owner"))
+        else:
+            yield from serving.produce(message, reply)
+            self._local.count_unacknowledged(self._id, owner.tail_bytes)
+            if self.next_is(Produce):
+                yield After(0, _Advance(), key="advance")  # in case the next has expired
+                return
+        yield from self._advance()
+
+    def _why_not_serving(self) -> Unavailable:
+        if self._owner is None:
+            return Unavailable("the partition is changing its owner")
+        if self._owner.is_lost:
+            return Unavailable(
+                "too many copies of the partition have lost their files",
+                remedy="restore a backup, or delete the topic",
+            )
+        return Unavailable("the owner of the partition waits for a majority of its copies")
+
+    @handles(WaitIsOver)
+    def wait_is_over(self, message: WaitIsOver, context: Context) -> Effects:
+        """Answer a fetch without a record."""
+        return self._serving.give_up(message.number) if self._serving is not None else None
+
+    @handles(PauseIsOver)
+    def pause_is_over(self, message: PauseIsOver, context: Context) -> Iterator[Effect]:
+        """Ask a copy again."""
+        yield from self._catch_up()
+        if self._replication is not None:
+            self._replication.resume(message.node)
+        yield from self._advance()
+
+    # -- retention and compaction
+
+    @handles(_Upkeep)
+    def upkeep(self, message: _Upkeep, context: Context) -> Iterator[Effect]:
+        """The owner applies retention for all; each copy compacts its own log."""
+        yield from self._catch_up()
+        copy, owner, grant = self._copy, self._owner, self._grant
+        if copy is not None and grant is not None:
+            yield After(limits.TOPIC_UPKEEP_S, _Upkeep(), key="upkeep")
+            topic, now_ms = self._topic(), self._local.ageing.now_ms()
+            if owner is not None and owner.is_serving:
+                copy.acknowledged, copy.everywhere = owner.acknowledged, owner.everywhere
+                yield from self._retain(owner, copy, topic, now_ms)
+            if topic.compact and (below := self._held(copy)) > copy.log.start:
+                since_ms = now_ms - limits.TOMBSTONE_KEEP_S * 1000
+                asked = Compact(self._id, below, min(below, copy.everywhere), since_ms)
+                yield from self._begin("compact", addresses.TOPIC_UPKEEP, asked)
+        yield from self._advance()
+
+    def _retain(self, owner: Owner, copy: Copy, topic: Topic, now_ms: int) -> Iterator[Effect]:
+        for node in owner.grant.nodes if topic.compact else ():
+            owner.ask_again(node)  # it compacts as far as it knows to be acknowledged
+        is_limited = topic.retention_ms or topic.retention_bytes
+        if is_limited and (held := self._held(copy)) > copy.log.start:
+            since_ms = now_ms - topic.retention_ms if topic.retention_ms else 0
+            asked = FindExpired(self._id, since_ms, topic.retention_bytes, held)
+            yield from self._begin("retain", addresses.TOPIC_READER, asked)
+
+    def _held(self, copy: Copy) -> int:
+        """Return the first offset that must stay as it is: a job's, or one not acknowledged."""
+        cursors = [entry.noun for _, entry in self._local.view.scan(keys.cursor(self._id, ""))]
+        in_jobs: list[int] = [cursor.offset for cursor in cursors if cursor.job]
+        return min([copy.acknowledged, copy.durable.end, *in_jobs])
+
+    # -- answers
+
+    @handles(Answered)
+    def answered(self, message: Answered, context: Context) -> Iterator[Effect]:
+        """Take an answer; one of an earlier epoch no longer counts."""
+        yield from self._catch_up()
+        tag, value = message.tag, message.value
+        assert isinstance(tag, _Task | Asking | Reading), "it asks nothing else"
+        is_current = self._owner is not None and self._owner.epoch == tag.epoch
+        if isinstance(tag, _Task) and isinstance(value, Stale):  # the node needs a new session
+            yield _later(tag)
+        elif isinstance(tag, _Task):
+            self._tasks.discard(tag.what)
+            yield from self._done(tag.what, value, is_current=is_current)
+        elif isinstance(tag, Asking):
+            if is_current and self._replication is not None:
+                yield from self._replication.answered(tag, value)
+        elif is_current and self._serving is not None:
+            answer = self._serving.fetched(*value) if isinstance(value, Slice) else value
+            yield Reply(tag.reply, answer)
+        else:
+            yield Fail(tag.reply, self._why_not_serving())
+        yield from self._advance()
+
+    def _done(self, what: str, value: Any, *, is_current: bool) -> Iterator[Effect]:
+        copy, owner = self._copy, self._owner
+        if what == "write":
+            yield from self._written(value)
+        elif copy is None or owner is None or not is_current:
+            return
+        elif what == "ids":
+            ids = RecentIds(ids_kept(self._topic().partitions), value)
+            self._serving = Serving(self._local, owner, copy, ids)
+        elif what == "retain":
+            copy.trim(value)
+
+    def _written(self, stored: LogState) -> Iterator[Effect]:
+        if self._afresh or self._grant is None:
+            return  # it is the state of files that are to go
+        if self._copy is not None:
+            self._copy.durable = stored
+            yield from self._report(self._answers_writing)
+            return
+        session = self._local.session or self._local.view.revision + 1
+        floor = max(self._floor, first_safe_epoch(self._grant, session))
+        self._copy = Copy(self._id, stored, floor)
+        yield After(limits.TOPIC_UPKEEP_S * self.rng.random(), _Upkeep(), key="upkeep")
+        yield from self._follow()
+
+    @handles(Failed)
+    def failed(self, message: Failed, context: Context) -> Iterator[Effect]:
+        """Try again in a moment, or fail the request."""
+        yield from self._catch_up()
+        tag, error = message.tag, message.error
+        assert isinstance(tag, _Task | Asking | Reading), "it asks nothing else"
+        if isinstance(error, Corrupt) and self._copy is not None and not self._damaged_below:
+            _log.error("a copy of a partition is damaged: %s", error)
+            self._damaged_below = self._copy.log.end
+        is_current = self._owner is not None and self._owner.epoch == tag.epoch
+        if isinstance(tag, _Task):
+            yield _later(tag)
+            if tag.what == "write":
+                _log.warning("a copy of a partition could not be written: %s", error)
+                yield from self._forget()
+        elif isinstance(tag, Asking) and is_current and self._replication is not None:
+            yield from self._replication.answered(tag, None)
+        yield from self._advance()
+        if isinstance(tag, Reading):
+            is_final = isinstance(error, Corrupt) and is_current and not self._heir
+            yield Fail(tag.reply, error if is_final else Unavailable(str(error)))
+
+    @handles(_Retry, _Advance)
+    def retry(self, message: _Retry | _Advance, context: Context) -> Iterator[Effect]:
+        """Do what had to wait."""
+        if isinstance(message, _Retry):
+            self._tasks.discard(message.what)
+        yield from self._catch_up()
+        yield from self._advance()
+
+
+def _later(task: _Task) -> Effect:
+    return After(_RETRY_S, _Retry(task.what))

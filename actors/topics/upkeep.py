@@ -1,0 +1,67 @@
+"""The actor that does the slow work on the logs of topics, in a thread: syncing and compaction."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Final
+
+import msgspec
+
+from actors import limits
+from actors.core.topic.port import TopicLog
+from actors.errors import Corrupt, ReadOnly, StorageFailed
+from actors.runtime import After, Context, Effects, Fail, Reply, ThreadActor, handles
+
+__all__ = ["Compact", "TopicUpkeep"]
+
+_TIDY_S: Final = 1.0
+
+
+class Compact(msgspec.Struct, frozen=True):
+    """The arguments of `TopicLog.compact`. It fails with Corrupt or ReadOnly."""
+
+    partition: str
+    below: int
+    tombstones_below: int
+    since_ms: int
+
+
+class _Tidy(msgspec.Struct, frozen=True):
+    pass
+
+
+class TopicUpkeep(ThreadActor):
+    """One per node. A failed fsync is final: `fatal` stops the node."""
+
+    mailbox_limit = 2 * limits.PARTITIONS  # each asks once at a time
+
+    def __init__(self, log: TopicLog, fatal: Callable[[StorageFailed], None]) -> None:
+        super().__init__()
+        self._log = log
+        self._fatal = fatal
+
+    def on_start(self) -> Effects:
+        """Begin to tidy."""
+        return [After(_TIDY_S, _Tidy())]
+
+    @handles(_Tidy)
+    def tidy(self, message: _Tidy, context: Context) -> Effects:
+        """Sync the segments, and again in a moment."""
+        try:
+            self._log.tidy()
+        except StorageFailed as error:
+            self._fatal(error)
+            return None
+        return [After(_TIDY_S, _Tidy())]
+
+    @handles(Compact)
+    def compact(self, message: Compact, context: Context) -> Effects:
+        """Compact one copy."""
+        try:
+            self._log.compact(*msgspec.structs.astuple(message))
+        except (Corrupt, ReadOnly) as error:
+            return [Fail(context.reply, error)]
+        except StorageFailed as error:
+            self._fatal(error)
+            return None
+        return [Reply(context.reply)]
