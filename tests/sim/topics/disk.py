@@ -1,0 +1,116 @@
+"""The copies of one machine in memory. A write is durable when its thread has done it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from pathlib import Path
+
+from actors.core.topic import batch
+from actors.core.topic.port import Backlog, LogState, Slice, Write
+from actors.errors import Corrupt, NotFound, ReadOnly
+from tests.sim.violation import need
+
+__all__ = ["MemoryLog"]
+
+Stored = tuple[batch.Header, bytes]
+
+
+class MemoryLog:
+    """A TopicLog that also checks what it is asked. `changed` is called after each change."""
+
+    def __init__(self, changed: Callable[[str], None]) -> None:
+        self.states: dict[str, LogState] = {}
+        self.batches: dict[str, list[Stored]] = {}
+        self.damaged: set[tuple[str, int]] = set()  # partition, base
+        self.is_full = False  # writes of batches fail
+        self.is_over_share = False
+        self._changed = changed
+
+    def partitions(self) -> list[str]:
+        return sorted(self.states)
+
+    def state(self, partition: str) -> LogState:
+        return self.states.get(partition, LogState())
+
+    def write(self, writes: Sequence[Write], now_ms: int) -> None:
+        if self.is_full and any(write.batches for write in writes):
+            raise ReadOnly("the disk is full")
+        for write in writes:
+            self._write(write)
+        for partition in sorted({write.partition for write in writes}):
+            self._changed(partition)
+
+    def _write(self, write: Write) -> None:
+        old, new = self.state(write.partition), write.state
+        stored = self.batches.get(write.partition, [])
+        cuts = {write.base, new.start}
+        need(all(not h.base < at < h.end for h, _ in stored for at in cuts), "port", "a cut batch")
+        need(old.start <= new.start <= new.end, "port", f"{old} became {new}")
+        need(old.promised <= new.promised, "port", "a promise was taken back")
+        stored = [each for each in stored if each[0].base < write.base]
+        at = 0
+        for header in batch.headers(write.batches):
+            need(write.base <= header.base < header.end <= new.end, "port", "a misplaced batch")
+            stored.append((header, write.batches[at : at + header.size]))
+            at += header.size
+        self.batches[write.partition] = [each for each in stored if each[0].base >= new.start]
+        self.states[write.partition] = new
+
+    def remove(self, partition: str) -> None:
+        self.states.pop(partition, None)
+        self.batches.pop(partition, None)
+        self.damaged = {each for each in self.damaged if each[0] != partition}
+        self._changed(partition)
+
+    def has_room(self) -> bool:
+        return not self.is_over_share
+
+    def read(self, partition: str, offset: int, end: int, max_bytes: int) -> Slice:
+        if offset < self.state(partition).start:
+            raise NotFound("below the start")
+        found = b""
+        for header, stored in self._range(partition, offset, end):
+            if found and len(found) + len(stored) > max_bytes:
+                return Slice(found, header.base)
+            if (partition, header.base) in self.damaged:
+                raise Corrupt("a batch fails its check")
+            found += stored
+        return Slice(found, end)
+
+    def _range(self, partition: str, offset: int, end: int) -> list[Stored]:
+        stored = self.batches.get(partition, [])
+        return [each for each in stored if each[0].end > offset and each[0].base < end]
+
+    def offset_at(self, partition: str, timestamp_ms: int, end: int) -> int:
+        raise NotImplementedError
+
+    def backlog(self, partition: str, offset: int, end: int) -> Backlog:
+        stored = self._range(partition, offset, end)
+        return Backlog(sum(h.end - max(h.base, offset) for h, _ in stored), 0)
+
+    def size_bytes(self, partition: str) -> int:
+        return sum(header.size for header, _ in self.batches.get(partition, []))
+
+    def recent_ids(self, partition: str, count: int) -> list[tuple[int, int, int, int]]:
+        last = self.batches.get(partition, [])[-count:]
+        return [(h.id, h.fingerprint, h.base, h.end) for h, _ in last]
+
+    def retained_from(self, partition: str, since_ms: int, most_bytes: int) -> int:
+        size = 0
+        for header, _ in reversed(self.batches.get(partition, [])):
+            size += header.size
+            if 0 < most_bytes < size:
+                return header.end
+        return self.state(partition).start
+
+    def tidy(self) -> None:
+        """Nothing is behind."""
+
+    def compact(self, partition: str, below: int, tombstones_below: int, since_ms: int) -> None:
+        raise NotImplementedError
+
+    def checkpoint(self, dest: Path) -> None:
+        raise NotImplementedError
+
+    def close(self) -> None:
+        """Nothing is held."""

@@ -1,0 +1,252 @@
+"""Faults at the very moments that the rules of copies are there for."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from actors import addresses, limits
+from actors.core.store.txn import Txn
+from actors.core.topic.topics import delete_topic
+from actors.model import keys
+from actors.model.codec import encode
+from actors.model.node import NodeRecord
+from actors.model.topic import Cursor, Grant, Span
+from actors.runtime import Faults
+from actors.topics.partitions import HandOver
+from tests.sim.cluster.host import at
+from tests.sim.topics.cluster import FAILURE_TIMEOUT_S
+from tests.sim.topics.simulation import Simulation
+
+__all__ = ["SCENARIOS"]
+
+
+class _Scene(Simulation):
+    """A settled partition: `a` owns it, `b` is the next to own it, `c` has the third copy."""
+
+    def __init__(self, size: int = 3, retention_bytes: int = 0) -> None:
+        super().__init__(0, size, Faults(), retention_bytes=retention_bytes)
+        self.partition = self.partitions[0]
+        self.acknowledge(1)
+        self.run_for(0.5)
+        self.a, self.b, self.c = self.grant.copies
+
+    @property
+    def grant(self) -> Grant:
+        grant = self.cluster.grant(self.partition)
+        assert grant is not None
+        return grant
+
+    def acknowledge(self, batches: int, within_s: float = 20) -> None:
+        done: list[None] = []
+        for _ in range(batches):
+            self.produce(self.partition, lambda: done.append(None))
+        assert self.run_until(lambda: len(done) == batches, within_s), "nothing is acknowledged"
+
+    def attempt(self, batches: int) -> None:
+        """Produce at the owner, until the producers give up."""
+        self.doors = (self.a,)
+        for _ in range(batches):
+            self.produce(self.partition, lambda: None, repeats=False)
+        self.run_for(2.5)
+        self.doors = self.cluster.nodes
+
+    def cut(self, source: str, *targets: str) -> None:
+        for target in targets:
+            self.host.cut(source, target)
+
+    def remove_files(self, node: str) -> None:
+        self.cluster.kill(node)
+        self.cluster.disks[node].remove(self.partition)
+        self.cluster.start(node)
+
+    def end(self, *dead: str) -> None:
+        self.cluster.heal()
+        for node in dead:
+            self.cluster.start(node)
+        self.settle()
+
+
+def the_next_owner_lags() -> None:
+    s = _Scene()
+    s.cut(s.a, s.b)
+    s.acknowledge(5)
+    s.cluster.kill(s.a)
+    s.doors = (s.b, s.c)
+    s.acknowledge(1, within_s=FAILURE_TIMEOUT_S + 1)
+    s.end(s.a)
+
+
+def an_old_owner_has_the_longest_log() -> None:
+    s = _Scene()
+    s.cluster.isolate(s.a)
+    s.attempt(20)
+    s.acknowledge(1)
+    s.cluster.kill(s.b)
+    s.cluster.heal()
+    s.acknowledge(1)
+    s.end(s.b)
+
+
+def an_old_owner_does_not_hear_of_the_takeover() -> None:
+    s = _Scene()
+    s.cluster.cut_off.add(s.a)
+    s.run_for(2 * FAILURE_TIMEOUT_S)
+    s.doors = (s.b,)
+    s.acknowledge(3)
+    s.attempt(3)
+    s.end()
+
+
+def disks_are_slow() -> None:
+    s = _Scene()
+    s.host.faults = Faults(work_s=0.3)
+    for _ in range(10):
+        s.acknowledge(1)
+    s.end()
+
+
+def only_the_restarted_owner_has_a_record() -> None:
+    s = _Scene()
+    s.cut(s.a, s.b, s.c)
+    s.attempt(1)
+    s.cluster.kill(s.a)
+    s.cluster.heal()
+    s.cluster.start(s.a)
+    assert s.run_until(lambda: s.cluster.disks[s.b].state(s.partition).promised > 1, 5)
+    s.cut(s.a, s.b, s.c)
+    s.doors = (s.a,)
+    s.keep_reading(s.partition, 0)
+    s.run_for(2)
+    s.end()
+
+
+def the_owner_forgets_what_it_has_sent() -> None:
+    s = _Scene()
+    s.cut(s.a, s.c)
+    s.cut(s.b, s.a)
+    s.cluster.disks[s.a].is_full = True
+    s.attempt(1)
+    s.cluster.disks[s.a].is_full = False
+    s.cluster.heal()
+    s.cut(s.a, s.b)
+    s.acknowledge(1)
+    s.end()
+
+
+def the_owner_dies_before_it_answers() -> None:
+    s = _Scene()
+    s.keep_reading(s.partition, 0)
+    s.cut(s.b, s.a)
+    s.cut(s.c, s.a)
+    s.doors = (s.a,)
+    s.produce(s.partition, lambda: None)
+    s.run_for(0.2)
+    s.cluster.kill(s.a)
+    s.doors = (s.b,)
+    s.run_for(3)
+    assert s.coverage["repeat"] == 1, "the repeat was not recognised"
+    s.end(s.a)
+
+
+def one_copy_loses_its_files_and_the_owner_dies() -> None:
+    s = _Scene()
+    s.cut(s.a, s.c)
+    s.acknowledge(5)
+    s.cluster.kill(s.a)
+    s.remove_files(s.b)
+    s.run_for(3)
+    s.end(s.a)
+
+
+def one_copy_loses_its_files_and_is_filled_again() -> None:
+    s = _Scene()
+    s.cut(s.a, s.c)
+    s.acknowledge(30)
+    s.remove_files(s.b)
+    s.run_for(3)
+    s.end()
+
+
+def a_new_copy_is_cut_off_when_it_is_full() -> None:
+    s = _Scene(size=4)
+    [new] = set(s.cluster.nodes) - set(s.grant.copies)
+    s.doors = (s.a,)
+    s.cut(s.a, s.c)
+    s.cluster.voters = (s.a, s.c, new)
+    assert s.run_until(lambda: s.cluster.disks[new].state(s.partition).is_whole, 10)
+    s.cut(s.a, new)
+    s.produce(s.partition, lambda: None)
+    s.run_for(1)
+    s.end()
+
+
+def the_owner_finds_damage() -> None:
+    s = _Scene()
+    s.acknowledge(5)
+    s.cluster.disks[s.a].damaged.add((s.partition, 0))
+    s.monitor.known.clear()
+    s.keep_reading(s.partition, 0)
+    s.run_for(4)
+    assert 0 in s.monitor.known[s.partition], "no other copy was read"
+    assert not s.cluster.disks[s.a].damaged, "the copy was not filled again"
+    s.end()
+
+
+def a_node_stops_and_another_drains() -> None:
+    s = _Scene()
+    for _ in range(5):
+        s.keep_producing(s.partition)
+    stopped = s.host.ask(at(s.a, addresses.PARTITIONS), HandOver())
+    assert s.run_until(lambda: stopped.done, 1)
+    assert s.grant.owner == s.b
+    s.cluster.commit(Txn((), ((keys.node(s.b), encode(NodeRecord("b", drain="finish"))),)))
+    s.run_for(1)
+    assert (s.grant.owner, s.grant.copies) == (s.c, (s.a, s.b, s.c))
+    s.cluster.kill(s.a)
+    s.end(s.a)
+    s.run_for(1)
+    assert s.grant.owner == s.a
+
+
+def retention_waits_for_a_job_and_passes_a_copy_that_is_away() -> None:
+    s = _Scene(retention_bytes=500)
+    cursor, key = Cursor(10, end=12, spans=(Span(10, 12, 2, "j"),)), keys.cursor(s.partition, "g")
+    s.cluster.commit(Txn((), ((key, encode(cursor)),)))
+    s.cluster.kill(s.c)
+    s.acknowledge(30)
+    s.run_for(limits.TOPIC_UPKEEP_S + 1)
+    assert 7 < s.cluster.disks[s.b].state(s.partition).start <= 10
+    s.cluster.commit(Txn((), ((key, encode(Cursor(12))),)))
+    s.run_for(limits.TOPIC_UPKEEP_S + 1)
+    assert s.cluster.disks[s.b].size_bytes(s.partition) <= 500
+    s.end(s.c)
+
+
+def a_topic_is_deleted_while_a_node_is_away() -> None:
+    s = _Scene()
+    s.cluster.kill(s.c)
+    s.cluster.commit(delete_topic(s.cluster.store, "t", 0))
+    s.cluster.start(s.c)
+    s.run_for(1)
+    assert not any(disk.states for disk in s.cluster.disks.values())
+
+
+SCENARIOS: dict[str, Callable[[], None]] = {
+    scenario.__name__: scenario
+    for scenario in (
+        the_next_owner_lags,
+        an_old_owner_has_the_longest_log,
+        an_old_owner_does_not_hear_of_the_takeover,
+        disks_are_slow,
+        only_the_restarted_owner_has_a_record,
+        the_owner_forgets_what_it_has_sent,
+        the_owner_dies_before_it_answers,
+        one_copy_loses_its_files_and_the_owner_dies,
+        one_copy_loses_its_files_and_is_filled_again,
+        a_new_copy_is_cut_off_when_it_is_full,
+        the_owner_finds_damage,
+        a_node_stops_and_another_drains,
+        retention_waits_for_a_job_and_passes_a_copy_that_is_away,
+        a_topic_is_deleted_while_a_node_is_away,
+    )
+}

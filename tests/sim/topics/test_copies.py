@@ -1,0 +1,37 @@
+"""The copies of partitions hold through their faults, and each planted bug is seen."""
+
+from __future__ import annotations
+
+from collections import Counter
+from multiprocessing.pool import Pool
+
+import pytest
+
+from tests.sim.cluster.bugs import planted
+from tests.sim.topics.bugs import BUGS
+from tests.sim.topics.scenarios import SCENARIOS
+from tests.sim.topics.simulation import run_seed, small_appends
+from tests.sim.violation import ViolationError
+
+
+@pytest.mark.parametrize("name", SCENARIOS)
+def test_scenario(name: str) -> None:
+    with small_appends():
+        SCENARIOS[name]()
+
+
+@pytest.mark.parametrize("name", BUGS)
+def test_a_planted_bug_breaks_an_invariant(name: str) -> None:
+    bug = BUGS[name]
+    with small_appends(), planted(bug), pytest.raises(ViolationError, match=r"^T[12]|port"):
+        SCENARIOS[bug.scenario]()
+
+
+def test_partitions_survive_random_faults(pool: Pool) -> None:
+    coverage: Counter[str] = Counter()
+    first, *outcomes = pool.map(run_seed, (0, *range(7)), chunksize=1)
+    assert first.trace_hash == outcomes[0].trace_hash, "the same seed is another run"
+    for outcome in outcomes:
+        assert not outcome.letter, f"seed {outcome.seed}: {outcome.text}"
+        coverage.update(outcome.coverage)
+    assert coverage["repeat"] and coverage["files removed"]
