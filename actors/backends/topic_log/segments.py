@@ -159,6 +159,6 @@ def _is_of(batch: bytes, entry: IndexEntry) -> bool:
 def _damaged(name: str, why: str) -> Corrupt:
     return Corrupt(
         f"topics/{name} is damaged: {why}",
-        remedy="Check the disk (dmesg, SMART). Stop the node and move the partition's directory "
-        "away: it is filled again from another copy. Without another copy, restore a backup.",
+        remedy="Check the disk (dmesg, SMART). Other copies of the partition replace this one; "
+        "without another, restore a backup or have the group skip the records.",
     )
