@@ -34,8 +34,11 @@ from jobd.api import (
     schedules,
     secrets,
     tokens,
+    topic_records,
+    topics,
 )
-from jobd.client import Client, follow, nodes, sections
+from jobd.client import Client, Producer, follow, nodes, sections, streams
+from jobd.client.batches import Delivery
 from jobd.client.broadcasts import Broadcasts
 from jobd.client.hooks import Hooks, Triggers
 from jobd.client.pipelines import Pipelines, Runs
@@ -64,6 +67,9 @@ SECTIONS: tuple[tuple[str, type, str], ...] = (
     ("client.broadcasts", Broadcasts, "broadcasts."),
     ("client.pipelines", Pipelines, "pipelines."),
     ("client.runs", Runs, "runs."),
+    ("client.streams", streams.Streams, "streams."),
+    ("Producer", Producer, "producer."),
+    ("Delivery", Delivery, "delivery."),
 )
 MODULES: tuple[ModuleType, ...] = (
     actor_tree,
@@ -91,7 +97,10 @@ MODULES: tuple[ModuleType, ...] = (
     schedules,
     secrets,
     sections,
+    streams,
     tokens,
+    topic_records,
+    topics,
 )
 WIDTH = 96
 PLUMBING = {"call", "follow", "items", "run"}  # what the verbs are made of
@@ -103,8 +112,9 @@ def client_page() -> str:
     told = ""
     for title, kind, prefix in SECTIONS:
         page += f"## {title}\n\n{_prose(kind)}\n"
-        if kind is Client:
-            page += f"\n### Client(...)\n\n{_signature('Client', Client.__init__)}"
+        if kind in (Client, Producer):
+            made = _signature(title, inspect.getattr_static(kind, "__init__"))
+            page += f"\n### {title}(...)\n\n{made}"
         for name, verb in _verbs(kind):
             signature = _signature(prefix + name, verb)
             told += signature

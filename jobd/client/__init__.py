@@ -14,5 +14,6 @@ from __future__ import annotations
 from jobd.client.async_client import AsyncClient
 from jobd.client.client import Client
 from jobd.client.follow import Gap
+from jobd.client.producer import AsyncProducer, Producer
 
-__all__ = ["AsyncClient", "Client", "Gap"]
+__all__ = ["AsyncClient", "AsyncProducer", "Client", "Gap", "Producer"]

@@ -122,7 +122,7 @@ class Streams(Section[C]):
     ) -> Operation[Sequence[Placed]]:
         """Produce records such as `{"key": "a", "data": {"id": 1}}`, once; return their offsets.
 
-        They are durable when this returns. For many records, `producer` is faster.
+        They are durable when this returns. For many records, `Producer` is faster.
         """
         return operation(
             "produce_records",

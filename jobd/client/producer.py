@@ -1,0 +1,309 @@
+"""Producers: they gather records in batches and send these while the caller goes on."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+import time
+from concurrent import futures
+from contextlib import suppress
+from types import TracebackType
+from typing import Any, Final, Generic, Literal, Self, TypeVar
+
+from actors import limits
+from actors.errors import InvalidInput
+from jobd.api.topic_records import PlacedBatch
+from jobd.api.topics import TopicSettings
+from jobd.client.async_client import AsyncClient
+from jobd.client.batches import Batch, Batches, Delivery, Headers, Key
+from jobd.client.client import Client
+from jobd.client.operation import Operation
+from jobd.client.streams import get_topic
+
+__all__ = ["AsyncProducer", "Producer"]
+
+C = TypeVar("C")
+
+_SENDERS: Final = 8  # threads of a blocking producer, each with one batch in flight
+
+
+class _Producer(Generic[C]):
+    """What both producers decide; the blocking one holds its lock meanwhile."""
+
+    def __init__(
+        self,
+        client: C,
+        topic: str,
+        *,
+        linger_s: float = 0.005,
+        batch_size: int = 1_000,
+        acks: Literal["flush", "each"] = "flush",
+        compression: Literal["gzip"] | None = None,
+        buffer_bytes: int = 16 * 1024 * 1024,
+    ) -> None:
+        if not 1 <= batch_size <= limits.TOPIC_BATCH_RECORDS:
+            raise InvalidInput(f"batch_size must be 1 to {limits.TOPIC_BATCH_RECORDS} records")
+        if acks not in ("flush", "each"):
+            raise InvalidInput(
+                f'acks must be "flush" or "each", not {acks!r}',
+                remedy="It says who waits; a node always answers after a majority's sync.",
+            )
+        if compression not in ("gzip", None):
+            raise InvalidInput(f'compression must be "gzip" or None, not {compression!r}')
+        if not (0 <= linger_s <= limits.WAIT_S and buffer_bytes > 0):
+            raise InvalidInput(f"linger_s must be 0 to {limits.WAIT_S}, and buffer_bytes above 0")
+        self._client = client
+        self._topic = topic
+        self._waits = acks == "each"
+        self._settings = 0.0 if self._waits else linger_s, batch_size, compression == "gzip"
+        self._buffer_bytes = buffer_bytes
+        self._batches: Batches | None = None  # once the topic is known
+        self._error: BaseException | None = None  # of which the caller has not been told
+        self._is_closed = False
+        self._prepare()
+
+    def _prepare(self) -> None:
+        raise NotImplementedError
+
+    def _know(self, topic: TopicSettings) -> Batches:
+        self._batches = self._batches or Batches(topic, *self._settings)
+        return self._batches
+
+    def _check(self) -> None:
+        """Raise the error of a failed batch, once; RuntimeError when the producer is closed."""
+        self._raise_error()
+        if self._is_closed:
+            raise RuntimeError("the producer is closed")
+
+    def _raise_error(self) -> None:
+        error, self._error = self._error, None
+        if error is not None:
+            raise error
+
+    def _settle(self, batches: Batches, sent: Batch, outcome: PlacedBatch | BaseException) -> None:
+        if isinstance(outcome, PlacedBatch):
+            batches.acknowledged(sent, outcome)
+            return
+        batches.failed(sent, outcome)
+        if not self._waits:
+            self._error = self._error or outcome
+
+
+class Producer(_Producer[Client]):
+    """Produces to one topic, for any number of threads. Close it, or use it as a context manager.
+
+    A batch goes when it has `batch_size` records or 512 KiB, or after `linger_s`. `send` waits
+    while `buffer_bytes` are not acknowledged. A node always acknowledges after a majority's sync;
+    `acks` says who waits for that: `flush` and `close`, or `each` send.
+
+    A batch is sent again, also to another node, until the client's timeout, and is stored once.
+    After that it fails, with those behind it in its partition, and the next `send`, `flush` or
+    `close` raises its error. After OutcomeUnknown its records may be there. Only one thread is
+    told so: where several send, each looks at its deliveries.
+    """
+
+    def _prepare(self) -> None:
+        self._lock = threading.Lock()
+        self._work = threading.Condition(self._lock)
+        self._room = threading.Condition(self._lock)
+        self._senders = self._idle = 0
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        traceback: TracebackType | None,
+    ) -> None:
+        self.close()
+
+    def send(
+        self,
+        value: Any,
+        *,
+        key: Key = None,
+        headers: Headers = None,
+        partition: int | None = None,
+        timestamp_ms: int | None = None,
+    ) -> Delivery:
+        """Add a record, and return its future. Raises NotFound, InvalidInput, TooLarge.
+
+        Bytes and texts are stored as they are, None as a tombstone, any other value as JSON. Its
+        key picks the partition, unless one is named.
+        """
+        batches = self._batches
+        if batches is None:
+            topic = self._client.call(get_topic(self._topic))
+            with self._lock:
+                batches = self._know(topic)
+        stamp = time.time_ns() // 1_000_000 if timestamp_ms is None else _checked(timestamp_ms)
+        with self._lock:
+            while batches.size_bytes >= self._buffer_bytes:
+                batches.hurry()
+                self._wake(batches)
+                self._room.wait()
+            if self._error is not None or self._is_closed:
+                self._check()
+            delivery = batches.add(value, key, headers, partition, stamp)
+            if batches.has_news:
+                self._wake(batches)
+        if self._waits:
+            delivery.result()
+        return delivery
+
+    def flush(self) -> None:
+        """Wait until all records that were sent so far are acknowledged, or raise why not."""
+        if (batches := self._batches) is not None:
+            with self._lock:
+                held = batches.hurry()
+                self._wake(batches)
+            futures.wait(held)
+            with self._lock:
+                self._raise_error()
+
+    def close(self) -> None:
+        """Flush, and take no more records. The client stays open."""
+        with self._lock:
+            self._is_closed = True
+        try:
+            self.flush()
+        finally:
+            with self._lock:
+                self._work.notify_all()
+
+    def _wake(self, batches: Batches) -> None:
+        """Have a sender look at the batches, if one of them could go."""
+        batches.has_news = False
+        if batches.due_s() is None:
+            return
+        if self._idle:
+            self._work.notify()
+        elif self._senders < _SENDERS:
+            name = f"producer of {self._topic}"
+            threading.Thread(target=self._run, args=(batches,), name=name, daemon=True).start()
+            self._senders += 1
+
+    def _run(self, batches: Batches) -> None:
+        while (taken := self._take(batches)) is not None:
+            sent, asked = taken
+            outcome: PlacedBatch | BaseException
+            try:
+                outcome = self._client.call(asked)
+            except Exception as error:
+                outcome = error
+            with self._lock:
+                self._settle(batches, sent, outcome)
+                self._room.notify_all()
+
+    def _take(self, batches: Batches) -> tuple[Batch, Operation[PlacedBatch]] | None:
+        """Wait for a batch to send; return None when the producer is closed and there is none."""
+        with self._lock:
+            while (taken := batches.take()) is None:
+                due_s = batches.due_s()
+                if due_s is None and self._is_closed:
+                    self._senders -= 1
+                    return None
+                self._idle += 1
+                self._work.wait(None if due_s is None else due_s - time.monotonic())
+                self._idle -= 1
+            self._wake(batches)
+            return taken
+
+
+class AsyncProducer(_Producer[AsyncClient]):
+    """As `Producer`, with awaits. Use it as an async context manager, or `await close()`."""
+
+    def _prepare(self) -> None:
+        self._room = asyncio.Event()
+        self._tasks: set[asyncio.Task[None]] = set()
+        self._timer: asyncio.TimerHandle | None = None
+        self._asking = asyncio.Lock()
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        traceback: TracebackType | None,
+    ) -> None:
+        await self.close()
+
+    async def send(
+        self,
+        value: Any,
+        *,
+        key: Key = None,
+        headers: Headers = None,
+        partition: int | None = None,
+        timestamp_ms: int | None = None,
+    ) -> Delivery:
+        """Add a record, and return its future; see `Producer.send`."""
+        batches = self._batches
+        if batches is None:
+            async with self._asking:
+                batches = self._batches or self._know(
+                    await self._client.call(get_topic(self._topic))
+                )
+        while batches.size_bytes >= self._buffer_bytes:
+            batches.hurry()
+            self._pump(batches)
+            self._room.clear()
+            await self._room.wait()
+        if self._error is not None or self._is_closed:
+            self._check()
+        stamp = time.time_ns() // 1_000_000 if timestamp_ms is None else _checked(timestamp_ms)
+        delivery = batches.add(value, key, headers, partition, stamp)
+        if batches.has_news:
+            self._pump(batches)
+            await asyncio.sleep(0)  # a caller that only sends lets the answers in
+        if self._waits:
+            await delivery
+        return delivery
+
+    async def flush(self) -> None:
+        """Wait until all records that were sent so far are acknowledged, or raise why not."""
+        if (batches := self._batches) is not None:
+            held = batches.hurry()
+            self._pump(batches)
+            for done in held:
+                with suppress(Exception):
+                    await asyncio.wrap_future(done)
+            self._raise_error()
+
+    async def close(self) -> None:
+        """Flush, and take no more records. The client stays open."""
+        self._is_closed = True
+        await self.flush()
+
+    def _pump(self, batches: Batches) -> None:
+        """Send the batches that are due, and come back for the next."""
+        while (taken := batches.take()) is not None:
+            task = asyncio.ensure_future(self._run(batches, *taken))
+            self._tasks.add(task)
+            task.add_done_callback(self._tasks.discard)
+        batches.has_news = False
+        if self._timer is not None:
+            self._timer.cancel()
+        if (due_s := batches.due_s()) is not None:
+            loop = asyncio.get_running_loop()
+            self._timer = loop.call_later(due_s - time.monotonic(), self._pump, batches)
+
+    async def _run(self, batches: Batches, sent: Batch, asked: Operation[PlacedBatch]) -> None:
+        outcome: PlacedBatch | BaseException
+        try:
+            outcome = await self._client.call(asked)
+        except Exception as error:
+            outcome = error
+        self._settle(batches, sent, outcome)
+        self._room.set()
+        self._pump(batches)
+
+
+def _checked(timestamp_ms: int) -> int:
+    if not isinstance(timestamp_ms, int) or not 0 <= timestamp_ms < 2**53:
+        raise InvalidInput(f"timestamp_ms must be whole Unix milliseconds, not {timestamp_ms!r}")
+    return timestamp_ms
