@@ -186,9 +186,9 @@ def produce(
             sent = {"Content-Type": "application/json"}
             session.client.submit(f"{path}/records", body=body, headers=sent)
             count += records
-    except (Failure, KeyboardInterrupt):
+    except Failure:
         if count:
-            note(f"jobctl: the first {_records(count)} produced")
+            note(f"jobctl: {_records(count)} produced before this failed")
         raise
     if not count:
         session.client.get(path)

@@ -128,3 +128,16 @@ def test_what_is_broken_off_is_unknown(tmp_path: Path) -> None:
         assert page.records[0].outcome == "unknown"
 
     play(tmp_path, scenario)
+
+
+def test_what_is_counted_leaves_two_records_for_each_subject(tmp_path: Path) -> None:
+    async def scenario(audit: NodeAudit, log: AuditSegments) -> None:
+        for number in range(1_000):
+            with recorded(audit, draft("produce_records", subject=f"t{number % 2}"), counted=True):
+                pass
+        await audit.close(60)
+        page = await audit.read(0, 500, lambda record: True)
+        found = [(record.subject, record.count) for record in reversed(page.records)]
+        assert found == [("t0", 1), ("t1", 1), ("t0", 499), ("t1", 499)]
+
+    play(tmp_path, scenario)
