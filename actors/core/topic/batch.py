@@ -18,6 +18,7 @@ import struct
 import zlib
 from collections.abc import Iterable, Iterator, Sequence
 from functools import cache
+from itertools import repeat
 from typing import Final, NamedTuple
 
 import google_crc32c
@@ -255,10 +256,9 @@ def decode(batches: bytes, offset: int = 0, limit: int | None = None) -> list[Re
 
 
 def _records(body: bytes, base: int, first_ms: int, offset: int, most: int) -> list[Record]:
-    found: list[Record] = []
-    append, new = found.append, tuple.__new__
-    at, stop = 0, len(body)
-    while at < stop and most:
+    rows = []
+    at, stop, last_stamp, timestamp = 0, len(body), 0, first_ms
+    while at < stop:
         at = at + 2 if body[at] < 128 else at + 3 if body[at + 1] < 128 else _read(body, at)[1] + 1
         if (stamp := body[at]) < 128:
             at += 1
@@ -270,8 +270,12 @@ def _records(body: bytes, base: int, first_ms: int, offset: int, most: int) -> l
             delta, at = delta + high * 128 - 128, at + 2
         else:
             delta, at = _read(body, at)
-        if body[at] == 1:
+        if (size := body[at]) == 1:
             key, at = None, at + 1
+        elif not size & 129:
+            start = at + 1
+            at = start + size // 2
+            key = body[start:at]
         else:
             key, at = _read_bytes(body, at)
         if (size := body[at]) > 127 and not size & 1 and (high := body[at + 1]) < 128:
@@ -286,10 +290,12 @@ def _records(body: bytes, base: int, first_ms: int, offset: int, most: int) -> l
         else:
             at += 1
         if (position := base + delta // 2) >= offset:
-            timestamp = first_ms + _signed(stamp) if stamp else first_ms
-            append(new(Record, (position, timestamp, key, value, pairs)))
-            most -= 1
-    return found
+            if stamp != last_stamp:
+                last_stamp, timestamp = stamp, first_ms + _signed(stamp)
+            rows.append((position, timestamp, key, value, pairs))
+            if len(rows) == most:
+                break
+    return list(map(tuple.__new__, repeat(Record), rows))  # Record() would be a call in Python
 
 
 def _read(body: bytes, at: int) -> tuple[int, int]:
@@ -423,7 +429,8 @@ def _walk(body: bytes, count: int) -> set[int]:
             delta, at = delta + high * 128 - 128, at + 2
         else:
             delta, at = _read(body, at)
-        at = at + 1 if body[at] == 1 else _read_bytes(body, at)[1]
+        low = body[at]
+        at = at + 1 + low // 2 if low == 1 or not low & 129 else _read_bytes(body, at)[1]
         if (low := body[at]) > 127 and not low & 1 and (high := body[at + 1]) < 128:
             at += low // 2 + high * 64 - 62
         else:
