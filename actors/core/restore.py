@@ -12,6 +12,7 @@ B5  The first events after the leap report it: a client that resumes an event st
 B6  A node that goes on alone (the quorum is lost for good) keeps its id, its session and its
     attempts; the sessions of all others are lost. B1, B2 for the cluster and B5 hold as above.
 B7  What nodes of the old cluster said of themselves goes: nobody dials them any more.
+B8  The node becomes the only copy of every partition, and offsets leap too: `topic/only_copy.py`.
 """
 
 from __future__ import annotations

@@ -22,6 +22,7 @@ import msgspec
 
 from actors.core.consensus.position import decode_position, encode_position
 from actors.core.ports import Row
+from actors.core.topic.port import Write
 from actors.errors import Corrupt
 from actors.model.event import Event
 
@@ -75,7 +76,8 @@ class Arrived(msgspec.Struct, frozen=True):
     """What lies complete in `incoming/`, to be put in the place of the image.
 
     `last_event` is the last one up to it: the event log begins behind it. `forced`: it was made
-    here, of what this node has; its log starts over, its event log goes on with `events`.
+    here, of what this node has; its log starts over, its event log goes on with `events`, and
+    the logs of its topics take `topic_writes`.
     """
 
     engine: str
@@ -84,6 +86,7 @@ class Arrived(msgspec.Struct, frozen=True):
     last_event: tuple[int, int] = (0, 0)
     forced: bool = False
     events: tuple[Event, ...] = ()
+    topic_writes: tuple[Write, ...] = ()
 
 
 SNAPSHOT_TYPES: Final = (NextRows, OpenSnapshot, SessionsOf, Snapshot)

@@ -47,11 +47,11 @@ def create(session: Session, directory: Path) -> None:
     It is named after its revision. A running node keeps working; what its running attempts have
     written so far is not in the backup.
     """
-    from jobd.node.backup_files import name_of, save
+    from jobd.node.backup_files import TOPICS, name_of, save
 
     os.umask(0o077)
     with _errors(), _staged(session) as (source, origin):
-        dest = name_of(directory, origin)
+        dest = name_of(directory, origin, has_topics=(source / TOPICS).exists())
         if dest.exists():
             note("nothing has changed since this backup was made")
         else:
@@ -94,10 +94,12 @@ def restore(session: Session, backup: Path) -> None:
     with _errors():
         manifest = read_manifest(backup)
         with _progress("restoring", manifest.bytes) as progress:
-            revision = restore_to(
+            revision, lacking = restore_to(
                 backup, data, now_ms=time.time_ns() // 1_000_000, progress=progress
             )
     note(f"{_told(manifest)}: restored, continues at revision {revision}")
+    for sentence in lacking:
+        note(sentence)
     note(f"start it with `jobd start --data {data}`")
 
 

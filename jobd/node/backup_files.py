@@ -2,7 +2,7 @@
 
     manifest.json    what it is of, and path, size and sha256 of everything else
     state.sqlite     the image of the state (or state.rocksdb/)
-    events/ joblogs/ artifacts/ history/ keys/    as in a data directory
+    events/ joblogs/ artifacts/ history/ keys/ topics/    as in a data directory
 
 Rules:
 1. A backup gets its name when it is whole and durable; until then it is `<name>.part`.
@@ -30,6 +30,7 @@ from actors.errors import Corrupt, DataDirectory, ReadOnly
 
 __all__ = [
     "ORIGIN",
+    "TOPICS",
     "Manifest",
     "Origin",
     "Progress",
@@ -48,6 +49,7 @@ __all__ = [
 FORMAT: Final = 1
 MANIFEST: Final = "manifest.json"
 ORIGIN: Final = "origin.json"
+TOPICS: Final = "topics"
 _CHUNK: Final = 1 << 20
 _SPARE_BYTES: Final = 64 << 20  # left free on the disk that is copied to
 _REMEDY: Final = "this backup can't be used: use another one"
@@ -149,15 +151,18 @@ def take_origin(staged: Path) -> Origin:
     return origin
 
 
-def name_of(directory: Path, origin: Origin) -> Path:
+def name_of(directory: Path, origin: Origin, *, has_topics: bool = False) -> Path:
     """Return where a backup is to be kept; it is there already when nothing has changed.
 
     Nodes, and clusters, may be at the same revision: another one's backup keeps its name.
+    Records of topics change no revision, so a backup that has topics is always a new one.
     """
     name = f"jobd-{origin.revision}"
     names = itertools.chain((name,), (f"{name}-{number}" for number in itertools.count(2)))
     paths = (directory / name for name in names)
-    return next(path for path in paths if not path.exists() or _is_of(path, origin))
+    return next(
+        path for path in paths if not path.exists() or (not has_topics and _is_of(path, origin))
+    )
 
 
 def _is_of(backup: Path, origin: Origin) -> bool:

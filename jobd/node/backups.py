@@ -5,9 +5,9 @@ asked copies it to where it is to stay (`jobctl backup create`) and removes it. 
 over goes when the next is made, and when the node starts; one that is being copied is held by a
 lock, and there is no other meanwhile.
 
-Order: the history, then the state and the events of one revision, then files. A history that is
-behind its state goes on from it; one ahead of it would tell what never happened. What the state
-names is among the files by then, unless it was deleted since.
+Order: the history, then the state and the events of one revision, then topics and files. A history
+that is behind its state goes on from it; one ahead of it would tell what never happened. What the
+state names is among the files by then, unless it was deleted since.
 """
 
 from __future__ import annotations

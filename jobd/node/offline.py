@@ -38,6 +38,8 @@ def force_alone(
                 say(f"    {node}")
             say("  what was acknowledged and only they knew is lost; to use their machines again,")
             say("  empty their data directories and have them join")
+        for sentence in found.lacking:
+            say(f"  {sentence}")
         if confirm is not None and not confirm("Is the quorum lost for good?"):
             raise Conflict("nothing was changed")
         done = force_epoch(directory, time.time_ns() // 1_000_000)

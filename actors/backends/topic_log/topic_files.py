@@ -81,6 +81,8 @@ class TopicFiles:
 
     def write(self, writes: Sequence[Write], now_ms: int) -> None:
         """Make the writes durable with one fdatasync. Raises ReadOnly, StorageFailed."""
+        if not writes:
+            return
         size = sum(len(write.batches) for write in writes)
         if size and self._share.is_disk_full:
             raise ReadOnly(

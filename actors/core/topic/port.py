@@ -62,8 +62,8 @@ class Backlog(NamedTuple):
 class TopicLog(Protocol):
     """All copies of this node. Calls block.
 
-    Three threads use it at once: one calls what changes a copy, one reads, and one calls `tidy`,
-    `compact` and `checkpoint`. A partition without a copy reads as an empty one.
+    Three threads use it at once: one calls what changes a copy, one reads, and one calls `tidy` and
+    `compact`. Any may call `checkpoint`. A partition without a copy reads as an empty one.
     """
 
     def partitions(self) -> list[str]:
@@ -123,12 +123,16 @@ class TopicLog(Protocol):
     def compact(self, partition: str, below: int, tombstones_below: int, since_ms: int) -> None:
         """Keep the last record of each key among those below an offset, if that is worth a pass.
 
-        A record without a value goes too, if it is below `tombstones_below` and was appended before
-        `since_ms`. Offsets and the bounds of batches stay. Raises Corrupt, ReadOnly.
+        One with a key and no value goes too, if it is below `tombstones_below` and was appended
+        before `since_ms`. Offsets and the bounds of batches stay; a batch that loses all its
+        records goes, with its id. Raises Corrupt, ReadOnly.
         """
 
     def checkpoint(self, dest: Path) -> None:
-        """Write a copy of all that was written before the call, which opens as a topic log."""
+        """Write a copy of all that was written before the call, which opens as a topic log.
+
+        It writes nothing when there is no copy.
+        """
 
     def close(self) -> None:
         """Release the files."""

@@ -7,6 +7,7 @@ import tempfile
 from contextlib import closing, suppress
 from functools import partial
 from pathlib import Path
+from typing import NamedTuple
 
 from actors.backends.artifacts import Artifacts
 from actors.backends.audit_log import copy_trail
@@ -18,22 +19,39 @@ from actors.core.ports import Row, StateStore
 from actors.core.restore import leaped, starting_txns
 from actors.core.sealing import rewrapped
 from actors.core.store.state import State
-from actors.core.store.txn import Committed, Op
+from actors.core.store.txn import Committed, Op, Txn
+from actors.core.topic.only_copy import lacking, logs_of, only_copy
+from actors.core.topic.port import TopicLog
 from actors.errors import Corrupt
 from actors.model import keys
 from actors.model.codec import decode
 from actors.model.event import Event
 from actors.runtime import LoopHost
 from actors.store.image_writer import ImageCopied
-from jobd.node.backup_files import Origin, Progress, read_manifest, remove_staged, restore_files
+from jobd.node.backup_files import (
+    TOPICS,
+    Origin,
+    Progress,
+    read_manifest,
+    remove_staged,
+    restore_files,
+)
 from jobd.node.backups import Backups, name_staged, new_staging
 from jobd.node.data_directory import NodeDirectory, filling, new_node_id
 from jobd.node.history_process import HistoryProcess
 from jobd.node.wiring.seal_box import open_seal_box
 from jobd.node.wiring.stopped_disk import StoppedDisk, apply_all
 from jobd.node.wiring.stores import open_store, store_name
+from jobd.node.wiring.topics import open_topic_log
 
-__all__ = ["backups_of", "check_state", "restore", "stage_stopped"]
+__all__ = ["Restored", "backups_of", "check_state", "restore", "stage_stopped"]
+
+
+class Restored(NamedTuple):
+    """The first revision of a restored node, and which records of topics it does not have."""
+
+    revision: int
+    lacking: list[str]
 
 
 def backups_of(
@@ -42,6 +60,7 @@ def backups_of(
     history: HistoryProcess,
     engine: str,
     store: StateStore,
+    topics: TopicLog,
 ) -> Backups:
     """Return what stages backups of a node; what an earlier process left is removed."""
     remove_staged(directory.path)
@@ -52,17 +71,18 @@ def backups_of(
         engine=engine,
         state_name=partial(store_name, engine),
         image_bytes=lambda: store.stats()["bytes"],
-        copy_files=partial(_copy_job_files, directory.path),
+        copy_files=partial(_copy_files, directory.path, topics),
     )
 
 
 @refusing("the copy of logs and artifacts")
-def _copy_job_files(data: Path, dest: Path) -> None:
-    """Copy what is beside the state: job logs, artifacts, audit trail, keys.
+def _copy_files(data: Path, topics: TopicLog, dest: Path) -> None:
+    """Copy what is beside the state: topics, job logs, artifacts, audit trail, keys.
 
     After the state: what that names is here by then, and what it does not name yet does no harm.
     Raises ReadOnly, StorageFailed.
     """
+    topics.checkpoint(dest / TOPICS)
     Artifacts(data / "artifacts").checkpoint(dest / "artifacts")
     copy_archive(data / "joblogs", dest / "joblogs")
     copy_trail(data / "audit", dest / "audit")
@@ -80,18 +100,18 @@ def stage_stopped(directory: NodeDirectory, now_ms: int) -> Path:
         with closing(HistoryFile(data / "history")) as history:
             history.copy(into / "history")
     engine, copied = _copy_stopped(directory, into)
-    _copy_job_files(data, into)
     return name_staged(into, directory, engine, copied, now_ms)
 
 
 def _copy_stopped(directory: NodeDirectory, dest: Path) -> tuple[str, ImageCopied]:
-    """Copy image and event log, with what only the log has; return the engine, too.
+    """Copy the files, and image and event log with what only the log has; return the engine, too.
 
     What the node had not executed when it was killed is among it: it may have been acknowledged.
     """
     with closing(StoppedDisk(directory)) as disk:
         disk.store.checkpoint(dest / store_name(disk.engine))
         disk.events.checkpoint(dest / "events")
+        _copy_files(directory.path, disk.topics, dest)
     recovered, state = disk.recovered, disk.recovered.state
     apply_all(recovered, recovered.group.unexecuted())
     with closing(open_store(disk.engine, dest)) as copy:
@@ -130,8 +150,8 @@ def check_state(backup: Path, origin: Origin) -> int:
     return rows
 
 
-def restore(backup: Path, data: Path, *, now_ms: int, progress: Progress) -> int:
-    """Make an empty directory a node's that goes on from a backup; return its first revision.
+def restore(backup: Path, data: Path, *, now_ms: int, progress: Progress) -> Restored:
+    """Make an empty directory a node's that goes on from a backup.
 
     Raises Corrupt naming the file, DataDirectory, Conflict, ReadOnly, OSError: it is empty then.
     """
@@ -142,8 +162,8 @@ def restore(backup: Path, data: Path, *, now_ms: int, progress: Progress) -> int
         return _begin_anew(data, node, manifest.origin, now_ms)
 
 
-def _begin_anew(data: Path, node: str, origin: Origin, now_ms: int) -> int:
-    """Make a restored image and event log a new cluster's; return its first revision.
+def _begin_anew(data: Path, node: str, origin: Origin, now_ms: int) -> Restored:
+    """Make a restored image, its event log and its topics a new cluster's.
 
     The rules are in `actors/core/restore.py`. Raises Corrupt, Conflict (no room to leap).
     """
@@ -153,6 +173,11 @@ def _begin_anew(data: Path, node: str, origin: Origin, now_ms: int) -> int:
         state.restore(leaped(stored.revision), stored.rows, stored.sessions)
         sealing = rewrapped(state, open_seal_box(data), origin.node, node)
         rows = _start(state, origin, sealing, now_ms)
+        with closing(open_topic_log(data)) as log:
+            logs = logs_of(log)
+            topics = only_copy(state, node, logs, now_ms)
+            log.write(topics.writes, now_ms)
+        rows += _applied(state, topics.txns)
         store.write(
             rows,
             applied_index=stored.applied_index,
@@ -164,19 +189,24 @@ def _begin_anew(data: Path, node: str, origin: Origin, now_ms: int) -> int:
     _append_events(data, state.take_events())
     # The log goes on behind the image: its first record is the one after it.
     SegmentLog.open(data / "log", first_index=stored.applied_index + 1).close()
-    return state.revision
+    return Restored(state.revision, lacking(state, logs))
 
 
 def _start(state: State, origin: Origin, sealing: tuple[Op, ...], now_ms: int) -> list[Row]:
-    rows: list[Row] = []
-    for txn in starting_txns(
+    txns = starting_txns(
         state,
         cluster=origin.cluster,
         backup=origin.revision,
         made_ms=origin.made_ms,
         now_ms=now_ms,
         sealing=sealing,
-    ):
+    )
+    return _applied(state, txns)
+
+
+def _applied(state: State, txns: list[Txn]) -> list[Row]:
+    rows: list[Row] = []
+    for txn in txns:
         result = state.apply(txn)
         assert isinstance(result, Committed), "nobody else changes a state that is being restored"
         rows += [Row(key, result.revision, value) for key, value in txn.ops]

@@ -9,12 +9,14 @@ either the one or the other.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from contextlib import closing
 from typing import NamedTuple
 
 from actors.core.consensus.position import Position, encode_position
 from actors.core.restore import forced_txns, leaped
 from actors.core.snapshot import Arrived
+from actors.core.topic.only_copy import lacking, logs_of, only_copy
 from actors.model.epoch import Epoch, Member
 from jobd.node.data_directory import NodeDirectory, new_node_id
 from jobd.node.wiring.snapshots import IncomingFolder, install_arrived
@@ -24,13 +26,17 @@ __all__ = ["Forced", "force_epoch", "look"]
 
 
 class Forced(NamedTuple):
-    """What a node has, or goes on with: `members` are the voters of its epoch."""
+    """What a node has, or goes on with: `members` are the voters of its epoch.
+
+    `lacking` names the records of topics that it does not have.
+    """
 
     cluster: str
     epoch: int
     members: tuple[str, ...]
     revision: int
     executed: int
+    lacking: Sequence[str] = ()
 
 
 def look(directory: NodeDirectory) -> Forced:
@@ -38,9 +44,9 @@ def look(directory: NodeDirectory) -> Forced:
     with closing(StoppedDisk(directory)) as disk:
         found = disk.recovered
         epoch = found.group.epoch
-        return Forced(
-            epoch.cluster, epoch.number, epoch.nodes, found.state.revision, found.group.index
-        )
+        revision, index = found.state.revision, found.group.index
+        lacks = lacking(found.state, logs_of(disk.topics))
+        return Forced(epoch.cluster, epoch.number, epoch.nodes, revision, index, lacks)
 
 
 def force_epoch(directory: NodeDirectory, now_ms: int) -> Forced:
@@ -50,6 +56,7 @@ def force_epoch(directory: NodeDirectory, now_ms: int) -> Forced:
         found = disk.recovered
         incoming = IncomingFolder(data, disk.engine)
         copy = incoming.copy(disk.store)
+        logs = logs_of(disk.topics)
     before, index = found.group.epoch, found.group.index
     me = next((m for m in before.members if m.node == node), Member(node))
     epoch = Epoch(before.number + 1, cluster, (me,), 1, index)
@@ -59,7 +66,8 @@ def force_epoch(directory: NodeDirectory, now_ms: int) -> Forced:
     forced = forced_txns(
         state, node=node, old=before.cluster, cluster=cluster, revision=last, now_ms=now_ms
     )
-    apply_all(found, forced)
+    topics = only_copy(state, node, logs, now_ms)
+    apply_all(found, [*forced, *topics.txns])
     with closing(copy):
         copy.write(
             found.unwritten_rows.values(),
@@ -69,8 +77,17 @@ def force_epoch(directory: NodeDirectory, now_ms: int) -> Forced:
             position=encode_position(Position(epoch, index, (0, (0, 0, 0)), (), 0)),
         )
         copy.flush()
-    events = tuple(found.unwritten_events)
-    incoming.complete(Arrived(disk.engine, cluster, state.revision, forced=True, events=events))
+    events, writes = tuple(found.unwritten_events), tuple(topics.writes)
+    incoming.complete(
+        Arrived(
+            disk.engine,
+            cluster,
+            state.revision,
+            forced=True,
+            events=events,
+            topic_writes=writes,
+        )
+    )
     install_arrived(data)
     directory.belong(cluster)
     return Forced(cluster, epoch.number, epoch.nodes, state.revision, index)

@@ -332,7 +332,8 @@ class Node:
 
     def _make_gateway(self) -> Gateway:
         engine, store, inspector = self._config.storage.engine, self._disk.store, self._inspector
-        backups = backups_of(self.host, self._directory, self._history, engine, store)
+        topics = self._topic_log
+        backups = backups_of(self.host, self._directory, self._history, engine, store, topics)
         return Gateway(
             self.host,
             self.state,

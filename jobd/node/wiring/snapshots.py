@@ -26,6 +26,7 @@ from actors.core.snapshot import Arrived, executed, placed
 from actors.errors import Corrupt
 from jobd.node.data_directory import write_atomically
 from jobd.node.wiring.stores import open_store, remove_store, store_name
+from jobd.node.wiring.topics import open_topic_log
 
 __all__ = ["IncomingFolder", "OutgoingFolder", "install_arrived"]
 
@@ -116,6 +117,7 @@ def install_arrived(data: Path) -> Arrived | None:
         )
     _begin_events(data, arrived)
     _begin_log(data, arrived)
+    _change_topics(data, arrived)
     (folder / _COMPLETE).unlink()
     _sync(folder)
     shutil.rmtree(folder)
@@ -176,6 +178,12 @@ def _begin_log(data: Path, arrived: Arrived) -> None:
     if arrived.forced:
         shutil.rmtree(data / "log", ignore_errors=True)
         SegmentLog.open(data / "log").close()
+
+
+def _change_topics(data: Path, arrived: Arrived) -> None:
+    if arrived.topic_writes:
+        with closing(open_topic_log(data)) as log:
+            log.write(arrived.topic_writes, now_ms=0)  # they have no records to age
 
 
 def _sync(directory: Path) -> None:

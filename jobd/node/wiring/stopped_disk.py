@@ -12,12 +12,13 @@ from jobd.node.data_directory import NodeDirectory
 from jobd.node.storage import Recovered, recover
 from jobd.node.wiring.snapshots import install_arrived
 from jobd.node.wiring.stores import engine_of, open_store
+from jobd.node.wiring.topics import open_topic_log
 
 __all__ = ["StoppedDisk", "apply_all"]
 
 
 class StoppedDisk:
-    """Image, event log and log of a stopped node, open; a snapshot that had arrived is in place.
+    """Image, logs and topics of a stopped node, open; a snapshot that had arrived is in place.
 
     Raises Corrupt, ConfigError, DataDirectory.
     """
@@ -29,6 +30,7 @@ class StoppedDisk:
         self.store = open_store(self.engine, data)
         self.events = EventSegments.open(data / "events")
         self._log = SegmentLog.open(data / "log")
+        self.topics = open_topic_log(data)
         self.recovered: Recovered = recover(
             self._log,
             self.store,
@@ -39,6 +41,7 @@ class StoppedDisk:
 
     def close(self) -> None:
         """Release the files."""
+        self.topics.close()
         self._log.close()
         self.events.close()
         self.store.close()
