@@ -13,6 +13,7 @@ import pytest
 from actors import limits
 from actors.core.consensus.catch_up import SILENT_MS
 from jobd.dev.free_port import free_port
+from tests.integration.backup.test_topics import produce, records
 from tests.integration.cluster.three import SLOW_S, Three, offline, put, read, three
 from tests.integration.node_process import NodeProcess, Refused, until
 
@@ -225,6 +226,9 @@ def test_what_is_left_of_a_lost_quorum_goes_on_alone(tmp_path: Path) -> None:
         nodes = cluster.nodes
         put(nodes[1], "kept", b'"1"')
         everywhere(cluster, (1, 2, 3), "kept", "1")
+        nodes[1].call("PUT", "/streams/orders", {})
+        produce(nodes[1], "orders", "kept")
+        until(lambda: list(nodes[1].data.glob("topics/*/*.log")), SLOW_S)  # its copy, too
         before = nodes[1].call("GET", "/cluster")
         jobctl = ("--data", str(nodes[1].data), "backup", "create", str(tmp_path / "backups"))
         assert offline(*jobctl, program="jobd.cli").returncode == 0
@@ -245,6 +249,8 @@ def test_what_is_left_of_a_lost_quorum_goes_on_alone(tmp_path: Path) -> None:
         found = nodes[1].call("GET", "/nodes")["items"]
         assert sorted(node["state"] for node in found) == ["lost", "lost", "up"]
         put(nodes[1], "more", b'"2"')
+        offset = produce(nodes[1], "orders", "more")
+        assert offset > 1 << 32 and records(nodes[1], "orders") == {0: "kept", offset: "more"}
         told = nodes[1].call("GET", "/events?types=jobd:cluster:forced")["items"]
         assert [event["data"]["cluster"] for event in told] == [before["cluster"]]
 
