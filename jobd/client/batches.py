@@ -217,6 +217,6 @@ def _bytes(text: Any) -> bytes | None:
     """Return a key, a header or a plain value as bytes. Raises TypeError."""
     if isinstance(text, str):
         return text.encode()
-    if not isinstance(text, _PLAIN):
+    if not isinstance(text, bytes | bytearray | memoryview | None):
         raise TypeError(f"a key or a header is a text or bytes, not {type(text).__name__}")
     return None if text is None else bytes(text)

@@ -245,9 +245,9 @@ class AsyncProducer(_Producer[AsyncClient]):
         batches = self._batches
         if batches is None:
             async with self._asking:
-                batches = self._batches or self._know(
-                    await self._client.call(get_topic(self._topic))
-                )
+                if (batches := self._batches) is None:
+                    topic = await self._client.call(get_topic(self._topic))
+                    batches = self._know(topic)
         while batches.size_bytes >= self._buffer_bytes:
             batches.hurry()
             self._pump(batches)

@@ -290,7 +290,7 @@ class Guard:
         if left is None:
             raise Busy(
                 f"{who} sends more than {limits.REQUESTS_PER_S} requests a second (REQUESTS_PER_S)",
-                remedy="Wait for as long as Retry-After says; POST /jobs/batch takes many jobs.",
+                remedy="Wait for as long as Retry-After says; send jobs or records in batches.",
             )
 
     def _check_body_type(self, request: web.Request, route: Route) -> None:

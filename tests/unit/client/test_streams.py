@@ -26,6 +26,7 @@ from actors.errors import (
     TooLarge,
 )
 from jobd.client import AsyncClient, AsyncProducer, Client, Producer
+from jobd.client.batches import Delivery
 from tests.integration.node_process import until
 from tests.unit.client.door import Door, served_door
 from tests.unit.memory.topics import topics_of
@@ -180,13 +181,13 @@ def test_one_batch_is_in_flight_and_the_buffer_is_bounded(
     client: Client, topic: str, gate: Gate
 ) -> None:
     gate.is_open.clear()
-    sent = []
+    sent: list[Delivery] = []
     with (
         Producer(client, topic, batch_size=1, buffer_bytes=3_000) as producer,
         ThreadPoolExecutor(1) as pool,
     ):
         sending = pool.submit(
-            lambda: [sent.append(producer.send(b"x" * 1_000, partition=0)) for _ in range(9)]
+            sent.extend, (producer.send(b"x" * 1_000, partition=0) for _ in range(9))
         )
         until(lambda: gate.batches and len(sent) >= 3)
         assert (len(values(client, topic)), len(sent)) == (1, 3)
