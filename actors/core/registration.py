@@ -1,4 +1,4 @@
-"""Registrations: schedules and event triggers that call a function of a script's own module.
+"""Registrations: schedules and triggers that call a function of a script's own module.
 
 Rules of this file:
 G1  The record, its schedule or trigger, their template and the reference to its code change in one
@@ -10,24 +10,27 @@ G3  Registering the same content again changes nothing. Other content restarts `
 from __future__ import annotations
 
 import hashlib
+from typing import Any
 
 import msgspec
 
 from actors import limits
+from actors.core.consumer.definition import Starts, with_group
 from actors.core.content import Change, hold, release
 from actors.core.modules import with_module
 from actors.core.schedule import define_schedule
 from actors.core.script import module_name
 from actors.core.spec.registration import RegistrationSpec
+from actors.core.spec.stream import BATCH_RETRY
 from actors.core.store.txn import Check, Txn, absent, at
-from actors.core.trigger import define_trigger
+from actors.core.trigger import define_trigger, released
 from actors.core.view import View
 from actors.errors import Conflict, NotFound, TooLarge
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.recurrence import Recurrence
 from actors.model.registration import Registration
-from actors.model.spec import JobSpec, Placement
+from actors.model.spec import JobSpec, NodeLost, Placement, Retry
 from actors.model.target import Target
 from actors.model.trigger import TriggerRecord
 
@@ -35,20 +38,26 @@ __all__ = ["deregister", "is_finished", "register", "registered_by", "unregister
 
 
 def register(
-    view: View, name: str, wanted: RegistrationSpec, *, principal: str, now_ms: int
+    view: View,
+    name: str,
+    wanted: RegistrationSpec,
+    *,
+    principal: str,
+    now_ms: int,
+    starts: Starts | None = None,
 ) -> Txn | None:
     """Return the transaction that creates or replaces a registration, None if nothing changes.
 
+    `starts` is where a stream's new group starts.
     Raises NotFound for an unknown job, Conflict for a name that is taken, TooLarge and Busy.
     """
     before = _owned(view, name)
     template, pinned = _template(view, name, wanted)
-    content = msgspec.json.encode((template, wanted._replace(job=""), principal), order="sorted")
-    fingerprint = hashlib.sha256(content).hexdigest()
+    fingerprint = _fingerprint(template, wanted, principal)
     if before and before.fingerprint == fingerprint and not before.has_expired(now_ms):
         return None
     source, other = keys.schedule(name), keys.trigger(name)
-    if wanted.events is not None:
+    if not wanted.cron:
         source, other = other, source
     record = Registration(
         wanted.job,
@@ -59,12 +68,14 @@ def register(
     defined = _source(view, name, wanted, record, principal, now_ms)
     unpinned = _unpin(view, name, keep=template.module_digest)
     records = ((keys.template(name), encode(template)), (keys.registration(name), encode(record)))
-    return Txn(
-        (*_as_seen(view, name), *pinned.checks, *unpinned.checks),
-        (*defined.ops, (other, None), *records, *pinned.ops, *unpinned.ops),
+    replaced = released(view, name) if wanted.cron else ()
+    txn = Txn(
+        (*_as_seen(view, name), *defined.checks, *pinned.checks, *unpinned.checks),
+        (*defined.ops, (other, None), *replaced, *records, *pinned.ops, *unpinned.ops),
         defined.events,
         now_ms=now_ms,
     )
+    return with_group(view, txn, wanted.stream, starts)
 
 
 def deregister(view: View, name: str, now_ms: int) -> Txn:
@@ -72,7 +83,7 @@ def deregister(view: View, name: str, now_ms: int) -> Txn:
     if _owned(view, name) is None:
         raise NotFound(f"there is no registration {name}")
     seen, unpinned = _as_seen(view, name), _unpin(view, name)
-    deletions = [(key, None) for key, _ in seen]
+    deletions = [*[(key, None) for key, _ in seen], *released(view, name)]
     return Txn((*seen, *unpinned.checks), (*deletions, *unpinned.ops), now_ms=now_ms)
 
 
@@ -98,6 +109,17 @@ def is_finished(view: View, name: str, now_ms: int) -> bool:
     entry = view.get(keys.registration(name))
     fires = _fires(view, keys.schedule(name)) + _fires(view, keys.trigger(name))
     return entry is not None and not entry.noun.may_fire(fires, now_ms)
+
+
+def _fingerprint(template: JobSpec, wanted: RegistrationSpec, principal: str) -> str:
+    """Return a hash of all that is registered (G3).
+
+    It leaves out the unset fields of streams: stored hashes lack them, and must still be equal.
+    """
+    no_trigger: Any = msgspec.structs.astuple(template.trigger)[:-1]
+    spec = msgspec.structs.astuple(msgspec.structs.replace(template, trigger=no_trigger))[:-1]
+    asked = wanted._replace(job="")[: None if wanted.stream else -1]
+    return hashlib.sha256(msgspec.json.encode((spec, asked, principal), order="sorted")).hexdigest()
 
 
 def _owned(view: View, name: str) -> Registration | None:
@@ -132,7 +154,7 @@ def _source(
 ) -> Txn:
     """Return what puts the schedule or the trigger."""
     target = Target("job", name)
-    if wanted.events is None:
+    if wanted.cron:
         times = Recurrence(
             cron=wanted.cron, max_fires=record.max_fires, not_after_ms=record.expires_ms
         )
@@ -146,6 +168,7 @@ def _source(
         updated_ms=now_ms,
         target=target,
         events=wanted.events,
+        stream=wanted.stream,
     )
     return Txn(*define_trigger(view, name, trigger, resumes=not is_finished(view, name, now_ms)))
 
@@ -178,6 +201,11 @@ def _template(view: View, name: str, wanted: RegistrationSpec) -> tuple[JobSpec,
         timeout_ms=parent.timeout_ms,
         retry=parent.retry,
     )
+    if wanted.stream is not None:
+        retry = BATCH_RETRY if parent.retry == Retry() else parent.retry
+        template = msgspec.structs.replace(
+            template, retry=retry, idempotent=True, node_lost=NodeLost(0, "requeue")
+        )
     if (size := len(encode(template))) > limits.SPEC_BYTES:
         raise TooLarge(
             f"context and environment take {size} bytes; SPEC_BYTES is {limits.SPEC_BYTES}",

@@ -31,7 +31,7 @@ from actors.model.run import RUN_TERMINAL
 from actors.model.spec import Concurrency, JobSpec
 from actors.model.target import Target
 
-__all__ = ["Refused", "end", "is_open", "start"]
+__all__ = ["Refused", "end", "is_open", "start", "too_deep"]
 
 _NOWHERE: Final = (0, 0)
 
@@ -63,11 +63,8 @@ def start(
     to be, `principal` the token that answers for it, `trace` the traceparent that it goes on.
     Raises Busy while there is no room for its input.
     """
-    if cause.depth > limits.CAUSE_DEPTH:
-        return Refused(
-            "cause_depth",
-            f"the chain of causes is longer than CAUSE_DEPTH ({limits.CAUSE_DEPTH}): a loop",
-        )
+    if refused := too_deep(cause):
+        return refused
     if target.kind == "pipeline":
         begun = trigger(
             view,
@@ -105,6 +102,14 @@ def start(
     except TooLarge as error:
         return Refused("input", error.message)
     return msgspec.structs.replace(txn, checks=(*txn.checks, at(key, template.revision)))
+
+
+def too_deep(cause: Cause) -> Refused | None:
+    """Return why nothing starts for a cause whose chain is too long (S4)."""
+    if cause.depth <= limits.CAUSE_DEPTH:
+        return None
+    detail = f"the chain of causes is longer than CAUSE_DEPTH ({limits.CAUSE_DEPTH}): a loop"
+    return Refused("cause_depth", detail)
 
 
 def is_open(view: View, target: Target, started: str) -> bool:

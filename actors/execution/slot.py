@@ -18,6 +18,7 @@ import msgspec
 
 from actors import addresses, limits
 from actors.core import job
+from actors.core.consumer.input import BatchInput
 from actors.core.container_rules import ContainerRules
 from actors.core.gpu.eviction import gives_way
 from actors.core.launch import ending, late_ending, launch, output_to_file, with_checkpoint
@@ -89,6 +90,10 @@ class _Archive(msgspec.Struct, frozen=True):
     attempt: str
 
 
+class _Read(msgspec.Struct, frozen=True):
+    attempt: str
+
+
 class _Late(msgspec.Struct, frozen=True):
     attempt: str
 
@@ -128,6 +133,7 @@ class ExecutorSlot(LoopActor):
         self._began_s = 0.0
         self._spec: JobSpec | None = None
         self._supervisor = ""  # the link to the one of its job's type
+        self._input: BatchInput | None = None  # of a batch, until it is sent
         self._held: Held | None = None
         self._instance = ""  # of the supervisor; empty until its mirror is complete
         self._link = 0
@@ -236,6 +242,12 @@ class ExecutorSlot(LoopActor):
             return
         assert self._spec is not None, "Begin brought the spec"
         job_id, index, n = keys.attempt_parts(self.attempt)
+        if self._spec.batch is not None:
+            self._input = self._input or BatchInput(self._view, job_id, n, self._spec.batch)
+            if not self._input.is_complete:
+                if fetch := self._input.request():
+                    yield Ask(addresses.TOPIC_ROUTER, fetch, _Read(self.attempt))
+                return
         entry = self._view.get(keys.job(job_id))
         try:
             what = launch(
@@ -259,6 +271,8 @@ class ExecutorSlot(LoopActor):
         except Unavailable:
             yield After(_RETRY_S, Look(), key="look")
             return
+        if self._input is not None:
+            what, self._input = self._input.given_to(what), None
         checkpoint = self._spec.checkpoint
         if checkpoint is not None and not what.refusal:
             what = with_checkpoint(what, checkpoint, f"{self._checkpoints}/{job_id}/{index}")
@@ -334,8 +348,8 @@ class ExecutorSlot(LoopActor):
 
     @handles(Answered)
     def answered(self, message: Answered, context: Context) -> Iterator[Effect]:
-        """Continue after the archive or the finish transaction."""
-        assert isinstance(message.tag, _Archive | _Finish | _Late), "a slot asks for these"
+        """Continue after a read of records, the archive or the finish transaction."""
+        assert isinstance(message.tag, _Archive | _Finish | _Late | _Read), "a slot asks for these"
         if message.tag.attempt != self.attempt:
             return
         match message.tag:
@@ -345,12 +359,14 @@ class ExecutorSlot(LoopActor):
                 self._finishing = False  # the state moved on: decide again from what it is now
             case _Late():
                 self._late = "told" if isinstance(message.value, Committed) else ""
+            case _Read() if self._input is not None:
+                self._input.take(message.value)
         yield from self._act()
 
     @handles(Failed)
     def failed(self, message: Failed, context: Context) -> Effects:
         """Try again in a moment: the disk is full, for instance."""
-        assert isinstance(message.tag, _Archive | _Finish | _Late), "a slot asks for these"
+        assert isinstance(message.tag, _Archive | _Finish | _Late | _Read), "a slot asks for these"
         if message.tag.attempt != self.attempt:
             return None
         match message.tag:
@@ -360,4 +376,6 @@ class ExecutorSlot(LoopActor):
                 self._finishing = False
             case _Late():
                 self._late = ""
+            case _Read() if self._input is not None:
+                self._input.fail(message.error)
         return [After(_RETRY_S, Look(), key="look")]

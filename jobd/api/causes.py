@@ -45,7 +45,8 @@ class CauseLink(msgspec.Struct, frozen=True, omit_defaults=True, kw_only=True):
     `id`: of a schedule `<name>@<nominal time>`, of a webhook `<path>/<delivery>`, of a step
     `<run>/<step>`, of a retry what was repeated. `name` is that of a job, a pipeline or a step, or
     an event's type. `by` is the token that asked, or that answers for it; `through` the trigger or
-    hook that an event went through.
+    hook that an event went through. Released clients refuse a kind that they don't know, so records
+    are an `event` with a `topic`; their `id` is `<topic>/<partition>/<first>-<last>`.
     """
 
     kind: LinkKind
@@ -60,6 +61,7 @@ class CauseLink(msgspec.Struct, frozen=True, omit_defaults=True, kw_only=True):
     by: str = ""
     by_name: str = ""
     lost: bool = False
+    topic: str = ""
 
 
 class _Found(NamedTuple):
@@ -144,9 +146,14 @@ async def _behind(
 
 
 async def _origin(gateway: Gateway, cause: Cause, asked: CauseLink) -> _Found:
-    """Return the link of a schedule or webhook, or the job or run that a cause is."""
+    """Return the link of a schedule, a webhook or records, or the job or run that a cause is."""
     if cause.kind in ("job", "run", "broadcast"):
         return _Found([], f"{cause.kind}/{cause.id}")
+    if cause.kind == "stream":
+        topic, partition, offsets, *producer = cause.id.split("/")
+        id_ = f"{topic}/{partition}/{offsets}"
+        records = CauseLink(kind="event", id=id_, through=cause.via[-1], topic=topic)
+        return _Found([records], keys.job(producer[0]) if producer else "")
     name = cause.id.rpartition("@")[0] or cause.id.partition("/")[0]
     link = replace(asked, kind=cause.kind, id=cause.id, name=name)
     if cause.kind == "webhook" and cause.via:  # a job or a hook of this cluster sent it

@@ -28,6 +28,7 @@ from actors.model.job import (
     Task,
 )
 from actors.model.spec import JobSpec, JobType
+from actors.model.topic import Batch
 from jobd.api.stamp import Stamp, stamp, stamp_or_none
 
 __all__ = [
@@ -62,6 +63,16 @@ class CauseView(msgspec.Struct, frozen=True, kw_only=True):
     depth: int
 
 
+class BatchView(msgspec.Struct, frozen=True, kw_only=True):
+    """The records that a stream trigger made a job for: from `offset` up to `end`."""
+
+    topic: str
+    group: str
+    partition: int
+    offset: int
+    end: int
+
+
 class JobView(msgspec.Struct, frozen=True, kw_only=True):
     """A job in a list. Times are RFC 3339; what has not come yet is null."""
 
@@ -91,6 +102,7 @@ class JobView(msgspec.Struct, frozen=True, kw_only=True):
     revision: int
     command: str = ""  # its start
     broadcast: str | None = None
+    batch: BatchView | None = None
 
 
 class JobDetail(JobView, frozen=True, kw_only=True):
@@ -276,6 +288,7 @@ def _fields(view: View, job_id: str, entry: Entry) -> dict[str, Any]:
         "run": job.run or None,
         "step": job.step or None,
         "broadcast": job.cause.id if job.cause and job.cause.kind == "broadcast" else None,
+        "batch": _batch_view(spec.noun.batch) if spec is not None and spec.noun.batch else None,
         "revision": entry.revision,
         "command": _command(spec.noun) if spec is not None else "",
     }
@@ -284,11 +297,23 @@ def _fields(view: View, job_id: str, entry: Entry) -> dict[str, Any]:
 def cause_view(cause: Cause | None) -> CauseView | None:
     """Return how a cause looks outside.
 
-    Released clients refuse a whole list for one unknown kind, so a broadcast has its own field.
+    Released clients refuse a whole list for one unknown kind, so a broadcast and a batch have
+    fields of their own.
     """
-    if cause is None or cause.kind == "broadcast":
+    if cause is None or cause.kind in ("broadcast", "stream"):
         return None
     return CauseView(kind=cause.kind, id=cause.id, depth=cause.depth)
+
+
+def _batch_view(batch: Batch) -> BatchView:
+    """Return how the records of a job look outside."""
+    return BatchView(
+        topic=batch.topic,
+        group=batch.group,
+        partition=batch.partition,
+        offset=batch.offset,
+        end=batch.end,
+    )
 
 
 def _command(spec: JobSpec) -> str:

@@ -25,12 +25,12 @@ class Registered(msgspec.Struct, frozen=True):
 
 
 async def put_registration(call: Call[ChangeQuery, bytes]) -> Reply:
-    """Have a function of a job's module called by cron or for events.
+    """Have a function of a job's module called by cron, for events or for records.
 
     It is listed as the schedule or the trigger of this name. The same content changes nothing.
     """
     name = name_of(call.path("name"))
-    spec = await read_text(lambda: parse_registration(call.body), len(call.body))
+    spec = await read_text(lambda: parse_registration(call.body, name), len(call.body))
     call.principal.check_defines()
     revision = await call.gateway.registrations.put(name, spec, principal=call.principal.token_id)
     finished = is_finished(call.gateway.view, name, call.clock())

@@ -11,9 +11,9 @@ from msgspec import Meta
 
 from actors import limits
 from actors.core.topic import batch
-from actors.core.topic.batch import Record
 from actors.core.topic.intake import admitted, split
 from actors.core.topic.json_form import NewRecord, RecordView, view_of
+from actors.core.topic.page import Page, page_at
 from actors.core.topic.requests import Fetched, Produced
 from actors.core.topic.start import check_partition
 from actors.core.topic.topics import find_topic
@@ -42,7 +42,6 @@ __all__ = [
     "NEXT",
     "ROUTES",
     "START",
-    "Page",
     "Partition",
     "Placed",
     "PlacedBatch",
@@ -134,13 +133,6 @@ class RecordPage(msgspec.Struct, frozen=True):
     next_offset: int
     start: int
     end: int
-
-
-class Page(NamedTuple):
-    """Records, and the offset behind them."""
-
-    records: list[Record]
-    next: int
 
 
 def topic_of(call: Call[Any, Any], topic_id: str | None = None) -> Topic:
@@ -281,21 +273,7 @@ async def read_page(fetched: Fetched, offset: int, limit: int, use: Callable[[Pa
 
     Raises Busy, Corrupt.
     """
-    return await _done(lambda: use(_page(fetched, offset, limit)), _is_light(fetched.batches))
-
-
-def _page(fetched: Fetched, offset: int, limit: int) -> Page:
-    """Decode batch by batch: a few compressed ones may hold more than a page should."""
-    offset = max(offset, fetched.start)
-    records: list[Record] = []
-    at = size_bytes = 0
-    for header in batch.headers(fetched.batches):
-        one, at = fetched.batches[at : at + header.size], at + header.size
-        records += batch.decode(one, offset, limit - len(records))
-        size_bytes += len(batch.unpacked(one))
-        if records and (len(records) == limit or size_bytes >= limits.TOPIC_BATCH_BYTES):
-            return Page(records, records[-1].offset + 1)
-    return Page(records, fetched.next)
+    return await _done(lambda: use(page_at(fetched, offset, limit)), _is_light(fetched.batches))
 
 
 # -- keeping the loop free

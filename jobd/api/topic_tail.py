@@ -24,6 +24,7 @@ import msgspec
 from actors import limits
 from actors.core.topic.batch import Record
 from actors.core.topic.json_form import RecordView, view_of
+from actors.core.topic.page import Page
 from actors.core.topic.requests import Describe, Described, Fetch, Fetched
 from actors.core.topic.start import check_partition
 from actors.errors import Corrupt, InvalidInput, JobdError, NotFound
@@ -35,7 +36,7 @@ from jobd.api.events import Filter, read_filters
 from jobd.api.problem import problem_of
 from jobd.api.query import PageSize, ReadQuery, Since, moment_or_ago
 from jobd.api.route import SSE, Route
-from jobd.api.topic_records import Page, Partition, read_page, topic_of
+from jobd.api.topic_records import Partition, read_page, topic_of
 
 if TYPE_CHECKING:
     from jobd.api.gateway.topics import Topics

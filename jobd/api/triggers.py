@@ -1,4 +1,4 @@
-"""Handlers of /triggers: what waits for events and for webhooks, by name."""
+"""Handlers of /triggers: what waits for events, webhooks and records, by name."""
 
 from __future__ import annotations
 
@@ -6,6 +6,8 @@ from typing import TYPE_CHECKING, Any, Final, Literal
 
 import msgspec
 
+from actors.core.consumer.consumer import cursors_of
+from actors.core.consumer.definition import waits_for
 from actors.core.registration import is_finished, registered_by
 from actors.core.spec.trigger_document import parse_trigger, trigger_schema
 from actors.core.view import Entry, View
@@ -14,7 +16,7 @@ from actors.model import keys
 from actors.model.event import event_id
 from actors.model.ids import NAME_RE
 from actors.model.spec import Trigger
-from actors.model.trigger import EventSource, TriggerRecord
+from actors.model.trigger import EventSource, StreamSource, TriggerRecord
 from jobd.api.call import Call, Reply
 from jobd.api.cursor import page_of
 from jobd.api.job_views import normal_form
@@ -61,10 +63,29 @@ class WebhookView(msgspec.Struct, frozen=True, kw_only=True):
     filter: dict[str, Any]
 
 
+class StreamView(msgspec.Struct, frozen=True, kw_only=True):
+    """Which records, in what batches. `waits` says why it reads none: its topic is missing, say.
+
+    `paused_partitions` has the reasons by `<topic>/<partition>`.
+    """
+
+    topic: str
+    group: str
+    batch_size: int
+    batch_timeout_ms: int
+    concurrency: int
+    on_failure: str
+    dead_letters: str
+    paused: bool
+    paused_partitions: dict[str, str]
+    waits: str | None
+
+
 class TriggerView(msgspec.Struct, frozen=True, kw_only=True):
     """A trigger. `after` is the event up to which an event trigger has looked, as last recorded.
 
-    `refusal` says why it last refused an event or a request.
+    `refusal` says why it last refused an event or a request. Released clients refuse a kind that
+    they don't know, so one with a `stream` is of the kind `event`, for the type `topic/<name>`.
     """
 
     name: str
@@ -83,6 +104,7 @@ class TriggerView(msgspec.Struct, frozen=True, kw_only=True):
     created_at: Stamp
     updated_at: Stamp
     revision: int
+    stream: StreamView | None = None
 
 
 class TriggerDetail(TriggerView, frozen=True, kw_only=True):
@@ -175,7 +197,7 @@ def shown(source: EventSource) -> SourceView:
 def _fields(gateway: Gateway, name: str, entry: Entry) -> dict[str, Any]:
     record: TriggerRecord = gateway.webhooks.counts.added_to(name, entry)
     webhook, target = record.webhook, record.target
-    return {
+    fields = {
         "name": name,
         "kind": "event" if record.events is not None else "webhook",
         "event": shown(record.events) if record.events is not None else None,
@@ -203,6 +225,38 @@ def _fields(gateway: Gateway, name: str, entry: Entry) -> dict[str, Any]:
         "updated_at": stamp(record.updated_ms),
         "revision": entry.revision,
     }
+    if record.stream is not None:
+        fields |= _stream_fields(gateway.view, record.stream, paused=record.paused)
+    return fields
+
+
+def _stream_fields(view: View, source: StreamSource, *, paused: bool) -> dict[str, Any]:
+    """Return what differs for a stream trigger, whose counts are in its cursors."""
+    consumers = list(cursors_of(view, source))
+    fired_ms = [each.cursor.updated_ms for each in consumers if each.cursor.fires]
+    stream = StreamView(
+        topic=source.topic,
+        group=source.group,
+        batch_size=source.batch_size,
+        batch_timeout_ms=source.batch_timeout_ms,
+        concurrency=source.concurrency,
+        on_failure=source.on_failure,
+        dead_letters=source.dead_letters,
+        paused=paused,
+        paused_partitions={
+            f"{each.topic_name}/{each.partition}": each.cursor.paused
+            for each in consumers
+            if each.cursor.paused
+        },
+        waits=waits_for(view, source) or None,
+    )
+    return {
+        "kind": "event",
+        "event": SourceView([keys.topic(source.topic)], {}),
+        "stream": stream,
+        "fires": sum([each.cursor.fires for each in consumers]),
+        "last_at": stamp(max(fired_ms)) if fired_ms else None,
+    }
 
 
 def _spec(view: View, record: TriggerRecord) -> dict[str, Any] | None:
@@ -210,7 +264,7 @@ def _spec(view: View, record: TriggerRecord) -> dict[str, Any] | None:
         template = view.get(keys.template(record.target.name))
         if template is None:
             return None
-        trigger = Trigger(events=record.events, webhook=record.webhook)
+        trigger = Trigger(events=record.events, webhook=record.webhook, stream=record.stream)
         return normal_form(msgspec.structs.replace(template.noun, trigger=trigger))
     return record.spec if record.spec.keys() & {"event", "webhook"} else None
 

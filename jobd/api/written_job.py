@@ -21,6 +21,7 @@ _VERBATIM: Final = ("environment", "input", "input_schema", "labels", "modules",
 _FOLDED_IN: Final = (
     "argv",
     "backend",
+    "batch",
     "gpu",
     "has_input",
     "idempotency_key",

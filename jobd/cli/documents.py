@@ -43,7 +43,7 @@ SUFFIXES: Final = (".json", ".yaml", ".yml")
 _KINDS: Final = {"jobs": "pipeline", "on": "hook", "emit": "trigger", "pipeline": "trigger"}
 _TRIGGERS: Final = (
     (("cron", "every", "every_secs", "every_ms"), "schedule"),
-    (("event", "webhook"), "trigger"),
+    (("event", "webhook", "stream"), "trigger"),
 )
 _DIVIDER: Final = re.compile(rb"---(?=\s|$)")
 _JSON: Final = re.compile(rb'\s*(\{\s*["}]|\[)')

@@ -26,6 +26,7 @@ from jobd.cli.output import (
 )
 from jobd.cli.session import Session, pass_session
 from jobd.cli.stream_input import requests_of
+from jobd.cli.stream_jobs import COMMANDS
 
 __all__ = ["stream"]
 
@@ -67,7 +68,7 @@ class _Page(msgspec.Struct):
     end: int
 
 
-@click.group()
+@click.group(commands=COMMANDS)
 def stream() -> None:
     """Make topics; produce and read their records."""
 

@@ -1,4 +1,4 @@
-"""jobctl trigger: what waits for events and for webhooks."""
+"""jobctl trigger: what waits for events, webhooks and records."""
 
 from __future__ import annotations
 
@@ -16,9 +16,17 @@ __all__ = ["trigger"]
 
 
 def _waits_for(item: dict[str, Any]) -> str:
+    if stream := item.get("stream"):
+        return f"{stream['topic']} as {stream['group']}{_standstill(stream)}"
     if item["event"] is not None:
         return ",".join(item["event"]["types"])
     return f"POST /webhooks/{item['webhook']['path']} ({item['webhook']['scheme']})"
+
+
+def _standstill(stream: dict[str, Any]) -> str:
+    stopped = ", ".join(stream["paused_partitions"])
+    why = "paused" if stream["paused"] else f"paused in {stopped}" if stopped else stream["waits"]
+    return f" ({why})" if why else ""
 
 
 def _refused(item: dict[str, Any]) -> str:
@@ -38,7 +46,7 @@ _TRIGGERS: Final[tuple[Column, ...]] = (
 
 @click.group()
 def trigger() -> None:
-    """Show what waits for events and webhooks.
+    """Show what waits for events, webhooks and records.
 
     A trigger that is put here turns webhooks into events. What starts a job is the `trigger:` of
     its spec.
@@ -82,6 +90,27 @@ def list_triggers(session: Session, limit: int, cursor: str | None, form: str) -
     """List the triggers."""
     body = session.client.get("/triggers", limit=limit, cursor=cursor)
     print_items(form, body, kind="trigger", columns=_TRIGGERS, key="name")
+
+
+@trigger.command("pause")
+@click.argument("name", type=TRIGGER)
+@pass_session
+def pause_trigger(session: Session, name: str) -> None:
+    """Start no more jobs of a stream trigger.
+
+    Its records wait, and jobs under way go on.
+    """
+    session.client.request("POST", f"{path_of('trigger', name)}/pause")
+    note(f"trigger/{name} paused")
+
+
+@trigger.command("resume")
+@click.argument("name", type=TRIGGER)
+@pass_session
+def resume_trigger(session: Session, name: str) -> None:
+    """Resume a stream trigger and its paused partitions."""
+    session.client.request("POST", f"{path_of('trigger', name)}/resume")
+    note(f"trigger/{name} resumed")
 
 
 @trigger.command("delete")

@@ -83,7 +83,7 @@ def _drawn(branch: _Branch, lead: str = "") -> Iterator[str]:
 def _link(link: dict[str, Any]) -> str:
     """Say one link: `job/… ship succeeded`, `request by ada 2026-12-01T09:00:00.000Z`."""
     said = dict.fromkeys(("id", "name", "subject", "at", "by", "by_name", "through"), "") | link
-    kind = said["kind"]
+    kind = "records" if link.get("topic") else said["kind"]
     if said.get("lost"):
         return f"{kind}/{said['id']} is not kept any more, nor is what was before it"
     if kind in ("job", "run", "broadcast"):

@@ -64,6 +64,9 @@ _OPERATIONS: Final = frozenset(  # of `jobd` in scripts; a worker that lies gets
         "list_values",
         "put_registration",
         "delete_registration",
+        "produce_records",
+        "list_records",
+        "commit_batch",
     )
 )
 

@@ -25,6 +25,7 @@ from actors.core.job.work import Work, event, put
 from actors.core.modules import keep_module
 from actors.core.store.txn import Check, Op, Txn, absent, at
 from actors.core.view import View
+from actors.errors import Conflict
 from actors.model import keys
 from actors.model.cause import Cause, retried
 from actors.model.idempotency import IdempotencyKey
@@ -92,7 +93,7 @@ def accept(
     fine, hour = buckets.buckets_of(job_id)
     checks: tuple[Check, ...] = (absent(job_key), absent(fine), absent(hour), *held.checks)
     ops: tuple[Op, ...] = (put(keys.spec(job_id), spec), *held.ops)
-    events = (event("job", "submitted", job_id, record, state=state),)
+    events = () if spec.batch else (event("job", "submitted", job_id, record, state=state),)
     for use in idempotency:
         check, op = _idempotent(view, use, job_id, body_hash, now_ms)
         checks, ops = (*checks, check), (*ops, op)
@@ -130,11 +131,16 @@ def retry_job(
     None when the job is not in the view or not terminal. The new job has a copy of the spec, so
     `retry_of` is a name and no reference: the old record may be evicted under it (R10 has nothing
     to hold). at(job) makes it a copy of the job that the client saw. `cause` is the job that
-    asks for it, None where somebody does.
+    asks for it, None where somebody does. Raises Conflict for the job of a batch.
     """
     old, spec = view.get(keys.job(job_id)), view.get(keys.spec(job_id))
     if old is None or spec is None or old.noun.state not in TERMINAL:
         return None
+    if spec.noun.batch is not None:
+        raise Conflict(
+            f"job {job_id} had a batch of records, which only its group can run again",
+            remedy="use `jobctl stream redrive` for dead letters, else `jobctl stream reset`",
+        )
     txn = accept(
         view,
         msgspec.structs.replace(spec.noun, trigger=Trigger()),

@@ -120,5 +120,5 @@ def start(view: View, work: Work, claimant: Claimant, *, now_ms: int) -> Start |
             put(attempt, held),
             *(put(permit, Permit(concurrency.key, attempt)) for permit, concurrency in pairs),
         ),
-        events=(work.event("started", attempt=n, node=node),),
+        events=() if work.spec.batch else (work.event("started", attempt=n, node=node),),
     )

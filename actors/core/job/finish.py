@@ -130,7 +130,7 @@ def after_attempt(work: Work, summary: Summary, *, now_ms: int, rand: float) -> 
     if (
         summary.outcome == "lost"
         and spec.node_lost.then == "requeue"
-        and record.requeues < limits.REQUEUES
+        and (record.requeues < limits.REQUEUES or spec.batch is not None)
     ):
         why |= {"requeues": record.requeues + 1, "eligible_ms": now_ms}
         return move(record, "requeue", "pending", now_ms=now_ms, **why)
@@ -182,10 +182,11 @@ def _end(
         ops.append(put(keys.output(job_id, index), ending.output))
         if part_of(work.job):
             held = keep_output(view, keys.output(job_id, index), ending.data)
+    is_quiet = work.spec.batch is not None and record.state == "succeeded"
     return Txn(
         checks=(*extra, at(attempt_key, entry.revision), *work.checks(), *held.checks),
         ops=(*ops, *held.ops, put(work.key, record)),
-        events=(_event(work, record, n, ending),),
+        events=() if is_quiet else (_event(work, record, n, ending),),
         now_ms=now_ms,
     )
 

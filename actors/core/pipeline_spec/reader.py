@@ -185,6 +185,8 @@ class _Reader:
     def _take_trigger(self, trigger: Trigger) -> None:
         """Take what starts runs by itself; one moment is a schedule, too, that fires once."""
         recurrence = trigger.recurrence
+        if trigger.stream is not None:
+            self._problems.add(("trigger", "stream"), "a stream starts jobs, not pipelines")
         if trigger.delay_ms is not None:
             recurrence = Recurrence(delay_ms=max(1, trigger.delay_ms), overlap="allow")
         elif trigger.at_ms is not None:

@@ -33,6 +33,7 @@ from actors.core.spec.problems import (
     format_path,
     shown,
 )
+from actors.core.spec.stream import BATCH_RETRY, with_name
 from actors.core.spec.template import fill
 from actors.errors import Problem, TooLarge
 from actors.limits import ARGV_BYTES, DURATION_MS, ENV_BYTES, SPEC_BYTES, SPEC_PROBLEMS
@@ -67,6 +68,12 @@ _HOLE: Final = re.compile(r"\$\{\s*(inputs?|steps?|event|webhook|item|run)\.[\w.
 _OWN_HOLES: Final = frozenset(  # filled in there, or not the job's: data, schemas, JavaScript
     ("concurrency", "idempotency", "input", "input_schema", "output_schema", "code")
 )
+_NOT_OF_BATCHES: Final = {
+    "input": "its input is its records; use environment",
+    "input_schema": "its input is its records",
+    "tasks": "it has one task; use the stream's concurrency, or more partitions",
+    "idempotency": "each batch is a job of its own",
+}
 _ONE_OF: Final = {
     "command": ("cmd", "shell"),
     "container": ("image",),
@@ -174,6 +181,7 @@ def read_job(
     _take_keys(values, problems)
     _take_fan_out(values, problems)
     _check_trigger(values, problems, now_ms)
+    _take_stream(obj, values, problems)
     _take_environment(values, problems)
     _take_resources(values, problems)
     values.setdefault(
@@ -350,3 +358,18 @@ def _check_trigger(values: Values, problems: Problems, now_ms: int) -> None:
     wait_ms = trigger.delay_ms or 0 if trigger.at_ms is None else trigger.at_ms - now_ms
     if wait_ms > DURATION_MS:
         problems.add(("trigger", "at"), "more than ten years ahead")
+
+
+def _take_stream(obj: Values, values: Values, problems: Problems) -> None:
+    """Give the jobs of a stream trigger their defaults, and refuse what they can't have."""
+    trigger = values.get("trigger", Trigger())
+    if trigger.stream is None or not problems.clean("trigger", "name"):
+        return
+    source = with_name(trigger.stream, values["name"], ("trigger", "stream"), problems)
+    values["trigger"] = Trigger(stream=source)
+    values.setdefault("retry", BATCH_RETRY)
+    if not values.setdefault("idempotent", True):
+        problems.add(("idempotent",), "a batch may run twice: records come at least once")
+    for key, why in _NOT_OF_BATCHES.items():
+        if obj.get(key) is not None:
+            problems.add((key,), f"a job of a stream trigger has no {key}: {why}")

@@ -11,8 +11,9 @@ from actors.core.spec.kinds import JSON, Field, durations, record, text
 from actors.core.spec.problems import Problems, TooManyProblemsError
 from actors.core.spec.schedule import SCHEDULE
 from actors.core.spec.sources import EVENT
+from actors.core.spec.stream import REGISTERED_STREAM, with_name
 from actors.model.ids import ID_RE
-from actors.model.trigger import EventSource
+from actors.model.trigger import EventSource, StreamSource
 
 __all__ = ["RegistrationSpec", "parse_registration", "registration_schema"]
 
@@ -27,6 +28,7 @@ class RegistrationSpec(NamedTuple):
     limit: int = 0
     ttl_ms: int = 0
     context: Any = None
+    stream: StreamSource | None = None
 
 
 _FUNCTION: Final = OWN["js"]["function"].kind
@@ -36,6 +38,7 @@ _FIELDS: Final = {
     "entrypoint": Field("function", _FUNCTION, "another word for `function`"),
     "cron": SCHEDULE["cron"],
     "events": Field("events", EVENT, "a glob, a list of globs, or {type, filter}"),
+    "stream": Field("stream", REGISTERED_STREAM, "the topic for whose records it is called"),
     "limit": Field("limit", SCHEDULE["max_fires"].kind, "it stops after this many fires"),
     **durations("ttl", "ttl_ms", "it is deleted after this time"),
     "context": Field("context", JSON, "what the function finds in `ctx.context`"),
@@ -48,7 +51,7 @@ def registration_schema() -> dict[str, Any]:
     return {"title": "JobD registration", **_MAPPING.schema}
 
 
-def parse_registration(source: bytes) -> RegistrationSpec:
+def parse_registration(source: bytes, name: str) -> RegistrationSpec:
     """Read a registration from JSON. Raises InvalidSpec with all problems, and TooLarge."""
     value, reading = read_document(source, ".json", frozenset())
     found: dict[str, Any] = {}
@@ -56,6 +59,8 @@ def parse_registration(source: bytes) -> RegistrationSpec:
         if type(value) is dict:
             _check_choices(value, reading.problems)
         found = _MAPPING.read(value, (), reading.problems)
+        if found and "stream" in found:
+            found["stream"] = with_name(found["stream"], name, ("stream",), reading.problems)
     reading.problems.raise_if_any(reading.place, "registration")
     cron = found.pop("cron", ())
     return RegistrationSpec(**found, cron=(cron,) if type(cron) is str else tuple(cron))
@@ -63,9 +68,9 @@ def parse_registration(source: bytes) -> RegistrationSpec:
 
 def _check_choices(value: dict[str, Any], problems: Problems) -> None:
     given = {key for key, item in value.items() if item is not None}
-    if "stream" in given:
-        problems.add(("stream",), "this version of JobD has no streams; use events or cron")
-    elif len(given & {"cron", "events"}) != 1:
-        problems.add((), "give either cron or events")
+    if len(given & {"cron", "events", "stream"}) != 1:
+        problems.add((), "give one of cron, events and stream")
+    if given >= {"stream", "limit"}:
+        problems.add(("limit",), "limit goes with cron or events; a stream may have a ttl")
     if not given & {"function", "entrypoint"}:
         problems.add(("function",), "function is missing")

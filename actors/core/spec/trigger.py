@@ -8,6 +8,7 @@ from actors.core.spec.kinds import MOMENT, Field, Kind, durations, record
 from actors.core.spec.problems import Path, Problems
 from actors.core.spec.schedule import SCHEDULE, recurrence_of
 from actors.core.spec.sources import BESIDE, EVENT, WEBHOOK, take_filter
+from actors.core.spec.stream import STREAM
 from actors.model.spec import Trigger
 
 __all__ = ["TRIGGER"]
@@ -24,6 +25,7 @@ _SOURCES: Final = {
     ),
     "filter": BESIDE,
     "webhook": Field("webhook", WEBHOOK, "a job for each request: {path, auth, wait, filter}"),
+    "stream": Field("stream", STREAM, "a job for each batch of a topic's records"),
 }
 _MAPPING: Final = record({**_ONCE, **SCHEDULE, **_SOURCES}, dict)
 
@@ -34,8 +36,8 @@ def _read(value: Any, path: Path, problems: Problems) -> Trigger | None:
         return None
     take_filter(found, value, path, problems)
     once = {target: found.pop(target) for target in ("at_ms", "delay_ms") if target in found}
-    sources = {target: found.pop(target) for target in ("events", "webhook") if target in found}
-    given = [key for key in ("event", "webhook") if value.get(key) is not None]
+    sources = {key: found.pop(key) for key in ("events", "webhook", "stream") if key in found}
+    given = [key for key in ("event", "webhook", "stream") if value.get(key) is not None]
     recurring = [key for key in value if key in SCHEDULE and value[key] is not None]
     others = [key for key in value if key not in (*given[:1], "filter")]
     if given and others:

@@ -19,7 +19,7 @@ from actors.limits import HOOK_BYTES
 from actors.model.ids import NAME_RE
 from actors.model.spec import JobSpec
 from actors.model.target import Target
-from actors.model.trigger import EventSource, WebhookSource
+from actors.model.trigger import EventSource, StreamSource, WebhookSource
 
 __all__ = ["TriggerSpec", "parse_trigger", "trigger_schema"]
 
@@ -54,6 +54,7 @@ class TriggerSpec(NamedTuple):
     emits: str
     template: JobSpec | None
     written: dict[str, Any]
+    stream: StreamSource | None = None
 
 
 def trigger_schema() -> dict[str, Any]:

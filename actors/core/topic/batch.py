@@ -417,6 +417,8 @@ def _walk(body: bytes, count: int) -> set[int]:
             size, at = size + high * 128 - 128, at + 2
         else:
             size, at = _read(body, at)
+            if size > 2 * limits.TOPIC_BATCH_BYTES:  # compressed; no job could be given it
+                raise _too_large("bytes in one record", "TOPIC_BATCH_BYTES")
         start = at
         if (stamp := body[at + 1]) < 128:
             at += 2

@@ -31,7 +31,6 @@ __all__ = [
     "RecordView",
     "cause_header",
     "cause_of",
-    "json_lines",
     "record_of",
     "view_of",
 ]
@@ -104,11 +103,6 @@ def view_of(partition: int, record: Record) -> RecordView:
         tombstone=value is None,
         headers=_headers_view(headers) if headers else {},
     )
-
-
-def json_lines(partition: int, records: Iterable[Record]) -> bytes:
-    """Return records as JSON, one a line."""
-    return _ENCODER.encode_lines([view_of(partition, record) for record in records])
 
 
 def record_of(new: NewRecord, now_ms: int) -> Record:

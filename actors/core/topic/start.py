@@ -1,4 +1,4 @@
-"""Where a group starts: how that is written, and how it becomes an offset in each partition.
+"""Where a group starts: how that becomes an offset in each partition.
 
 A start is resolved once. The caller asks `/topic_router` what `questions` returns, and writes what
 `offsets_of` makes of the answers as cursors, so no record that comes later is passed over.
@@ -7,51 +7,13 @@ A start is resolved once. The caller asks `/topic_router` what `questions` retur
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, Final
 
-from actors import limits
-from actors.core.spec.kinds import MOMENT, Kind, integer
-from actors.core.spec.problems import Path, Problems, shown
-from actors.core.spec.quantity import moment_ms
+from actors.core.spec.stream import START
 from actors.core.topic.requests import Describe, Described, Located, OffsetAt
 from actors.errors import InvalidInput
 from actors.model.topic import Start, Topic
 
 __all__ = ["START", "check_partition", "check_start", "offsets_of", "questions"]
-
-_OFFSET: Final = integer(0, 2**53)
-_PARTITIONS: Final = {str(number): number for number in range(limits.TOPIC_PARTITIONS)}
-_WANTED: Final = "earliest, latest, a moment such as 2026-12-01T09:00:00Z, or {partition: offset}"
-
-
-def _read(value: Any, path: Path, problems: Problems) -> Start | None:
-    if value in ("earliest", "latest"):
-        return Start(value)
-    if type(value) is str and (time_ms := moment_ms(value)) is not None:
-        return Start("time", time_ms=max(time_ms, 0))
-    if type(value) is not dict or not value:
-        problems.add(path, f"expected {_WANTED}, got {shown(value)}")
-        return None
-    offsets = {}
-    for key, item in value.items():
-        here = (*path, str(key))
-        if str(key) not in _PARTITIONS:
-            problems.add(here, f"expected the number of a partition, got {shown(key)}")
-        elif (offset := _OFFSET.read(item, here, problems)) is not None:
-            offsets[int(key)] = offset
-    return Start("offsets", offsets=tuple(sorted(offsets.items())))
-
-
-START: Final = Kind(
-    {
-        "anyOf": [
-            {"enum": ["earliest", "latest"]},
-            MOMENT.schema,
-            {"type": "object", "additionalProperties": _OFFSET.schema, "minProperties": 1},
-        ]
-    },
-    _read,
-)
 
 
 def check_partition(topic: Topic, number: int) -> None:

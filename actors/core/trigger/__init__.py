@@ -11,6 +11,7 @@ from actors.core.trigger.definition import (
     define_trigger,
     next_place,
     no_schedule,
+    released,
     remove_hook,
     remove_trigger,
 )
@@ -40,6 +41,7 @@ __all__ = [
     "no_schedule",
     "receive",
     "redeliver",
+    "released",
     "remove_hook",
     "remove_trigger",
     "room_of",

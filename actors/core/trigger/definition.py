@@ -2,7 +2,7 @@
 
 Rules of this file:
 T1  A name is one owner's: what a pipeline or a job's template owns is not put by the other.
-T2  A path is one trigger's, by a key of its own, `webhook/<path>`.
+T2  A path is one trigger's, by a key of its own, `webhook/<path>`. So is a topic's group.
 T3  A trigger defined again goes on from where it was; a new one begins with what happens next.
 """
 
@@ -21,7 +21,15 @@ from actors.model.codec import encode
 from actors.model.event import LAST_K, EventDraft
 from actors.model.trigger import TriggerRecord
 
-__all__ = ["Change", "define_trigger", "next_place", "no_schedule", "remove_hook", "remove_trigger"]
+__all__ = [
+    "Change",
+    "define_trigger",
+    "next_place",
+    "no_schedule",
+    "released",
+    "remove_hook",
+    "remove_trigger",
+]
 
 
 class Change(NamedTuple):
@@ -41,7 +49,7 @@ def define_trigger(view: View, name: str, record: TriggerRecord, *, resumes: boo
     """Return what puts a trigger. Its place and its counts are those of the one that it replaces.
 
     Unless it `resumes`, it begins with what happens next.
-    Raises Conflict for a path or a name that is another's, Busy at TRIGGERS.
+    Raises Conflict for a path, a group or a name that is another's, Busy at TRIGGERS.
     """
     key, held = keys.trigger(name), view.get(keys.trigger(name))
     if held is None and view.count("trigger") >= limits.TRIGGERS:
@@ -53,7 +61,6 @@ def define_trigger(view: View, name: str, record: TriggerRecord, *, resumes: boo
             remedy="delete it first, or take another name",
         )
     checks: list[Check] = [at(key, held.revision) if held is not None else absent(key)]
-    ops: list[Op] = []
     if before is not None:
         record = msgspec.structs.replace(
             record,
@@ -64,18 +71,17 @@ def define_trigger(view: View, name: str, record: TriggerRecord, *, resumes: boo
             last_ms=before.last_ms,
             refusal=before.refusal,
             refused_ms=before.refused_ms,
+            paused=before.paused and record.stream is not None,
         )
     if record.events is not None:
         resumed = resumes and before is not None and before.events is not None
         after = before.after if resumed and before is not None else next_place(view)
         record = msgspec.structs.replace(record, after=after)
-    old = before.webhook.path if before is not None and before.webhook is not None else None
-    new = record.webhook.path if record.webhook is not None else None
-    if old is not None and old != new:
-        ops.append((keys.webhook(old), None))
-    if new is not None:
-        checks.append(_claim(view, name, new))
-        ops.append((keys.webhook(new), encode(name)))
+    claimed = _claimed(record)
+    ops = [op for op in released(view, name) if op[0] != claimed]
+    if claimed:
+        checks.append(_claim(view, name, claimed))
+        ops.append((claimed, encode(name)))
     return Change(tuple(checks), (*ops, (key, encode(record))))
 
 
@@ -88,12 +94,17 @@ def remove_trigger(view: View, name: str) -> Change:
     if entry is None:
         raise NotFound(f"there is no trigger {name}")
     record: TriggerRecord = entry.noun
-    ops: list[Op] = [(keys.trigger(name), None)]
-    if record.webhook is not None:
-        ops.append((keys.webhook(record.webhook.path), None))
+    ops: list[Op] = [(keys.trigger(name), None), *released(view, name)]
     if record.target is not None and record.target.kind == "job":
         ops.append((keys.template(record.target.name), None))
     return Change((at(keys.trigger(name), entry.revision),), tuple(ops))
+
+
+def released(view: View, name: str) -> tuple[Op, ...]:
+    """Return what frees the path or the group of a trigger, if it has one (T2)."""
+    entry = view.get(keys.trigger(name))
+    claimed = _claimed(entry.noun) if entry is not None else ""
+    return ((claimed, None),) if claimed else ()
 
 
 def remove_hook(view: View, name: str) -> Change:
@@ -126,12 +137,21 @@ def _kind(record: TriggerRecord) -> str:
     return record.target.kind if record.target is not None else "trigger"
 
 
-def _claim(view: View, name: str, path: str) -> Check:
-    held = view.get(keys.webhook(path))
+def _claimed(record: TriggerRecord) -> str:
+    """Return the key by which a trigger has its path or its group, "" for neither."""
+    if record.stream is not None:
+        return keys.consumer(record.stream.topic, record.stream.group)
+    return keys.webhook(record.webhook.path) if record.webhook is not None else ""
+
+
+def _claim(view: View, name: str, key: str) -> Check:
+    held = view.get(key)
     if held is None:
-        return absent(keys.webhook(path))
+        return absent(key)
     if held.noun != name:
+        what = "path" if keys.kind(key) == "webhook" else "group"
         raise Conflict(
-            f"the path {path} belongs to the trigger {held.noun}", remedy="take another path"
+            f"the {what} {keys.last(key)} belongs to the trigger {held.noun}",
+            remedy=f"take another {what}",
         )
-    return at(keys.webhook(path), held.revision)
+    return at(key, held.revision)

@@ -36,6 +36,7 @@ from jobd.api.gateway import (
 from jobd.api.gateway.actor_rows import ActorRows
 from jobd.api.gateway.broadcasts import Broadcasts
 from jobd.api.gateway.cluster import Cluster
+from jobd.api.gateway.consumers import Consumers
 from jobd.api.gateway.contact import Contact
 from jobd.api.gateway.hooks import Hooks
 from jobd.api.gateway.jobs import Jobs
@@ -91,8 +92,9 @@ class Gateway:
         self.past = NodeHistory(host, history, self._others)
         self.cluster = Cluster(repeats, peers, contact, self._others, own)
         self.schedules = Schedules(repeats, secrets.check)
-        self.hooks = Hooks(repeats, secrets.check)
-        self.registrations = Registrations(state, writer, clock=clock)
+        self.consumers = Consumers(host, state, writer, clock=clock)
+        self.hooks = Hooks(repeats, secrets.check, self.consumers)
+        self.registrations = Registrations(state, writer, self.consumers, clock=clock)
         self.webhooks = Webhooks(repeats, vault)
         self.modules = Modules(state, writer, clock=clock, check=own.check_module)
         self.pipelines = Pipelines(repeats, reads.wait)

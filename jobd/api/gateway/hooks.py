@@ -5,6 +5,7 @@ from __future__ import annotations
 import msgspec
 
 from actors import limits
+from actors.core.consumer.definition import Starts, with_group
 from actors.core.names import check_known
 from actors.core.registration import deregister, registered_by, unregistered
 from actors.core.spec.hook import HookSpec
@@ -31,6 +32,7 @@ from actors.model.spec import JobSpec, Trigger
 from actors.model.target import Target
 from actors.model.trigger import TriggerRecord
 from jobd.api.gateway import RequestKey, Written
+from jobd.api.gateway.consumers import Consumers
 from jobd.api.gateway.repeats import Repeats
 from jobd.api.gateway.secrets import SpecCheck
 from jobd.api.gateway.writer import check_place
@@ -41,7 +43,8 @@ __all__ = ["Hooks"]
 class Hooks:
     """Changes triggers and hooks."""
 
-    def __init__(self, repeats: Repeats, check: SpecCheck) -> None:
+    def __init__(self, repeats: Repeats, check: SpecCheck, consumers: Consumers) -> None:
+        self._consumers = consumers
         self._repeats = repeats
         self._state = repeats.state
         self._writer = repeats.writer
@@ -76,16 +79,21 @@ class Hooks:
         trigger = spec.trigger
         template = msgspec.structs.replace(spec, trigger=Trigger())
         target = Target("job", spec.name)
-        wanted = TriggerSpec(trigger.events, trigger.webhook, target, "", template, {})
+        wanted = TriggerSpec(
+            trigger.events, trigger.webhook, target, "", template, {}, trigger.stream
+        )
         await self._writer.catch_up()
+        starts = await self._consumers.starts(trigger.stream)
         written, _ = await self._repeats.write(
-            lambda: self._definition(spec.name, wanted, principal),
+            lambda: self._definition(spec.name, wanted, principal, starts),
             request,
             made=keys.trigger(spec.name),
         )
         return written
 
-    def _definition(self, name: str, spec: TriggerSpec, principal: str) -> Txn:
+    def _definition(
+        self, name: str, spec: TriggerSpec, principal: str, starts: Starts | None = None
+    ) -> Txn:
         """The trigger and the template of what it starts, in one transaction."""
         self._check_secrets(spec.webhook.secrets if spec.webhook is not None else ())
         self._check_pipeline(spec.target)
@@ -99,13 +107,15 @@ class Hooks:
             events=spec.events,
             webhook=spec.webhook,
             spec=spec.written,
+            stream=spec.stream,
         )
         free = [unregistered(self._state, name)]
         change = define_trigger(self._state, name, record)
         if spec.template is not None:
             free.append(no_schedule(self._state, name))
         ops = (*change.ops, *self._template(spec.target, spec.template))
-        return Txn((*change.checks, *free), ops, change.events, now_ms=now_ms)
+        txn = Txn((*change.checks, *free), ops, change.events, now_ms=now_ms)
+        return with_group(self._state, txn, spec.stream, starts)
 
     async def delete_trigger(self, name: str, *, if_match: int | None = None) -> int:
         """Delete a trigger and its template. Raises NotFound, PreconditionFailed."""

@@ -7,6 +7,7 @@ from actors.core.spec.registration import RegistrationSpec
 from actors.core.store.state import State
 from actors.core.store.txn import Txn
 from actors.runtime import Clock
+from jobd.api.gateway.consumers import Consumers
 from jobd.api.gateway.writer import Writer
 
 __all__ = ["Registrations"]
@@ -15,20 +16,24 @@ __all__ = ["Registrations"]
 class Registrations:
     """Puts and deletes registrations."""
 
-    def __init__(self, state: State, writer: Writer, *, clock: Clock) -> None:
+    def __init__(self, state: State, writer: Writer, consumers: Consumers, *, clock: Clock) -> None:
+        self._consumers = consumers
         self._state = state
         self._writer = writer
         self._clock = clock
 
     async def put(self, name: str, spec: RegistrationSpec, *, principal: str) -> int:
         """Create or replace a registration. Raises NotFound, Conflict, TooLarge, Busy."""
+        await self._writer.catch_up()  # a trigger begins with what happens next
+        starts = await self._consumers.starts(spec.stream)
 
         def decide() -> Txn | int:
             now_ms = self._clock.now_ms()
-            txn = register(self._state, name, spec, principal=principal, now_ms=now_ms)
+            txn = register(
+                self._state, name, spec, principal=principal, now_ms=now_ms, starts=starts
+            )
             return txn or self._state.revision
 
-        await self._writer.catch_up()  # a trigger begins with what happens next
         return await self._writer.write(decide)
 
     async def delete(self, name: str) -> int:

@@ -10,6 +10,7 @@ from actors.core.peers import Peers
 from actors.core.sealing import Vault
 from actors.core.store.state import State
 from actors.core.url_policy import parse_networks
+from actors.homes.consumers import Consumers
 from actors.homes.hooks import Answer, Hooks
 from actors.homes.registrations import RegistrationHome
 from actors.homes.triggers import Triggers
@@ -36,9 +37,10 @@ def start_hooks(
     fetch: HttpFetch,
     cluster: Callable[[], str],
 ) -> None:
-    """Spawn the actors that follow events, and the home of what scripts register."""
+    """Spawn the actors that follow events and records, and the home of what scripts register."""
     actors.spawn(addresses.REGISTRATIONS, lambda: RegistrationHome(state, peers))
     actors.spawn(addresses.TRIGGERS, lambda: Triggers(state, peers))
+    actors.spawn(addresses.CONSUMERS, lambda: Consumers(state, peers))
     actors.spawn(
         addresses.HOOKS,
         lambda: Hooks(

@@ -153,9 +153,9 @@ def test_it_needs_both_run_and_write(node: NodeProcess) -> None:
 @pytest.mark.parametrize(
     ("spec", "error"),
     [
-        ("name: 'a', entrypoint: 'f', stream: { topic: 't' }", "has no streams"),
-        ("name: 'a', function: 'f'", "either cron or events"),
-        ("name: 'a', function: 'f', cron: '@daily', events: 'e'", "either cron or events"),
+        ("name: 'a', entrypoint: 'f', stream: { topic: 't' }, limit: 1", "limit goes with"),
+        ("name: 'a', function: 'f'", "one of cron, events and"),
+        ("name: 'a', function: 'f', cron: '@daily', events: 'e'", "one of cron, events and"),
         ("name: 'a', events: 'e'", "function is missing"),
         ("name: 'a', function: parseInt, events: 'e'", 'name: "parseInt"'),
         ("name: 'a', function: 'f', cron: '61 * * * *'", "$.cron"),

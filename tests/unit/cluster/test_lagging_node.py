@@ -16,7 +16,14 @@ from actors.core import dag
 from actors.core.job import accept
 from actors.core.session import open_session
 from actors.core.store.txn import Txn
-from actors.errors import InvalidInput, InvalidSpec, NotFound, PreconditionFailed, Unauthenticated
+from actors.errors import (
+    Conflict,
+    InvalidInput,
+    InvalidSpec,
+    NotFound,
+    PreconditionFailed,
+    Unauthenticated,
+)
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.event import Event
@@ -345,6 +352,39 @@ async def produce_records(a: Node, b: Node) -> None:
 async def produce_batch(a: Node, b: Node) -> None:
     await topic_made(a)
     await refused(b.ask("produce_batch", b"no batch", topic="t"), InvalidInput)
+
+
+async def consuming(node: Node) -> None:
+    await node.ask("submit_job", JOB | {"trigger": {"stream": {"topic": "t"}}})
+
+
+@case
+async def pause_trigger(a: Node, b: Node) -> None:
+    await consuming(a)
+    await b.ask("pause_trigger", name="j")
+    assert seen(a, keys.trigger("j")).paused
+
+
+@case
+async def resume_trigger(a: Node, b: Node) -> None:
+    await consuming(a)
+    b.replica.catch_up()
+    await a.ask("pause_trigger", name="j")
+    await b.ask("resume_trigger", name="j")
+    assert not seen(a, keys.trigger("j")).paused
+
+
+@case
+async def commit_batch(a: Node, b: Node) -> None:
+    """The job is found: what is refused is that it has no batch."""
+    job_id = await submitted(a)
+    await refused(b.ask("commit_batch", {"token": f"{job_id}:1"}, id=job_id), Conflict)
+
+
+@case
+async def redrive_group(a: Node, b: Node) -> None:
+    await consuming(a)
+    assert (await b.ask("redrive_group", topic="t", group="j")).value.records == 0
 
 
 # -- values, secrets and tokens

@@ -17,8 +17,8 @@ from actors.core.topic.json_form import (
     NewRecord,
     cause_header,
     cause_of,
-    json_lines,
     record_of,
+    view_of,
 )
 from actors.errors import InvalidInput
 from actors.model.cause import Cause
@@ -27,7 +27,7 @@ TOO_DEEP = b"[" * (limits.OUTPUT_DEPTH + 1) + b"]" * (limits.OUTPUT_DEPTH + 1)
 
 
 def shown(record: Record) -> dict[str, Any]:
-    (line,) = json_lines(2, [record]).splitlines()
+    (line,) = msgspec.json.encode(view_of(2, record)).splitlines()
     return dict(json.loads(line))
 
 
@@ -75,7 +75,7 @@ def test_what_is_read_can_be_produced_again(
     key: bytes | None, value: bytes | None, headers: list[tuple[str, bytes | None]]
 ) -> None:
     record = Record(0, 5, key, value, tuple(sorted(headers, key=lambda header: header[0])))
-    again = produced(json_lines(0, [record]))
+    again = produced(msgspec.json.encode(view_of(0, record)))
     if "data" in shown(record):  # but for white space
         assert shown(again) == shown(record)
     else:
@@ -92,5 +92,5 @@ def test_a_cause_is_read_back_but_never_taken_from_outside() -> None:
     cause = Cause("job", "j1", 3, ("trigger/a",))
     record = Record(0, 5, None, b"1", (("a", b"b"), cause_header(cause)))
     assert cause_of(record) == cause
-    assert produced(json_lines(0, [record])).headers == (("a", b"b"),)
+    assert produced(msgspec.json.encode(view_of(0, record))).headers == (("a", b"b"),)
     assert cause_of(Record(0, 5, None, b"1", ((CAUSE_HEADER, b"{"),))) is None

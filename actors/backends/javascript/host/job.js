@@ -22,6 +22,9 @@
       output = asJson(value);
     },
     heartbeat: () => host.send("h", ""),
+    get streams() {
+      return host.web("jobd").ofBatch(given.env?.JOBD_STREAM_TOKEN);
+    },
     get signal() {
       if (controller === undefined) {
         controller = new (host.web("events").AbortController)();

@@ -14,6 +14,7 @@
     gpu: "ready cordoned yielding lost",
     broadcast: "started completed failed cancelled",
     leader: "changed",
+    stream: "dead_lettered skipped paused redriven records_expired",
   };
 
   const withBody = (request, body) => {
@@ -218,6 +219,38 @@
     }
   };
 
+  const streams = {
+    produce: async (topic, given, { idempotencyKey } = {}) => {
+      const isList = Array.isArray(given);
+      const records = asValue(isList ? given : [given]);
+      if (records.length === 0) return [];
+      const headers = idempotencyKey === undefined ? {} : { "Idempotency-Key": String(idempotencyKey) };
+      const request = { params: { topic: String(topic) }, headers, body: { records } };
+      const { items } = await askInOrder("produce_records", request);
+      return isList ? items : items[0];
+    },
+    read: async (topic, { partition = 0, ...given } = {}) => {
+      const params = { topic: String(topic), partition: String(partition) };
+      const query = {};
+      for (const [name, value] of Object.entries(asValue(given))) query[name] = String(value);
+      const inLine = query.wait === undefined ? inOrder : inTurns; // a wait holds up no write
+      const page = await inLine(() => ask("list_records", { params, query }));
+      return { events: page.items, nextOffset: page.next_offset, start: page.start, end: page.end };
+    },
+  };
+
+  // Return `ctx.streams`.
+  const ofBatch = (token) => ({
+    token,
+    commit: async (last, ...more) => {
+      if (token === undefined) throw new TypeError("no stream trigger started this job: it has nothing to commit");
+      const offset = last?.offset ?? last;
+      if (more.length > 0 || !(offset === undefined || Number.isInteger(offset)))
+        throw new TypeError("commit takes nothing, or the last event that is processed, or its offset");
+      await askInOrder("commit_batch", { params: { id: host.job.id }, body: { token, offset } });
+    },
+  });
+
   // Whether a registered function exists is known only once the module has loaded.
   const unchecked = [];
   const checkFunctions = () => {
@@ -259,6 +292,7 @@
   }
 
   return {
+    ofBatch,
     jobd: {
       log: host.log,
       http: { fetch },
@@ -268,6 +302,7 @@
       store,
       once,
       broadcast,
+      streams,
       register,
       deregister,
       events: { internal: Object.freeze(internal) },

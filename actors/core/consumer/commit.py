@@ -1,0 +1,59 @@
+"""A running job commits its records, or the first of them: they are not delivered again.
+
+The transaction checks the attempt, so one that was given up commits nothing. The job's span stays,
+if empty, until the job ends: the next job must not run beside it.
+"""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from actors.core.consumer.consumer import with_spans
+from actors.core.store.txn import Txn, at
+from actors.core.view import Entry, View
+from actors.errors import Conflict, InvalidInput, NotFound
+from actors.model import keys
+from actors.model.codec import encode
+from actors.model.topic import Batch, Span
+
+__all__ = ["commit", "span_of"]
+
+
+def span_of(view: View, job_id: str, batch: Batch) -> tuple[Entry, Span]:
+    """Return the cursor and the span of a batch's job. Raises Conflict when it has none."""
+    entry = view.get(keys.cursor(batch.partition_id, batch.group))
+    for span in entry.noun.spans if entry is not None else ():
+        if span.job == job_id:
+            assert entry is not None, "it has the span"
+            return entry, span
+    raise Conflict(f"the group {batch.group} has moved on, or was reset or deleted")
+
+
+def commit(view: View, job_id: str, n: int, offset: int | None, now_ms: int) -> Txn | None:
+    """Return what commits an attempt's records up to and with one at an offset, by default all.
+
+    None when they are committed. Raises NotFound, Conflict, InvalidInput.
+    """
+    spec, attempt_key = view.get(keys.spec(job_id)), keys.attempt(job_id, 0, n)
+    if spec is None:
+        raise NotFound(f"there is no job {job_id}")
+    batch: Batch | None = spec.noun.batch
+    if batch is None:
+        raise Conflict(f"job {job_id} has no records to commit: no stream trigger started it")
+    attempt = view.get(attempt_key)
+    if attempt is None:
+        raise Conflict(f"attempt {n} of job {job_id} does not run, so it can't commit")
+    if offset is not None and not batch.offset <= offset < batch.end:
+        raise InvalidInput(
+            f"the batch has the offsets {batch.offset} to {batch.end - 1}, not {offset}",
+            remedy="give the offset of the last record that is processed",
+        )
+    entry, span = span_of(view, job_id, batch)
+    rest = replace(span, offset=span.end if offset is None else offset + 1)
+    if rest.offset <= span.offset:
+        return None
+    spans = [rest if each is span else each for each in entry.noun.spans]
+    key = keys.cursor(batch.partition_id, batch.group)
+    moved = with_spans(entry.noun, spans, entry.noun.end, now_ms)
+    checks = (at(attempt_key, attempt.revision), at(key, entry.revision))
+    return Txn(checks, ((key, encode(moved)),), now_ms=now_ms)

@@ -1,0 +1,96 @@
+"""What the store says of a group of jobs in one partition."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
+
+from actors.core.view import Entry, View
+from actors.model import keys
+from actors.model.topic import Cursor, Span, Topic
+from actors.model.trigger import StreamSource
+
+__all__ = ["Consumer", "consumer_at", "cursors_of", "trigger_of", "with_spans"]
+
+_ENDLESS: Final = 2**63
+
+
+class Consumer(NamedTuple):
+    """The cursor at `key`, its topic, and the trigger that reads by it, if there is one."""
+
+    key: str
+    revision: int
+    cursor: Cursor
+    topic_name: str
+    topic: Topic
+    partition_id: str
+    group: str
+    trigger_key: str
+    trigger: Entry | None
+
+    @property
+    def partition(self) -> int:
+        """The partition's number."""
+        return int(self.partition_id.rpartition("-")[2])
+
+    @property
+    def source(self) -> StreamSource | None:
+        """What its trigger reads."""
+        return self.trigger.noun.stream if self.trigger is not None else None
+
+    @property
+    def is_redrive(self) -> bool:
+        """Whether it reads its trigger's dead letters."""
+        return self.source is not None and self.source.topic != self.topic_name
+
+    @property
+    def until(self) -> int:
+        """The offset up to which it reads."""
+        return self.cursor.until if self.is_redrive else _ENDLESS
+
+
+def consumer_at(view: View, key: str) -> Consumer | None:
+    """Return the consumer of a cursor's key; None for a group of clients or a deleted topic."""
+    _, partition_id, group_name = key.split("/")
+    entry, grant = view.get(key), view.get(keys.partition(partition_id))
+    if entry is None or grant is None:
+        return None
+    topic_name = grant.noun.topic
+    topic = view.get(keys.topic(topic_name))
+    assert topic is not None, "a topic goes with its partitions"
+    group = view.get(keys.group(topic.noun.id, group_name))
+    if group is None or group.noun.kind != "jobs":
+        return None
+    name = trigger_of(view, topic_name, group_name)
+    trigger_key = keys.trigger(name)
+    trigger = view.get(trigger_key) if name else None
+    where = (topic_name, topic.noun, partition_id, group_name)
+    return Consumer(key, entry.revision, entry.noun, *where, trigger_key, trigger)
+
+
+def trigger_of(view: View, topic_name: str, group: str) -> str:
+    """Return the trigger that reads a topic, or its own dead letters, as this group, or ""."""
+    for name in (topic_name, topic_name.removesuffix(StreamSource("", group).dead_letters)):
+        if (claim := view.get(keys.consumer(name, group))) is not None:
+            return str(claim.noun)
+    return ""
+
+
+def cursors_of(view: View, source: StreamSource) -> Iterator[Consumer]:
+    """Yield a source's consumers: in its topic, then in that of its dead letters."""
+    for name in (source.topic, source.dead_letters):
+        topic = view.get(keys.topic(name))
+        for number in range(topic.noun.partitions if topic is not None else 0):
+            assert topic is not None, "it has partitions"
+            found = consumer_at(view, keys.cursor(topic.noun.partition_id(number), source.group))
+            if found is not None:
+                yield found
+
+
+def with_spans(cursor: Cursor, spans: Iterable[Span], end: int, now_ms: int) -> Cursor:
+    """Return the cursor that has taken all below `end`, and processed all of it but the spans."""
+    left = tuple(sorted(spans, key=lambda span: span.offset))
+    offset = left[0].offset if left else end
+    return replace(cursor, offset=offset, updated_ms=now_ms, end=end, spans=left)

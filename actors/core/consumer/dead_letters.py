@@ -1,0 +1,117 @@
+"""Dead letters: the records that a group could not process, in a topic of their own.
+
+Rules of this file:
+D1  A record is copied under an id of its group, partition and offset, and only then passed. A
+    repeat of the copy is recognised.
+D2  A redrive copies nothing. The group gets a cursor in the topic of its dead letters, and leave to
+    read up to that topic's present end. So other groups see nothing twice, a repeat adds nothing,
+    and what fails again is a new dead letter behind that end.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
+
+from actors import limits
+from actors.core.consumer.consumer import Consumer
+from actors.core.consumer.definition import check_group
+from actors.core.store.txn import Txn, at
+from actors.core.topic.batch import Record, encode, with_id
+from actors.core.topic.groups import create_group
+from actors.core.topic.requests import Described, Produce
+from actors.core.view import View
+from actors.errors import Conflict, NotFound
+from actors.model import codec, keys
+from actors.model.cause import Cause
+from actors.model.event import EventDraft
+from actors.model.topic import Cursor, Topic
+from actors.model.trigger import StreamSource
+
+__all__ = ["Failure", "dead_letter", "redrive", "redriven_source"]
+
+_PREFIX: Final = "jobd-dlq-"
+_ORIGIN: Final = tuple([_PREFIX + name for name in ("topic", "partition", "offset")])
+
+
+class Failure(NamedTuple):
+    """Why the record at an offset is given up. One that is part of a loop has had no `job`."""
+
+    offset: int
+    reason: str
+    detail: str
+    job: str
+    attempts: int
+    cause: Cause | None
+
+
+def dead_letter(consumer: Consumer, failure: Failure, record: Record, into: Topic) -> Produce:
+    """Return the request that copies a record (D1). One that was redriven keeps its origin."""
+    told = {
+        "topic": consumer.topic_name,
+        "partition": consumer.partition,
+        "offset": record.offset,
+        "group": consumer.group,
+        "reason": failure.reason,
+        "detail": failure.detail,
+        "job": failure.job,
+        "attempts": failure.attempts,
+    }
+    added: dict[str, bytes | None] = {_PREFIX + name: str(told[name]).encode() for name in told}
+    if consumer.is_redrive:
+        added |= {name: value for name, value in record.headers if name in _ORIGIN}
+    own = [header for header in record.headers if header[0] not in added]
+    headers = (*own[: limits.TOPIC_BATCH_HEADERS - len(added)], *added.items())
+    id_ = f"{consumer.group}/{consumer.partition_id}/{record.offset}"
+    batch = with_id(encode([record._replace(headers=headers)]), id_, b"")
+    return Produce(into.partition_id(consumer.partition % into.partitions), batch)
+
+
+def redriven_source(view: View, topic_name: str, group: str) -> StreamSource:
+    """Return the source whose dead letters a redrive reads. Raises NotFound, Conflict."""
+    claim = view.get(keys.consumer(topic_name, group))
+    trigger = view.get(keys.trigger(claim.noun)) if claim is not None else None
+    if trigger is None:
+        raise NotFound(
+            f"no trigger reads the topic {topic_name[:80]!r} as the group {group[:80]!r}",
+            remedy="`jobctl trigger list` shows the topics and groups of triggers",
+        )
+    source: StreamSource = trigger.noun.stream
+    if (other := view.get(keys.consumer(source.dead_letters, group))) is not None:
+        raise Conflict(
+            f"the trigger {other.noun} reads {source.dead_letters} as the group {group}",
+            remedy="give that trigger another group",
+        )
+    return source
+
+
+def redrive(
+    view: View, source: StreamSource, topic: Topic, bounds: Mapping[int, Described], now_ms: int
+) -> Txn | None:
+    """Return the transaction that has a group read its dead letters up to their ends (D2).
+
+    None when it may already. Raises Conflict, NotFound, Busy.
+    """
+    name, group = source.dead_letters, source.group
+    by_key = {keys.cursor(topic.partition_id(n), group): each for n, each in bounds.items()}
+    cursors = {key: Cursor(each.start, now_ms) for key, each in by_key.items()}
+    if check_group(view, name, group):
+        entries = {key: entry for key in by_key if (entry := view.get(key)) is not None}
+        cursors = {key: entry.noun for key, entry in entries.items()}
+        txn = Txn(tuple([at(key, entry.revision) for key, entry in entries.items()]), ())
+    else:
+        starts = {number: each.start for number, each in bounds.items()}
+        txn = create_group(view, name, topic, group, "jobs", starts, now_ms)
+    moved = {
+        key: codec.encode(replace(cursor, until=by_key[key].end))
+        for key, cursor in cursors.items()
+        if by_key[key].end > max(cursor.until, cursor.offset)
+    }
+    if not moved:
+        return None
+    data = {"topic": source.topic, "group": group, "dead_letters": name}
+    told = EventDraft("jobd:stream:redriven", keys.group(topic.id, group), data)
+    ops = tuple((dict(txn.ops) | moved).items())
+    return Txn(txn.checks, ops, (*txn.events, told), now_ms=now_ms)

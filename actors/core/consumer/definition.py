@@ -1,0 +1,104 @@
+"""The group of a stream trigger: made, paused and resumed.
+
+Rules of this file:
+N1  Where the topic is there, the transaction that defines the trigger makes the group at its start.
+    A topic that comes later, or comes again, is read from its beginning.
+N2  A group outlives its trigger, and the next trigger of that group goes on from its cursors.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from msgspec.structs import replace
+
+from actors.core.consumer.consumer import cursors_of
+from actors.core.store.txn import Txn, at
+from actors.core.topic.groups import create_group
+from actors.core.view import View
+from actors.errors import Conflict, NotFound
+from actors.model import keys
+from actors.model.codec import encode
+from actors.model.topic import Topic
+from actors.model.trigger import StreamSource, TriggerRecord
+
+__all__ = ["Starts", "check_group", "late_group", "set_paused", "waits_for", "with_group"]
+
+
+class Starts(NamedTuple):
+    """The offset at which a new group starts in each partition of a topic."""
+
+    topic: Topic
+    offsets: Mapping[int, int]
+
+
+def check_group(view: View, topic_name: str, name: str) -> bool:
+    """Return whether a topic has a group of jobs. Raises Conflict for a group of clients."""
+    topic = view.get(keys.topic(topic_name))
+    group = view.get(keys.group(topic.noun.id, name)) if topic is not None else None
+    if group is not None and group.noun.kind != "jobs":
+        raise Conflict(
+            f"{name} is a group of clients of the topic {topic_name}",
+            remedy="take another group, or delete that one",
+        )
+    return group is not None
+
+
+def with_group(view: View, txn: Txn, source: StreamSource | None, starts: Starts | None) -> Txn:
+    """Return a trigger's definition with what makes its group (N1). Raises Conflict, Busy."""
+    if source is None or check_group(view, source.topic, source.group) or starts is None:
+        return txn
+    topic, offsets = starts
+    made = create_group(view, source.topic, topic, source.group, "jobs", offsets, txn.now_ms)
+    return replace(
+        txn,
+        checks=txn.checks + made.checks,
+        ops=txn.ops + made.ops,
+        events=txn.events + made.events,
+    )
+
+
+def late_group(view: View, claim_key: str, now_ms: int) -> Txn | None:
+    """Return what makes a trigger's group in a topic that came later (N1). Raises Busy."""
+    _, topic_name, name = claim_key.split("/")
+    claim, topic = view.get(claim_key), view.get(keys.topic(topic_name))
+    if claim is None or topic is None or view.get(keys.group(topic.noun.id, name)) is not None:
+        return None
+    offsets = dict.fromkeys(range(topic.noun.partitions), 0)
+    made = create_group(view, topic_name, topic.noun, name, "jobs", offsets, now_ms)
+    return replace(made, checks=(*made.checks, at(claim_key, claim.revision)))
+
+
+def waits_for(view: View, source: StreamSource) -> str:
+    """Return why a trigger has no group to read by, "" if it has one."""
+    if view.get(keys.topic(source.topic)) is None:
+        return f"there is no topic {source.topic} yet"
+    try:
+        return "" if check_group(view, source.topic, source.group) else "its group is not made yet"
+    except Conflict as error:
+        return error.message
+
+
+def set_paused(view: View, name: str, now_ms: int, *, paused: bool) -> Txn | None:
+    """Return what pauses a stream trigger, or resumes it and its paused partitions.
+
+    None when it is so. Raises NotFound, Conflict.
+    """
+    key = keys.trigger(name)
+    entry = view.get(key)
+    if entry is None:
+        raise NotFound(f"there is no trigger {name}", remedy="`jobctl trigger list` shows them.")
+    record: TriggerRecord = entry.noun
+    if record.stream is None:
+        raise Conflict(
+            f"the trigger {name} reads no topic, so nothing would wait for it",
+            remedy="delete it, and define it again later",
+        )
+    stopped = [] if paused else [c for c in cursors_of(view, record.stream) if c.cursor.paused]
+    if record.paused == paused and not stopped:
+        return None
+    checks = [at(key, entry.revision), *[at(each.key, each.revision) for each in stopped]]
+    ops = [(key, encode(replace(record, paused=paused)))]
+    ops += [(each.key, encode(replace(each.cursor, paused=""))) for each in stopped]
+    return Txn(tuple(checks), tuple(ops), now_ms=now_ms)

@@ -1,0 +1,109 @@
+"""`stream`: the records that a trigger reads, and where a group starts."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from msgspec.structs import replace
+
+from actors import limits
+from actors.core.spec.kinds import MOMENT, Field, Kind, choice, durations, integer, record, text
+from actors.core.spec.problems import Path, Problems, shown
+from actors.core.spec.quantity import moment_ms
+from actors.model.ids import NAME_RE, TOPIC_RE
+from actors.model.spec import Retry
+from actors.model.topic import Start
+from actors.model.trigger import StreamSource
+
+__all__ = ["BATCH_RETRY", "REGISTERED_STREAM", "START", "STREAM", "with_name"]
+
+BATCH_RETRY: Final = Retry(max_attempts=3, delay_ms=1_000)  # of a job that names none
+_OFFSET: Final = integer(0, 2**53)
+_PARTITIONS: Final = {str(number): number for number in range(limits.TOPIC_PARTITIONS)}
+_WANTED: Final = "earliest, latest, a moment such as 2026-12-01T09:00:00Z, or {partition: offset}"
+
+
+def _read_start(value: Any, path: Path, problems: Problems) -> Start | None:
+    if value in ("earliest", "latest"):
+        return Start(value)
+    if type(value) is str and (time_ms := moment_ms(value)) is not None:
+        return Start("time", time_ms=max(time_ms, 0))
+    if type(value) is not dict or not value:
+        problems.add(path, f"expected {_WANTED}, got {shown(value)}")
+        return None
+    offsets = {}
+    for key, item in value.items():
+        here = (*path, str(key))
+        if str(key) not in _PARTITIONS:
+            problems.add(here, f"expected the number of a partition, got {shown(key)}")
+        elif (offset := _OFFSET.read(item, here, problems)) is not None:
+            offsets[int(key)] = offset
+    return Start("offsets", offsets=tuple(sorted(offsets.items())))
+
+
+START: Final = Kind(
+    {
+        "anyOf": [
+            {"enum": ["earliest", "latest"]},
+            MOMENT.schema,
+            {"type": "object", "additionalProperties": _OFFSET.schema, "minProperties": 1},
+        ]
+    },
+    _read_start,
+)
+
+_FIELDS: Final = {
+    "topic": Field("topic", text(TOPIC_RE.pattern, "the name of a topic"), "the topic to read"),
+    "group": Field(
+        "group",
+        text(NAME_RE.pattern, "a name of a-z, 0-9, `.`, `_`, `-`, at most 63 characters"),
+        "the group whose offsets it keeps; one trigger has a group",
+        "the job's name",
+    ),
+    "start_from": Field(
+        "start_from",
+        START,
+        "where a new group starts: earliest, latest, a moment, or offsets by partition",
+        "latest",
+    ),
+    "batch_size": Field(
+        "batch_size", integer(1, limits.CONSUMER_BATCH_RECORDS), "the most records of a job", "10"
+    ),
+    **durations(
+        "batch_timeout",
+        "batch_timeout_ms",
+        "how long a record waits for its batch to fill",
+        least_ms=0,
+        default="5s",
+    ),
+    "concurrency": Field(
+        "concurrency",
+        integer(1, limits.CONSUMER_CONCURRENCY),
+        "jobs at a time for each partition; more than one gives up the order",
+        "1",
+    ),
+    "on_failure": Field(
+        "on_failure",
+        choice("dead_letter", "skip", "pause"),
+        "what happens to a record that has failed alone, with all attempts",
+        "dead_letter",
+    ),
+}
+_IN_SCRIPTS: Final = {
+    "consumerGroup": _FIELDS["group"],
+    "startFrom": _FIELDS["start_from"],
+    "batchSize": _FIELDS["batch_size"],
+    "batchTimeout": _FIELDS["batch_timeout_ms"],
+    "onFailure": _FIELDS["on_failure"],
+}
+STREAM: Final = record(_FIELDS, StreamSource, ("topic",))
+REGISTERED_STREAM: Final = record(_FIELDS | _IN_SCRIPTS, StreamSource, ("topic",))
+
+
+def with_name(source: StreamSource, name: str, path: Path, problems: Problems) -> StreamSource:
+    """Return the source of a trigger, whose name is its group unless it has another."""
+    source = replace(source, group=source.group or name)
+    if source.on_failure == "dead_letter" and not TOPIC_RE.fullmatch(source.dead_letters):
+        what = "TOPIC.dlq.GROUP would be too long a name for the topic of dead letters"
+        problems.add((*path, "group"), f"{what}; take a shorter group")
+    return source

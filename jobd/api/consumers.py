@@ -1,0 +1,107 @@
+"""Handlers for jobs that consume topics: pauses of their triggers, commits, redrives."""
+
+from __future__ import annotations
+
+from typing import Annotated, Final
+
+import msgspec
+from msgspec import Meta
+
+from actors.errors import InvalidInput
+from actors.model.ids import ID_RE
+from jobd.api.call import Call, Reply
+from jobd.api.query import ChangeQuery
+from jobd.api.route import Route
+from jobd.api.triggers import name_of
+
+__all__ = ["ROUTES"]
+
+
+class BatchCommit(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """`token` is the attempt's JOBD_STREAM_TOKEN. `offset` is that of the last record that is
+    processed, by default the last of the batch."""
+
+    token: Annotated[str, Meta(pattern=f"^{ID_RE.pattern}:[0-9]{{1,9}}$")]
+    offset: Annotated[int, Meta(ge=0, le=2**53)] | None = None
+
+
+class Redriven(msgspec.Struct, frozen=True):
+    """How many `records` of the topic `dead_letters` the group is to process."""
+
+    dead_letters: str
+    records: int
+
+
+async def pause_trigger(call: Call[ChangeQuery, None]) -> Reply:
+    """Start no more jobs of a stream trigger. Its records wait, and jobs under way go on."""
+    name = name_of(call.path("name"))
+    return Reply(revision=await call.gateway.consumers.set_paused(name, paused=True))
+
+
+async def resume_trigger(call: Call[ChangeQuery, None]) -> Reply:
+    """Resume a stream trigger, also in the partitions that a failed record has paused."""
+    name = name_of(call.path("name"))
+    return Reply(revision=await call.gateway.consumers.set_paused(name, paused=False))
+
+
+async def commit_batch(call: Call[ChangeQuery, BatchCommit]) -> Reply:
+    """Commit the records of a running job, or the first of them: they don't come again if it fails.
+
+    An attempt that has ended or was given up is refused.
+    """
+    job_id, _, attempt = call.body.token.partition(":")
+    if job_id != call.path("id"):
+        raise InvalidInput(f"the token is that of job {job_id}")
+    revision = await call.gateway.consumers.commit(job_id, int(attempt), call.body.offset)
+    return Reply(revision=revision)
+
+
+async def redrive_group(call: Call[ChangeQuery, None]) -> Reply:
+    """Have a group's trigger process the dead letters that it has now, each once.
+
+    Nothing is added to the topic, so other groups see nothing twice, and a repeat is safe.
+    """
+    found = await call.gateway.consumers.redrive(call.path("topic"), call.path("group"))
+    return Reply(Redriven(*found))
+
+
+ROUTES: Final = (
+    Route(
+        "POST",
+        "/triggers/{name}/pause",
+        "write",
+        pause_trigger,
+        "Pause a stream trigger",
+        status=204,
+        errors=("conflict",),
+    ),
+    Route(
+        "POST",
+        "/triggers/{name}/resume",
+        "write",
+        resume_trigger,
+        "Resume a stream trigger",
+        status=204,
+        errors=("conflict",),
+    ),
+    Route(
+        "POST",
+        "/jobs/{id}/commit",
+        "run",
+        commit_batch,
+        "Commit the records of a running job",
+        body=BatchCommit,
+        example={"token": "01kb7x3m9q5t2v8w4y6z0a1c2d:1", "offset": 41},
+        status=204,
+        errors=("conflict",),
+    ),
+    Route(
+        "POST",
+        "/streams/{topic}/groups/{group}/redrive",
+        "write",
+        redrive_group,
+        "Process a group's dead letters again",
+        returns=Redriven,
+        errors=("conflict",),
+    ),
+)

@@ -1,0 +1,1 @@
+"""Jobs that consume topics, on real nodes."""

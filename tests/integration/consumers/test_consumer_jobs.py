@@ -1,0 +1,321 @@
+"""Stream triggers on one real node, with commands and scripts."""
+
+from __future__ import annotations
+
+import base64
+import json
+import shlex
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from actors import limits
+from tests.integration.node_process import NodeProcess, Refused, running, until
+from tests.integration.scripts.test_calls import output
+from tests.integration.scripts.test_register import fires, outputs
+from tests.integration.scripts.test_scripts import ended, lines
+
+ORDER_PROCESSOR = """
+jobd.register({
+  name: 'order-processor',
+  stream: {
+    topic: 'orders.created',
+    consumerGroup: 'processors',
+    startFrom: 'latest',
+    batchSize: 10,
+    batchTimeout: 5000
+  },
+  entrypoint: 'processOrders'
+});
+
+function processOrders(ctx) {
+  for (const event of ctx.input.events) {
+    ctx.log(`Processing: ${event.data.orderId} @ ${event.partition}:${event.offset}`);
+  }
+  ctx.streams.commit();
+  ctx.setOutput({ processed: ctx.input.events.length });
+}
+"""
+FAILS_ON_BAD = """
+export async function run(ctx) {
+  const isFixed = await jobd.store.get(`fixed/${ctx.job.name}`);
+  const values = ctx.input.events.map((each) => each.data);
+  if (!isFixed && values.includes("bad")) throw new Error("it is bad");
+  return values;
+}
+"""
+QUICK = {"max_attempts": 2, "delay_ms": 1}
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
+    with running(tmp_path_factory.mktemp("node") / "data", "--slots=4") as node:
+        yield node
+
+
+def produce(node: NodeProcess, topic: str, *values: Any, **settings: Any) -> None:
+    node.call("PUT", f"/streams/{topic}", settings)
+    if values:
+        node.call("POST", f"/streams/{topic}/records", {"records": [{"data": v} for v in values]})
+
+
+def consume(node: NodeProcess, name: str, stream: dict[str, Any], **spec: Any) -> None:
+    """Define a trigger, by default for the topic of its name."""
+    stream = {"topic": name, "start_from": "earliest", "batch_timeout": "0s", **stream}
+    type_ = "js" if "code" in spec else "command"
+    whole = {"name": name, "type": type_, "retry": QUICK, "trigger": {"stream": stream}, **spec}
+    assert node.call("POST", "/jobs", whole)["defined"] == f"trigger/{name}"
+
+
+def jobs(node: NodeProcess, name: str, state: str = "") -> list[dict[str, Any]]:
+    query = f"name={name}&limit=500" + (f"&state={state}" if state else "")
+    items: list[dict[str, Any]] = node.call("GET", f"/jobs?{query}")["items"]
+    return sorted(items, key=lambda job: (job["submitted_at"], job["revision"]))
+
+
+def processed(node: NodeProcess, name: str, count: int) -> list[Any]:
+    """Return the outputs of the jobs that have succeeded, joined, once they have so many items."""
+
+    def enough() -> list[Any]:
+        made = [node.call("GET", f"/jobs/{j['id']}/output") for j in jobs(node, name, "succeeded")]
+        items = [item for each in made for item in each]
+        return items if len(items) >= count else []
+
+    found: list[Any] = until(enough)
+    return found
+
+
+def events(node: NodeProcess, word: str, topic: str, count: int = 1) -> list[dict[str, Any]]:
+    def enough() -> list[dict[str, Any]]:
+        items = node.call("GET", f"/events?types=jobd:stream:{word}&limit=500")["items"]
+        found = [each["data"] for each in items if each["data"]["topic"] == topic]
+        return found if len(found) >= count else []
+
+    told: list[dict[str, Any]] = until(enough)
+    return told
+
+
+def records(node: NodeProcess, topic: str) -> list[dict[str, Any]]:
+    items: list[dict[str, Any]] = node.call("GET", f"/streams/{topic}/partitions/0/records")[
+        "items"
+    ]
+    return items
+
+
+def refusal(node: NodeProcess, method: str, path: str, body: Any = None) -> str:
+    with pytest.raises(Refused) as refused:
+        node.call(method, path, body)
+    return json.dumps(refused.value.body)
+
+
+def test_the_order_processor_runs_as_written(node: NodeProcess) -> None:
+    produce(node, "orders.created", {"orderId": "before"})
+    assert ended(node, ORDER_PROCESSOR)["state"] == "succeeded"
+    produce(node, "orders.created", *[{"orderId": f"o{i}"} for i in range(20)])
+    assert outputs(node, "order-processor", 2) == [{"processed": 10}] * 2
+    first, second = fires(node, "order-processor", 2)
+    assert lines(node, first) + lines(node, second) == [
+        f"Processing: o{i} @ 0:{i + 1}" for i in range(20)
+    ]
+    where = {"topic": "orders.created", "group": "processors", "partition": 0}
+    assert (first["batch"], first["cause"]) == (where | {"offset": 1, "end": 11}, None)
+    assert node.call("GET", f"/events?subject=job/{first['id']}")["items"] == []
+    trigger = node.call("GET", "/triggers/order-processor")
+    assert (trigger["kind"], trigger["fires"], trigger["stream"]["waits"]) == ("event", 2, None)
+    assert "only its group" in refusal(node, "POST", f"/jobs/{first['id']}/retry")
+    assert output(node, "return jobd.deregister('order-processor')") is True
+    consume(node, "heir", {"topic": "orders.created", "group": "processors"}, code=FAILS_ON_BAD)
+    produce(node, "orders.created", "after")
+    assert processed(node, "heir", 1) == ["after"]
+
+
+def test_a_command_reads_a_late_topic_from_its_beginning(node: NodeProcess, tmp_path: Path) -> None:
+    shell = f'cat "$JOBD_INPUT" >> {tmp_path}/$JOBD_STREAM_PARTITION'
+    consume(node, "late", {"start_from": "latest", "batch_size": 3}, shell=shell)
+    assert node.call("GET", "/triggers/late")["stream"]["waits"] == "there is no topic late yet"
+    produce(node, "late", partitions=2)
+    sent = [{"data": i, "partition": i % 2} for i in range(20)]
+    node.call("POST", "/streams/late/records", {"records": sent})
+    until(lambda: len(jobs(node, "late", "succeeded")) == 8)
+    for number in (0, 1):
+        got = [json.loads(line) for line in (tmp_path / str(number)).read_text().splitlines()]
+        assert [(each["offset"], each["data"]) for each in got] == [
+            (i, 2 * i + number) for i in range(10)
+        ]
+
+
+def test_a_batch_waits_until_it_is_full_or_overdue(node: NodeProcess) -> None:
+    produce(node, "waits", 0)
+    consume(node, "waits", {"batch_size": 3, "batch_timeout": "1h"}, code=FAILS_ON_BAD)
+    assert processed(node, "waits", 1) == [0]  # it may have waited for long
+    for value in (1, 2, 3, 4):
+        produce(node, "waits", value)
+    assert outputs(node, "waits", 2) == [[0], [1, 2, 3]]
+    consume(node, "waits", {"batch_size": 3, "batch_timeout": "300ms"}, code=FAILS_ON_BAD)
+    assert outputs(node, "waits", 3)[2] == [4]
+
+
+def test_a_bad_record_is_a_dead_letter_until_it_is_redriven(node: NodeProcess) -> None:
+    produce(node, "dead", 0, 1, "bad", 3, 4)
+    consume(node, "dead", {}, code=FAILS_ON_BAD)
+    consume(node, "other", {"topic": "dead"}, code="export const run = (c) => c.input.events")
+    assert processed(node, "dead", 4) == [0, 1, 3, 4]
+    tried = [(j["batch"]["offset"], j["batch"]["end"], j["attempt"]) for j in jobs(node, "dead")]
+    assert tried == [(0, 5, 2), (0, 3, 1), (0, 2, 1), (2, 3, 2), (3, 5, 1)]
+    (told,) = events(node, "dead_lettered", "dead")
+    (letter,) = records(node, "dead.dlq.dead")
+    said = {name.removeprefix("jobd-dlq-"): value for name, value in letter["headers"].items()}
+    assert "it is bad" in said.pop("detail")
+    origin = {"topic": "dead", "partition": "0", "offset": "2", "group": "dead"}
+    assert said == origin | {"reason": "exit", "job": told["job"], "attempts": "2"}
+
+    assert node.call("POST", "/streams/dead/groups/dead/redrive")["records"] == 1
+    events(node, "dead_lettered", "dead.dlq.dead")
+    again = records(node, "dead.dlq.dead")[1]["headers"]
+    assert (again["jobd-dlq-topic"], again["jobd-dlq-offset"]) == ("dead", "2")
+    node.call("PUT", "/kv/fixed/dead", True)
+    for _ in range(2):
+        node.call("POST", "/streams/dead/groups/dead/redrive")
+    assert processed(node, "dead", 5)[4:] == ["bad"]
+    until(lambda: node.call("POST", "/streams/dead/groups/dead/redrive")["records"] == 0)
+    assert len(jobs(node, "dead")) == 7
+    assert len(processed(node, "other", 5)) == len(records(node, "dead")) == 5
+
+
+def test_a_bad_record_is_skipped_or_pauses_its_partition(node: NodeProcess) -> None:
+    produce(node, "skips", 0, "bad", 2)
+    consume(node, "skips", {"on_failure": "skip"}, code=FAILS_ON_BAD)
+    consume(node, "pauses", {"topic": "skips", "on_failure": "pause"}, code=FAILS_ON_BAD)
+    assert processed(node, "skips", 2) == [0, 2]
+    assert [each["offset"] for each in events(node, "skipped", "skips")] == [1]
+    events(node, "paused", "skips")
+    why = node.call("GET", "/triggers/pauses")["stream"]["paused_partitions"]["skips/0"]
+    assert why.startswith("the record at offset 1 has failed: Error: it is bad")
+    assert processed(node, "pauses", 1) == [0]
+    node.call("PUT", "/kv/fixed/pauses", True)
+    node.call("POST", "/triggers/pauses/resume")
+    assert processed(node, "pauses", 3) == [0, "bad", 2]
+
+
+def test_a_paused_trigger_starts_nothing(node: NodeProcess) -> None:
+    produce(node, "held")
+    for name in ("held", "free"):
+        consume(node, name, {"topic": "held"}, code=FAILS_ON_BAD)
+    node.call("POST", "/triggers/held/pause")
+    consume(node, "held", {"batch_size": 5}, code=FAILS_ON_BAD)
+    produce(node, "held", 1)
+    processed(node, "free", 1)
+    assert jobs(node, "held") == []
+    node.call("POST", "/triggers/held/resume")
+    assert processed(node, "held", 1) == [1]
+
+
+def test_committed_records_do_not_come_again(node: NodeProcess) -> None:
+    code = """
+    export async function run(ctx) {
+      if (ctx.job.attempt > 1) return [ctx.streams.token, ...ctx.input.events.map((e) => e.data)];
+      await ctx.streams.commit(ctx.input.events[1]);
+      throw new Error("the rest later");
+    }"""
+    produce(node, "part", 0, 1, 2, 3)
+    consume(node, "part", {}, code=code)
+    token, *rest = processed(node, "part", 1)
+    (job,) = jobs(node, "part")
+    assert (token, rest) == (f"{job['id']}:2", [2, 3])
+    assert "does not run" in refusal(node, "POST", f"/jobs/{job['id']}/commit", {"token": token})
+    plain = ended(node, "export const run = (ctx) => ctx.streams.commit()")
+    assert "nothing to commit" in plain["detail"]
+
+
+def test_a_command_commits_and_is_not_tried_again(node: NodeProcess) -> None:
+    jobctl = f"JOBD_DATA={node.data} {shlex.quote(sys.executable)} -m jobd.cli"
+    produce(node, "whole", 0, 1)
+    retry = {"max_attempts": 2, "delay": "1h", "jitter": "none"}
+    consume(node, "whole", {}, shell=f"{jobctl} stream commit && exit 3", retry=retry)
+    (job,) = until(lambda: jobs(node, "whole", "cancelled"))
+    assert (job["attempt"], job["exit_code"]) == (1, 3)
+
+
+def test_a_cancelled_batch_has_failed(node: NodeProcess) -> None:
+    produce(node, "cancelled", 0)
+    consume(node, "cancelled", {}, shell="sleep 600")
+    (job,) = until(lambda: jobs(node, "cancelled", "running"))
+    node.call("POST", f"/jobs/{job['id']}/cancel", {})
+    assert events(node, "dead_lettered", "cancelled")[0]["reason"] == "cancelled"
+
+
+def test_more_at_a_time_until_the_topic_is_deleted(node: NodeProcess) -> None:
+    produce(node, "many", *range(5))
+    consume(node, "many", {"batch_size": 1, "concurrency": 3}, shell="sleep 600")
+    until(lambda: len(jobs(node, "many", "running")) == 3)
+    node.call("DELETE", "/streams/many")
+    until(lambda: len(jobs(node, "many", "cancelled")) == 3)
+    assert len(jobs(node, "many")) == 3
+    consume(node, "many", {"start_from": "latest"}, code=FAILS_ON_BAD)
+    produce(node, "many", "anew")
+    assert processed(node, "many", 1) == ["anew"]
+
+
+def test_the_largest_records_get_through_one_by_one(node: NodeProcess) -> None:
+    size = limits.TOPIC_BATCH_BYTES - 72  # the frames of batch and record
+    produce(node, "large")
+    for byte in (b"a", b"\0", b"\xff"):
+        record = {"base64": base64.b64encode(byte * size).decode()}
+        node.call("POST", "/streams/large/records", {"records": [record]})
+    code = "export const run = (c) => c.input.events.map((e) => (e.text ?? e.base64).length)"
+    consume(node, "large", {}, code=code)
+    assert outputs(node, "large", 3) == [[size], [-(-size // 3) * 4], [-(-size // 3) * 4]]
+    consume(node, "fails", {"topic": "large", "start_from": {"0": 2}}, cmd="false")
+    events(node, "dead_lettered", "large")
+    assert records(node, "large.dlq.fails")[0]["base64"] == record["base64"]
+
+
+@pytest.mark.parametrize("allow_loops", [False, True])
+def test_a_loop_ends_unless_its_topic_allows_it(node: NodeProcess, allow_loops: bool) -> None:
+    name = f"loop{allow_loops:d}"
+    code = """
+    export async function run(ctx) {
+      const [{ data }] = ctx.input.events;
+      if (data < 6) await jobd.streams.produce(ctx.job.name, { data: data + 1 });
+      return [data];
+    }"""
+    produce(node, name, 1, allow_loops=allow_loops)
+    consume(node, name, {}, code=code)
+    if allow_loops:
+        assert processed(node, name, 6) == [1, 2, 3, 4, 5, 6]
+        return
+    assert events(node, "dead_lettered", name)[0]["reason"] == "loop"
+    assert processed(node, name, 3) == [1, 2, 3]
+    chain = node.call("GET", f"/jobs/{jobs(node, name)[1]['id']}/why")["chain"]
+    assert [(link["kind"], link.get("topic")) for link in chain] == [
+        ("event", name),
+        ("job", None),
+    ] * 2
+
+
+def test_a_script_produces_and_reads(node: NodeProcess) -> None:
+    produce(node, "own")
+    code = """
+    const sent = [{ key: "k", data: 1 }, { text: "two" }];
+    for (const _ of [1, 2]) await jobd.streams.produce("own", sent, { idempotencyKey: "once" });
+    const waiting = jobd.streams.read("own", { offset: 2, wait: "60s" });
+    const placed = await jobd.streams.produce("own", { data: 3 });
+    const page = await jobd.streams.read("own", { limit: 2 });
+    const missing = await jobd.streams.read("none").catch((error) => error.name);
+    return [placed, page.events.map((e) => e.key), page.nextOffset, (await waiting).end, missing];
+    """
+    assert output(node, code) == [{"partition": 0, "offset": 2}, ["k", None], 2, 3, "NotFound"]
+
+
+def test_a_group_has_one_trigger(node: NodeProcess) -> None:
+    consume(node, "one", {"group": "shared"}, cmd="true")
+    with pytest.raises(Refused, match="belongs to the trigger one"):
+        consume(node, "two", {"topic": "one", "group": "shared"}, cmd="true")
+    consume(node, "one", {"group": "another"}, cmd="true")
+    consume(node, "two", {"topic": "one", "group": "shared"}, cmd="true")
+    node.call("DELETE", "/triggers/two")
+    consume(node, "three", {"topic": "one", "group": "shared"}, cmd="true")
+    assert "no trigger reads" in refusal(node, "POST", "/streams/one/groups/none/redrive")

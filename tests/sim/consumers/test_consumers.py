@@ -1,0 +1,75 @@
+"""Consumer jobs keep their promise under faults, and each planted bug breaks it."""
+
+from __future__ import annotations
+
+import inspect
+from collections import Counter
+from types import ModuleType
+from typing import Any
+
+import pytest
+
+from actors.core.consumer import advance, commit, dead_letters
+from tests.sim.consumers.world import World
+from tests.sim.violation import ViolationError
+
+SEEDS = 60
+# The module, its function that the world calls, a piece of its text, what stands there instead.
+BUGS: dict[str, tuple[ModuleType, str, str, str, str]] = {
+    "a job that is gone has succeeded": (
+        advance, "advance", 'state == "succeeded" or', 'state in ("succeeded", "") or', "passed",
+    ),
+    "a cancelled job has succeeded": (
+        advance, "advance", 'state == "succeeded"', 'state in ("succeeded", "cancelled")', "passed",
+    ),
+    "a job that is gone is waited for": (
+        advance, "advance", "elif job is None:", "elif False:", "end",
+    ),
+    "the cursor is not checked": (
+        advance, "advance", "at(consumer.key, consumer.revision), ", "", "again passed order",
+    ),
+    "a dead letter is passed before its copy": (
+        advance, "advance", "failure.offset == self._known.copied", "True", "passed",
+    ),
+    "a batch is not halved": (
+        advance, "advance", "elif span.size > 1:", "elif False:", "alone passed",
+    ),
+    "one job too many": (
+        advance, "advance", ">= source.concurrency", "> source.concurrency", "order",
+    ),
+    "the rest of a span is forgotten": (
+        advance, "advance", "elif end < span.end:", "elif False:", "passed",
+    ),
+    "retention is not told": (
+        advance, "advance", "if window.start > span.offset:", "if False:", "passed",
+    ),
+    "a commit is not fenced": (
+        commit, "commit", "at(attempt_key, attempt.revision), at(key, entry.revision)",
+        "at(key, entry.revision),", "fence",
+    ),
+    "a part commits the whole": (
+        commit, "commit", "if offset is None else", "if True else", "passed",
+    ),
+    "a copy has its job's id": (
+        dead_letters, "dead_letter", "/{record.offset}", "/{failure.job}", "copies",
+    ),
+}  # fmt: skip
+
+
+def test_every_record_is_processed_or_given_up_in_order() -> None:
+    seen: Counter[str] = sum((World(seed).run().seen for seed in range(SEEDS)), Counter())
+    met = ("dead_lettered", "skipped", "paused", "records_expired", "committed", "evicted early")
+    assert all(seen[each] for each in met), seen
+
+
+@pytest.mark.parametrize("bug", BUGS)
+def test_a_planted_bug_is_found(bug: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    module, function, right, wrong, invariants = BUGS[bug]
+    text = inspect.getsource(module)
+    assert text.count(right) == 1
+    mutant: dict[str, Any] = {"__name__": module.__name__}
+    exec(text.replace(right, wrong), mutant)
+    monkeypatch.setattr(module, function, mutant[function])
+    with pytest.raises(ViolationError) as found:
+        [World(seed).run() for seed in range(10 * SEEDS)]
+    assert found.value.invariant in invariants.split()
