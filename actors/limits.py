@@ -249,6 +249,13 @@ CONSUMER_KEEP_S: Final = 300  # then the record of a batch's job that succeeded 
 # -- groups of consumers
 GROUPS: Final = 10_000  # of all topics; a group beyond that is refused with Busy (429)
 CURSORS: Final = 100_000  # one for each group and partition; a group beyond is refused with Busy
+GROUP_MEMBERS: Final = 256  # of one group; a further one is refused with Conflict (409)
+GROUP_IDLE_S: Final = 30 * 24 * 3600  # a group of clients that has no member for longer is deleted
+MEMBER_TIMEOUT_S: Final = 600  # the longest lease that a member may ask for; InvalidInput
+GROUPS_IN_METRICS: Final = (
+    1_000  # at one node; of more groups, those with the least lag are left out
+)
+CONSUMER_PREFETCH_BYTES: Final = 8 * 1024 * 1024  # fetched and not taken; no further fetch begins
 
 # -- job logs
 LOG_LINE_BYTES: Final = 256 * 1024  # a longer line is cut into pieces, marked as such

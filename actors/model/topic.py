@@ -70,17 +70,29 @@ class Member(msgspec.Struct, frozen=True, array_like=True):
     """An outside consumer in its group.
 
     The `session` of `node` takes its heartbeats. It is to have the partitions of `target`, and
-    `owns` (partition, the generation that gave it) until it gives them up. `generation` is the
-    group's when what it may read last changed.
+    `owns` (partition, the generation that gave it) until it gives them up. It `joined` in one
+    generation of the group, and what it may read last changed in `generation`.
     """
 
     id: str
     node: str
     session: int
     timeout_ms: int
+    joined: int = 0
     generation: int = 0
     target: tuple[int, ...] = ()
     owns: tuple[tuple[int, int], ...] = ()
+
+    @property
+    def reads(self) -> dict[int, int]:
+        """The partitions that it owns and is to keep, each with the generation that gave it."""
+        target = set(self.target)
+        return {number: since for number, since in self.owns if number in target}
+
+    @property
+    def gives_up(self) -> list[int]:
+        """The partitions that it still owns and that another member waits for."""
+        return sorted(dict(self.owns).keys() - self.target)
 
 
 class Group(msgspec.Struct, frozen=True, array_like=True):

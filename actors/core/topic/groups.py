@@ -1,23 +1,77 @@
-"""Making and deleting a group, of jobs or of clients. A group has a cursor in each partition."""
+"""Finding, making and deleting a group, of jobs or of clients."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Final, Literal
+from typing import Literal, NamedTuple
 
 from actors import limits
-from actors.core.store.txn import Txn, absent, at
+from actors.core.store.txn import Check, Txn, absent, at
 from actors.core.topic.topics import find_topic
-from actors.core.view import View
+from actors.core.view import Entry, View
 from actors.errors import Busy, NotFound
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.event import EventDraft
 from actors.model.topic import Cursor, Group, Topic
 
-__all__ = ["GROUP_NAME", "create_group", "delete_group"]
+__all__ = ["Found", "create_group", "delete_group", "find_group", "group_at"]
 
-GROUP_NAME: Final = r"[A-Za-z0-9][A-Za-z0-9._-]{0,127}"
+
+class Found(NamedTuple):
+    """A group as a view has it, with its topic."""
+
+    topic: Topic
+    name: str
+    group: Group
+    revision: int
+
+    @property
+    def key(self) -> str:
+        """The group's key."""
+        return keys.group(self.topic.id, self.name)
+
+    @property
+    def unchanged(self) -> Check:
+        """The check that the group is as it was found."""
+        return at(self.key, self.revision)
+
+    def cursor_key(self, number: int) -> str:
+        """Return the key of its cursor in a partition."""
+        return keys.cursor(self.topic.partition_id(number), self.name)
+
+    def cursor(self, view: View, number: int) -> Entry:
+        """Return its cursor in a partition, from the view that it was found in."""
+        entry = view.get(self.cursor_key(number))
+        assert entry is not None, "a group has a cursor in each partition"
+        return entry
+
+    def event(self, what: str, **data: object) -> EventDraft:
+        """Return an event about it."""
+        named = {"topic": self.group.topic, "group": self.name}
+        return EventDraft(f"jobd:stream:{what}", self.key, named | data)
+
+
+def find_group(view: View, topic_name: str, name: str) -> Found:
+    """Return the group of a name. Raises NotFound."""
+    topic = find_topic(view, topic_name)
+    entry = view.get(keys.group(topic.id, name))
+    if entry is None:
+        raise NotFound(
+            f"the topic {topic_name} has no group {name[:128]!r}",
+            remedy=f"`jobctl stream groups {topic_name}` shows its groups",
+        )
+    return Found(topic, name, entry.noun, entry.revision)
+
+
+def group_at(view: View, key: str) -> Found | None:
+    """Return the group of a key; None when it is deleted, or its topic is."""
+    entry = view.get(key)
+    topic = view.get(keys.topic(entry.noun.topic)) if entry is not None else None
+    if entry is None or topic is None:
+        return None
+    found = Found(topic.noun, keys.last(key), entry.noun, entry.revision)
+    return found if found.key == key else None
 
 
 def create_group(

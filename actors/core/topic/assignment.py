@@ -1,0 +1,26 @@
+"""Which member of a group is to have which partitions: evenly, and with the fewest moves."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+__all__ = ["assign"]
+
+
+def assign(partitions: int, had: Mapping[str, Sequence[int]]) -> dict[str, tuple[int, ...]]:
+    """Return the partitions of each member, given what each had, those that it keeps first.
+
+    No member has two more than another. The larger shares go to those who had the most, and each
+    keeps as many as its share allows, so a partition moves only when it must.
+    """
+    if not had:
+        return {}
+    share, larger = divmod(partitions, len(had))
+    order = sorted(had, key=lambda member: -len(had[member]))
+    quotas = {member: share + (rank < larger) for rank, member in enumerate(order)}
+    kept = {member: list(had[member][: quotas[member]]) for member in had}
+    free = sorted(set(range(partitions)).difference(*kept.values()), reverse=True)
+    for member, numbers in kept.items():
+        while len(numbers) < quotas[member]:
+            numbers.append(free.pop())
+    return {member: tuple(sorted(numbers)) for member, numbers in kept.items()}

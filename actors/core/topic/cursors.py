@@ -1,0 +1,98 @@
+"""How the cursors of a group move: by the commits of members, by a reset and by a skip.
+
+Rules of this file:
+C1  A commit holds only for partitions that its member has owned since its generation or longer.
+    It never moves a cursor back, so it may be repeated.
+C2  A reset or skip writes fresh cursors, so the job of an old one no longer counts. It grants the
+    partitions again, so no commit of what was read before can undo it.
+C3  A cursor that is found below retention is told once, and stays where it is.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Literal
+
+from msgspec.structs import replace
+
+from actors.core.store.txn import Txn, at
+from actors.core.topic.groups import Found
+from actors.core.topic.members import regranted
+from actors.core.view import View
+from actors.errors import Conflict
+from actors.model.codec import encode
+from actors.model.topic import Cursor
+
+__all__ = ["commit", "move", "tell_expired"]
+
+
+def commit(
+    view: View, found: Found, id_: str, generation: int, offsets: Mapping[int, int], now_ms: int
+) -> Txn | None:
+    """Return the transaction that commits a member's offsets, None when they are committed.
+
+    Raises Conflict, for all of them, when one is fenced (C1).
+    """
+    owns = next((dict(each.owns) for each in found.group.members if each.id == id_), {})
+    fenced = [
+        number
+        for number in sorted(offsets)
+        if number not in owns or not owns[number] <= generation <= found.group.generation
+    ]
+    if fenced:
+        raise Conflict(
+            f"the member {id_} has not owned partition {fenced[0]} since generation {generation}: "
+            "it went to another member, or the group was reset; nothing was committed",
+            remedy="send a heartbeat, and continue from the offsets of its answer",
+        )
+    checks, ops = [found.unchanged], []
+    for number, offset in offsets.items():
+        key, entry = found.cursor_key(number), found.cursor(view, number)
+        if offset > entry.noun.offset:
+            checks.append(at(key, entry.revision))
+            ops.append((key, encode(Cursor(offset, now_ms))))
+    return Txn(tuple(checks), tuple(ops), now_ms=now_ms) if ops else None
+
+
+def move(
+    view: View,
+    found: Found,
+    offsets: Mapping[int, int],
+    reason: Literal["reset", "skip"],
+    now_ms: int,
+) -> Txn:
+    """Return the transaction that sets cursors to these offsets, forward or back (C2).
+
+    A skip is relative, so it holds only while the cursors are where they were read.
+    """
+    group = regranted(found.group, offsets, now_ms)
+    group = replace(group, behind=tuple([each for each in group.behind if each[0] not in offsets]))
+    checks, ops, moves = [found.unchanged], [(found.key, encode(group))], []
+    for number, offset in sorted(offsets.items()):
+        key, entry = found.cursor_key(number), found.cursor(view, number)
+        if reason == "skip":
+            checks.append(at(key, entry.revision))
+        ops.append((key, encode(Cursor(offset, now_ms))))
+        moves.append({"partition": number, "from": entry.noun.offset, "to": offset})
+    told = found.event("group_reset", reason=reason, generation=group.generation, partitions=moves)
+    return Txn(tuple(checks), tuple(ops), (told,), now_ms=now_ms)
+
+
+def tell_expired(view: View, found: Found, starts: Mapping[int, int], now_ms: int) -> Txn | None:
+    """Return the transaction that tells of cursors below the starts of their partitions (C3).
+
+    None when there is nothing new to tell.
+    """
+    behind, checks, ranges = dict(found.group.behind), [found.unchanged], []
+    for number, start in sorted(starts.items()):
+        entry = found.cursor(view, number)
+        offset = entry.noun.offset
+        if offset < start and behind.get(number) != offset:
+            behind[number] = offset
+            checks.append(at(found.cursor_key(number), entry.revision))
+            ranges.append({"partition": number, "from": offset, "to": start})
+    if not ranges:
+        return None
+    group = replace(found.group, behind=tuple(sorted(behind.items())), expired_ms=now_ms)
+    told = found.event("records_expired", partitions=ranges)
+    return Txn(tuple(checks), ((found.key, encode(group)),), (told,), now_ms=now_ms)

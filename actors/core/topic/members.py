@@ -1,0 +1,138 @@
+"""The members of a group of clients: who joins and goes, and how partitions change hands.
+
+Rules of this file:
+M1  A partition has at most one owner. It goes to the member that is to have it only when its owner
+    has given it up or was removed. There is no barrier: all other partitions are read meanwhile.
+M2  A member gives up what it is not to keep by a heartbeat that names the generation in which it
+    was told so.
+M3  A partition is owned since a generation. That is the fence of its commits (`cursors.py`).
+M4  A heartbeat writes only to give partitions up, or to move the lease to another node's session.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Sequence
+from typing import Final, Literal
+
+from msgspec.structs import replace
+
+from actors import limits
+from actors.core.store.txn import Txn
+from actors.core.topic.assignment import assign
+from actors.core.topic.groups import Found
+from actors.errors import Conflict, NotFound
+from actors.model.codec import encode
+from actors.model.event import EventDraft
+from actors.model.topic import Group, Member
+
+__all__ = ["MEMBER_ID", "Reason", "find_member", "heartbeat", "join", "regranted", "remove"]
+
+MEMBER_ID: Final = r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}"
+Reason = Literal["joined", "left", "expired", "node_lost"]
+
+
+def find_member(found: Found, id_: str) -> Member:
+    """Return a member of a group. Raises NotFound."""
+    for member in found.group.members:
+        if member.id == id_:
+            return member
+    raise NotFound(
+        f"the group {found.name} has no member {id_[:64]!r}: it has left, or its lease has expired",
+        remedy="join again",
+    )
+
+
+def join(found: Found, member: Member, now_ms: int) -> Txn:
+    """Return the transaction that adds a member, which takes the place of one with its id.
+
+    Raises Conflict for a group of jobs, and for a full one.
+    """
+    group = found.group
+    if group.kind == "jobs":
+        raise Conflict(
+            f"{found.name} is a group of jobs, which clients can't join",
+            remedy="choose another name: each group gets all records",
+        )
+    members = {each.id: each for each in group.members}
+    target = members[member.id].target if member.id in members else ()
+    generation = group.generation + 1
+    members[member.id] = replace(member, joined=generation, generation=generation, target=target)
+    if len(members) > limits.GROUP_MEMBERS:
+        raise Conflict(
+            f"the group {found.name} has {limits.GROUP_MEMBERS} members already (GROUP_MEMBERS)"
+        )
+    return _rebalance(found, list(members.values()), "joined", [member.id], now_ms)
+
+
+def remove(found: Found, ids: Collection[str], reason: Reason, now_ms: int) -> Txn:
+    """Return the transaction that removes members; others get their partitions at once."""
+    rest = [member for member in found.group.members if member.id not in ids]
+    return _rebalance(found, rest, reason, sorted(ids), now_ms)
+
+
+def heartbeat(
+    found: Found, id_: str, generation: int, node: str, session: int, now_ms: int
+) -> Txn | None:
+    """Return what a heartbeat at a node changes (M4), None for nothing.
+
+    The member reads nothing but what it was assigned in `generation`. Raises NotFound; Conflict for
+    a generation that this member never had.
+    """
+    group, member = found.group, find_member(found, id_)
+    if not member.joined <= generation <= group.generation:
+        raise Conflict(
+            f"the member {id_} joined in generation {member.joined}, and the group is in "
+            f"{group.generation}: {generation} is not one of its own",
+            remedy="give each consumer an id of its own",
+        )
+    beating = replace(member, node=node, session=session)
+    if generation >= member.generation and member.gives_up:
+        beating = replace(beating, owns=tuple(member.reads.items()))
+    if beating == member:
+        return None
+    members = tuple([beating if each is member else each for each in group.members])
+    if beating.owns == member.owns:
+        return _put(found, replace(group, members=members), now_ms)
+    return _put(found, _next_generation(group, members, now_ms), now_ms)
+
+
+def regranted(group: Group, partitions: Collection[int], now_ms: int) -> Group:
+    """Return a group in which these partitions are granted again, so older commits are fenced."""
+    members = [
+        replace(member, owns=tuple([each for each in member.owns if each[0] not in partitions]))
+        for member in group.members
+    ]
+    return _next_generation(group, members, now_ms)
+
+
+def _rebalance(
+    found: Found, members: Sequence[Member], reason: Reason, ids: list[str], now_ms: int
+) -> Txn:
+    # A member keeps first what it reads already: the rest changes hands anyway.
+    had = {each.id: list(dict.fromkeys([*each.reads, *each.target])) for each in members}
+    targets = assign(found.topic.partitions, had)
+    members = [replace(member, target=targets[member.id]) for member in members]
+    group = _next_generation(found.group, members, now_ms)
+    moved = sum(len(set(target).difference(had[id_])) for id_, target in targets.items())
+    told = found.event(
+        "rebalanced", reason=reason, members=ids, generation=group.generation, moved=moved
+    )
+    return _put(found, group, now_ms, told)
+
+
+def _next_generation(group: Group, members: Iterable[Member], now_ms: int) -> Group:
+    """Give each partition without an owner to the member that is to have it (M1)."""
+    members, generation = list(members), group.generation + 1
+    before = {member.id: member.reads for member in group.members}
+    owned = {number for member in members for number, _ in member.owns}
+    after = []
+    for member in members:
+        free = [(number, generation) for number in member.target if number not in owned]
+        granted = replace(member, owns=tuple(sorted([*member.owns, *free])))
+        is_same = granted.reads == before.get(member.id)
+        after.append(granted if is_same else replace(granted, generation=generation))
+    return replace(group, generation=generation, changed_ms=now_ms, members=tuple(after))
+
+
+def _put(found: Found, group: Group, now_ms: int, *events: EventDraft) -> Txn:
+    return Txn((found.unchanged,), ((found.key, encode(group)),), events, now_ms=now_ms)
