@@ -19,6 +19,8 @@ __all__ = [
     "EXECUTION",
     "FORMATION",
     "GPUS",
+    "GROUPS",
+    "GROUP_LAGS",
     "HISTORY",
     "HOME",
     "HOOKS",
@@ -26,6 +28,7 @@ __all__ = [
     "INCOMING",
     "JOB_CALLS",
     "JOIN",
+    "LEASES",
     "LOAD_SERIES",
     "LOG",
     "PARTITIONS",
@@ -67,6 +70,8 @@ EVENT_BUS: Final = "/events"
 EXECUTION: Final = "/execution"
 FORMATION: Final = "/formation"
 GPUS: Final = "/gpus"
+GROUP_LAGS: Final = "/group_lags"
+GROUPS: Final = "/groups"
 HISTORY: Final = "/history"
 HOME: Final = "/home"
 HOOKS: Final = "/hooks"
@@ -74,6 +79,7 @@ IMAGE: Final = "/image"
 INCOMING: Final = "/incoming"
 JOB_CALLS: Final = "/job_calls"
 JOIN: Final = "/join"
+LEASES: Final = "/leases"
 LOG: Final = "/log"
 PARTITIONS: Final = "/partitions"
 PEER_DOOR: Final = "/peer_door"

@@ -65,6 +65,7 @@ def repairs_of(actors: PinnedActors) -> int:
             addresses.REGISTRATIONS,
             addresses.RUNS,
             addresses.BROADCASTS,
+            addresses.GROUPS,
             addresses.TRIGGERS,
             addresses.HOOKS,
         )

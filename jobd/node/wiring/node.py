@@ -66,6 +66,7 @@ from jobd.node.cluster_metrics import ClusterMetrics
 from jobd.node.data_directory import NodeDirectory
 from jobd.node.disk_metrics import DiskMetrics
 from jobd.node.gpu_metrics import GpuMetrics
+from jobd.node.group_metrics import GroupMetrics
 from jobd.node.history_metrics import HistoryMetrics
 from jobd.node.history_process import HistoryProcess
 from jobd.node.hook_metrics import HookMetrics
@@ -82,6 +83,7 @@ from jobd.node.wiring.cluster import Callbacks, start_cluster, start_replica
 from jobd.node.wiring.disk import open_disk
 from jobd.node.wiring.execution import start_execution, supervisor_ports
 from jobd.node.wiring.gpus import gpu_probe
+from jobd.node.wiring.groups import start_groups
 from jobd.node.wiring.hooks import open_fetch, repairs_of, start_hooks
 from jobd.node.wiring.inspector import NodeInspector
 from jobd.node.wiring.links import NodeLinks
@@ -208,7 +210,7 @@ class Node:
             addresses.SCHEDULES,
             lambda: ScheduleHome(state, self.peers, self.metrics.schedules.observe_lateness),
         )
-        start_topics(actors, self.host, self._for_topics(), self._topic_log, self._storage_failed)
+        self._start_topics()
         start_pipelines(actors, self.host, state, self.peers, homes)
         start_hooks(
             actors,
@@ -238,6 +240,11 @@ class Node:
         )
         start_broadcasts(actors, self.host, state, self.peers, self._history)
         self._expose()
+
+    def _start_topics(self) -> None:
+        actors = self._actors
+        start_topics(actors, self.host, self._for_topics(), self._topic_log, self._storage_failed)
+        start_groups(actors, self.state, self.peers)
 
     def _for_topics(self) -> LocalNode:
         return LocalNode(
@@ -323,6 +330,7 @@ class Node:
             GpuMetrics(lambda: self._inspector.scheduler.room.cards, lambda: self._gpus.readings)
         )
         register(HookMetrics(actors.present, self.gateway.webhooks.outcomes))
+        register(GroupMetrics(lambda: actors[addresses.GROUP_LAGS].lags))
         register(ClusterMetrics(self.gateway.cluster.view))
 
     # -- what it says of itself

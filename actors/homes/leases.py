@@ -1,0 +1,138 @@
+"""The leases of groups' members: who has sent no heartbeat for its timeout is removed.
+
+Rules of this file:
+L1  A lease is kept in memory by the node that its member's record names, so heartbeats write
+    nothing. It is counted by the monotonic clock, and begins again when this actor does.
+L2  When that node's session has ended, the member has one more timeout to turn to any node. Then
+    the group's home removes it, or the other voters in their turn.
+L3  A lease that ends too early costs a rebalance and nothing else: commits are fenced by the store.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+from typing import ClassVar, Final, Literal, NamedTuple
+
+import msgspec
+
+from actors import limits
+from actors.core.due import DueIndex
+from actors.core.homes import Homes
+from actors.core.peers import Peers
+from actors.core.topic.groups import group_at
+from actors.core.topic.members import remove
+from actors.core.view import Change, View
+from actors.model import keys
+from actors.model.topic import Member
+from actors.runtime import After, Context, Effect, Effects, handles
+from actors.store.store_actor import StoreActor
+
+__all__ = ["Heard", "Leases"]
+
+_PER_TURN: Final = 64  # leases that are ended in one turn of the loop
+_AGAIN_MS: Final = 500  # after a removal that did not commit
+
+
+class Heard(msgspec.Struct, frozen=True):
+    """A member of the group with this key has sent a heartbeat to this node."""
+
+    key: str
+    member: str
+
+
+class _Tick(msgspec.Struct, frozen=True):
+    pass
+
+
+class _Lease(NamedTuple):
+    reason: Literal["expired", "node_lost"]  # for which it would end
+    length_ms: int
+    joined: int
+
+
+class Leases(StoreActor):
+    """One per node."""
+
+    mailbox_limit = limits.DOOR_REQUESTS
+    follows: ClassVar = ("group", "session")
+
+    def __init__(self, view: View, peers: Peers) -> None:
+        super().__init__(view)
+        self._node = peers.node
+        self._homes = Homes(view, peers)
+        self._leases: dict[str, dict[str, _Lease]] = {}  # by group and member: those watched here
+        self._ends = DueIndex()  # of `<group's key>/<member>`
+
+    @handles(Heard)
+    def heard(self, message: Heard, context: Context) -> Effects:
+        """Renew a lease."""
+        lease = self._leases.get(message.key, {}).get(message.member)
+        if lease is not None:
+            self._ends.set(f"{message.key}/{message.member}", self._now_ms() + lease.length_ms)
+        return None
+
+    def rescan(self) -> None:
+        """Look at the members of all groups."""
+        for key in {*self._leases, *[key for key, e in self.view.scan("group/") if e.noun.members]}:
+            self._watch(key)
+
+    def changed(self, change: Change) -> None:
+        """Look at the members of a group that has changed; at all, when a session has."""
+        if keys.kind(change.key) == "group":
+            self._watch(change.key)
+        elif keys.kind(change.key) == "session":
+            self.rescan()
+
+    def _watch(self, key: str) -> None:
+        entry, before = self.view.get(key), dict(self._leases.pop(key, {}))
+        for member in entry.noun.members if entry is not None else ():
+            lease = self._lease_of(key, member)
+            if lease is not None:
+                self._leases.setdefault(key, {})[member.id] = lease
+                if before.pop(member.id, None) != lease:
+                    self._ends.set(f"{key}/{member.id}", self._now_ms() + lease.length_ms)
+        for id_ in before:
+            self._ends.set(f"{key}/{id_}", None)
+
+    def _lease_of(self, key: str, member: Member) -> _Lease | None:
+        """Return the lease of a member, None when it is another node's to watch."""
+        session = self.view.get(keys.session(member.node))
+        if session and session.revision == member.session and session.noun.state == "up":
+            is_here = member.node == self._node
+            return _Lease("expired", member.timeout_ms, member.joined) if is_here else None
+        wait_ms = self._homes.wait_ms(key)
+        if wait_ms is None:
+            return None
+        return _Lease("node_lost", member.timeout_ms + wait_ms, member.joined)
+
+    def decide(self) -> Iterator[Effect]:
+        """Remove the members whose leases have ended, and set the timer for the next."""
+        now_ms = self._now_ms()
+        ended: dict[str, list[str]] = defaultdict(list)
+        for place in self._ends.pop(now_ms, _PER_TURN):
+            self._ends.set(place, now_ms + _AGAIN_MS)
+            key, _, id_ = place.rpartition("/")
+            ended[key].append(id_)
+        for key, ids in ended.items():
+            yield from self._remove(key, ids)
+        if (next_ms := self._ends.next_ms) is not None:
+            yield After(max(0, next_ms - now_ms) / 1000, _Tick(), key="due")
+
+    def _remove(self, key: str, ids: list[str]) -> Iterator[Effect]:
+        before = self._leases[key]
+        self._watch(key)  # the view may be ahead of the feed: a member may have moved
+        leases, found = self._leases.get(key, {}), group_at(self.view, key)
+        ids = [id_ for id_ in ids if leases.get(id_) == before[id_]]
+        if found is not None and ids:
+            reason = leases[ids[0]].reason
+            gone = [id_ for id_ in ids if leases[id_].reason == reason]
+            yield from self.submit(key, remove(found, gone, reason, self.clock.now_ms()))
+
+    @handles(_Tick)
+    def tick(self, message: _Tick, context: Context) -> Effects:
+        """End the leases that are over."""
+        return self.decide()
+
+    def _now_ms(self) -> int:
+        return int(self.clock.monotonic_s() * 1000)
