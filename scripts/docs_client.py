@@ -18,6 +18,7 @@ from jobd.api import (
     cluster_views,
     events,
     gateway,
+    group_views,
     job_logs,
     job_plan,
     job_views,
@@ -37,9 +38,10 @@ from jobd.api import (
     topic_records,
     topics,
 )
-from jobd.client import Client, Producer, follow, nodes, sections, streams
+from jobd.client import Client, Consumer, Producer, follow, nodes, prefetch, sections, streams
 from jobd.client.batches import Delivery
 from jobd.client.broadcasts import Broadcasts
+from jobd.client.groups import Groups
 from jobd.client.hooks import Hooks, Triggers
 from jobd.client.pipelines import Pipelines, Runs
 from jobd.client.schedules import Schedules
@@ -70,6 +72,8 @@ SECTIONS: tuple[tuple[str, type, str], ...] = (
     ("client.streams", streams.Streams, "streams."),
     ("Producer", Producer, "producer."),
     ("Delivery", Delivery, "delivery."),
+    ("client.groups", Groups, "groups."),
+    ("Consumer", Consumer, "consumer."),
 )
 MODULES: tuple[ModuleType, ...] = (
     actor_tree,
@@ -79,6 +83,7 @@ MODULES: tuple[ModuleType, ...] = (
     events,
     follow,
     gateway,
+    group_views,
     job_logs,
     job_plan,
     job_views,
@@ -90,6 +95,7 @@ MODULES: tuple[ModuleType, ...] = (
     nodes,
     broadcast_views,
     pipelines,
+    prefetch,
     run_views,
     runs,
     schedule_preview,
@@ -112,7 +118,7 @@ def client_page() -> str:
     told = ""
     for title, kind, prefix in SECTIONS:
         page += f"## {title}\n\n{_prose(kind)}\n"
-        if kind in (Client, Producer):
+        if kind in (Client, Consumer, Producer):
             made = _signature(title, inspect.getattr_static(kind, "__init__"))
             page += f"\n### {title}(...)\n\n{made}"
         for name, verb in _verbs(kind):

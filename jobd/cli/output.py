@@ -27,6 +27,7 @@ __all__ = [
     "note",
     "note_problems",
     "note_warnings",
+    "number_column",
     "output_option",
     "print_items",
     "print_lines",
@@ -59,6 +60,11 @@ output_option = click.option(
     show_default=True,
     help="Form of the output; json is the API's own body.",
 )
+
+
+def number_column(title: str, field: str) -> Column:
+    """Return the column of a number that may be unknown."""
+    return title, lambda item: "" if item[field] is None else str(item[field])
 
 
 def print_items(

@@ -10,6 +10,7 @@ import click
 import msgspec
 
 from actors import limits
+from jobd.cli import stream_groups, stream_jobs
 from jobd.cli.client import Client, Refused, path_of
 from jobd.cli.complete import TOPIC
 from jobd.cli.failure import USAGE, Failure
@@ -18,6 +19,7 @@ from jobd.cli.output import (
     age,
     field_lines,
     note,
+    number_column,
     output_option,
     print_items,
     print_lines,
@@ -26,7 +28,8 @@ from jobd.cli.output import (
 )
 from jobd.cli.session import Session, pass_session
 from jobd.cli.stream_input import requests_of
-from jobd.cli.stream_jobs import COMMANDS
+from jobd.cli.stream_member import consume_in_group
+from jobd.cli.stream_pages import read_page
 
 __all__ = ["stream"]
 
@@ -46,29 +49,17 @@ def _count(item: dict[str, Any]) -> str:
     return f"{item['partition_count']}{away}"
 
 
-def _number(title: str, field: str) -> Column:
-    return title, lambda item: "" if item[field] is None else str(item[field])
-
-
 _TOPICS: Final[tuple[Column, ...]] = (
     ("NAME", lambda item: item["name"]),
     ("PARTITIONS", _count),
-    _number("RECORDS", "records"),
-    _number("BYTES", "size_bytes"),
+    number_column("RECORDS", "records"),
+    number_column("BYTES", "size_bytes"),
     ("RETENTION", _retention),
     ("AGE", lambda item: age(item["created_at"])),
 )
 
 
-class _Page(msgspec.Struct):
-    """A page of records, each as the node wrote it: no number in it is rounded."""
-
-    items: list[msgspec.Raw]
-    next_offset: int
-    end: int
-
-
-@click.group(commands=COMMANDS)
+@click.group(commands=[*stream_groups.COMMANDS, *stream_jobs.COMMANDS])
 def stream() -> None:
     """Make topics; produce and read their records."""
 
@@ -129,12 +120,12 @@ def get_topic(session: Session, topic: str, form: str) -> None:
         return ",".join(names.get(node, node) for node in nodes)
 
     columns: list[Column] = [
-        _number("PARTITION", "partition"),
+        number_column("PARTITION", "partition"),
         ("OWNER", lambda item: named([item["owner"]])),
         ("COPIES", lambda item: named(item["copies"])),
         ("IN SYNC", lambda item: named(item["in_sync"]) if item["available"] else "unavailable"),
-        *[_number(field.upper(), field) for field in ("start", "end", "records")],
-        _number("BYTES", "size_bytes"),
+        *[number_column(field.upper(), field) for field in ("start", "end", "records")],
+        number_column("BYTES", "size_bytes"),
     ]
     partitions = body.pop("partitions")
     print_lines([*field_lines(form, body), "", *table_lines(columns, partitions)])
@@ -202,6 +193,8 @@ def produce(
 @click.option("--offset", type=click.IntRange(0), help="From this offset on, in each partition.")
 @click.option("--since", metavar="MOMENT|DURATION", help="From this moment on, or so long ago.")
 @click.option("--limit", type=click.IntRange(1), help="At most so many records.")
+@click.option("--group", help="As a member of this group: from its offsets on, which it commits.")
+@click.option("--follow", is_flag=True, help="With --group: continue until Ctrl-C.")
 @pass_session
 def consume(
     session: Session,
@@ -210,15 +203,28 @@ def consume(
     offset: int | None,
     since: str | None,
     limit: int | None,
+    group: str | None,
+    follow: bool,
 ) -> None:
     """Print the records that a topic has, as JSON, one a line.
 
-    It reads one partition after the other to its end. `tail` follows a topic.
+    It reads one partition after the other to its end. `tail` follows a topic. A group that is new
+    begins with the first record.
     """
+    if group is not None and (partitions or offset is not None or since is not None):
+        raise Failure(
+            "--group does not go with --partition, --offset or --since",
+            remedy="`jobctl stream reset` sets where a group continues.",
+            exit_code=USAGE,
+        )
+    if group is None and follow:
+        raise Failure("--follow needs --group", remedy="Or use `tail`.", exit_code=USAGE)
     client, path = session.client, path_of("stream", topic)
+    if group is not None:
+        consume_in_group(client, topic, group, limit, follow=follow)
+        return
     for number in sorted(set(partitions)) or range(client.get(path)["partition_count"]):
-        records = f"{path}/partitions/{number}/records"
-        for page in _pages(client, records, {"offset": offset, "since": since}, limit):
+        for page in _pages(client, path, number, {"offset": offset, "since": since}, limit):
             click.echo(b"\n".join(page).decode())
             if limit is not None and not (limit := limit - len(page)):
                 return
@@ -258,13 +264,12 @@ def _of(headers: Sequence[str]) -> dict[str, list[str]]:
 
 
 def _pages(
-    client: Client, path: str, query: dict[str, Any], limit: int | None
+    client: Client, path: str, number: int, query: dict[str, Any], limit: int | None
 ) -> Iterator[list[msgspec.Raw]]:
     """Yield the records of a partition until the end that it had at the first read."""
     end = None
     while True:
-        query["limit"] = min(limit or limits.TOPIC_PAGE_RECORDS, limits.TOPIC_PAGE_RECORDS)
-        page = msgspec.json.decode(client.read(path, query).body, type=_Page)
+        page = read_page(client, path, number, query, limit)
         if page.items:
             yield page.items
         end = page.end if end is None else end

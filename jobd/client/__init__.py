@@ -13,7 +13,18 @@ from __future__ import annotations
 
 from jobd.client.async_client import AsyncClient
 from jobd.client.client import Client
+from jobd.client.consumer import AsyncConsumer, Consumer
 from jobd.client.follow import Gap
+from jobd.client.prefetch import Consumed
 from jobd.client.producer import AsyncProducer, Producer
 
-__all__ = ["AsyncClient", "AsyncProducer", "Client", "Gap", "Producer"]
+__all__ = [
+    "AsyncClient",
+    "AsyncConsumer",
+    "AsyncProducer",
+    "Client",
+    "Consumed",
+    "Consumer",
+    "Gap",
+    "Producer",
+]

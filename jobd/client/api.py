@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Self, TypeVar
 
 from jobd.client.broadcasts import Broadcasts
+from jobd.client.groups import Groups
 from jobd.client.hooks import Hooks, Triggers
 from jobd.client.jobs import JobVerbs
 from jobd.client.nodes import EventVerbs, NodeVerbs
@@ -27,6 +28,7 @@ class Api(JobVerbs[C], EventVerbs[C], NodeVerbs[C]):
     broadcasts: Broadcasts[C] = Broadcasts()
     pipelines: Pipelines[C] = Pipelines()
     runs: Runs[C] = Runs()
+    groups: Groups[C] = Groups()
     hooks: Hooks[C] = Hooks()
     triggers: Triggers[C] = Triggers()
     tokens: Tokens[C] = Tokens()
@@ -35,6 +37,7 @@ class Api(JobVerbs[C], EventVerbs[C], NodeVerbs[C]):
     streams: Streams[C] = Streams()
 
     _nodes: Nodes
+    _timeout_s: float
 
     @property
     def _client(self) -> Self:

@@ -50,7 +50,17 @@ class AsyncClient(Api["AsyncClient"]):
         token: str | None = None,
         timeout_s: float = TIMEOUT_S,
     ) -> None:
-        self._nodes = Nodes(partial(find_nodes, address, token))
+        self._prepare(Nodes(partial(find_nodes, address, token)), timeout_s)
+
+    @classmethod
+    def beside(cls, other: Api[Any]) -> Self:
+        """Return a client that shares another's nodes, token and timeout, but no connection."""
+        made = cls.__new__(cls)
+        made._prepare(other._nodes, other._timeout_s)
+        return made
+
+    def _prepare(self, nodes: Nodes, timeout_s: float) -> None:
+        self._nodes = nodes
         self._timeout_s = timeout_s
         self._context = ZmqContext()
         self._opening = asyncio.Lock()

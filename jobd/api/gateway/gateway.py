@@ -38,6 +38,7 @@ from jobd.api.gateway.broadcasts import Broadcasts
 from jobd.api.gateway.cluster import Cluster
 from jobd.api.gateway.consumers import Consumers
 from jobd.api.gateway.contact import Contact
+from jobd.api.gateway.groups import Groups
 from jobd.api.gateway.hooks import Hooks
 from jobd.api.gateway.jobs import Jobs
 from jobd.api.gateway.logins import Logins
@@ -79,8 +80,7 @@ class Gateway:
         self._state = state
         self._clock = clock
         self._new_id = new_id
-        self._explain = own.explain
-        self._stage_backup = own.stage_backup
+        self._know(own)
         contact = Contact(peers, clock, failure_timeout_ms)
         self._others = PeerReader(host, peers.node, peers.alive)
         self._writer = writer = Writer(host, state, contact)
@@ -101,6 +101,7 @@ class Gateway:
         self.logins = Logins(repeats)
         self.broadcasts = Broadcasts(repeats, reads, secrets.check, peers, own.rooms)
         self.topics = Topics(repeats, host, peers, contact)
+        self.groups = Groups(repeats, host, self.topics, contact, reads.wait, peers.node)
         self.barrier = writer.barrier
         self.strangers_barrier = StrangersBarrier(writer.barrier).wait
         self.submit_job = jobs.submit
@@ -113,16 +114,20 @@ class Gateway:
         self.log_wakeups = reads.wakeups
         self.read_events = reads.events
         self.artifact = reads.artifact
+        self.read_loads = reads.loads
+        self.actors = ActorRows(host).read
+
+    def _know(self, own: OwnNode) -> None:
+        self._explain = own.explain
+        self._stage_backup = own.stage_backup
         self.event_tail = own.event_tail
         self.forecast = own.forecast
         self.rooms = own.rooms
         self.load = own.load
-        self.read_loads = reads.loads
         self.usage_of = own.usage_of
         self.status = own.status
         self.health = own.health
         self.node = own.view
-        self.actors = ActorRows(host).read
 
     @property
     def view(self) -> View:

@@ -12,10 +12,12 @@ from typing import Any
 
 import pytest
 
+from actors import addresses
 from actors.core import dag
 from actors.core.job import accept
 from actors.core.session import open_session
 from actors.core.store.txn import Txn
+from actors.core.topic.requests import Describe, Described
 from actors.errors import (
     Conflict,
     InvalidInput,
@@ -30,6 +32,7 @@ from actors.model.event import Event
 from actors.model.hook import Delivery
 from actors.model.ids import make_id
 from actors.model.node import NodeRecord
+from actors.runtime import Context, Effects, LoopActor, Reply, handles
 from jobd.api.principal import Principal, authenticated
 from jobd.api.table import ROUTES
 from tests.unit.cluster.doors import SPEC, Node, run
@@ -385,6 +388,74 @@ async def commit_batch(a: Node, b: Node) -> None:
 async def redrive_group(a: Node, b: Node) -> None:
     await consuming(a)
     assert (await b.ask("redrive_group", topic="t", group="j")).value.records == 0
+
+
+# -- groups of consumers
+
+GROUP: dict[str, Any] = {"topic": "t", "group": "g"}
+MEMBER = GROUP | {"member": "m"}
+
+
+class Router(LoopActor):
+    """Every partition has ten records."""
+
+    @handles(Describe)
+    def describe(self, message: Describe, context: Context) -> Effects:
+        return [Reply(context.reply, Described(0, 10, 10, 0, ()))]
+
+
+async def group_made(a: Node, b: Node, *, joined: bool = False) -> None:
+    for node in (a, b):
+        node.host.spawn(Router, addresses.TOPIC_ROUTER)
+    await topic_made(a)
+    await a.ask("put_group", {"start_from": {"0": 3}}, **GROUP)
+    if joined:
+        await a.ask("join_group", {}, **MEMBER)
+
+
+@case
+async def put_group(a: Node, b: Node) -> None:
+    await group_made(a, b)
+    moved = await b.ask("put_group", {"start_from": "latest", "dry_run": True}, **GROUP)
+    assert moved.value.partitions[0].before == 3
+
+
+@case
+async def skip_records(a: Node, b: Node) -> None:
+    await group_made(a, b)
+    assert (await b.ask("skip_records", {"partition": 0}, **GROUP)).value.partitions[0].after == 4
+
+
+@case
+async def delete_group(a: Node, b: Node) -> None:
+    await group_made(a, b, joined=True)
+    b.replica.catch_up()
+    await a.ask("leave_group", **MEMBER)
+    await b.ask("delete_group", **GROUP)
+
+
+@case
+async def join_group(a: Node, b: Node) -> None:
+    await group_made(a, b)
+    assert (await b.ask("join_group", {}, **MEMBER)).value.partitions[0].offset == 3
+
+
+@case
+async def leave_group(a: Node, b: Node) -> None:
+    await group_made(a, b, joined=True)
+    await b.ask("leave_group", **MEMBER)
+
+
+@case
+async def commit_offsets(a: Node, b: Node) -> None:
+    """What is committed already by an old view is fenced by a reset."""
+    await group_made(a, b, joined=True)
+    b.replica.catch_up()
+    await a.ask("put_group", {"start_from": "earliest"}, **GROUP)
+    commit = {"generation": 1, "offsets": [{"partition": 0, "offset": 3}]}
+    await refused(b.ask("commit_offsets", commit, **MEMBER), Conflict)
+    await a.ask("join_group", {}, **MEMBER)
+    await b.ask("commit_offsets", commit | {"generation": 3}, **MEMBER)
 
 
 # -- values, secrets and tokens

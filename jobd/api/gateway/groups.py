@@ -1,0 +1,276 @@
+"""Groups of consumers at a door: their lag, resets and skips, and what members ask."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
+from typing import Any, NamedTuple
+from weakref import WeakValueDictionary
+
+from actors import addresses
+from actors.core.store.txn import Txn, absent, with_checks
+from actors.core.topic import cursors, members
+from actors.core.topic.groups import Found, create_group, delete_group, find_group, group_at
+from actors.core.topic.lag import cursors_of, describe, lags_of
+from actors.core.topic.requests import Describe, Described, Lag, Request
+from actors.core.topic.start import check_partition, check_start, offsets_of, questions
+from actors.core.topic.topics import find_topic
+from actors.errors import Conflict, InvalidInput, NotFound
+from actors.homes.leases import Heard
+from actors.model import keys
+from actors.model.topic import Cursor, Member, Start, Topic
+from actors.runtime import LoopHost
+from jobd.api.gateway.contact import Contact
+from jobd.api.gateway.repeats import Repeats
+from jobd.api.gateway.topics import Topics
+
+__all__ = ["Groups", "Moved", "Standing"]
+
+Wait = Callable[[str, Callable[[], bool], float], Awaitable[None]]
+
+
+class Standing(NamedTuple):
+    """A group in one partition. Without an answer of its owner there is only the cursor."""
+
+    cursor: Cursor
+    described: Described | None
+    lag: Lag | None
+
+
+class Moved(NamedTuple):
+    """Where cursors were (None: there was no group) and where they go, by partition."""
+
+    before: dict[int, int] | None
+    after: dict[int, int]
+
+
+class Groups:
+    """The groups of all topics. Every method raises NotFound for a topic or group that is gone."""
+
+    def __init__(
+        self,
+        repeats: Repeats,
+        host: LoopHost,
+        topics: Topics,
+        contact: Contact,
+        wait: Wait,
+        node: str,
+    ) -> None:
+        self._host = host
+        self._view = repeats.state
+        self._writer = repeats.writer
+        self._topics = topics
+        self._contact = contact
+        self._wait = wait
+        self._node = node
+        self._turns: WeakValueDictionary[tuple[str, str], asyncio.Lock] = WeakValueDictionary()
+
+    # -- groups of both kinds
+
+    async def standings(self, topic: Topic, names: Sequence[str]) -> list[dict[str, Standing]]:
+        """Return for each partition how these groups stand in it."""
+        found, asked = [], []
+        for number in range(topic.partitions):
+            found.append(cursors_of(self._view, topic, number, names))
+            asked.append(describe(topic, number, found[-1]))
+            await asyncio.sleep(0)  # a page may have 500 groups
+        return list(map(_standings, found, asked, await self._topics.describe(asked)))
+
+    async def reset(self, topic_name: str, name: str, start: Start, *, dry_run: bool) -> Moved:
+        """Move a group's cursors to a start; make a group of clients there if there is none."""
+        await self._writer.catch_up()
+        topic = find_topic(self._view, topic_name)
+        offsets = await self._resolve(topic, start)
+        named = {n: offsets[n] for n, _ in start.offsets} or offsets
+        moved = Moved(None, offsets)
+
+        def decide() -> Txn | None:
+            nonlocal moved
+            found = group_at(self._view, keys.group(topic.id, name))
+            if found is None:
+                moved, txn = Moved(None, offsets), self._create(topic_name, topic, name, offsets)
+            else:
+                moved = Moved(self._offsets(found, named), named)
+                txn = cursors.move(self._view, found, named, "reset", self._now_ms())
+            return None if dry_run else txn
+
+        await self._change(topic_name, name, decide)
+        return moved
+
+    async def skip(
+        self, topic_name: str, name: str, number: int, count: int, *, dry_run: bool
+    ) -> Moved:
+        """Move a group's cursor in a partition over some offsets, at most to the end."""
+        await self._writer.catch_up()
+        topic = find_group(self._view, topic_name, name).topic
+        bounds = (await self._describe(topic, [number]))[number]
+        moved = Moved(None, {})
+
+        def decide() -> Txn | None:
+            nonlocal moved
+            found = self._find_again(topic, name)
+            before = self._offsets(found, [number])
+            offset = min(max(before[number], bounds.start) + count, bounds.end)
+            if offset <= before[number]:
+                raise Conflict(f"the group {name} has nothing to skip in partition {number}")
+            moved = Moved(before, {number: offset})
+            txn = cursors.move(self._view, found, moved.after, "skip", self._now_ms())
+            return None if dry_run else txn
+
+        await self._change(topic_name, name, decide)
+        return moved
+
+    async def delete(self, topic_name: str, name: str) -> None:
+        """Delete a group with its cursors. Raises Conflict while it is in use."""
+
+        def decide() -> Txn:
+            found = find_group(self._view, topic_name, name)
+            if found.group.members:
+                raise Conflict(
+                    f"the group {name} has members, such as {found.group.members[0].id}",
+                    remedy="stop its consumers first",
+                )
+            consumer = keys.consumer(topic_name, name)
+            if found.group.kind == "jobs" and (trigger := self._view.get(consumer)):
+                raise Conflict(
+                    f"{name} is the group of the trigger {trigger.noun}",
+                    remedy=f"delete that first: `jobctl trigger delete {trigger.noun}`",
+                )
+            txn = delete_group(self._view, found.key, "deleted", self._now_ms())
+            return with_checks(txn, [absent(consumer)] if found.group.kind == "jobs" else [])
+
+        await self._writer.write(decide, frees=True)
+
+    # -- members
+
+    async def join(
+        self, topic_name: str, name: str, id_: str, timeout_ms: int, start: Start
+    ) -> None:
+        """Add a member to a group, which is made at `start` if there is none. Raises Conflict."""
+        await self._writer.catch_up()
+        topic = find_topic(self._view, topic_name)
+        key = keys.group(topic.id, name)
+        if self._view.get(key) is None:
+            offsets = await self._resolve(topic, start)
+            await self._writer.write(
+                lambda: self._view.get(key) or self._create(topic_name, topic, name, offsets)
+            )
+
+        def decide() -> Txn:
+            member = Member(id_, self._node, self._session(), timeout_ms)
+            return members.join(self._find_again(topic, name), member, self._now_ms())
+
+        await self._change(topic_name, name, decide)
+
+    async def heartbeat(
+        self, topic_name: str, name: str, id_: str, generation: int, wait_s: float
+    ) -> None:
+        """Renew a member's lease, and wait until it has a newer generation than this one.
+
+        It waits for half of the lease at most. Raises Conflict; NoQuorum while this node is cut
+        off, so that the member turns to another.
+        """
+        found = find_group(self._view, topic_name, name)
+        self._host.tell(addresses.LEASES, Heard(found.key, id_))
+        self._contact.check("it can't keep a member's lease")
+        if generation > found.group.generation:
+            await self._writer.catch_up()
+
+        def decide() -> Txn | None:
+            now = find_group(self._view, topic_name, name)
+            here = self._node, self._session()
+            return members.heartbeat(now, id_, generation, *here, self._now_ms())
+
+        def has_news() -> bool:
+            entry = self._view.get(found.key)
+            present = entry.noun.members if entry is not None else ()
+            return not any(each.id == id_ and each.generation <= generation for each in present)
+
+        if decide() is not None:
+            await self._change(topic_name, name, decide)
+        if wait_s:
+            member = members.find_member(find_group(self._view, topic_name, name), id_)
+            await self._wait(found.key, has_news, min(wait_s, member.timeout_ms / 2000))
+
+    async def leave(self, topic_name: str, name: str, id_: str) -> None:
+        """Remove a member; its partitions go to the others at once."""
+
+        def decide() -> Txn:
+            found = find_group(self._view, topic_name, name)
+            members.find_member(found, id_)
+            return members.remove(found, [id_], "left", self._now_ms())
+
+        await self._change(topic_name, name, decide)
+
+    async def commit(
+        self, topic_name: str, name: str, id_: str, generation: int, offsets: Mapping[int, int]
+    ) -> None:
+        """Commit a member's offsets. Raises Conflict when it is fenced, InvalidInput."""
+        topic = find_group(self._view, topic_name, name).topic
+        described = await self._describe(topic, offsets)
+        for number, answer in described.items():
+            if offsets[number] > answer.end:
+                raise InvalidInput(
+                    f"partition {number} ends at offset {answer.end}, below {offsets[number]}",
+                    remedy="commit the offset of the last processed record plus 1",
+                )
+        starts = {number: answer.start for number, answer in described.items()}
+
+        def expired() -> Txn | None:
+            found = self._find_again(topic, name)
+            return cursors.tell_expired(self._view, found, starts, self._now_ms())
+
+        def decide() -> Txn | int:
+            found = self._find_again(topic, name)
+            txn = cursors.commit(self._view, found, id_, generation, offsets, self._now_ms())
+            return txn or self._view.revision
+
+        await self._writer.write(expired, frees=True)  # before the commit hides it
+        await self._writer.write(decide, frees=True)
+
+    # -- what they share
+
+    async def _change(self, topic_name: str, name: str, decide: Callable[[], Txn | None]) -> None:
+        """Write a group's record. Members that come together take turns, or they would conflict."""
+        async with self._turns.setdefault((topic_name, name), asyncio.Lock()):
+            await self._writer.write(decide, frees=True)
+
+    def _find_again(self, topic: Topic, name: str) -> Found:
+        """Return a group of this very topic, not of a later one with its name."""
+        found = group_at(self._view, keys.group(topic.id, name))
+        if found is None:
+            raise NotFound(f"the group {name} has just been deleted")
+        return found
+
+    def _create(self, topic_name: str, topic: Topic, name: str, offsets: dict[int, int]) -> Txn:
+        return create_group(self._view, topic_name, topic, name, "clients", offsets, self._now_ms())
+
+    def _offsets(self, found: Found, numbers: Iterable[int]) -> dict[int, int]:
+        return {number: found.cursor(self._view, number).noun.offset for number in numbers}
+
+    async def _resolve(self, topic: Topic, start: Start) -> dict[int, int]:
+        check_start(topic, start)
+        return offsets_of(start, await self._ask(questions(topic, start)))
+
+    async def _describe(self, topic: Topic, numbers: Collection[int]) -> dict[int, Described]:
+        for number in numbers:
+            check_partition(topic, number)
+        return await self._ask({number: Describe(topic.partition_id(number)) for number in numbers})
+
+    async def _ask(self, requests: Mapping[int, Request]) -> dict[int, Any]:
+        asked = {number: self._topics.ask(request) for number, request in requests.items()}
+        return {number: await self._contact.answer(each) for number, each in asked.items()}
+
+    def _session(self) -> int:
+        entry = self._view.get(keys.session(self._node))
+        return entry.revision if entry is not None else 0
+
+    def _now_ms(self) -> int:
+        return self._host.clock.now_ms()
+
+
+def _standings(
+    found: dict[str, Cursor], asked: Describe, answer: Described | None
+) -> dict[str, Standing]:
+    lags = lags_of(found, asked, answer) if answer is not None else {}
+    return {name: Standing(cursor, answer, lags.get(name)) for name, cursor in found.items()}

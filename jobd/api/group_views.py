@@ -1,0 +1,207 @@
+"""How a group of consumers looks from outside."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Literal
+
+import msgspec
+
+from actors.core.topic.lag import total
+from actors.model.topic import Group, Member
+from jobd.api.stamp import Stamp, stamp, stamp_or_none
+
+if TYPE_CHECKING:
+    from jobd.api.gateway.groups import Moved, Standing
+
+__all__ = [
+    "Assignment",
+    "GroupDetail",
+    "GroupMoved",
+    "GroupPage",
+    "GroupView",
+    "Share",
+    "group_detail",
+    "group_moved",
+    "group_view",
+]
+
+
+class GroupView(msgspec.Struct, frozen=True):
+    """A group. Its lag is null while a partition does not answer.
+
+    `state` is `empty`, `rebalancing` or `stable` for clients, `idle`, `running` or `paused` (in
+    some partition) for jobs.
+    `expired` counts the offsets that retention has removed ahead of its cursors, and `expired_at`
+    is when that was last found.
+    """
+
+    name: str
+    topic: str
+    kind: Literal["jobs", "clients"]
+    state: str
+    generation: int
+    member_count: int
+    lag_records: int | None
+    lag_seconds: float | None
+    expired: int
+    expired_at: Stamp | None
+    created_at: Stamp
+
+
+class MemberView(msgspec.Struct, frozen=True):
+    """An outside consumer: what it reads, what it has to give up, and what it waits for."""
+
+    id: str
+    node: str
+    timeout_ms: int
+    partitions: list[int]
+    giving_up: list[int]
+    waiting_for: list[int]
+
+
+class CursorView(msgspec.Struct, frozen=True):
+    """A group in a partition: the next `offset` to process, and the `member` or `job` that does.
+
+    `paused` says why no job is started.
+    """
+
+    partition: int
+    offset: int
+    start: int | None
+    end: int | None
+    lag_records: int | None
+    lag_seconds: float | None
+    expired: int
+    member: str | None
+    job: str | None
+    paused: str | None
+    updated_at: Stamp | None
+
+
+class GroupDetail(GroupView, frozen=True):
+    """A group with its members and its cursors."""
+
+    members: list[MemberView]
+    partitions: list[CursorView]
+
+
+class GroupPage(msgspec.Struct, frozen=True):
+    """The groups of a topic, by name."""
+
+    items: list[GroupView]
+    next_cursor: str | None
+
+
+class CursorMove(msgspec.Struct, frozen=True):
+    """The offset of a group in a partition `before` (null for a new group) and `after`."""
+
+    partition: int
+    before: int | None
+    after: int
+
+
+class GroupMoved(msgspec.Struct, frozen=True):
+    """What a reset or a skip has done or, as a `dry_run`, would do."""
+
+    dry_run: bool
+    created: bool
+    partitions: list[CursorMove]
+
+
+class Share(msgspec.Struct, frozen=True):
+    """A partition that a member may read, and its committed `offset`.
+
+    When `since` is another than in the last answer, the member reads from that offset again.
+    """
+
+    partition: int
+    offset: int
+    since: int
+
+
+class Assignment(msgspec.Struct, frozen=True):
+    """What a member may read.
+
+    It stops reading what it is `giving_up`, commits, and only then names this `generation` in a
+    heartbeat.
+    """
+
+    generation: int
+    partitions: list[Share]
+    giving_up: list[int]
+    topic_id: str
+
+
+def group_view(name: str, group: Group, standings: Sequence[Standing]) -> GroupView:
+    """Return a group as a list shows it; `standings` are by partition."""
+    lags = [each.lag for each in standings if each.lag is not None]
+    lag = total(lags) if len(lags) == len(standings) else None
+    return GroupView(
+        name=name,
+        topic=group.topic,
+        kind=group.kind,
+        state=_state(group, standings),
+        generation=group.generation,
+        member_count=len(group.members),
+        lag_records=lag.records if lag else None,
+        lag_seconds=lag.age_ms / 1000 if lag else None,
+        expired=sum(map(_expired, standings)),
+        expired_at=stamp_or_none(group.expired_ms),
+        created_at=stamp(group.created_ms),
+    )
+
+
+def group_detail(name: str, group: Group, standings: Sequence[Standing]) -> GroupDetail:
+    """Return a group with all that is known of it."""
+    owners = {number: member.id for member in group.members for number, _ in member.owns}
+    return GroupDetail(
+        **msgspec.structs.asdict(group_view(name, group, standings)),
+        members=[_member(member) for member in group.members],
+        partitions=[_cursor(n, each, owners.get(n)) for n, each in enumerate(standings)],
+    )
+
+
+def group_moved(moved: Moved, *, dry_run: bool) -> GroupMoved:
+    """Return the answer to a reset or a skip."""
+    before = moved.before or {}
+    moves = [CursorMove(n, before.get(n), offset) for n, offset in sorted(moved.after.items())]
+    return GroupMoved(dry_run, moved.before is None, moves)
+
+
+def _state(group: Group, standings: Sequence[Standing]) -> str:
+    if any(each.cursor.paused for each in standings):
+        return "paused"
+    if group.kind == "jobs":
+        return "running" if any(each.cursor.job for each in standings) else "idle"
+    if not group.members:
+        return "empty"
+    return "rebalancing" if any(member.gives_up for member in group.members) else "stable"
+
+
+def _expired(standing: Standing) -> int:
+    start = standing.described.start if standing.described else 0
+    return max(0, start - standing.cursor.offset)
+
+
+def _member(member: Member) -> MemberView:
+    reads = member.reads
+    waits = [number for number in member.target if number not in reads]
+    return MemberView(member.id, member.node, member.timeout_ms, [*reads], member.gives_up, waits)
+
+
+def _cursor(number: int, standing: Standing, owner: str | None) -> CursorView:
+    cursor, described, lag = standing
+    return CursorView(
+        partition=number,
+        offset=cursor.offset,
+        start=described.start if described else None,
+        end=described.end if described else None,
+        lag_records=lag.records if lag else None,
+        lag_seconds=lag.age_ms / 1000 if lag else None,
+        expired=_expired(standing),
+        member=owner,
+        job=cursor.job or None,
+        paused=cursor.paused or None,
+        updated_at=stamp_or_none(cursor.updated_ms),
+    )

@@ -1,0 +1,234 @@
+"""Consumers: members of a group that yield the records of their partitions, blocking or awaited."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+import time
+from collections.abc import AsyncGenerator, Callable, Coroutine, Generator
+from concurrent.futures import Future
+from types import TracebackType
+from typing import TYPE_CHECKING, Any, Final, Generic, Self, TypeVar
+
+from jobd.client.async_client import AsyncClient
+from jobd.client.groups import StartFrom
+from jobd.client.membership import Membership, Terms
+from jobd.client.prefetch import Consumed
+
+if TYPE_CHECKING:
+    from jobd.client.client import Client
+
+__all__ = ["AsyncConsumer", "Consumer"]
+
+C = TypeVar("C")
+T = TypeVar("T")
+_BATCH_RECORDS: Final = 1_000
+_TURN_S: Final = 0.005  # that a caller who never awaits may keep the loop from the heartbeats
+
+
+class _Consumer(Generic[C]):
+    """What both consumers have."""
+
+    def __init__(
+        self,
+        client: C,
+        topic: str,
+        group: str,
+        *,
+        start_from: StartFrom = "latest",
+        auto_commit: bool = True,
+        timeout_s: float = 10.0,
+    ) -> None:
+        terms = Terms(topic, group, start_from, auto_commit, timeout_s)
+        self._client = self._client_of(client)
+        self._membership = Membership(self._client, terms)
+        self._prepare()
+
+    def _client_of(self, client: C) -> AsyncClient:
+        raise NotImplementedError
+
+    def _prepare(self) -> None:
+        raise NotImplementedError
+
+    @property
+    def id(self) -> str:
+        """Its id in the group."""
+        return self._membership.id
+
+    @property
+    def partitions(self) -> list[int]:
+        """The partitions that it reads now."""
+        return self._membership.partitions
+
+
+class Consumer(_Consumer["Client"]):
+    """A member of a group, for one thread. Close it, from any thread, or use it in a `with`.
+
+    A group that is new begins at `start_from`: "earliest", "latest", a moment or {partition:
+    offset}. With `auto_commit` a record counts as processed once the next is asked for, or the
+    `with` ends without an exception, and is committed in the background.
+
+    A thread of its own fetches ahead and sends heartbeats, however long a record takes. After
+    `timeout_s` without one, other members get its partitions. Raises NotFound without the topic,
+    Conflict for a group of jobs.
+    """
+
+    def _client_of(self, client: Client) -> AsyncClient:
+        return AsyncClient.beside(client)
+
+    def _prepare(self) -> None:
+        self._lock = threading.RLock()  # a signal's handler may close it
+        self._is_closed = False
+        self._loop = asyncio.new_event_loop()
+        self._thread = threading.Thread(
+            target=self._loop.run_forever, name="jobd-consumer", daemon=True
+        )
+        self._thread.start()
+        try:
+            self._run(self._membership.join)
+        except BaseException:
+            self.close()
+            raise
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        traceback: TracebackType | None,
+    ) -> None:
+        if error is None:
+            self._membership.settle()
+        self.close()
+
+    def __iter__(self) -> Generator[Consumed, None, None]:
+        return self.records()
+
+    def records(self, *, idle_s: float | None = None) -> Generator[Consumed, None, None]:
+        """Yield records, in order within each partition, until none has come for `idle_s`."""
+        while records := self._next(1, idle_s):
+            yield records[0]
+
+    def batches(
+        self, max_records: int = _BATCH_RECORDS, *, idle_s: float | None = None
+    ) -> Generator[list[Consumed], None, None]:
+        """Yield lists of what is there, each of one partition, until none has come for `idle_s`."""
+        while records := self._next(_checked(max_records), idle_s):
+            yield records
+
+    def commit(self) -> None:
+        """Commit all that was yielded. Raises Conflict when a partition of it was lost."""
+        if self._is_closed:
+            raise RuntimeError("the consumer is closed")
+        self._run(self._membership.commit)
+
+    def close(self) -> None:
+        """Commit what was processed, and leave the group. An iteration that waits ends."""
+        with self._lock:
+            if self._is_closed:
+                return
+            self._is_closed = True
+        try:
+            asyncio.run_coroutine_threadsafe(self._end(), self._loop).result()
+        finally:
+            self._loop.call_soon_threadsafe(self._loop.stop)
+            self._thread.join()
+            self._loop.close()
+
+    async def _end(self) -> None:
+        try:
+            await self._membership.leave()
+        finally:
+            await self._client.close()
+
+    def _next(self, most: int, idle_s: float | None) -> list[Consumed]:
+        while not (records := self._membership.pop(most)):
+            if not self._run(lambda: self._membership.take(idle_s)):
+                break
+        return records
+
+    def _run(self, work: Callable[[], Coroutine[Any, Any, T]]) -> T | None:
+        """Return what a coroutine does on the consumer's loop; None once that is closed."""
+        with self._lock:
+            if self._is_closed:
+                return None
+            future: Future[T] = asyncio.run_coroutine_threadsafe(work(), self._loop)
+        try:
+            return future.result()
+        finally:
+            future.cancel()  # after a KeyboardInterrupt
+
+
+class AsyncConsumer(_Consumer["AsyncClient"]):
+    """As `Consumer`, on the caller's loop, which must not be blocked. It joins at `async with`."""
+
+    def _client_of(self, client: AsyncClient) -> AsyncClient:
+        return client
+
+    def _prepare(self) -> None:
+        self._is_open = False
+        self._turn_ends_s = 0.0
+
+    async def __aenter__(self) -> Self:
+        await self._membership.join()
+        self._is_open = True
+        return self
+
+    async def __aexit__(
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        traceback: TracebackType | None,
+    ) -> None:
+        if error is None:
+            self._membership.settle()
+        await self.close()
+
+    def __aiter__(self) -> AsyncGenerator[Consumed, None]:
+        return self.records()
+
+    async def records(self, *, idle_s: float | None = None) -> AsyncGenerator[Consumed, None]:
+        """Yield records, in order within each partition, until none has come for `idle_s`."""
+        self._check_open()
+        while records := await self._next(1, idle_s):
+            yield records[0]
+
+    async def batches(
+        self, max_records: int = _BATCH_RECORDS, *, idle_s: float | None = None
+    ) -> AsyncGenerator[list[Consumed], None]:
+        """Yield lists of what is there, each of one partition, until none has come for `idle_s`."""
+        self._check_open()
+        while records := await self._next(_checked(max_records), idle_s):
+            yield records
+
+    async def commit(self) -> None:
+        """Commit all that was yielded. Raises Conflict when a partition of it was lost."""
+        self._check_open()
+        await self._membership.commit()
+
+    async def close(self) -> None:
+        """Commit what was processed, and leave the group. An iteration that waits ends."""
+        if self._is_open:
+            self._is_open = False
+            await self._membership.leave()
+
+    def _check_open(self) -> None:
+        if not self._is_open:
+            raise RuntimeError("the consumer is not open: use it within `async with`")
+
+    async def _next(self, most: int, idle_s: float | None) -> list[Consumed]:
+        if time.monotonic() > self._turn_ends_s:
+            await asyncio.sleep(0)
+            self._turn_ends_s = time.monotonic() + _TURN_S
+        while not (records := self._membership.pop(most)):
+            if not await self._membership.take(idle_s):
+                break
+        return records
+
+
+def _checked(max_records: int) -> int:
+    if max_records < 1:
+        raise ValueError(f"max_records must be 1 or more, not {max_records}")
+    return max_records

@@ -1,0 +1,135 @@
+"""The partitions that a consumer holds, and the records that it has fetched ahead.
+
+Records wait as they are stored, and are decoded by the caller, a batch at a time.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import deque
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from typing import Any, Final
+
+import msgspec
+
+from actors import limits
+from actors.core.topic import batch
+
+__all__ = ["Chunk", "Consumed", "Held", "Prefetch"]
+
+_AHEAD: Final = 2  # fetches of one partition that wait to be taken
+
+
+class Consumed(msgspec.Struct, frozen=True, gc=False):
+    """A record with its place in the topic."""
+
+    partition: int
+    offset: int
+    timestamp_ms: int
+    key: bytes | None
+    value: bytes | None
+    headers: batch.RecordHeaders
+
+    @property
+    def data(self) -> Any:
+        """The value read as JSON, None for a tombstone. Raises ValueError for another value."""
+        return None if self.value is None else msgspec.json.decode(self.value)
+
+
+@dataclass(eq=False, slots=True)
+class Held:
+    """A partition under one grant: `committed` <= `processed` <= `handed`, each a next offset.
+
+    Of one that `is_stopped` no more is handed out; of one that `is_lost` no more is committed.
+    """
+
+    number: int
+    since: int
+    committed: int
+    processed: int
+    handed: int
+    is_stopped: bool = False
+    is_lost: bool = False
+    room: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(_AHEAD))
+
+
+class Chunk:
+    """What one fetch brought: the records of a partition from `offset` up to `end`."""
+
+    def __init__(self, held: Held, batches: bytes, offset: int, end: int) -> None:
+        self.held = held
+        self.size_bytes = len(batches)
+        self._batches, self._offset, self._end = batches, offset, end
+        self._at = 0  # the first byte that is not decoded
+        self._records: list[Consumed] = []
+        self._taken = 0  # of `_records`
+
+    @property
+    def is_over(self) -> bool:
+        """Whether it has nothing more to hand out."""
+        return self.held.is_stopped or self.held.handed >= self._end
+
+    def pop(self, most: int) -> list[Consumed]:
+        """Hand out the next records, none when it is over. Raises Corrupt, and again next time."""
+        if self.held.is_stopped:
+            return []
+        if self._taken + most > len(self._records) and self._at < self.size_bytes:
+            self._decode(most)
+        records = self._records[self._taken : self._taken + most]
+        self._taken += len(records)
+        is_last = self._taken == len(self._records) and self._at == self.size_bytes
+        self.held.handed = self._end if is_last else records[-1].offset + 1
+        return records
+
+    def _decode(self, least: int) -> None:
+        records, at, number = self._records[self._taken :], self._at, self.held.number
+        while len(records) < least and at < self.size_bytes:
+            end = at + batch.header(self._batches, at).size
+            decoded = batch.decode(self._batches[at:end], self._offset)
+            records += [Consumed(number, *record) for record in decoded]
+            at = end
+        self._records, self._taken, self._at = records, 0, at
+
+
+class Prefetch:
+    """The chunks that wait, in the order in which they came, within CONSUMER_PREFETCH_BYTES."""
+
+    def __init__(self) -> None:
+        self._chunks: deque[Chunk] = deque()
+        self._size_bytes = 0
+        self._has_room = asyncio.Event()
+        self._has_room.set()
+
+    @staticmethod
+    def share_of(partitions: int) -> int:
+        """Return how many bytes to ask for at once, in each of so many partitions."""
+        return min(
+            limits.CONSUMER_PREFETCH_BYTES // (_AHEAD * partitions), limits.TOPIC_BATCH_BYTES
+        )
+
+    async def room(self, held: Held) -> None:
+        """Wait until a further chunk of a partition may be fetched."""
+        await held.room.acquire()
+        await self._has_room.wait()
+
+    def add(self, chunk: Chunk) -> None:
+        """Have a chunk wait."""
+        self._chunks.append(chunk)
+        self._count(chunk.size_bytes)
+
+    def drain(self) -> Iterator[Chunk]:
+        """Remove chunks one by one, and yield those that have something to hand out."""
+        while self._chunks:
+            chunk = self._chunks.popleft()
+            self._count(-chunk.size_bytes)
+            chunk.held.room.release()
+            if not chunk.is_over:
+                yield chunk
+
+    def _count(self, size_bytes: int) -> None:
+        self._size_bytes += size_bytes
+        if self._size_bytes < limits.CONSUMER_PREFETCH_BYTES:
+            self._has_room.set()
+        else:
+            self._has_room.clear()

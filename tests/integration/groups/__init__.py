@@ -1,0 +1,1 @@
+"""Groups of consumers at a real node."""

@@ -1,0 +1,195 @@
+"""The routes of groups and their members, and the commands that use them."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import sys
+import urllib.request
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+import pytest
+
+from jobd.client import Client
+from tests.integration.groups.conftest import Topic
+from tests.integration.node_process import NodeProcess, Refused, until
+
+
+def join(topic: Topic, member: str, **body: Any) -> Any:
+    return topic.call("PUT", f"/members/{member}", {"timeout_ms": 600_000, **body})
+
+
+def beat(topic: Topic, member: str, generation: int, wait: str = "0") -> Any:
+    return topic.call(
+        "POST", f"/members/{member}/heartbeat?wait={wait}", {"generation": generation}
+    )
+
+
+def commit(topic: Topic, member: str, generation: int, offsets: dict[int, int]) -> None:
+    listed = [{"partition": number, "offset": offset} for number, offset in offsets.items()]
+    topic.call("POST", f"/members/{member}/commit", {"generation": generation, "offsets": listed})
+
+
+def shares(assignment: Any) -> dict[int, int]:
+    return {share["partition"]: share["offset"] for share in assignment["partitions"]}
+
+
+@pytest.mark.parametrize(
+    ("start_from", "offsets"),
+    [
+        ("earliest", [0, 0]),
+        ("latest", [5, 5]),
+        ("1970-01-01T00:00:02Z", [2, 2]),
+        ({"0": 3}, [3, 5]),
+        ({"0": 99, "1": 1}, [5, 1]),
+    ],
+)
+def test_a_start_is_resolved_once(topic: Topic, start_from: Any, offsets: list[int]) -> None:
+    topic.produce(2, timestamp=1_000)
+    topic.produce(3, timestamp=2_000)
+    assert list(shares(join(topic, "a", start_from=start_from)).values()) == offsets
+    topic.call("DELETE", "/members/a")
+    topic.produce(1)
+    assert list(shares(join(topic, "b")).values()) == offsets
+
+
+def test_a_partition_changes_hands_when_it_is_given_up(topic: Topic) -> None:
+    topic.produce(5)
+    first = join(topic, "a", start_from="earliest")["generation"]
+    with ThreadPoolExecutor() as pool:
+        waiting = pool.submit(beat, topic, "a", first, "60s")
+        joined = join(topic, "b")
+        told = waiting.result(30)
+    assert (shares(joined), shares(told), told["giving_up"]) == ({}, {0: 0}, [1])
+    assert topic.call("GET")["state"] == "rebalancing"
+    commit(topic, "a", first, {0: 1, 1: 2})
+    assert shares(beat(topic, "b", joined["generation"])) == {}
+
+    beat(topic, "a", told["generation"])
+    assert shares(beat(topic, "b", joined["generation"])) == {1: 2}
+    with pytest.raises(Refused, match=r"409.*partition 1"):
+        commit(topic, "a", first, {0: 5, 1: 5})
+    commit(topic, "a", first, {0: 3})
+    commit(topic, "a", first, {0: 2})
+    assert topic.offsets() == [3, 2]
+    told = topic.told("rebalanced")
+    assert [(each["reason"], each["members"], each["moved"]) for each in told] == [
+        ("joined", ["a"], 2),
+        ("joined", ["b"], 1),
+    ]
+
+
+def test_a_member_that_joins_again_fences_its_earlier_life(topic: Topic) -> None:
+    topic.produce(1)
+    old = join(topic, "a", start_from="earliest")["generation"]
+    assert shares(join(topic, "a")) == {0: 0, 1: 0}
+    with pytest.raises(Refused, match="409"):
+        beat(topic, "a", old)
+    with pytest.raises(Refused, match="409"):
+        commit(topic, "a", old, {0: 1})
+
+
+def test_many_members_may_join_at_once(topic: Topic) -> None:
+    with ThreadPoolExecutor(30) as pool:
+        list(pool.map(lambda n: join(topic, f"m{n}"), range(30)))
+    assert topic.call("GET")["member_count"] == 30
+
+
+def test_a_reset_fences_commits_and_a_dry_run_changes_nothing(topic: Topic) -> None:
+    topic.produce(5)
+    generation = join(topic, "a")["generation"]
+    moves = [{"partition": 1, "before": 5, "after": 2}]
+    assert topic.call("PUT", body={"start_from": {"1": 2}, "dry_run": True})["partitions"] == moves
+    assert topic.offsets() == [5, 5] and not topic.told("group_reset")
+    assert topic.call("PUT", body={"start_from": {"1": 2}})["partitions"] == moves
+    with pytest.raises(Refused, match="409"):
+        commit(topic, "a", generation, {1: 5})
+    commit(topic, "a", generation, {0: 5})
+    assert shares(beat(topic, "a", generation)) == {0: 5, 1: 2}
+    shown = topic.call("GET")
+    assert [each["lag_records"] for each in shown["partitions"]] == [0, 3]
+    assert shown["lag_records"] == 3 and shown["lag_seconds"] > 0
+
+
+def test_a_skip_ends_at_the_end(topic: Topic, client: Client) -> None:
+    topic.produce(3)
+    assert client.groups.reset(topic.name, "g", "earliest").created
+    assert client.groups.skip(topic.name, "g", 1, dry_run=True).partitions[0].after == 1
+    assert client.groups.skip(topic.name, "g", 1, 99).partitions[0].before == 0
+    with pytest.raises(Refused, match=r"409.*nothing to skip"):
+        topic.call("POST", "/skip", {"partition": 1})
+    assert [(g.name, g.lag_records) for g in client.groups.list(topic.name)] == [("g", 3)]
+
+
+def test_a_group_is_deleted_only_without_members(topic: Topic, client: Client) -> None:
+    join(topic, "a")
+    with pytest.raises(Refused, match=r"409.*has members"):
+        topic.call("DELETE")
+    topic.call("DELETE", "/members/a")
+    client.groups.delete(topic.name, "g")
+    assert not list(client.groups.list(topic.name))
+
+
+def test_what_is_wrong_is_refused(topic: Topic, node: NodeProcess) -> None:
+    join(topic, "a")
+    beyond = {"generation": 1, "offsets": [{"partition": 0, "offset": 1}]}
+    for method, path, body, says in [
+        ("PUT", "", {"start_from": "yesterday"}, "400.*expected earliest"),
+        ("PUT", "", {"start_from": {"2": 0}}, "400.*no partition 2"),
+        ("PUT", "", {"start_from": {"0": -1}}, "400.*whole number"),
+        ("PUT", "", {"start_from": {f"x{n}": 0 for n in range(300)}}, "400.*numbers of partitions"),
+        ("PUT", "!", {"start_from": "latest"}, "400.*name of a group"),
+        ("GET", "x", None, "404.*no group"),
+        ("POST", "/skip", {"partition": 2}, "400.*no partition 2"),
+        ("PUT", "/members/a!", {}, "400.*id of a member"),
+        ("PUT", "/members/b", {"timeout_ms": 5}, "400.*timeout_ms"),
+        ("POST", "/members/b/heartbeat", {"generation": 1}, "404.*no member"),
+        ("POST", "/members/a/heartbeat", {"generation": 9}, "409.*not one of its own"),
+        ("POST", "/members/a/commit", beyond, "400.*ends at offset 0"),
+    ]:
+        with pytest.raises(Refused, match=says):
+            topic.call(method, path, body)
+
+
+def test_a_group_that_retention_has_passed_is_told_once(
+    topic: Topic, client: Client, node: NodeProcess
+) -> None:
+    generation = join(topic, "a")["generation"]
+    topic.produce(3)
+    client.streams.create(topic.name, retention="1s")
+    until(lambda: topic.call("GET")["expired"] == 6)
+    client.streams.create(topic.name, retention="1h")
+    topic.produce(1)
+    commit(topic, "a", generation, {0: 4})
+    lost = {"partition": 0, "from": 0, "to": 3}
+    assert lost in [each for told in topic.told("records_expired") for each in told["partitions"]]
+
+    address = json.loads((node.data / "run" / "node.json").read_text())["metrics"]
+
+    def is_measured() -> bool:
+        with urllib.request.urlopen(f"http://{address}/metrics", timeout=10) as answer:
+            line = f'jobd_stream_lag_records{{group="g",topic="{topic.name}"}} 1.0\n'
+            return line in answer.read().decode() and len(told()) == 2
+
+    def told() -> list[int]:
+        events = topic.told("records_expired")
+        return sorted(each["partition"] for event in events for each in event["partitions"])
+
+    until(is_measured)
+    assert told() == [0, 1]
+    shown = topic.call("GET")
+    assert shown["expired"] == 3 and shown["expired_at"]
+
+
+def test_jobctl_commits_what_it_has_printed(topic: Topic, node: NodeProcess) -> None:
+    def jobctl(verb: str, *args: str) -> list[str]:
+        command = [sys.executable, "-m", "jobd.cli", "--data", str(node.data), "stream", verb]
+        return subprocess.check_output([*command, topic.name, *args], text=True).splitlines()
+
+    topic.produce(3)
+    assert len(jobctl("consume", "--group", "g", "--limit", "4")) == 4
+    assert topic.offsets() == [3, 1]
+    assert [json.loads(line)["data"] for line in jobctl("consume", "--group", "g")] == [1, 2]
+    assert jobctl("reset", "g", "--to", "1h")[1].split() == ["0", "3", "0"]
+    assert topic.call("GET")["state"] == "empty"
