@@ -16,7 +16,7 @@ _javascript: Final = lru_cache(maxsize=32)(to_javascript)  # of jobs that a work
 _API: Final = Module(
     "jobd:api",
     "export default jobd; export const { log, http, jobs, cluster, emit, store, once, broadcast,"
-    " register, deregister, events } = jobd;",
+    " streams, register, deregister, events } = jobd;",
 )
 
 

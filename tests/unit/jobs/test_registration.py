@@ -18,7 +18,7 @@ from actors.model import keys
 from actors.model.event import EventDraft
 from actors.model.ids import make_id
 from actors.model.spec import Placement
-from actors.model.trigger import EventSource
+from actors.model.trigger import EventSource, StreamSource
 from tests.unit.jobs.given import Given
 
 CRON: dict[str, Any] = {"cron": ("* * * * * *",)}
@@ -61,6 +61,22 @@ def test_the_same_content_changes_nothing(source: dict[str, Any]) -> None:
     assert given.register(**wanted, context={"b": 2, "a": 1}) is None
     assert given.register(**wanted, context={"a": 1}) is not None
     assert given.register("2", **wanted, context={"a": 1, "b": 2}) is not None
+
+
+def test_what_an_earlier_release_has_registered_is_still_the_same() -> None:
+    given = Scripts()
+    given.commit(given.register(**EVENTS, limit=3))
+    stored = "b542a456ab7462fc1cbc08a0dd21cee2c568d41e095ee724ec9ade26f0928629"
+    assert given.noun(keys.registration("r")).fingerprint == stored
+
+
+def test_a_group_is_free_once_its_registration_is_something_else() -> None:
+    given, claim = Scripts(), keys.consumer("orders", "g")
+    for other in (CRON, EVENTS, {"stream": StreamSource("orders", "h")}):
+        given.commit(given.register(stream=StreamSource("orders", "g")))
+        assert given.noun(claim) == "r"
+        given.commit(given.register(**other))
+        assert given.noun(claim) is None
 
 
 def test_another_token_takes_it_over() -> None:

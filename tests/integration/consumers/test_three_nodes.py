@@ -1,0 +1,34 @@
+"""A group of jobs goes on when the owner of its partition dies with its running job."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+from tests.cluster import cluster
+from tests.integration.consumers.test_consumer_jobs import consume, jobs, produce
+from tests.integration.node_process import until
+
+
+def test_a_group_goes_on_without_the_owner_and_its_job(tmp_path: Path) -> None:
+    ledger, hang = tmp_path / "ledger", tmp_path / "hang"
+    hang.touch()
+    shell = f'cat "$JOBD_INPUT" >> {ledger}; if [ -e {hang} ]; then sleep 600; fi'
+    with cluster.running([tmp_path / f"n{number}" for number in (1, 2, 3)]) as three:
+        first = three.nodes[0]
+        produce(first, "orders", *range(12))
+        owner_id = first.call("GET", "/streams/orders")["partitions"][0]["owner"]
+        name = first.call("GET", f"/nodes/{owner_id}")["name"]
+        owner, other, _ = sorted(three.nodes, key=lambda node: node.name != name)
+        for node in three.nodes:
+            if node is not owner:
+                owner.call("POST", f"/nodes/{node.name}/cordon")
+        consume(owner, "orders", {"batch_size": 4}, shell=shell, retry={"max_attempts": 1})
+        until(lambda: ledger.exists() and ledger.read_text().count("\n") == 4)
+        owner.call("POST", f"/nodes/{other.name}/uncordon")
+        owner.end()
+        hang.unlink()
+        until(lambda: len(jobs(other, "orders", "succeeded")) == 3)
+        assert [job["attempt"] for job in jobs(other, "orders")] == [2, 1, 1]
+    seen = [json.loads(line)["data"] for line in ledger.read_text().splitlines()]
+    assert seen == [0, 1, 2, 3, *range(12)]
