@@ -56,7 +56,7 @@ class Pass:
 
     def filtered(self, reader: SegmentReader) -> Iterator[tuple[bytes, int]]:
         """Yield what stays of each batch of a segment, and when it was appended."""
-        for entry in reader.entries():
+        for entry in reader.entries(reader.find(self._copy.state.start)):
             batch = reader.batch(entry)
             if entry.base < self.end:
                 kept = [record for record in decode(batch) if self._stays(record, entry)]

@@ -3,28 +3,34 @@
     [base i64][end i64][at u32][size u32][records u32][records before u32][epoch i32]
     [max timestamp i64][max timestamp so far i64][appended i64][id i64][fingerprint i32][crc32c u32]
 
-Both files only grow, so what a reader has found in the catalog stays as it is.
+Both files only grow, so what a reader has found in the catalog stays as it is. An entry that
+fails its CRC is worked out from its neighbours and the header of its batch.
 """
 
 from __future__ import annotations
 
 import errno
+import logging
 import struct
 from bisect import bisect_left
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple
 
+from msgspec.structs import replace
+
 from actors.backends.disk import refusal
 from actors.backends.topic_log.catalog import INDEX_ENTRY_BYTES, Segment
 from actors.backends.topic_log.crc import checked, with_crc
 from actors.backends.topic_log.open_files import OpenFiles
-from actors.core.topic.batch import header, headers, is_intact
+from actors.core.topic.batch import HEADER_BYTES, Header, header, headers, is_intact
 from actors.errors import Corrupt
 
 __all__ = ["IndexEntry", "Piece", "SegmentReader", "extended"]
 
+_log: Final = logging.getLogger(__name__)
 _ENTRY: Final = struct.Struct(">qqIIIIiqqqqi")
 _BLOCK: Final = 512  # entries that are read at once
+_MENDED: Final = 64  # bad entries in a row that are made up for: more than a page of 4 KiB has
 
 
 class IndexEntry(NamedTuple):
@@ -44,6 +50,9 @@ class IndexEntry(NamedTuple):
     fingerprint: int
 
 
+_NONE: Final = IndexEntry(0, 0, 0, 0, 0, 0, 0, -1, -1, 0, -1, -1)  # what is before the first
+
+
 class Piece(NamedTuple):
     """Bytes to write to a file."""
 
@@ -53,32 +62,46 @@ class Piece(NamedTuple):
 
 
 def extended(
-    partition: str, segment: Segment, batches: bytes, now_ms: int
+    partition: str, old: Segment, batches: bytes, now_ms: int
 ) -> tuple[Segment, tuple[Piece, Piece]]:
     """Return a segment with more batches, and what to write to its files."""
-    at, records, end = segment.size, segment.records, segment.end
-    newest, has_ids = segment.max_timestamp_ms, segment.has_ids
-    now_ms = max(now_ms, segment.last_ms)
+    now_ms = max(now_ms, old.last_ms)
     entries = []
+    last = _NONE._replace(
+        end=old.end, at=old.size, records_before=old.records, newest_ms=old.max_timestamp_ms
+    )
     for batch in headers(batches):
-        assert end <= batch.base < batch.end, "offsets rise"
-        newest, end = max(newest, batch.max_timestamp_ms), batch.end
-        place = (batch.base, end, at, batch.size, batch.count, records, batch.epoch)
-        times = (batch.max_timestamp_ms, newest, now_ms)
-        entries.append(with_crc(_ENTRY.pack(*place, *times, batch.id, batch.fingerprint)))
-        at, records, has_ids = at + batch.size, records + batch.count, has_ids or batch.id != -1
-    assert at == segment.size + len(batches), "batches are whole"
-    base, first_ms = segment.base, segment.first_ms
-    if not segment.batches:
-        base, first_ms = header(batches).base, now_ms
-    count = segment.batches + len(entries)
-    log, index = segment.names(partition)
+        assert last.end <= batch.base < batch.end, "offsets rise"
+        entries.append(last := _following(last, batch, now_ms))
+    assert last.at + last.size == old.size + len(batches), "batches are whole"
+    if not old.batches:
+        old = Segment(old.number, base=entries[0].base, first_ms=now_ms)
+    has_ids = old.has_ids or any(entry.id != -1 for entry in entries)
+    log, index = old.names(partition)
+    stored = b"".join([with_crc(_ENTRY.pack(*entry)) for entry in entries])
     return (
-        Segment(segment.number, base, end, at, count, records, newest, first_ms, now_ms, has_ids),
-        (
-            Piece(log, segment.size, batches),
-            Piece(index, segment.batches * INDEX_ENTRY_BYTES, b"".join(entries)),
-        ),
+        _ending_with(old, last, batches=old.batches + len(entries), has_ids=has_ids),
+        (Piece(log, old.size, batches), Piece(index, old.batches * INDEX_ENTRY_BYTES, stored)),
+    )
+
+
+def _following(last: IndexEntry, batch: Header, appended_ms: int) -> IndexEntry:
+    """Return the entry of the batch behind another."""
+    place = (batch.base, batch.end, last.at + last.size, batch.size)
+    records = (batch.count, last.records_before + last.records)
+    times = (batch.max_timestamp_ms, max(last.newest_ms, batch.max_timestamp_ms), appended_ms)
+    return IndexEntry(*place, *records, batch.epoch, *times, batch.id, batch.fingerprint)
+
+
+def _ending_with(segment: Segment, last: IndexEntry, **changes: int) -> Segment:
+    return replace(
+        segment,
+        end=last.end,
+        size=last.at + last.size,
+        records=last.records_before + last.records,
+        max_timestamp_ms=last.newest_ms,
+        last_ms=last.appended_ms,
+        **changes,
     )
 
 
@@ -93,6 +116,9 @@ class SegmentReader:
 
     def entry(self, number: int) -> IndexEntry:
         """Return the entry of a batch, by its number in the segment."""
+        return self._stored(number) or self._mended(number)
+
+    def _stored(self, number: int) -> IndexEntry | None:
         first = number - number % _BLOCK
         if first != self._block_first:
             size = min(_BLOCK, self.segment.batches - first) * INDEX_ENTRY_BYTES
@@ -100,9 +126,29 @@ class SegmentReader:
             self._block_first = first
         at = (number - first) * INDEX_ENTRY_BYTES
         data = checked(self._block[at : at + INDEX_ENTRY_BYTES], _ENTRY.size)
-        if not data:
-            raise _damaged(self._index, f"entry {number} fails its CRC")
-        return IndexEntry._make(_ENTRY.unpack(data))
+        return IndexEntry._make(_ENTRY.unpack(data)) if data else None
+
+    def _mended(self, number: int) -> IndexEntry:
+        """Its batch counts as appended with the next good one, so retention takes it no earlier."""
+        segment = self.segment
+        first, stop = number, number + 1
+        while first > 0 and stop - first <= _MENDED and not self._stored(first - 1):
+            first -= 1
+        while stop < segment.batches and stop - first <= _MENDED and not self._stored(stop):
+            stop += 1
+        if stop - first > _MENDED:
+            raise _damaged(self._index, f"the entries from {first} on fail their CRC")
+        entry = self.entry(first - 1) if first else _NONE
+        appended_ms = self.entry(stop).appended_ms if stop < segment.batches else segment.last_ms
+        for _ in range(first, number + 1):
+            data = self._read(self._log, entry.at + entry.size, HEADER_BYTES)
+            end = entry.end
+            entry = _following(entry, header(data.ljust(HEADER_BYTES, b"\0")), appended_ms)
+            is_inside = HEADER_BYTES <= entry.size <= segment.size - entry.at
+            if not (is_inside and end <= entry.base < entry.end <= segment.end):
+                raise _damaged(self._index, f"entry {number} and its batch are both bad")
+        _log.warning("topics/%s has a damaged entry; check the disk (dmesg, SMART)", self._index)
+        return entry
 
     def entries(self, first: int = 0) -> Iterator[IndexEntry]:
         """Yield the entries from a number on."""
@@ -135,11 +181,8 @@ class SegmentReader:
 
     def cut(self, offset: int) -> Segment:
         """Return the segment, sealed, with only its batches below an offset: at least one."""
-        count, old = self.find(offset), self.segment
-        last = self.entry(count - 1)
-        sizes = (last.at + last.size, count, last.records_before + last.records)
-        times = (last.newest_ms, old.first_ms, last.appended_ms)
-        return Segment(old.number, old.base, last.end, *sizes, *times, old.has_ids, True)
+        count = self.find(offset)
+        return _ending_with(self.segment, self.entry(count - 1), batches=count, is_sealed=True)
 
     def _read(self, name: str, at: int, size: int) -> bytes:
         try:

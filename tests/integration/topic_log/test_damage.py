@@ -124,12 +124,9 @@ def test_a_batch_that_is_bad_in_the_journal_and_in_its_segment_costs_that_copy(
         assert contents(log) == {"b": had["b"]}
 
 
-@pytest.mark.parametrize("suffix", ["log", "index"])
-def test_a_flipped_bit_in_a_segment_is_never_served(
-    killed: tuple[Path, Contents], suffix: str
-) -> None:
+def test_a_flipped_bit_in_a_segment_is_never_served(killed: tuple[Path, Contents]) -> None:
     directory, had = killed
-    path = min((directory / "a").glob(f"*.{suffix}"))
+    path = min((directory / "a").glob("*.log"))
     with opened(directory) as log:
         for at in range(path.stat().st_size):
             flip(path, at)
@@ -137,6 +134,41 @@ def test_a_flipped_bit_in_a_segment_is_never_served(
                 read_all(log, "a")
             flip(path, at)
         assert contents(log) == had
+
+
+def test_a_flipped_bit_in_an_index_loses_nothing(
+    killed: tuple[Path, Contents], caplog: pytest.LogCaptureFixture
+) -> None:
+    directory, had = killed
+    path = min((directory / "a").glob("*.index"))
+    with opened(directory) as log:
+        ids = log.recent_ids("a", 9)
+        for at in range(path.stat().st_size):
+            flip(path, at)
+            assert (contents(log), log.recent_ids("a", 9)) == (had, ids)
+            flip(path, at)
+    assert f"{path.name} has a damaged entry" in caplog.text
+
+
+def test_a_lost_page_of_an_index_is_made_up_for_but_not_more(tmp_path: Path) -> None:
+    def zero(path: Path, at: int, size: int) -> None:
+        data = path.read_bytes()
+        path.write_bytes(data[:at] + bytes(size) + data[at + size :])
+
+    with closing(TopicFiles.open(tmp_path / "topics", ShadowedDisk())) as log:
+        for now_ms in range(130):
+            append(log, "a", (None, b""), now_ms=now_ms)
+        had, (index,) = contents(log), tmp_path.glob("topics/a/*.index")
+        zero(index, 4096, 4096)
+        assert contents(log) == had
+        assert (log.offset_at("a", 80, 130), log.backlog("a", 80, 130).records) == (80, 50)
+        assert log.retained_from("a", 80, 0) == 53, "no record goes early"
+        zero(last_log(tmp_path / "topics"), 4096, 512)
+        with pytest.raises(Corrupt, match="both bad"):
+            log.read("a", 80, 81, 1)
+        zero(index, 8192, 1000)
+        with pytest.raises(Corrupt, match="fail their CRC"):
+            log.read("a", 54, 55, 1)
 
 
 def test_the_batches_before_a_damaged_one_are_served(killed: tuple[Path, Contents]) -> None:

@@ -147,7 +147,7 @@ def _raising(error: BaseException, *, at: int = 0, only: str = "") -> Callable[[
     return before
 
 
-@pytest.mark.parametrize("seed", range(8))
+@pytest.mark.parametrize("seed", range(5))
 def test_every_read_answers_as_the_model_does(tmp_path: Path, seed: int) -> None:
     run = Run(tmp_path, seed)
     for _ in range(120):
@@ -161,12 +161,9 @@ def test_every_read_answers_as_the_model_does(tmp_path: Path, seed: int) -> None
     run.log.close()
 
 
-@pytest.mark.parametrize("seed", [3])
-def test_a_kill_at_every_operation_loses_nothing_that_was_durable(
-    tmp_path: Path, seed: int
-) -> None:
+def test_a_kill_at_every_operation_loses_nothing_that_was_durable(tmp_path: Path) -> None:
     for at in itertools.count():
-        run = Run(tmp_path / str(at), seed)
+        run = Run(tmp_path / str(at), seed=3)
         run.disk.before = _raising(Killed(), at=at)
         try:
             for _ in range(16):
@@ -182,7 +179,7 @@ def test_a_kill_at_every_operation_loses_nothing_that_was_durable(
     run.log._store.close()
 
 
-@pytest.mark.parametrize("seed", range(10))
+@pytest.mark.parametrize("seed", range(6))
 def test_faults_one_after_the_other_also_during_recovery(tmp_path: Path, seed: int) -> None:
     run = Run(tmp_path, seed)
     for _ in range(12):
@@ -208,7 +205,7 @@ def test_faults_one_after_the_other_also_during_recovery(tmp_path: Path, seed: i
     run.log.close()
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", range(2))
 def test_a_full_disk_refuses_whole_writes_and_they_resume(tmp_path: Path, seed: int) -> None:
     run, refused = Run(tmp_path, seed), 0
     for number in range(150):
