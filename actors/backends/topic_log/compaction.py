@@ -1,7 +1,7 @@
 """Compaction: of the records below an offset only the last of each key stays.
 
 A pass learns the last offset of each key that came since the pass before, as many as it may
-remember. Then it writes the segments anew, from the oldest on, and joins small ones. In that order
+remember. Then it rewrites the segments, from the oldest on, and joins small ones. In that order
 no crash leaves a value whose tombstone is gone.
 """
 

@@ -2,7 +2,7 @@
 
 S1  Batches go to their segment first, where a full disk refuses them, then to the journal. Readers
     see them when the journal has them durably.
-S2  The journal turns when it is full or old. Whoever turns it first syncs the segments of the turn
+S2  The journal turns when it is full or old. A turn first syncs the segments of the turn
     before, which upkeep has usually done: so it stays bounded, however busy upkeep is.
 S3  A file is removed only after the commit that drops it is durable, and no reader uses it.
 S4  After a failed sync, or any error but a full disk, nothing is changed any more.
@@ -87,7 +87,7 @@ class Store:
         self._write_files = OpenFiles(directory, disk)
         self._journal = Journal(directory, disk)
         self._journal_bytes = journal_bytes
-        self._next_number = 1
+        self.next_number = 1
         self._unsynced: set[str] = set()  # files with extents in this turn of the journal
         self._behind: set[str] = set()  # and in the turn before
         self._garbage: list[str] = []
@@ -98,7 +98,7 @@ class Store:
         """Recover. Raises DataDirectory, ReadOnly, StorageFailed."""
         with self.guarded():
             found = recover(self.directory, self.disk, self._journal)
-        self.copies, self._next_number = found.copies, found.next_number
+        self.copies, self.next_number = found.copies, found.next_number
         self._unsynced, self._behind = found.unsynced, set(found.unsynced)
         self._garbage = found.garbage
         if found.lost:
@@ -117,10 +117,8 @@ class Store:
         copies = list(self.copies.values())
         return sum(segment.disk_bytes for copy in copies for segment in copy.segments)
 
-    def snapshot(self) -> Commit:
-        """Return the catalog as one commit."""
-        with self.writing:
-            return snapshot(self.copies, self._next_number)
+    def _snapshot(self) -> Entry:
+        return encode_entry(snapshot(self.copies, self.next_number))
 
     @contextmanager
     def guarded(self) -> Iterator[None]:
@@ -140,15 +138,15 @@ class Store:
     def new_segment(self) -> Segment:
         """Return an empty segment with a number of its own."""
         with self.writing:
-            self._next_number += 1
-            return Segment(self._next_number - 1)
+            self.next_number += 1
+            return Segment(self.next_number - 1)
 
     @contextmanager
     def drafting(self) -> Iterator[Draft]:
         """Make all changes of a draft durable, or none. Raises ReadOnly, StorageFailed."""
         with self.writing, self.guarded():
             if not self._journal.exists:
-                self._journal.create(encode_entry(self.snapshot()))
+                self._journal.create(self._snapshot())
             draft = Draft(self.copies, self._write_files)
             try:
                 yield draft
@@ -167,7 +165,7 @@ class Store:
     def _commit(self, draft: Draft) -> None:
         pieces = draft.pieces
         extents = [Extent(n, at, len(data), google_crc32c.value(data)) for n, at, data in pieces]
-        commit = Commit(self._next_number, draft.changes, extents)
+        commit = Commit(self.next_number, draft.changes, extents)
         entry = encode_entry(commit, [piece.data for piece in pieces])
         self._make_room(entry)
         self._journal.append(entry)
@@ -215,7 +213,7 @@ class Store:
 
     def _turn(self) -> None:
         self._sync_behind()
-        self._journal.turn(encode_entry(self.snapshot()))
+        self._journal.turn(self._snapshot())
         with self._syncing:
             self._behind, self._unsynced, self._tidies = self._unsynced, set(), 0
 

@@ -199,7 +199,7 @@ class TopicFiles:
         store = self._store
         with store.freeing, refusing(f"the copy of topics in {dest}"):
             with store.writing:
-                copies, next_number = dict(store.copies), store.snapshot().next_number
+                copies, next_number = dict(store.copies), store.next_number
             if not copies:
                 return
             dest.mkdir(mode=0o700, parents=True, exist_ok=True)
