@@ -37,7 +37,7 @@ class VerifyQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=Tr
 
 
 class AuditView(msgspec.Struct, frozen=True, kw_only=True):
-    """A record. `count` is above 1 for repeats of a refusal that were counted."""
+    """A record. `count` is above 1 for counted repeats of a refusal, or of a produce."""
 
     n: int
     time: Stamp

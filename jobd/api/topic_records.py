@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import zlib
 from collections.abc import Callable
 from functools import partial
 from typing import Annotated, Any, Final, NamedTuple, TypeVar
@@ -188,11 +189,12 @@ class _Repeat(NamedTuple):
 
     @classmethod
     def of(cls, call: Call[Any, bytes]) -> _Repeat:
-        owner, key, body_hash = call.request_key("produce")
+        key = call.idempotency_key
         if key is None and (script := catch_up_of_request().script) is not None:
             key = f"{script.attempt}/{script.fence}/{script.call}"
         key = key or call.gateway.topics.new_id()
-        return cls(key, f"{owner} {key}", body_hash.encode())
+        checksum = zlib.crc32(call.body)  # a batch has room for no more than 31 bits of it
+        return cls(key, f"{call.principal.token_id} {key}", checksum.to_bytes(4))
 
 
 async def _produce(

@@ -59,14 +59,11 @@ class Batch:
         self.done.set_running_or_notify_cancel()  # who gives up waiting does not cancel it
 
 
-class Delivery:
+class Delivery(msgspec.Struct, frozen=True, eq=False, gc=False):
     """The future of a record that was sent. With the asyncio producer, await it."""
 
-    __slots__ = ("_batch", "_index")
-
-    def __init__(self, of: Batch, index: int) -> None:
-        self._batch = of
-        self._index = index
+    _batch: Batch
+    _index: int
 
     def done(self) -> bool:
         """Return whether the record is acknowledged or has failed."""

@@ -39,7 +39,7 @@ class _Producer(Generic[C]):
         batch_size: int = 1_000,
         acks: Literal["flush", "each"] = "flush",
         compression: Literal["gzip"] | None = None,
-        buffer_bytes: int = 16 * 1024 * 1024,
+        buffer_bytes: int = 4 * 1024 * 1024,
     ) -> None:
         if not 1 <= batch_size <= limits.TOPIC_BATCH_RECORDS:
             raise InvalidInput(f"batch_size must be 1 to {limits.TOPIC_BATCH_RECORDS} records")

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
+from actors import limits
 from actors.core.topic import batch
 from actors.core.topic.batch import Record
 from actors.core.topic.json_form import RESERVED_PREFIX, NewRecord, cause_header, record_of
@@ -33,8 +34,8 @@ def split(
 ) -> Split:
     """Return records as batches, in their order.
 
-    Those with neither a partition nor a key stay together, where the idempotency key says: a repeat
-    finds them there. Raises InvalidInput, TooLarge.
+    They are at most TOPIC_BATCH_RECORDS. Those with neither a partition nor a key stay together,
+    where the idempotency key says: a repeat finds them there. Raises InvalidInput, TooLarge.
     """
     count = topic.partitions
     of_keys: dict[bytes | None, int] = {None: batch.partition_of(key.encode(), count)}
@@ -80,5 +81,7 @@ def _encoded(records: list[Record], cause: Cause | None, *, gzip: bool = False) 
         header = cause_header(cause)
         records = [record._replace(headers=(*record.headers, header)) for record in records]
     made = batch.encode(records, gzip=gzip)
-    batch.check(made)
+    headers = sum([len(record.headers) for record in records])
+    if gzip or len(made) > limits.TOPIC_BATCH_BYTES or headers > limits.TOPIC_BATCH_HEADERS:
+        batch.check(made)  # what was encoded here can only be too large
     return made

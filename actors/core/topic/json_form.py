@@ -122,7 +122,8 @@ def record_of(new: NewRecord, now_ms: int) -> Record:
         value = binary
     timestamp_ms = now_ms if new.timestamp is None else new.timestamp
     headers = _headers(new.headers) if new.headers else ()
-    return Record(0, timestamp_ms, _bytes(new.key), value, headers)
+    key = None if new.key is None else _bytes(new.key)
+    return tuple.__new__(Record, (0, timestamp_ms, key, value, headers))  # twice as fast
 
 
 def cause_header(cause: Cause) -> _Header:
