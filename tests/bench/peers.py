@@ -18,7 +18,7 @@ from typing import NamedTuple
 from tests.bench.environments import interpreter
 from tests.bench.processes import cpu_s, tree
 
-__all__ = ["DURABILITY", "PEERS", "Peer", "missing", "peers"]
+__all__ = ["DURABILITY", "PEERS", "Peer", "missing", "peers", "redis_server"]
 
 _PACKAGES = ("rq>=2", "celery[redis]>=5.4", "redis>=5")
 _ROOT = Path(__file__).parents[2]
@@ -58,7 +58,8 @@ class Peer(NamedTuple):
 
 
 @contextmanager
-def _redis(directory: Path, durability: str) -> Iterator[tuple[str, int]]:
+def redis_server(directory: Path, durability: str) -> Iterator[tuple[str, int]]:
+    """Run a Redis of a durability; give its unix socket and its process id."""
     directory.mkdir()
     socket = directory / "redis.sock"
     command = ["redis-server", "--port", "0", "--unixsocket", str(socket), "--dir", str(directory)]
@@ -91,7 +92,7 @@ def peers(directory: Path, workers: int) -> Iterator[dict[str, Peer]]:
         for durability in DURABILITY:
             for name in PEERS:
                 place = directory / f"{name}-{durability}"
-                socket, redis = stack.enter_context(_redis(place, durability))
+                socket, redis = stack.enter_context(redis_server(place, durability))
                 peer = Peer(name, python, socket, (redis,))
                 command = _worker(python, name, socket, workers)
                 log = stack.enter_context((place / "worker.log").open("wb"))

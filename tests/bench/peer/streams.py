@@ -1,0 +1,69 @@
+"""Publish records to Redis Streams or NATS JetStream, or consume them; prints the wall seconds.
+
+Run: python -m tests.bench.peer.streams redis|nats ADDRESS publish|consume STREAM COUNT BATCH VALUE
+A batch is sent at once and then waited for. A consumer acknowledges each batch with one message.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+import time
+
+__all__ = ["jetstream", "redis_streams"]
+
+
+def redis_streams(address: str, verb: str, name: str, count: int, size: int, value: bytes) -> float:
+    """Return the seconds that so many records take, in batches of a size."""
+    from redis import Redis  # type: ignore[import-not-found]
+
+    client = Redis(unix_socket_path=address, protocol=2)
+    client.ping()
+    if verb == "publish":
+        began = time.perf_counter()
+        for _ in range(count // size):
+            pipeline = client.pipeline(transaction=False)
+            for _ in range(size):
+                pipeline.xadd(name, {"v": value})
+            pipeline.execute()
+        return time.perf_counter() - began
+    group = f"g{time.time_ns()}"
+    client.xgroup_create(name, group, id="0")
+    began = time.perf_counter()
+    while count > 0:
+        ((_, entries),) = client.xreadgroup(group, "one", {name: ">"}, count=size)
+        count -= client.xack(name, group, *[id_ for id_, _ in entries])
+    return time.perf_counter() - began
+
+
+async def jetstream(
+    address: str, verb: str, name: str, count: int, size: int, value: bytes
+) -> float:
+    """Likewise, with a stream in files. It syncs them every two minutes, not before it answers."""
+    import nats  # type: ignore[import-not-found]
+    from nats.js.api import AckPolicy, ConsumerConfig  # type: ignore[import-not-found]
+
+    connection = await nats.connect(f"nats://{address}")
+    streams = connection.jetstream(timeout=60)
+    await streams.add_stream(name=name, subjects=[name], storage="file")
+    if verb == "publish":
+        began = time.perf_counter()
+        for _ in range(count // size):
+            await asyncio.gather(*[streams.publish(name, value) for _ in range(size)])
+    else:
+        config = ConsumerConfig(ack_policy=AckPolicy.ALL, max_ack_pending=5 * size)
+        pull = await streams.pull_subscribe(name, f"g{time.time_ns()}", config=config)
+        began = time.perf_counter()
+        while count > 0:
+            messages = await pull.fetch(size, timeout=60)
+            await messages[-1].ack_sync(timeout=60)
+            count -= len(messages)
+    took_s = time.perf_counter() - began
+    await connection.close()
+    return took_s
+
+
+if __name__ == "__main__":
+    peer, address, verb, name, count, size, value = sys.argv[1:]
+    asked = address, verb, name, int(count), int(size), value.encode()
+    print(redis_streams(*asked) if peer == "redis" else asyncio.run(jetstream(*asked)))
