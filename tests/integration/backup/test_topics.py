@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import shutil
 from collections.abc import Iterator
 from contextlib import closing
@@ -13,9 +14,11 @@ import pytest
 from actors.core.restore import LEAP
 from jobd.node.data_directory import NodeDirectory
 from jobd.node.wiring import force_epoch, snapshots
+from jobd.node.wiring.topics import open_topic_log
 from tests.integration.backup.conftest import backup, made
 from tests.integration.cluster.three import offline
-from tests.integration.node_process import NodeProcess, running
+from tests.integration.consumers.test_consumer_jobs import consume, jobs
+from tests.integration.node_process import NodeProcess, running, until
 
 
 def produce(node: NodeProcess, topic: str, value: str, partition: int = 0) -> int:
@@ -110,3 +113,32 @@ def test_force_epoch_names_what_the_node_lacks(source: Source, tmp_path: Path) -
     assert "the topic orders lacks all records of its partitions 0, 1\n" in done.stdout
     with running(data) as node:
         assert produce(node, "orders", "new") == LEAP
+
+
+def test_jobs_go_on_consuming_across_the_leap_also_where_their_records_are_lost(
+    tmp_path: Path,
+) -> None:
+    ledger = tmp_path / "ledger"
+    with running(tmp_path / "old", "--slots=2") as node:
+        topic_id = node.call("PUT", "/streams/orders", {"partitions": 2})["id"]
+        consume(
+            node, "orders", {}, shell=f'test -e {ledger} || sleep 60; cat "$JOBD_INPUT" >>{ledger}'
+        )
+        produce(node, "orders", "kept")
+        produce(node, "orders", "lost", partition=1)
+        until(lambda: len(jobs(node, "orders", "running")) == 2)
+        node.kill()
+    with closing(open_topic_log(tmp_path / "old")) as log:
+        log.remove(f"{topic_id}-001")
+    done = backup(tmp_path / "data", "restore", made(tmp_path / "old", tmp_path / "backups"))
+    assert "lacks all records of its partition 1" in done.stderr
+    ledger.touch()
+    with running(tmp_path / "data") as node:
+        produce(node, "orders", "new")
+        produce(node, "orders", "new too", partition=1)
+
+        def processed() -> set[str]:
+            return {json.loads(line)["data"] for line in ledger.read_text().split("\n")[:-1]}
+
+        until(lambda: {"new", "new too"} <= processed())
+        assert processed() == {"kept", "new", "new too"}
