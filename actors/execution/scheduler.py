@@ -6,6 +6,9 @@ two nodes claim the same work, one of them gets a conflict from the store. A res
 reserved until the feed shows the result of the claim, so a node never holds more attempts than
 slots (I-k). The same goes for GPUs: a claim names the cards that it takes, and what it takes of
 them is reserved with the slot.
+
+On a node alone, the next claim does not wait for the finish of the attempt before it: it is
+submitted right behind it, for another slot actor, and commits only if that attempt is gone (C6).
 """
 
 from __future__ import annotations
@@ -43,7 +46,7 @@ from actors.core.store.txn import Committed, Result
 from actors.core.view import Change, View
 from actors.execution.agent import ClaimsAllowed, ClaimsForbidden, LookAtSlots
 from actors.execution.checkpoints import WhichAreKept
-from actors.execution.slot import Begin, CutOff, Look, SlotFree
+from actors.execution.slot import Begin, CutOff, Finishing, Look, SlotFree
 from actors.execution.supervisor_link import Unreached
 from actors.model import keys
 from actors.model.gpu import Card, GpuGrant
@@ -74,6 +77,7 @@ class _Turn(msgspec.Struct, frozen=True):
 class Scheduler(StoreActor):
     """One per node. `total` is what it has, beside `script_slots`; `slots` is how many actors hold.
 
+    It takes two actors for each slot of `total`: one may still hold an attempt that has ended.
     `cards` returns its cards as they were measured last.
     """
 
@@ -111,6 +115,7 @@ class Scheduler(StoreActor):
         self._bound: dict[str, int] = {}  # records that wait for a checkpoint → until when
         self._slots: list[str | None] = [None] * slots  # attempt, or record being claimed
         self._held: dict[str, tuple[int, Taken]] = {}  # the same → (slot, what it reserves)
+        self._ending: set[str] = set()  # attempts among these whose room counts as free
         self._of_job: dict[str, set[int]] = {}
 
     # -- status
@@ -128,7 +133,7 @@ class Scheduler(StoreActor):
             cordoned=cordoned(self.view, self._node),
             ready=self._may_claim,
         )
-        held = [taken for _, taken in self._held.values()]
+        held = [taken for holder, (_, taken) in self._held.items() if holder not in self._ending]
         return room_beside(total, self._cards(), held, self._scripts.total)
 
     @property
@@ -155,7 +160,8 @@ class Scheduler(StoreActor):
     def _slots_free(self) -> int:
         """How many attempts may start: with the slots for scripts while some wait."""
         scripts = self._scripts
-        free = max(self._total.slots_total - (len(self._held) - scripts.held), 0)
+        held = len(self._held) - len(self._ending) - scripts.held
+        free = max(self._total.slots_total - held, 0)
         return free + max(scripts.total - scripts.held, 0) if self._pending.scripts else free
 
     # -- the feed
@@ -256,6 +262,16 @@ class Scheduler(StoreActor):
     def _free(self, holder: str) -> None:
         slot, _ = self._held.pop(holder)
         self._slots[slot] = None
+        self._ending.discard(holder)
+
+    @handles(Finishing)
+    def finishing(self, message: Finishing, context: Context) -> Effects:
+        """Claim behind a finish; not beside other nodes, which all place by the same view."""
+        has_actor = len(self._ending) < self._total.slots_total
+        is_wanted = len(self._pending) and not self._room.others()
+        if message.attempt in self._held and has_actor and is_wanted:
+            self._ending.add(message.attempt)
+        return None if self.next_is(Finishing) else self.decide()
 
     @handles(SlotFree)
     def slot_free(self, message: SlotFree, context: Context) -> Effects:
@@ -461,6 +477,7 @@ class Scheduler(StoreActor):
             slot=slot,
             supervisor=claim_as.supervisor,
             gpus=gpus,
+            behind=sorted(self._ending),
             now_ms=self.clock.now_ms(),
         )
         self._pending.discard(entry.job_id, entry.task_index)
@@ -528,7 +545,11 @@ class Scheduler(StoreActor):
             self.refused(entity)
 
     def refused(self, entity: str) -> None:
-        """Free the slot of a claim; its record waits again if it is still pending."""
+        """Free the slot of a claim; its record waits again if it is still pending.
+
+        A finish before it may have failed: the next claim waits until that attempt is gone.
+        """
+        self._ending = {attempt for attempt in self._ending if self.view.get(attempt) is None}
         if entity in self._held:
             self._free(entity)
         self._place(entity)

@@ -48,7 +48,7 @@ from actors.runtime import (
 )
 from actors.store.replica import SubmitTxn
 
-__all__ = ["Begin", "CutOff", "ExecutorSlot", "Look", "SlotFree"]
+__all__ = ["Begin", "CutOff", "ExecutorSlot", "Finishing", "Look", "SlotFree"]
 
 _RETRY_S = 1.0
 _NO_RULES: Final = ContainerRules()
@@ -73,6 +73,12 @@ class CutOff(msgspec.Struct, frozen=True):
 
     system_lane: ClassVar[bool] = True
     is_cut_off: bool
+
+
+class Finishing(msgspec.Struct, frozen=True):
+    """To the scheduler: the attempt has exited and its finish is submitted; a claim may follow."""
+
+    attempt: str
 
 
 class SlotFree(msgspec.Struct, frozen=True):
@@ -317,6 +323,10 @@ class ExecutorSlot(LoopActor):
             txn = job.lost_by_own_node(self._view, self.attempt, now_ms=now_ms, rand=rand)
         if txn is not None:
             self._finishing = True
+            assert self._spec is not None, "Begin brought the spec"
+            if ending_ is not None and job.frees_room_early(self._spec, ending_):
+                # First, so that the claim reaches the replica in time for the same write.
+                yield Tell(addresses.SCHEDULER, Finishing(self.attempt))
             yield Ask(addresses.REPLICA, SubmitTxn(txn), _Finish(self.attempt), timeout_s=None)
 
     def _tell_late_result(self) -> Iterator[Effect]:

@@ -8,7 +8,7 @@ invariants I-a to I-s that the model checker (`tests/sim/jobs`) holds these func
 
 from actors.core.job.accept import KeyUse, accept, first_due_ms, first_state, retry_job, within
 from actors.core.job.cancel import cancel
-from actors.core.job.claim import Claimant, Wait, claim
+from actors.core.job.claim import Claimant, Wait, claim, frees_room_early
 from actors.core.job.due import due, due_at
 from actors.core.job.evict import Retention, evict, held_by
 from actors.core.job.finish import (
@@ -65,6 +65,7 @@ __all__ = [
     "finish",
     "first_due_ms",
     "first_state",
+    "frees_room_early",
     "held_by",
     "job_span",
     "lose",

@@ -9,13 +9,17 @@ C4  absent(permit) for one free permit of each concurrency key (I-d).
 C5  The claim is the grant of cards: they are in the attempt's record, which all schedulers see and
     a restart finds. A node claims only for itself, so what it reserves for claims under way and C3
     keep two of them from the same room.
+C6  absent(attempt) for each attempt whose room it takes while that one's finish is under way: both
+    are written together, and if the finish does not commit first, the claim does not (I-k).
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import NamedTuple
 
 from actors.core import permits
+from actors.core.job.finish import Ending
 from actors.core.job.states import move
 from actors.core.job.work import Work, load, put
 from actors.core.store.txn import Check, Op, Txn, absent, at
@@ -24,9 +28,9 @@ from actors.model import keys
 from actors.model.event import EventDraft
 from actors.model.gpu import GpuGrant
 from actors.model.job import Attempt, Permit
-from actors.model.spec import Concurrency
+from actors.model.spec import Concurrency, JobSpec
 
-__all__ = ["Claimant", "Start", "Wait", "claim", "start"]
+__all__ = ["Claimant", "Start", "Wait", "claim", "frees_room_early", "start"]
 
 
 class Claimant(NamedTuple):
@@ -67,9 +71,13 @@ def claim(
     slot: int,
     supervisor: str,
     gpus: tuple[GpuGrant, ...] = (),
+    behind: Iterable[str] = (),
     now_ms: int,
 ) -> Txn | Wait:
-    """Return the transaction that starts the next attempt, or why it has to wait."""
+    """Return the transaction that starts the next attempt, or why it has to wait.
+
+    `behind` are the attempts whose room the claimant counts as free, as their finish is under way.
+    """
     work = load(view, job_id, task_index)
     if work is None:
         return Wait("gone", "the job is not in this node's view")
@@ -81,10 +89,20 @@ def claim(
     begin = start(view, work, claimant, now_ms=now_ms)
     if isinstance(begin, Wait):
         return begin
-    checks = work.checks()
+    checks = (*work.checks(), *map(absent, behind))
     if work.spec.fanned_out:
         checks += (at(keys.job(job_id), work.job_revision),)
     return Txn(checks=checks + begin.checks, ops=begin.ops, events=begin.events, now_ms=now_ms)
+
+
+def frees_room_early(spec: JobSpec, ending: Ending) -> bool:
+    """Return whether a claim may take an attempt's room while its finish is under way (C6).
+
+    Not if the finish may make work ready that is to come first: the same job again, or one that
+    waits for its permit. Cards and containers are let go later, and scripts lend their slots.
+    """
+    is_plain = spec.type == "command" and not spec.concurrency and spec.gpu is None
+    return is_plain and ending.outcome in ("succeeded", "failed")
 
 
 def start(view: View, work: Work, claimant: Claimant, *, now_ms: int) -> Start | Wait:

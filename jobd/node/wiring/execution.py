@@ -66,7 +66,7 @@ def start_execution(
     checkpoints = directory.path / "checkpoints"
     actors.spawn(addresses.CHECKPOINTS, lambda: Checkpoints(CheckpointDirectories(checkpoints)))
     script_slots = settings.js.workers or len(os.sched_getaffinity(0))
-    slots = slots_to_start(state, node, capacity.slots_total + most_scripts(script_slots))
+    slots = slots_to_start(state, node, 2 * capacity.slots_total + most_scripts(script_slots))
 
     def cards() -> Iterable[Card]:
         return actors[addresses.GPUS].cards  # type: ignore[no-any-return]

@@ -256,7 +256,7 @@ class Process:
         self._spawn(
             addresses.supervisor("command"), lambda: SupervisorLink(self._port, "command"), parent
         )
-        for index in range(SLOTS):
+        for index in range(2 * SLOTS):
             self._spawn(addresses.slot(index), self._slot(index), parent)
         total = NodeCapacity(
             self.name,
@@ -272,7 +272,7 @@ class Process:
         )
         self._spawn(
             addresses.SCHEDULER,
-            lambda: Scheduler(state, self.peers, total=total, slots=SLOTS, cards=self._cards),
+            lambda: Scheduler(state, self.peers, total=total, slots=2 * SLOTS, cards=self._cards),
             parent,
         )
         self._spawn(addresses.DETECTOR, self._detector)

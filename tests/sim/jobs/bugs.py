@@ -81,6 +81,13 @@ def _without_parent(txn: Txn) -> Txn:
     return _without("job/")(txn) if task else txn
 
 
+def _not_behind(txn: Txn) -> Txn:
+    """Drop absent(each attempt whose room a claim takes)."""
+    made = dict(txn.ops)
+    checks = tuple(c for c in txn.checks if not c[0].startswith("attempt/") or c[0] in made)
+    return msgspec.structs.replace(txn, checks=checks)
+
+
 def _requeued(txn: Txn) -> tuple[str, Any] | None:
     """The record that this transaction puts back to pending, if it does."""
     for key, value in txn.ops:
@@ -214,6 +221,9 @@ _ALL = (
     Bug("sup_lost_ignored", "attempts of a dead supervisor are left to others", slot=_lost_left),
     _flag("orphans_left", "reported lost while the dead supervisor's processes run"),
     _flag("reserve_dropped", "a reservation is dropped while its claim is undecided"),
+    Bug("released_early", "a claim takes the room of a finish unchecked", {"claim": _not_behind}),
+    _flag("reserve_dropped_behind", "a claim behind a finish reserves nothing while undecided"),
+    _flag("finish_not_retried", "a refused finish with a claim behind it is not submitted again"),
     Bug("cancel_unspawned", "a cancel ends an unknown attempt untold", slot=_cancel_untold),
     Bug("bucket_unchecked", "accept without absent(closed/...)", _NO_BUCKET),
     Bug("hour_split", "fine keys are deleted without their hour's", {"compact": _split_hour}),

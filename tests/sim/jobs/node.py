@@ -56,6 +56,9 @@ class Node:
         self.number, self.seq, self.hello = 0, 0, (0, 0)
         self.flight: dict[int, Flight] = {}
         self.cancels: set[str] = set()
+        self.ending: set[str] = set()  # attempts whose room a claim may take (C6)
+        self.followed: set[str] = set()  # attempts that a claim was submitted behind
+        self.abandoned: set[str] = set()  # never finished again: planted bug only
         self.feed(self.kept)
         self.world.say(f"{self.name} boots, incarnation {self.incarnation}, r{self.view.revision}")
 
@@ -105,6 +108,7 @@ class Node:
         elif ref is not None:
             del self.flight[ref.seq]
         if not isinstance(result, Committed):
+            self._refused(msg)
             return
         if msg.kind == "finish" and "ack_on_reply" in self.world.flags:
             self.tell("ack", msg.about[0])
@@ -112,6 +116,14 @@ class Node:
             for key, entry in list(self.view.scan("attempt/")):
                 if entry.noun.node == msg.about:
                     self._end_unasked(key)
+
+    def _refused(self, msg: Msg) -> None:
+        if msg.kind == "claim":
+            self.ending = {key for key in self.ending if self.view.get(key) is None}
+        elif msg.kind == "finish" and msg.about[0] in self.followed:
+            self.world.cover("finish refused with a claim behind it")
+            if "finish_not_retried" in self.world.flags:
+                self.abandoned.add(msg.about[0])
 
     # -- session (R1, R2)
 
@@ -192,9 +204,13 @@ class Node:
                     self._steal(key)
                 if not self._tell_late(key):
                     self.tell("ack", key)
-            case jobs.Finish(ending) if not booting:
+            case jobs.Finish(ending) if not booting and key not in self.abandoned:
                 txn = jobs.finish(self.view, key, ending, now_ms=now, rand=0.0)
                 self._submit_end("finish", key, ending.outcome, txn)
+                spec = world.spec_of[keys.attempt_parts(key)[0]]
+                if world.claims_early and jobs.frees_room_early(spec, ending):
+                    self.ending.add(key)
+                    self.schedule(z)
             case jobs.ReportLost() if not booting:
                 if "orphans_left" not in world.flags:
                     self.host.orphans.discard(key)
@@ -250,8 +266,9 @@ class Node:
     # -- scheduler (R3)
 
     def schedule(self, y: int) -> None:
-        view, host = self.view, self.host
-        if self.number <= 0 or not host.alive or self._used() >= SLOTS:
+        view, host, used = self.view, self.host, self._used()
+        behind = used & self.ending
+        if self.number <= 0 or not host.alive or len(used - behind) >= SLOTS:
             return
         if cordoned(view, self.name):
             return
@@ -272,20 +289,26 @@ class Node:
                 session_revision=self.number,
                 slot=0,
                 supervisor=host.instance,
+                behind=sorted(behind),
                 now_ms=self.world.now,
             )
             if isinstance(txn, Txn):
                 n = view.entries[key].noun.n + 1
+                self.followed |= behind
+                self.world.cover("claim for the room of a finish under way", len(used) >= SLOTS)
                 self.submit("claim", keys.attempt(job_id, index, n), txn, f"{job_id}/{index}")
 
-    def _used(self) -> int:
-        """Slots taken: attempts on me, undecided claims, whatever the supervisor holds."""
+    def _used(self) -> set[str]:
+        """What takes a slot: attempts on me, undecided claims, whatever the supervisor holds."""
         attempts = self.view.of["attempt"]
         used = {key for key, entry in attempts.items() if entry.noun.node == self.name}
         used.update(self.host.regs)
+        claims = [flight.msg for flight in self.flight.values() if flight.msg.kind == "claim"]
+        if "reserve_dropped_behind" in self.world.flags:
+            claims = [msg for msg in claims if self.followed.isdisjoint(dict(msg.txn.checks))]
         if "reserve_dropped" not in self.world.flags:
-            used.update(f.msg.about for f in self.flight.values() if f.msg.kind == "claim")
-        return len(used)
+            used.update(msg.about for msg in claims)
+        return used
 
     # -- doors and homes
 
@@ -295,7 +318,7 @@ class Node:
         job_id, spec = world.job_id(j), world.specs[j]
         if self.view.get(keys.job(job_id)) is not None:
             return
-        with_claim = z % 3 == 0 and self.host.alive and self._used() < SLOTS
+        with_claim = z % 3 == 0 and self.host.alive and len(self._used()) < SLOTS
         claimant = jobs.Claimant(self.name, self.number, 0, self.host.instance)
         txn = jobs.accept(
             self.view,

@@ -44,6 +44,9 @@ SEEN = {
     "sup_lost_ignored": (0, "I-c"),
     "orphans_left": (233, "I-n"),
     "reserve_dropped": (5, "I-k"),
+    "released_early": (142, "I-k"),
+    "reserve_dropped_behind": (298, "I-k"),
+    "finish_not_retried": (518, "I-c"),
     "cancel_unspawned": (310, "I-o"),
     "bucket_unchecked": (97, "I-j"),
     "hour_split": (11121, "I-j"),
@@ -68,6 +71,8 @@ _COVERED = (
     "compact Committed",
     "attempt ended by a drain",
     "late result of an open record",
+    "claim for the room of a finish under way",
+    "finish refused with a claim behind it",
 )
 
 

@@ -211,12 +211,12 @@ class NodeSim:
         self._spawn(
             addresses.supervisor("command"), lambda: SupervisorLink(self._port, "command"), parent
         )
-        for index in range(SLOTS):
+        for index in range(2 * SLOTS):
             self._spawn(addresses.slot(index), self._slot(index), parent)
         total = NodeCapacity(NODE, SLOTS, SLOTS, 0, 0, 0, 0, frozenset({"command"}))
         self._spawn(
             addresses.SCHEDULER,
-            lambda: Scheduler(state, self.peers, total=total, slots=SLOTS),
+            lambda: Scheduler(state, self.peers, total=total, slots=2 * SLOTS),
             parent,
         )
         self._spawn(

@@ -20,7 +20,7 @@ from actors.runtime import Context, Effects, LoopActor, Reply, SimHost, handles
 from actors.store.replica import Nudge, SubmitTxn, Subscribe
 from tests.unit.jobs.given import NODE, Given
 
-__all__ = ["GIB", "GpuNode", "card"]
+__all__ = ["GIB", "SLOTS", "GpuNode", "card"]
 
 GIB = 2**30
 SLOTS = 8
@@ -60,7 +60,7 @@ class GpuNode:
     def _scheduler(self) -> Scheduler:
         total = NodeCapacity(NODE, SLOTS, SLOTS, 8000, 8000, 8 * GIB, 8 * GIB, frozenset())
         self.scheduler = Scheduler(
-            self.given.state, Peers(NODE), total=total, slots=SLOTS, cards=self.cards.values
+            self.given.state, Peers(NODE), total=total, slots=2 * SLOTS, cards=self.cards.values
         )
         return self.scheduler
 
