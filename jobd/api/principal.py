@@ -84,9 +84,10 @@ async def authenticated(
     A browser session is renewed.
     """
     view = gateway.view
-    if may_be_new(view, authorization):
-        await gateway.strangers_barrier()
     principal = authenticate(view, authorization, clock())
+    if principal is None and may_be_new(view, authorization):
+        await gateway.strangers_barrier()
+        principal = authenticate(view, authorization, clock())
     if principal is not None and principal.session:
         await gateway.logins.renew(principal.session)
     return principal

@@ -253,7 +253,7 @@ async def _matched(route: Route, call: Call[Any, Any]) -> Answer:
 
     An object has one revision at a time, and a refusal has changed nothing.
     """
-    if not route.conditional:
+    if not route.conditional or "If-Match" not in call.headers:
         return await route.handler(call)
     *others, last = revisions_to_match(call.headers.get("If-Match"))
     for revision in others:

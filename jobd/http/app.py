@@ -78,10 +78,6 @@ def route_table() -> list[tuple[str, Route]]:
     return root + [(PREFIX + route.path, route) for route in (*ROUTES, _OPENAPI)]
 
 
-def _nowhere(_: Span) -> None:
-    """Spans are not wanted."""
-
-
 def build_app(
     gateway: Gateway,
     *,
@@ -89,7 +85,7 @@ def build_app(
     auth_enabled: bool = True,
     allowed_hosts: tuple[str, ...] = (),
     trusted_proxies: Networks = (),
-    record: Callable[[Span], None] = _nowhere,
+    record: Callable[[Span], None] | None = None,
     export: Path = STATIC,
 ) -> web.Application:
     """Return the facade over a node; `allowed_hosts` are further names that it answers to.
@@ -103,7 +99,7 @@ def build_app(
         client_max_size=limits.BODY_BYTES,
         middlewares=[
             traced(record),
-            name_callers(trusted_proxies),
+            *([name_callers(trusted_proxies)] if trusted_proxies else []),
             problems,
             _host_guard(allowed_hosts, guard.refuse),
             pages(export),

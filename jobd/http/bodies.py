@@ -52,8 +52,9 @@ class Bodies:
         size_bytes = 0
         if request.headers.get("Expect", "").lower() == "100-continue":
             await request.writer.write(_CONTINUE)
+        is_here = request.content.is_eof()  # most come with their head, and need no timer
         try:
-            async with asyncio.timeout(limits.BODY_TIMEOUT_S):
+            async with asyncio.timeout(None if is_here else limits.BODY_TIMEOUT_S):
                 async for piece in request.content.iter_any():
                     size_bytes += len(piece)
                     _check_size(size_bytes, route)

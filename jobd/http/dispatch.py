@@ -86,8 +86,8 @@ async def _respond(
     body, suffix = encode_value(reply), ""
     if route.produces == JSON and body:
         headers["Vary"] = "Accept-Encoding"
-        coding = choose_coding(request.headers.get("Accept-Encoding", ""))
-        if coding and len(body) >= COMPRESSED_FROM_BYTES and not route.confidential:
+        is_worth_it = len(body) >= COMPRESSED_FROM_BYTES and not route.confidential
+        if is_worth_it and (coding := choose_coding(request.headers.get("Accept-Encoding", ""))):
             body, suffix = await compress(body, coding), f"-{coding}"
             headers["Content-Encoding"] = coding
     if reply.etag is not None:

@@ -13,7 +13,6 @@ from __future__ import annotations
 
 import logging
 import re
-import secrets
 import time
 from collections.abc import Callable, Mapping
 from typing import Any, Final
@@ -36,6 +35,7 @@ from jobd.http.connections import note_arrival
 from jobd.http.dispatch import REQUEST_ID, origin_of, respond_problem
 from jobd.http.rates import Rates
 from jobd.http.refusals import REFUSED
+from jobd.http.tracing import random_hex
 
 __all__ = [
     "SAFE",
@@ -95,7 +95,7 @@ async def add_security_headers(request: web.Request, response: web.StreamRespons
 async def problems(request: web.Request, handler: Handler) -> web.StreamResponse:
     """Give the request its id, and turn every error into a problem (G1)."""
     asked = request.headers.get("X-Request-ID", "")
-    request_id = asked if _REQUEST_ID.fullmatch(asked) else secrets.token_hex(8)
+    request_id = asked if _REQUEST_ID.fullmatch(asked) else random_hex(8)
     request[REQUEST_ID] = request_id
     request[_NOTE_ANSWER] = note_arrival(request)
     try:

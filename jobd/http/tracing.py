@@ -6,7 +6,7 @@ Whatever the request leads to is done under it: the job that it submits, the nod
 from __future__ import annotations
 
 import logging
-import secrets
+import random
 import time
 from collections.abc import Callable
 from typing import Final
@@ -18,13 +18,13 @@ from actors.model.trace import SpanContext
 from actors.runtime.trace import CURRENT
 from jobd.span import Span
 
-__all__ = ["traced"]
+__all__ = ["random_hex", "traced"]
 
 _log: Final = logging.getLogger("jobd.http")
 _SERVER_ERROR: Final = 500
 
 
-def traced(record: Callable[[Span], None]) -> Middleware:
+def traced(record: Callable[[Span], None] | None) -> Middleware:
     """Return the middleware; `record` takes the span of every request whose trace is sampled."""
 
     @web.middleware
@@ -39,7 +39,7 @@ def traced(record: Callable[[Span], None]) -> Middleware:
             return response
         finally:
             _log.debug("%s %s: %s", request.method, request.path, status or "broken off")
-            if context.is_sampled:
+            if record is not None and context.is_sampled:
                 parent_id = parent.span_id if parent is not None else ""
                 record(_span(request, context, parent_id, began_ns, status))
             CURRENT.reset(before)
@@ -56,8 +56,13 @@ def _parent_of(request: web.Request) -> SpanContext | None:
 
 def _child(parent: SpanContext | None) -> SpanContext:
     if parent is None:
-        return SpanContext(secrets.token_hex(16), secrets.token_hex(8))
-    return parent._replace(span_id=secrets.token_hex(8))
+        return SpanContext(random_hex(16), random_hex(8))
+    return parent._replace(span_id=random_hex(8))
+
+
+def random_hex(size_bytes: int) -> str:
+    """Return an id that is no secret, without a system call."""
+    return random.randbytes(size_bytes).hex()  # noqa: S311
 
 
 def _span(

@@ -266,7 +266,7 @@ async def _serve_http(config: Config, node: Node) -> tuple[Any, str]:
         auth_enabled=config.auth.enabled,
         allowed_hosts=config.http.allowed_hosts,
         trusted_proxies=parse_networks(config.http.trusted_proxies),
-        record=node.spans.record,
+        record=node.spans.recorder,
     )
     node.metrics.registry.register(RefusalMetrics())
     runner, actual = await _bind(app, host, port, "--http")

@@ -25,7 +25,7 @@ _ENDS: Final = ("retrying", "completed", "failed", "cancelled", "expired")
 class JobTraces:
     """Looks at every event once it is committed; `record` takes the spans that it ends."""
 
-    def __init__(self, state: State, record: Callable[[Span], None]) -> None:
+    def __init__(self, state: State, record: Callable[[Span], None] | None) -> None:
         self._state = state
         self._record = record
 
@@ -36,7 +36,7 @@ class JobTraces:
             _log.debug("%s %s %s", event.type, event.subject, event.data)
             CURRENT.reset(before)
         _, _, word = event.type.rpartition(":")
-        if word in _ENDS and event.type.startswith(("jobd:job:", "jobd:task:")):
+        if self._record and word in _ENDS and event.type.startswith(("jobd:job:", "jobd:task:")):
             for span in self._spans(event):
                 if span.context.is_sampled:
                     self._record(span)

@@ -9,7 +9,7 @@ from __future__ import annotations
 import logging
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from queue import Empty, Full, Queue
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import urlsplit
@@ -49,10 +49,13 @@ class SpanExport(Collector):
         if exporter is not None:
             self._thread.start()
 
+    @property
+    def recorder(self) -> Callable[[Span], None] | None:
+        """What takes spans; None when there is nowhere to go, so that none need be made."""
+        return self.record if self._exporter is not None else None
+
     def record(self, span: Span) -> None:
         """Queue a span; never waits."""
-        if self._exporter is None:
-            return
         try:
             self._queue.put_nowait(span)
         except Full:

@@ -57,20 +57,24 @@ def read_document(
 
 
 def _read(reading: Reading, filename: str) -> Document:
-    from actors.core.spec.yaml_text import read_yaml  # it loads a parser
-
     if filename.endswith(".json"):
         return _document(read_json, reading)
     if not _JSON_OPENING.match(reading.text):
-        return _document(read_yaml, reading)
+        return _document(_read_yaml, reading)
     try:
         return _document(read_json, reading)
     except UnreadableError as json_error:
         flow = Reading(reading.text, reading.as_written, reading.depth)
         try:
-            return _document(read_yaml, flow)
+            return _document(_read_yaml, flow)
         except UnreadableError:
             raise json_error from None
+
+
+def _read_yaml(reading: Reading) -> Any:
+    from actors.core.spec.yaml_text import read_yaml  # it loads a parser
+
+    return read_yaml(reading)
 
 
 def _document(read: Callable[[Reading], Any], reading: Reading) -> Document:

@@ -151,7 +151,7 @@ class Node:
         )
         self.metrics = NodeMetrics(self.state)
         self.metrics.registry.register(self.spans)
-        self._traces = JobTraces(self.state, self.spans.record)
+        self._traces = JobTraces(self.state, self.spans.recorder)
         self._vault = Vault(self.state, directory.node_id, lambda: open_seal_box(directory.path))
         self._readying = self.host.beside(ready_secrets(self._vault, self.state))
         self._audit_log = AuditSegments.open(directory.path / "audit")
