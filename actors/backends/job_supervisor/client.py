@@ -72,6 +72,7 @@ class SupervisorClient(asyncio.Protocol):
         self._welcome: asyncio.Future[Welcome] | None = None
         self._idle: asyncio.Future[bool] | None = None
         self._listed: list[Held] = []
+        self._unsent = bytearray()
 
     async def connect(self) -> Welcome:
         """Connect, starting a supervisor when none serves the data directory.
@@ -137,12 +138,21 @@ class SupervisorClient(asyncio.Protocol):
         transport = self._transport
         if transport is None or transport.is_closing():
             raise Unavailable("the job supervisor is not connected")
-        if transport.get_write_buffer_size() > _BACKLOG_BYTES:
+        if transport.get_write_buffer_size() + len(self._unsent) > _BACKLOG_BYTES:
             raise Busy("the job supervisor does not read")
-        transport.write(encode_frame(frame))
+        if not self._unsent:
+            asyncio.get_running_loop().call_soon(self._write)
+        self._unsent += encode_frame(frame)
+
+    def _write(self) -> None:
+        """Write the frames of one turn of the loop together: they wake the supervisor once."""
+        frames, self._unsent = self._unsent, bytearray()
+        if frames and self._transport is not None and not self._transport.is_closing():
+            self._transport.write(frames)
 
     async def close(self) -> None:
         """Disconnect; the jobs go on."""
+        self._write()
         transport, self._transport = self._transport, None
         if transport is not None:
             transport.close()
