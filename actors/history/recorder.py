@@ -124,6 +124,7 @@ class History(StoreActor):
         self._samples: deque[NodeSample] = deque(maxlen=_SAMPLES_KEPT)
         self._ended: deque[tuple[int, str]] = deque()  # (revision, key), not in history yet
         self._scanned = 0  # what ended up to this revision, the last rescan has found
+        self._dropped = 0  # what ended below this revision has been taken out of `_ended`
         self._stored: Position | None = None  # None: to be asked
         self._batch: Batch | None = None
         self._busy = False  # an answer of the bus or of the port is under way
@@ -159,7 +160,7 @@ class History(StoreActor):
 
     def rescan(self) -> Effects:
         """Find all that has ended; what history has already is passed over once it says so."""
-        self._scanned = self.view.revision
+        self._scanned, self._dropped = self.view.revision, 0
         found = chain.from_iterable(map(self.view.scan, _KINDS))
         self._ended = deque(
             sorted((entry.revision, key) for key, entry in found if _is_over(entry))
@@ -180,6 +181,7 @@ class History(StoreActor):
         return None
 
     def _drop(self, stored: Position) -> None:
+        self._dropped = stored.revision
         while self._ended and self._ended[0][0] < stored.revision:
             self._ended.popleft()
 
@@ -320,13 +322,13 @@ class History(StoreActor):
     def stored(self, message: Stored, context: Context) -> Iterator[Effect]:
         """Continue from the position of the history."""
         batch, self._batch = self._batch, None
-        before, self._stored = self._stored, message.position
+        self._stored = message.position
         self._busy = self._is_down = False
         if batch is not None and message.position == batch.position:
             self.rows += len(batch.items)
             for _ in range(min(self._sent, len(self._samples))):
                 self._samples.popleft()
-        elif before is None or message.position < before:
+        elif message.position.revision < self._dropped:
             yield from self.rescan() or ()  # it has less than it had: a new file
         self._drop(message.position)
         yield from self._tell_home(message.position.revision, again=batch is None)

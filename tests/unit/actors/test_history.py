@@ -78,6 +78,19 @@ def test_a_history_that_begins_anew_gets_what_the_store_still_has(
     assert [sim.machine.history.has["job", job_id] for job_id in jobs] == [1, 1, 1, 1]
 
 
+def test_the_jobs_are_not_read_again_when_the_history_says_how_far_it_is(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """With 100,000 of them that holds up the node for a second, just after its start."""
+    sim = started(3)
+    monkeypatch.setattr(sim_history, "_DEATHS", 0.0)
+    history, rescans = sim.node.actor(addresses.HISTORY), list[str]()
+    monkeypatch.setattr(history, "rescan", lambda: rescans.append("all jobs"))
+    (job_id,) = run_jobs(sim, 1)
+    assert sim.run_until(lambda: sim.machine.history.has["job", job_id] == 1, 5.0)
+    assert rescans == []
+
+
 def test_a_home_that_restarts_is_told_how_far_history_is(monkeypatch: pytest.MonkeyPatch) -> None:
     sim = started(3)
     monkeypatch.setattr(sim_history, "_DEATHS", 0.0)
