@@ -1,8 +1,9 @@
 """Command jobs on one node, beside the machine's floor and beside RQ and Celery.
 
 Run: scripts/bench jobs [PART...] [--rounds N]; parts: latency throughput peers queued.
-Everything runs `true`. Rounds of what is compared alternate, and each figure is the median of its
-rounds: trust the ratios of one run. CPU is that of every process but the submitters.
+Everything runs `true`, but for one contender that prints a line. Rounds of what is compared
+alternate, and each figure is the median of its rounds: trust the ratios of one run. CPU is that of
+every process but the submitters.
 """
 
 from __future__ import annotations
@@ -29,6 +30,7 @@ from tests.integration.node_process import NodeProcess, running
 
 TRUE = {"name": "bench", "type": "command", "cmd": "/usr/bin/true"}
 LIMITED = {**TRUE, "limits": {"nofile": 1024}}
+PRINTING = {**TRUE, "cmd": "/usr/bin/echo", "args": ["a line"]}
 PARTS = ("latency", "throughput", "peers", "queued")
 SUBMITTERS = 16
 _MANY_SLOTS = 8
@@ -36,6 +38,8 @@ _BARE = "bare posix_spawn + wait"
 _NODE = "JobD, slots = cores"
 _WIDE = f"JobD, {_MANY_SLOTS} slots"
 _LIMITED = f"JobD, {_MANY_SLOTS} slots, with rlimits"
+_PRINTING = f"JobD, {_MANY_SLOTS} slots, each prints a line"
+_CELERY = "celery, redis always"
 Measured = tuple[float, float]  # (jobs per second, CPU seconds per job)
 Round = Callable[[], Measured]
 
@@ -118,6 +122,7 @@ def throughput(
             node = stack.enter_context(running(directory / "node"))
             contenders[_NODE] = _warm(node, TRUE, 800)
             contenders[_LIMITED] = _warm(wide, LIMITED, 400)
+            contenders[_PRINTING] = _warm(wide, PRINTING, 400)
         if with_peers:
             for name, peer in stack.enter_context(peers(directory, _MANY_SLOTS)).items():
                 count = 160 if peer.name == "rq" else 800
@@ -134,6 +139,8 @@ def _report(report: Report, found: dict[str, Measured]) -> None:
     goals = {_NODE: 200, _WIDE: 200}
     for name, (rate, _) in found.items():
         report.add(f"{name}: sustained", rate, "jobs/s", at_least=goals.get(name))
+    if _CELERY in found:
+        report.add(f"{_WIDE} / {_CELERY}", found[_WIDE][0] / found[_CELERY][0], "x", at_least=1.5)
     _, bare_s = found[_BARE]
     report.add(f"{_BARE}: CPU of a job", bare_s * 1e3, "ms")
     cpu_goals = {_NODE: 3, _WIDE: 3, _LIMITED: 6}
