@@ -66,7 +66,8 @@ def is_about_to_rise(view: View, txn: Txn) -> bool:
 
     A cluster that has just formed is ready a moment before its leader raises the level.
     """
-    return _needed(txn) > level_of(view) and not _older(view, txn)
+    level = level_of(view)
+    return level < SCHEMA and level < _needed(txn) and not _older(view, txn)
 
 
 def _needed(txn: Txn) -> int:

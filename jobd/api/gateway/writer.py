@@ -103,6 +103,7 @@ class Writer:
             if catch_up.script and isinstance(txn, Txn):
                 txn = catch_up.script.guarded(txn)
             self._contact.check("the write was not submitted")
+            is_early = isinstance(txn, Txn) and is_about_to_rise(self._view, txn)
             try:
                 message = SubmitTxn(txn, grows=not frees) if isinstance(txn, Txn) else txn
                 asked = self._host.ask(addresses.REPLICA, message, trace=CURRENT.get())
@@ -115,8 +116,8 @@ class Writer:
                     job_id=job_id,
                     remedy=f"{again}, here or to another node",
                 ) from error
-            except errors.Conflict:  # of `not_yet`
-                if isinstance(txn, Txn) and await self._level_rises(txn):
+            except errors.Conflict:
+                if is_early and isinstance(txn, Txn) and await self._level_rises(txn):
                     continue
                 raise
             catch_up.is_done = True  # it was judged here, behind all that was acknowledged before
