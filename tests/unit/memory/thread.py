@@ -36,6 +36,15 @@ class NodeThread:
 
     def close(self) -> None:
         self.wait(self.node.host.shutdown())
+        self.wait(_cancel_other_tasks())
         self._loop.call_soon_threadsafe(self._loop.stop)
         self._thread.join()
         self._loop.close()
+
+
+async def _cancel_other_tasks() -> None:
+    """End what is left: a task that is collected later logs an error during another test."""
+    others = asyncio.all_tasks() - {asyncio.current_task()}
+    for task in others:
+        task.cancel()
+    await asyncio.gather(*others, return_exceptions=True)
