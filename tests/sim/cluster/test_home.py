@@ -129,9 +129,9 @@ def test_a_lost_nudge_costs_time_only(world: World, monkeypatch: pytest.MonkeyPa
 
 
 class _WithSchedules(_Cluster):
-    def boot(self) -> None:
+    def boot(self, *names: str) -> None:
         self.machines["a"].schedules = True
-        super().boot()
+        super().boot(*names)
 
 
 @pytest.mark.parametrize("home", [addresses.RUNS, addresses.SCHEDULES, addresses.BROADCASTS])
