@@ -154,7 +154,7 @@ class Consumers(StoreActor):
         return self.decide()
 
     def landed(self, entity: str) -> None:
-        """Go on from what the transaction has written."""
+        """Continue from what the transaction has written."""
         self._due.set(entity, 0)
 
     def decided(self, entity: str, result: Result) -> Effects:
@@ -271,7 +271,7 @@ class Consumers(StoreActor):
 
     @handles(Answered)
     def answered(self, message: Answered, context: Context) -> Iterator[Effect]:
-        """Go on with what was read, copied or decided."""
+        """Continue with what was read, copied or decided."""
         tag = message.tag
         if not isinstance(tag, _Reading | _Copying):
             yield from super().answered(message, context)

@@ -26,8 +26,6 @@ from actors.runtime import Effect, Effects, Tell
 __all__ = ["JobHome"]
 
 _LINE: Final = 16  # how far a turn looks past jobs that wait for another key too
-# Batches that succeeded count as so much older: they are evicted sooner, and before other jobs.
-_BATCH_HEAD_START_MS: Final = (limits.TERMINAL_KEEP_S - limits.CONSUMER_KEEP_S) * 1000
 
 
 class JobHome(EvictingHome):
@@ -99,8 +97,7 @@ class JobHome(EvictingHome):
         if spec.noun.concurrency:
             self._line_up(job_id, record, spec.noun)
         if record.state in TERMINAL:
-            is_batch = spec.noun.batch is not None and record.state == "succeeded"
-            ended_ms = record.since_ms - (_BATCH_HEAD_START_MS if is_batch else 0)
+            ended_ms = job.kept_since_ms(record, spec.noun)
             self._retention.add(job_id, ended_ms, job.held_by(self.view, record))
             return
         if record.tasks > 1:

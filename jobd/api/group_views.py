@@ -7,7 +7,10 @@ from typing import TYPE_CHECKING, Literal
 
 import msgspec
 
+from actors.core.consumer.consumer import trigger_of
 from actors.core.topic.lag import total
+from actors.core.view import View
+from actors.model import keys
 from actors.model.topic import Group, Member
 from jobd.api.stamp import Stamp, stamp, stamp_or_none
 
@@ -31,7 +34,7 @@ class GroupView(msgspec.Struct, frozen=True):
     """A group. Its lag is null while a partition does not answer.
 
     `state` is `empty`, `rebalancing` or `stable` for clients, `idle`, `running` or `paused` (in
-    some partition) for jobs.
+    some partition, or its `trigger`) for jobs. Without a trigger, no job is started.
     `expired` counts the offsets that retention has removed ahead of its cursors, and `expired_at`
     is when that was last found.
     """
@@ -47,6 +50,7 @@ class GroupView(msgspec.Struct, frozen=True):
     expired: int
     expired_at: Stamp | None
     created_at: Stamp
+    trigger: str | None
 
 
 class MemberView(msgspec.Struct, frozen=True):
@@ -133,15 +137,17 @@ class Assignment(msgspec.Struct, frozen=True):
     topic_id: str
 
 
-def group_view(name: str, group: Group, standings: Sequence[Standing]) -> GroupView:
+def group_view(view: View, name: str, group: Group, standings: Sequence[Standing]) -> GroupView:
     """Return a group as a list shows it; `standings` are by partition."""
     lags = [each.lag for each in standings if each.lag is not None]
     lag = total(lags) if len(lags) == len(standings) else None
+    trigger = trigger_of(view, group.topic, name) if group.kind == "jobs" else ""
+    entry = view.get(keys.trigger(trigger)) if trigger else None
     return GroupView(
         name=name,
         topic=group.topic,
         kind=group.kind,
-        state=_state(group, standings),
+        state="paused" if entry is not None and entry.noun.paused else _state(group, standings),
         generation=group.generation,
         member_count=len(group.members),
         lag_records=lag.records if lag else None,
@@ -149,14 +155,15 @@ def group_view(name: str, group: Group, standings: Sequence[Standing]) -> GroupV
         expired=sum(map(_expired, standings)),
         expired_at=stamp_or_none(group.expired_ms),
         created_at=stamp(group.created_ms),
+        trigger=trigger or None,
     )
 
 
-def group_detail(name: str, group: Group, standings: Sequence[Standing]) -> GroupDetail:
+def group_detail(view: View, name: str, group: Group, standings: Sequence[Standing]) -> GroupDetail:
     """Return a group with all that is known of it."""
     owners = {number: member.id for member in group.members for number, _ in member.owns}
     return GroupDetail(
-        **msgspec.structs.asdict(group_view(name, group, standings)),
+        **msgspec.structs.asdict(group_view(view, name, group, standings)),
         members=[_member(member) for member in group.members],
         partitions=[_cursor(n, each, owners.get(n)) for n, each in enumerate(standings)],
     )

@@ -10,9 +10,9 @@ from msgspec import Meta
 
 from actors import limits
 from actors.core.spec.problems import Problems, TooManyProblemsError
+from actors.core.spec.stream import START
 from actors.core.topic.groups import find_group
 from actors.core.topic.members import MEMBER_ID, find_member
-from actors.core.topic.start import START
 from actors.core.topic.topics import find_topic
 from actors.errors import InvalidInput, NotFound
 from actors.model import keys
@@ -97,7 +97,7 @@ async def list_groups(call: Call[ListQuery, None]) -> Reply:
     page, cursor = page_of(call, keys.group(topic.id, ""), lambda name, entry: (name, entry.noun))
     standings = await call.gateway.groups.standings(topic, [name for name, _ in page])
     items = [
-        group_view(name, group, [each[name] for each in standings])
+        group_view(call.gateway.view, name, group, [each[name] for each in standings])
         for name, group in page
         if all(name in each for each in standings)
     ]
@@ -110,7 +110,7 @@ async def get_group(call: Call[ReadQuery, None]) -> Reply:
     standings = await call.gateway.groups.standings(topic, [name])
     if not all(standings):
         raise NotFound(f"the group {name} has just been deleted")
-    return Reply(group_detail(name, group, [each[name] for each in standings]))
+    return Reply(group_detail(call.gateway.view, name, group, [each[name] for each in standings]))
 
 
 async def put_group(call: Call[ChangeQuery, GroupReset]) -> Reply:

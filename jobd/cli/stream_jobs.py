@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+import os
 from typing import Final
-from urllib.parse import quote
 
 import click
 
 from jobd.cli.client import path_of
 from jobd.cli.complete import TOPIC
+from jobd.cli.failure import USAGE, Failure
 from jobd.cli.output import note
 from jobd.cli.session import Session, pass_session
+from jobd.cli.stream_groups import group_path
 
 __all__ = ["COMMANDS"]
 
@@ -25,8 +27,7 @@ def redrive(session: Session, topic: str, group: str) -> None:
     Each dead letter is redriven once, and no other group sees it. What fails again is a new dead
     letter.
     """
-    path = f"{path_of('stream', topic)}/groups/{quote(group, safe='')}/redrive"
-    answer = session.client.request("POST", path).json
+    answer = session.client.request("POST", f"{group_path(topic, group)}/redrive").json
     count = answer["records"]
     note(f"{count} record{'' if count == 1 else 's'} of {answer['dead_letters']} to process")
 
@@ -37,21 +38,21 @@ def redrive(session: Session, topic: str, group: str) -> None:
     type=click.IntRange(0),
     help="Of the last record that is processed.  [default: the last of the batch]",
 )
-@click.option(
-    "--batch-token",
-    envvar="JOBD_STREAM_TOKEN",
-    required=True,
-    metavar="JOB:ATTEMPT",
-    help="The attempt that commits.  [default: $JOBD_STREAM_TOKEN]",
-)
 @pass_session
-def commit(session: Session, offset: int | None, batch_token: str) -> None:
+def commit(session: Session, offset: int | None) -> None:
     """Commit records from within the job that has them.
 
     They don't come again if the job fails. A job that succeeds needs no commit.
     """
-    path = f"{path_of('job', batch_token.partition(':')[0])}/commit"
-    session.client.request("POST", path, body={"token": batch_token, "offset": offset})
+    token = os.environ.get("JOBD_STREAM_TOKEN")
+    if not token:
+        raise Failure(
+            "JOBD_STREAM_TOKEN is not set: only a job of a stream trigger has records to commit",
+            remedy="`jobctl stream reset` and `skip` move a group from outside.",
+            exit_code=USAGE,
+        )
+    path = f"{path_of('job', token.partition(':')[0])}/commit"
+    session.client.request("POST", path, body={"token": token, "offset": offset})
 
 
 COMMANDS: Final = (commit, redrive)

@@ -46,7 +46,7 @@ class Known(NamedTuple):
     """What the deciding node knows beside the store.
 
     `copied` is the offset of a record that is among the dead letters now, `missing` that of one
-    which could not be copied since it is gone; the window is read anew then. `obstacle` is what
+    which could not be copied since it is gone; the window is read again then. `obstacle` is what
     only a person can remove.
     """
 
@@ -213,7 +213,7 @@ class _Draft:
         return records, self.window.next >= span.end
 
     def _behind(self, record: Seen) -> Cause | None:
-        """Return the chain that a record continues; an allowed loop and a redrive begin anew."""
+        """Return the chain that a record continues; an allowed loop and a redrive have none."""
         is_new = self._consumer.topic.allow_loops or self._consumer.is_redrive
         return None if is_new else record.cause
 

@@ -10,7 +10,7 @@ from actors.core.job.accept import KeyUse, accept, first_due_ms, first_state, re
 from actors.core.job.cancel import cancel
 from actors.core.job.claim import Claimant, Wait, claim, frees_room_early
 from actors.core.job.due import due, due_at
-from actors.core.job.evict import Retention, evict, held_by
+from actors.core.job.evict import Retention, evict, held_by, kept_since_ms
 from actors.core.job.finish import (
     Ending,
     after_attempt,
@@ -68,6 +68,7 @@ __all__ = [
     "frees_room_early",
     "held_by",
     "job_span",
+    "kept_since_ms",
     "lose",
     "loss_due_at",
     "lost_by_own_node",

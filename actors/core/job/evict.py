@@ -26,8 +26,9 @@ from actors.core.store.txn import Txn
 from actors.core.view import View
 from actors.model import keys
 from actors.model.job import TERMINAL, Job
+from actors.model.spec import JobSpec
 
-__all__ = ["Retention", "evict", "held_by", "release_content"]
+__all__ = ["Retention", "evict", "held_by", "kept_since_ms", "release_content"]
 
 
 def evict(view: View, job_ids: Iterable[str], *, now_ms: int) -> Txn | None:
@@ -51,6 +52,13 @@ def held_by(view: View, job: Job) -> str:
     """Return the key of the run or broadcast that keeps a job, "" for none (E4)."""
     key = part_of(job)
     return key if key and view.get(key) is not None else ""
+
+
+def kept_since_ms(job: Job, spec: JobSpec) -> int:
+    """Return when a job counts as ended: a batch that succeeded goes sooner, and before others."""
+    if spec.batch is None or job.state != "succeeded":
+        return job.since_ms
+    return job.since_ms - (limits.TERMINAL_KEEP_S - limits.CONSUMER_KEEP_S) * 1000
 
 
 def _parts_of(view: View, job_id: str, going: Container[str]) -> Iterator[Change]:

@@ -44,7 +44,7 @@ def _read(value: Any, path: Path, problems: Problems) -> Trigger | None:
         problems.add((*path, others[0]), f"{given[0]} stands alone; a job has one trigger")
     if len(once) > 1:
         problems.add(path, "at and delay stand together; give one of them")
-    if not recurring:
+    if not recurring or given:
         return Trigger(**once, **sources)
     for key in _ONCE:
         if value.get(key) is not None:

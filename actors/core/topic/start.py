@@ -8,12 +8,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from actors.core.spec.stream import START
 from actors.core.topic.requests import Describe, Described, Located, OffsetAt
 from actors.errors import InvalidInput
 from actors.model.topic import Start, Topic
 
-__all__ = ["START", "check_partition", "check_start", "offsets_of", "questions"]
+__all__ = ["check_partition", "check_start", "offsets_of", "questions"]
 
 
 def check_partition(topic: Topic, number: int) -> None:

@@ -2,23 +2,17 @@
 
 from __future__ import annotations
 
-import asyncio
-from collections.abc import Mapping
-from typing import Any
-
-from actors import addresses
 from actors.core.consumer.commit import commit
 from actors.core.consumer.dead_letters import redrive, redriven_source
 from actors.core.consumer.definition import Starts, check_group, set_paused
 from actors.core.store.txn import Txn
-from actors.core.topic.requests import Describe, Request
-from actors.core.topic.start import check_start, offsets_of, questions
-from actors.core.view import View
+from actors.core.topic.requests import Describe
 from actors.model import keys
 from actors.model.topic import Topic
 from actors.model.trigger import StreamSource
-from actors.runtime import Clock, LoopHost
-from jobd.api.gateway.writer import Writer
+from jobd.api.gateway.groups import Groups
+from jobd.api.gateway.repeats import Repeats
+from jobd.api.gateway.topics import Topics
 
 __all__ = ["Consumers"]
 
@@ -26,11 +20,12 @@ __all__ = ["Consumers"]
 class Consumers:
     """The groups of stream triggers."""
 
-    def __init__(self, host: LoopHost, view: View, writer: Writer, *, clock: Clock) -> None:
-        self._host = host
-        self._view = view
-        self._writer = writer
-        self._clock = clock
+    def __init__(self, repeats: Repeats, topics: Topics, groups: Groups) -> None:
+        self._view = repeats.state
+        self._writer = repeats.writer
+        self._clock = repeats.clock
+        self._topics = topics
+        self._groups = groups
 
     async def starts(self, source: StreamSource | None) -> Starts | None:
         """Return where a source's group starts; None if it is there already, or its topic is not.
@@ -42,9 +37,7 @@ class Consumers:
         entry = self._view.get(keys.topic(source.topic))
         if entry is None:
             return None
-        check_start(entry.noun, source.start_from)
-        answers = await self._ask(questions(entry.noun, source.start_from))
-        return Starts(entry.noun, offsets_of(source.start_from, answers))
+        return Starts(entry.noun, await self._groups.resolve(entry.noun, source.start_from))
 
     async def set_paused(self, name: str, *, paused: bool) -> int:
         """Pause or resume a stream trigger. Raises NotFound, Conflict."""
@@ -75,19 +68,14 @@ class Consumers:
         if entry is None:
             return source.dead_letters, 0
         topic: Topic = entry.noun
-        asked = {}
+        bounds = {}
         for number in range(topic.partitions):
             cursor = self._view.get(keys.cursor(topic.partition_id(number), group))
             offset = cursor.noun.offset if cursor is not None else 0
-            asked[number] = Describe(topic.partition_id(number), (offset,))
-        bounds = await self._ask(asked)
+            bounds[number] = await self._topics.ask(Describe(topic.partition_id(number), (offset,)))
 
         def decide() -> Txn | None:
             return redrive(self._view, source, topic, bounds, self._clock.now_ms())
 
         await self._writer.write(decide)
         return source.dead_letters, sum([each.lags[0].records for each in bounds.values()])
-
-    async def _ask(self, requests: Mapping[int, Request]) -> dict[int, Any]:
-        asked = [self._host.ask(addresses.TOPIC_ROUTER, each) for each in requests.values()]
-        return dict(zip(requests, await asyncio.gather(*asked), strict=True))

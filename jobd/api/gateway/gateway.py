@@ -92,7 +92,9 @@ class Gateway:
         self.past = NodeHistory(host, history, self._others)
         self.cluster = Cluster(repeats, peers, contact, self._others, own)
         self.schedules = Schedules(repeats, secrets.check)
-        self.consumers = Consumers(host, state, writer, clock=clock)
+        self.topics = Topics(repeats, host, peers, contact)
+        self.groups = Groups(repeats, host, self.topics, contact, reads.wait, peers.node)
+        self.consumers = Consumers(repeats, self.topics, self.groups)
         self.hooks = Hooks(repeats, secrets.check, self.consumers)
         self.registrations = Registrations(state, writer, self.consumers, clock=clock)
         self.webhooks = Webhooks(repeats, vault)
@@ -100,8 +102,6 @@ class Gateway:
         self.pipelines = Pipelines(repeats, reads.wait)
         self.logins = Logins(repeats)
         self.broadcasts = Broadcasts(repeats, reads, secrets.check, peers, own.rooms)
-        self.topics = Topics(repeats, host, peers, contact)
-        self.groups = Groups(repeats, host, self.topics, contact, reads.wait, peers.node)
         self.barrier = writer.barrier
         self.strangers_barrier = StrangersBarrier(writer.barrier).wait
         self.submit_job = jobs.submit

@@ -80,7 +80,7 @@ class Groups:
         """Move a group's cursors to a start; make a group of clients there if there is none."""
         await self._writer.catch_up()
         topic = find_topic(self._view, topic_name)
-        offsets = await self._resolve(topic, start)
+        offsets = await self.resolve(topic, start)
         named = {n: offsets[n] for n, _ in start.offsets} or offsets
         moved = Moved(None, offsets)
 
@@ -151,7 +151,7 @@ class Groups:
         topic = find_topic(self._view, topic_name)
         key = keys.group(topic.id, name)
         if self._view.get(key) is None:
-            offsets = await self._resolve(topic, start)
+            offsets = await self.resolve(topic, start)
             await self._writer.write(
                 lambda: self._view.get(key) or self._create(topic_name, topic, name, offsets)
             )
@@ -248,7 +248,8 @@ class Groups:
     def _offsets(self, found: Found, numbers: Iterable[int]) -> dict[int, int]:
         return {number: found.cursor(self._view, number).noun.offset for number in numbers}
 
-    async def _resolve(self, topic: Topic, start: Start) -> dict[int, int]:
+    async def resolve(self, topic: Topic, start: Start) -> dict[int, int]:
+        """Return the offset of a start in each partition. Raises InvalidInput, Unavailable."""
         check_start(topic, start)
         return offsets_of(start, await self._ask(questions(topic, start)))
 

@@ -13,6 +13,7 @@ from typing import Any
 import pytest
 
 from actors import limits
+from tests.integration.doors.conftest import Jobctl
 from tests.integration.node_process import NodeProcess, Refused, running, until
 from tests.integration.scripts.test_calls import output
 from tests.integration.scripts.test_register import fires, outputs
@@ -195,9 +196,12 @@ def test_a_bad_record_is_skipped_or_pauses_its_partition(node: NodeProcess) -> N
     why = node.call("GET", "/triggers/pauses")["stream"]["paused_partitions"]["skips/0"]
     assert why.startswith("the record at offset 1 has failed: Error: it is bad")
     assert processed(node, "pauses", 1) == [0]
+    node.call("POST", "/streams/skips/groups/pauses/skip", {"partition": 0})
+    produce(node, "skips", "bad")
+    events(node, "paused", "skips", 2)
     node.call("PUT", "/kv/fixed/pauses", True)
     node.call("POST", "/triggers/pauses/resume")
-    assert processed(node, "pauses", 3) == [0, "bad", 2]
+    assert processed(node, "pauses", 3) == [0, 2, "bad"]
 
 
 def test_a_paused_trigger_starts_nothing(node: NodeProcess) -> None:
@@ -209,6 +213,8 @@ def test_a_paused_trigger_starts_nothing(node: NodeProcess) -> None:
     produce(node, "held", 1)
     processed(node, "free", 1)
     assert jobs(node, "held") == []
+    group = node.call("GET", "/streams/held/groups/held")
+    assert (group["state"], group["trigger"], group["lag_records"]) == ("paused", "held", 1)
     node.call("POST", "/triggers/held/resume")
     assert processed(node, "held", 1) == [1]
 
@@ -245,6 +251,16 @@ def test_a_cancelled_batch_has_failed(node: NodeProcess) -> None:
     (job,) = until(lambda: jobs(node, "cancelled", "running"))
     node.call("POST", f"/jobs/{job['id']}/cancel", {})
     assert events(node, "dead_lettered", "cancelled")[0]["reason"] == "cancelled"
+
+
+def test_a_reset_cancels_the_job_under_way(node: NodeProcess) -> None:
+    produce(node, "reset", 0, 1)
+    consume(node, "reset", {}, shell="sleep 600")
+    (job,) = until(lambda: jobs(node, "reset", "running"))
+    consume(node, "reset", {}, code=FAILS_ON_BAD)
+    node.call("PUT", "/streams/reset/groups/reset", {"start_from": {"0": 1}})
+    assert node.ended(job["id"])["state"] == "cancelled"
+    assert processed(node, "reset", 1) == [1]
 
 
 def test_more_at_a_time_until_the_topic_is_deleted(node: NodeProcess) -> None:
@@ -319,3 +335,14 @@ def test_a_group_has_one_trigger(node: NodeProcess) -> None:
     node.call("DELETE", "/triggers/two")
     consume(node, "three", {"topic": "one", "group": "shared"}, cmd="true")
     assert "no trigger reads" in refusal(node, "POST", "/streams/one/groups/none/redrive")
+    produce(node, "one")
+    node.call("PUT", "/streams/one/groups/outside", {"start_from": "latest"})
+    with pytest.raises(Refused, match="group of clients"):
+        consume(node, "four", {"topic": "one", "group": "outside"}, cmd="true")
+
+
+def test_the_same_file_again_changes_nothing(node: NodeProcess, tmp_path: Path) -> None:
+    file, jobctl = tmp_path / "job.yaml", Jobctl(node.data)
+    file.write_text("{name: file, type: command, cmd: x, trigger: {stream: {topic: t}}}")
+    assert b"created" in jobctl("apply", "-f", str(file)).out
+    assert b"unchanged" in jobctl("apply", "-f", str(file)).out

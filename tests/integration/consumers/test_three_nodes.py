@@ -18,14 +18,13 @@ def test_a_group_goes_on_without_the_owner_and_its_job(tmp_path: Path) -> None:
         first = three.nodes[0]
         produce(first, "orders", *range(12))
         owner_id = first.call("GET", "/streams/orders")["partitions"][0]["owner"]
-        name = first.call("GET", f"/nodes/{owner_id}")["name"]
-        owner, other, _ = sorted(three.nodes, key=lambda node: node.name != name)
-        for node in three.nodes:
-            if node is not owner:
-                owner.call("POST", f"/nodes/{node.name}/cordon")
+        ids = {node["name"]: node["id"] for node in first.call("GET", "/nodes")["items"]}
+        owner, other, third = sorted(three.nodes, key=lambda node: ids[node.name] != owner_id)
+        for node in (other, third):
+            owner.call("POST", f"/nodes/{ids[node.name]}/cordon")
         consume(owner, "orders", {"batch_size": 4}, shell=shell, retry={"max_attempts": 1})
         until(lambda: ledger.exists() and ledger.read_text().count("\n") == 4)
-        owner.call("POST", f"/nodes/{other.name}/uncordon")
+        owner.call("POST", f"/nodes/{ids[other.name]}/uncordon")
         owner.end()
         hang.unlink()
         until(lambda: len(jobs(other, "orders", "succeeded")) == 3)

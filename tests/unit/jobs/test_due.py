@@ -9,7 +9,9 @@ from actors.core import buckets, job, task_set
 from actors.core.due import DueIndex
 from actors.model import keys
 from actors.model.ids import make_id
-from actors.model.spec import Retry, Trigger
+from actors.model.job import Job, JobState
+from actors.model.spec import JobSpec, Retry, Trigger
+from actors.model.topic import Batch
 from tests.unit.jobs.given import NOW, Given
 
 
@@ -170,3 +172,18 @@ def test_retention_by_age_and_by_count() -> None:
     kept.discard("j0")
     kept.discard("j0")
     assert (len(kept), kept.next_ms()) == (4, 11_000)
+
+
+def test_batches_that_succeeded_are_evicted_first() -> None:
+    plain = JobSpec(name="j", type="command")
+    batch = JobSpec(name="j", type="command", batch=Batch("t", "g", "t-000", 0, 1, 1))
+    kept, now_ms = job.Retention(keep=2), 10**12
+    ends: list[tuple[str, JobState, JobSpec]] = [
+        ("plain", "succeeded", plain),
+        ("failed batch", "failed", batch),
+        ("batch", "succeeded", batch),
+    ]
+    for later_ms, (id_, state, spec) in enumerate(ends):
+        record = Job(state=state, since_ms=now_ms + later_ms, name="j", type="", submitted_ms=0)
+        kept.add(id_, job.kept_since_ms(record, spec))
+    assert kept.excess(now_ms + 3, 10) == ["batch"]
