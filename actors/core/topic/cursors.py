@@ -72,7 +72,8 @@ def move(
         key, entry = found.cursor_key(number), found.cursor(view, number)
         if reason == "skip":
             checks.append(at(key, entry.revision))
-        ops.append((key, encode(Cursor(offset, now_ms))))
+        fresh = Cursor(offset, now_ms, until=entry.noun.until, fires=entry.noun.fires)
+        ops.append((key, encode(fresh)))
         moves.append({"partition": number, "from": entry.noun.offset, "to": offset})
     told = found.event("group_reset", reason=reason, generation=group.generation, partitions=moves)
     return Txn(tuple(checks), tuple(ops), (told,), now_ms=now_ms)

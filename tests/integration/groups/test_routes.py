@@ -131,6 +131,34 @@ def test_a_group_is_deleted_only_without_members(topic: Topic, client: Client) -
     assert not list(client.groups.list(topic.name))
 
 
+def test_a_group_of_jobs_is_skipped_and_reset_but_not_joined(topic: Topic, client: Client) -> None:
+    """Its job hangs at the first record until that is skipped."""
+    stream = {"topic": topic.name, "group": "g", "batch_size": 1}
+    shell = """if grep -q '"offset":0,' "$JOBD_INPUT"; then sleep 60; fi"""
+    spec = {"name": topic.name, "type": "command", "shell": shell, "trigger": {"stream": stream}}
+    client.submit(spec)
+    with pytest.raises(Refused, match=r"409.*group of jobs"):
+        join(topic, "a")
+    with pytest.raises(Refused, match=r"409.*trigger"):
+        topic.call("DELETE")
+
+    def hanging() -> Any:
+        return until(lambda: topic.call("GET")["partitions"][0]["job"])
+
+    client.streams.produce(topic.name, [{"partition": 0, "data": n} for n in range(2)])
+    first = hanging()
+    assert topic.call("GET")["state"] == "running"
+    client.groups.skip(topic.name, "g", 0)
+    client.cancel(first)
+    until(lambda: topic.offsets() == [2, 0])
+    client.groups.reset(topic.name, "g", "earliest")
+    second = hanging()
+    assert second != first and topic.offsets() == [0, 0]
+    client.triggers.delete(topic.name)
+    topic.call("DELETE")
+    client.cancel(second)
+
+
 def test_what_is_wrong_is_refused(topic: Topic, node: NodeProcess) -> None:
     join(topic, "a")
     beyond = {"generation": 1, "offsets": [{"partition": 0, "offset": 1}]}
