@@ -25,7 +25,7 @@ from actors.core.topic.members import remove
 from actors.core.view import Change, View
 from actors.model import keys
 from actors.model.topic import Member
-from actors.runtime import After, Context, Effect, Effects, handles
+from actors.runtime import After, Context, Effect, Effects, Reply, ReplyTo, handles
 from actors.store.store_actor import StoreActor
 
 __all__ = ["Heard", "Leases"]
@@ -35,10 +35,14 @@ _AGAIN_MS: Final = 500  # after a removal that did not commit
 
 
 class Heard(msgspec.Struct, frozen=True):
-    """A member of the group with this key has sent a heartbeat to this node."""
+    """A member of the group with this key has sent a heartbeat to this node.
+
+    It is answered once the member has a newer generation, is removed or sends the next.
+    """
 
     key: str
     member: str
+    generation: int
 
 
 class _Tick(msgspec.Struct, frozen=True):
@@ -63,30 +67,52 @@ class Leases(StoreActor):
         self._homes = Homes(view, peers)
         self._leases: dict[str, dict[str, _Lease]] = {}  # by group and member: those watched here
         self._ends = DueIndex()  # of `<group's key>/<member>`
+        self._waiting: dict[str, dict[str, tuple[int, ReplyTo]]] = {}  # by group and member
 
     @handles(Heard)
-    def heard(self, message: Heard, context: Context) -> Effects:
-        """Renew a lease."""
-        lease = self._leases.get(message.key, {}).get(message.member)
+    def heard(self, message: Heard, context: Context) -> Iterator[Effect]:
+        """Renew a lease, and have the heartbeat wait for news."""
+        key, id_ = message.key, message.member
+        lease = self._leases.get(key, {}).get(id_)
         if lease is not None:
-            self._ends.set(f"{message.key}/{message.member}", self._now_ms() + lease.length_ms)
-        return None
+            self._ends.set(f"{key}/{id_}", self._now_ms() + lease.length_ms)
+        if context.reply is not None:
+            waiting = self._waiting.setdefault(key, {})
+            if id_ in waiting:
+                yield Reply(waiting[id_][1])
+            waiting[id_] = (message.generation, context.reply)
+            yield from self._tell_news(key)
 
-    def rescan(self) -> None:
+    def rescan(self) -> Iterator[Effect]:
         """Look at the members of all groups."""
-        for key in {*self._leases, *[key for key, e in self.view.scan("group/") if e.noun.members]}:
+        used = [key for key, entry in self.view.scan("group/") if entry.noun.members]
+        for key in sorted({*self._leases, *self._waiting, *used}):
             self._watch(key)
+            yield from self._tell_news(key)
 
-    def changed(self, change: Change) -> None:
+    def changed(self, change: Change) -> Iterator[Effect]:
         """Look at the members of a group that has changed; at all, when a session has."""
         if keys.kind(change.key) == "group":
             self._watch(change.key)
+            yield from self._tell_news(change.key)
         elif keys.kind(change.key) == "session":
-            self.rescan()
+            yield from self.rescan()
+
+    def _tell_news(self, key: str) -> Iterator[Effect]:
+        generations = {member.id: member.generation for member in self._members(key)}
+        for id_, (generation, reply) in self._waiting.pop(key, {}).items():
+            if id_ in generations and generations[id_] <= generation:
+                self._waiting.setdefault(key, {})[id_] = (generation, reply)
+            else:
+                yield Reply(reply)
+
+    def _members(self, key: str) -> tuple[Member, ...]:
+        entry = self.view.get(key)
+        return entry.noun.members if entry is not None else ()
 
     def _watch(self, key: str) -> None:
-        entry, before = self.view.get(key), dict(self._leases.pop(key, {}))
-        for member in entry.noun.members if entry is not None else ():
+        before = dict(self._leases.pop(key, {}))
+        for member in self._members(key):
             lease = self._lease_of(key, member)
             if lease is not None:
                 self._leases.setdefault(key, {})[member.id] = lease

@@ -48,7 +48,7 @@ class Wakeups(StoreActor):
     """One per node. It follows all commits only while somebody waits for any."""
 
     mailbox_limit = 100_000
-    follows: ClassVar = ("job", "task", "attempt", "output", "run", "step", "broadcast", "group")
+    follows: ClassVar = ("job", "task", "attempt", "output", "run", "step", "broadcast")
 
     def __init__(self, view: View) -> None:
         super().__init__(view)
@@ -89,10 +89,10 @@ class Wakeups(StoreActor):
             self._wake(subject)
 
     def changed(self, change: Change) -> Effects:
-        """Wake those that wait for the job, the run, the broadcast or the group of this key."""
+        """Wake those that wait for the job, the run or the broadcast of this key."""
         kind, _, rest = change.key.partition("/")
         if kind in self.follows:
-            self._wake(change.key if kind == "group" else rest.partition("/")[0])
+            self._wake(rest.partition("/")[0])
         if self._waiters and (parent := parent_of(self.view, change.key)):
             self._wake(keys.last(parent))
         return None

@@ -93,7 +93,7 @@ class Gateway:
         self.cluster = Cluster(repeats, peers, contact, self._others, own)
         self.schedules = Schedules(repeats, secrets.check)
         self.topics = Topics(repeats, host, peers, contact)
-        self.groups = Groups(repeats, host, self.topics, contact, reads.wait, peers.node)
+        self.groups = Groups(repeats, host, self.topics, contact, peers.node)
         self.consumers = Consumers(repeats, self.topics, self.groups)
         self.hooks = Hooks(repeats, secrets.check, self.consumers)
         self.registrations = Registrations(state, writer, self.consumers, clock=clock)

@@ -3,19 +3,21 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
-from typing import Any, NamedTuple
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from contextlib import suppress
+from typing import Any, Final, NamedTuple
 from weakref import WeakValueDictionary
 
 from actors import addresses
+from actors.core.consumer.consumer import trigger_of
 from actors.core.store.txn import Txn, absent, with_checks
 from actors.core.topic import cursors, members
 from actors.core.topic.groups import Found, create_group, delete_group, find_group, group_at
 from actors.core.topic.lag import cursors_of, describe, lags_of
-from actors.core.topic.requests import Describe, Described, Lag, Request
+from actors.core.topic.requests import Describe, Described, Fetch, Fetched, Lag, Request
 from actors.core.topic.start import check_partition, check_start, offsets_of, questions
 from actors.core.topic.topics import find_topic
-from actors.errors import Conflict, InvalidInput, NotFound
+from actors.errors import AskTimeout, Conflict, InvalidInput, NotFound
 from actors.homes.leases import Heard
 from actors.model import keys
 from actors.model.topic import Cursor, Member, Start, Topic
@@ -26,7 +28,7 @@ from jobd.api.gateway.topics import Topics
 
 __all__ = ["Groups", "Moved", "Standing"]
 
-Wait = Callable[[str, Callable[[], bool], float], Awaitable[None]]
+_BEYOND: Final = 2**62  # an offset above every end
 
 
 class Standing(NamedTuple):
@@ -48,20 +50,13 @@ class Groups:
     """The groups of all topics. Every method raises NotFound for a topic or group that is gone."""
 
     def __init__(
-        self,
-        repeats: Repeats,
-        host: LoopHost,
-        topics: Topics,
-        contact: Contact,
-        wait: Wait,
-        node: str,
+        self, repeats: Repeats, host: LoopHost, topics: Topics, contact: Contact, node: str
     ) -> None:
         self._host = host
         self._view = repeats.state
         self._writer = repeats.writer
         self._topics = topics
         self._contact = contact
-        self._wait = wait
         self._node = node
         self._turns: WeakValueDictionary[tuple[str, str], asyncio.Lock] = WeakValueDictionary()
 
@@ -103,7 +98,7 @@ class Groups:
         """Move a group's cursor in a partition over some offsets, at most to the end."""
         await self._writer.catch_up()
         topic = find_group(self._view, topic_name, name).topic
-        bounds = (await self._describe(topic, [number]))[number]
+        bounds = (await self._bounds(topic, [number]))[number]
         moved = Moved(None, {})
 
         def decide() -> Txn | None:
@@ -130,14 +125,15 @@ class Groups:
                     f"the group {name} has members, such as {found.group.members[0].id}",
                     remedy="stop its consumers first",
                 )
-            consumer = keys.consumer(topic_name, name)
-            if found.group.kind == "jobs" and (trigger := self._view.get(consumer)):
-                raise Conflict(
-                    f"{name} is the group of the trigger {trigger.noun}",
-                    remedy=f"delete that first: `jobctl trigger delete {trigger.noun}`",
-                )
             txn = delete_group(self._view, found.key, "deleted", self._now_ms())
-            return with_checks(txn, [absent(consumer)] if found.group.kind == "jobs" else [])
+            if found.group.kind == "clients":
+                return txn
+            if trigger := trigger_of(self._view, topic_name, name):
+                raise Conflict(
+                    f"{name} is the group of the trigger {trigger}",
+                    remedy=f"delete that first: `jobctl trigger delete {trigger}`",
+                )
+            return with_checks(txn, [absent(keys.consumer(topic_name, name))])
 
         await self._writer.write(decide, frees=True)
 
@@ -171,26 +167,24 @@ class Groups:
         off, so that the member turns to another.
         """
         found = find_group(self._view, topic_name, name)
-        self._host.tell(addresses.LEASES, Heard(found.key, id_))
-        self._contact.check("it can't keep a member's lease")
         if generation > found.group.generation:
             await self._writer.catch_up()
+            found = self._find_again(found.topic, name)
 
         def decide() -> Txn | None:
-            now = find_group(self._view, topic_name, name)
-            here = self._node, self._session()
+            now, here = self._find_again(found.topic, name), (self._node, self._session())
             return members.heartbeat(now, id_, generation, *here, self._now_ms())
 
-        def has_news() -> bool:
-            entry = self._view.get(found.key)
-            present = entry.noun.members if entry is not None else ()
-            return not any(each.id == id_ and each.generation <= generation for each in present)
-
-        if decide() is not None:
+        txn, heard = decide(), Heard(found.key, id_, generation)
+        wait_s = min(wait_s, members.find_member(found, id_).timeout_ms / 2000)
+        if txn or not wait_s or self._contact.is_cut_off:
+            self._host.tell(addresses.LEASES, heard)
+        self._contact.check("it can't keep a member's lease")
+        if txn:
             await self._change(topic_name, name, decide)
         if wait_s:
-            member = members.find_member(find_group(self._view, topic_name, name), id_)
-            await self._wait(found.key, has_news, min(wait_s, member.timeout_ms / 2000))
+            with suppress(AskTimeout):
+                await self._host.ask(addresses.LEASES, heard, timeout_s=wait_s)
 
     async def leave(self, topic_name: str, name: str, id_: str) -> None:
         """Remove a member; its partitions go to the others at once."""
@@ -207,14 +201,14 @@ class Groups:
     ) -> None:
         """Commit a member's offsets. Raises Conflict when it is fenced, InvalidInput."""
         topic = find_group(self._view, topic_name, name).topic
-        described = await self._describe(topic, offsets)
-        for number, answer in described.items():
+        bounds = await self._bounds(topic, offsets)
+        for number, answer in bounds.items():
             if offsets[number] > answer.end:
                 raise InvalidInput(
                     f"partition {number} ends at offset {answer.end}, below {offsets[number]}",
                     remedy="commit the offset of the last processed record plus 1",
                 )
-        starts = {number: answer.start for number, answer in described.items()}
+        starts = {number: answer.start for number, answer in bounds.items()}
 
         def expired() -> Txn | None:
             found = self._find_again(topic, name)
@@ -253,10 +247,11 @@ class Groups:
         check_start(topic, start)
         return offsets_of(start, await self._ask(questions(topic, start)))
 
-    async def _describe(self, topic: Topic, numbers: Collection[int]) -> dict[int, Described]:
+    async def _bounds(self, topic: Topic, numbers: Collection[int]) -> dict[int, Fetched]:
+        """Return where partitions start and end. Unlike a `Describe`, this reads no file."""
         for number in numbers:
             check_partition(topic, number)
-        return await self._ask({number: Describe(topic.partition_id(number)) for number in numbers})
+        return await self._ask({n: Fetch(topic.partition_id(n), _BEYOND, 1) for n in numbers})
 
     async def _ask(self, requests: Mapping[int, Request]) -> dict[int, Any]:
         asked = {number: self._topics.ask(request) for number, request in requests.items()}

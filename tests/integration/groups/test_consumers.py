@@ -29,7 +29,7 @@ from actors.errors import Conflict
 from jobd.client import Client, Consumer
 
 with Client(sys.argv[1], token=sys.argv[2]) as client:
-    with Consumer(client, sys.argv[3], "g", start_from="earliest", timeout_s=1) as consumer:
+    with Consumer(client, sys.argv[3], "g", start_from="earliest", timeout_s=2) as consumer:
         next(iter(consumer))
         print("busy", flush=True)
         sys.stdin.read()
@@ -131,7 +131,7 @@ def test_a_slow_consumer_keeps_its_partitions_until_it_is_killed(
 ) -> None:
     topic.produce(3)
     with busy(node, topic) as slow, Consumer(client, topic.name, "g") as consumer:
-        time.sleep(1.5)  # longer than its lease
+        time.sleep(2.5)  # longer than its lease
         assert [each["reason"] for each in topic.told("rebalanced")] == ["joined", "joined"]
         slow.kill()
         assert sorted(places(consumer, 6)) == [(p, n) for p in (0, 1) for n in range(3)]

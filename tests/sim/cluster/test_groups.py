@@ -68,7 +68,7 @@ class World(Cluster):
 
     def beat(self, id_: str, node: str, seconds: int) -> None:
         for _ in range(seconds):
-            self.host.tell(host.at(node, addresses.LEASES), Heard(self.found.key, id_))
+            self.host.tell(host.at(node, addresses.LEASES), Heard(self.found.key, id_, 0))
             self.run(1)
 
     def data(self, what: str) -> list[dict[str, Any]]:

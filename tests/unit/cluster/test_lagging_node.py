@@ -17,7 +17,7 @@ from actors.core import dag
 from actors.core.job import accept
 from actors.core.session import open_session
 from actors.core.store.txn import Txn
-from actors.core.topic.requests import Describe, Described
+from actors.core.topic.requests import Describe, Described, Fetch, Fetched
 from actors.errors import (
     Conflict,
     InvalidInput,
@@ -402,6 +402,10 @@ class Router(LoopActor):
     @handles(Describe)
     def describe(self, message: Describe, context: Context) -> Effects:
         return [Reply(context.reply, Described(0, 10, 10, 0, ()))]
+
+    @handles(Fetch)
+    def fetch(self, message: Fetch, context: Context) -> Effects:
+        return [Reply(context.reply, Fetched(b"", message.offset, 0, 10))]
 
 
 async def group_made(a: Node, b: Node, *, joined: bool = False) -> None:
