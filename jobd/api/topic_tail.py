@@ -44,6 +44,7 @@ if TYPE_CHECKING:
 __all__ = ["ROUTES"]
 
 _ID: Final = re.compile(rf"({ID_RE.pattern})((?:\.[0-9]{{0,16}})+)")
+_WAIT_S: Final = 5.0  # of a fetch, which stays at the owner when the listener leaves
 _AGAIN_S: Final = 0.5  # after a partition has failed to answer
 
 
@@ -192,7 +193,7 @@ class _Tail:
 
     async def items(self) -> Items:
         """Yield records as they come."""
-        with self._topics.tailing(len(self._offsets)):
+        with self._topics.tailing(len(self._offsets), _WAIT_S):
             try:
                 for number in self._offsets:
                     self._wait_for(number)
@@ -279,7 +280,7 @@ class _Tail:
             try:
                 if (offset := self._offsets[number]) is None:
                     offset = self._offsets[number] = await self._first_offset(partition)
-                fetch = self._topics.fetch(partition, offset, max_bytes=1, wait_s=HEARTBEAT_S)
+                fetch = self._topics.fetch(partition, offset, max_bytes=1, wait_s=_WAIT_S)
                 if (await fetch).end > offset:
                     return
             except JobdError as error:

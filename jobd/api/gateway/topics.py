@@ -150,17 +150,20 @@ class Topics:
         if self._tailed + partitions > limits.TAILED_PARTITIONS:
             raise Busy(
                 f"tails at this node follow {self._tailed} partitions (TAILED_PARTITIONS)",
-                remedy="Name fewer partitions, or ask another node.",
+                remedy="Try again in a few seconds, name fewer partitions, or ask another node.",
             )
 
     @contextmanager
-    def tailing(self, partitions: int) -> Iterator[None]:
-        """Count the partitions of a tail while it is open."""
-        self._tailed += partitions
+    def tailing(self, partitions: int, wait_s: float) -> Iterator[None]:
+        """Count the partitions of a tail while it is open, and while its last fetches may wait."""
+        self._count_tailed(partitions)
         try:
             yield
         finally:
-            self._tailed -= partitions
+            self._host.call_later(wait_s, self._count_tailed, -partitions)
+
+    def _count_tailed(self, partitions: int) -> None:
+        self._tailed += partitions
 
 
 async def _answers(asked: Sequence[LoopFuture[Any]]) -> list[Any]:

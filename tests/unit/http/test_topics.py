@@ -13,11 +13,13 @@ import pytest
 from msgspec.structs import replace
 
 from actors import addresses, limits
+from actors.core.audit import AuditDraft
 from actors.core.script_write import ScriptWrite
 from actors.core.store.txn import Txn
 from actors.core.topic import batch
 from actors.core.topic.batch import Record
 from actors.core.topic.json_form import CAUSE_HEADER
+from actors.errors import Busy
 from actors.model import keys
 from actors.model.codec import encode
 from jobd.api.audit import Origin
@@ -186,8 +188,9 @@ def test_the_key_that_the_door_made_up_repeats_the_request(topic: Topic) -> None
         ({"data": 1, "partition": 3}, 400, "record 1: the topic has no partition 3"),
         ({"value": 1}, 400, "unknown field `value`"),
         ({"text": "x" * limits.TOPIC_BATCH_BYTES, "partition": 1}, 413, "TOPIC_BATCH_BYTES"),
+        ({"data": 1, "headers": {"h": [""] * 50_001}}, 400, "50001 headers"),
     ],
-    ids=["no value", "partition", "field", "size"],
+    ids=["no value", "partition", "field", "size", "headers"],
 )
 def test_one_wrong_record_refuses_all(topic: Topic, record: Any, status: int, told: str) -> None:
     answer = topic.post({"data": 0, "partition": 0}, record)
@@ -205,6 +208,17 @@ def test_damaged_bodies_are_refused_or_stored_readably(served: Facade, topic: To
         answer = served.api("POST", f"{topic.path}/records", bytes(body), headers=json_type)
         assert answer.status in (201, 400)
     assert [data for number in range(3) for data in topic.data(number)]
+
+
+def test_produces_are_counted_in_the_audit_trail(
+    topic: Topic, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    counted: list[AuditDraft] = []
+    monkeypatch.setattr(topic.served.node.audit, "count", counted.append)
+    topic.put(0, 1)
+    topic.post_batch(b"wrong")
+    found = [(draft.operation, draft.outcome) for draft in counted]
+    assert found == [("produce_records", "ok"), ("produce_batch", "invalid_input")]
 
 
 def test_many_records_in_one_request(topic: Topic) -> None:
@@ -393,6 +407,16 @@ def test_a_tail_ends_with_its_topic(served: Facade, topic: Topic) -> None:
         assert served.api("GET", f"{topic.path}/tail", headers=headers).status == status
 
 
-def test_tails_are_bounded(topic: Topic, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(limits, "TAILED_PARTITIONS", 2)
-    assert topic.served.api("GET", f"{topic.path}/tail").status == 429
+def test_a_tail_counts_until_its_fetches_are_over(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(limits, "TAILED_PARTITIONS", 5)
+    with facade() as served:
+        topic, topics = Topic(served), served.node.gateway.topics
+
+        def listen(wait_s: float) -> None:
+            with topics.tailing(3, wait_s), pytest.raises(Busy):
+                topics.check_tail(3)
+
+        served.do(listen, 0)
+        until(lambda: not topics._tailed)
+        served.do(listen, 600)
+        assert served.api("GET", f"{topic.path}/tail").status == 429
