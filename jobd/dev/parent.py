@@ -177,7 +177,7 @@ def _submit_demo(directory: Path) -> None:
 async def _end_jobs(directory: Path) -> None:
     """Give what runs a moment to end in order; what does not is killed with its node.
 
-    After that moment the nodes stop, so a request that is under way then fails: that is no error.
+    After that moment the nodes stop, so a request that is under way then fails, unreported.
     """
     try:
         await asyncio.wait_for(_beside(partial(_cancel_running, directory)), _CANCEL_S)

@@ -61,7 +61,7 @@ def _child(parent: SpanContext | None) -> SpanContext:
 
 
 def random_hex(size_bytes: int) -> str:
-    """Return an id that is no secret, without a system call."""
+    """Return an id that need not be secret, without a system call."""
     return random.randbytes(size_bytes).hex()  # noqa: S311
 
 

@@ -12,6 +12,7 @@ from actors.execution.slot import Finishing
 from actors.model import keys
 from actors.model.job import Outcome
 from actors.model.spec import Concurrency, JobSpec
+from tests.sim.node.test_scenarios import started, submit, with_
 from tests.unit.jobs.gpu_node import SLOTS, GpuNode
 
 
@@ -53,6 +54,15 @@ def test_attempts_that_are_not_let_go_stop_the_claims_when_the_actors_are_used_u
     for job_id in (*running, waiting[0]):
         _finish(node, job_id)
     assert node.pending() == {waiting[-1]}
+
+
+def test_a_whole_node_starts_a_job_while_the_actors_of_all_its_slots_hold_one() -> None:
+    sim = started(3)
+    slots = sim.node.actor(addresses.SCHEDULER).room.capacity.slots_total
+    for _ in range(slots + 1):
+        submit(sim, with_(argv=("2000:0",)))
+    spare = sim.node.actor(addresses.slot(slots))
+    assert sim.run_until(lambda: bool(spare.attempt), 10.0)
 
 
 @pytest.mark.parametrize(
