@@ -9,13 +9,23 @@ from __future__ import annotations
 import re
 from typing import Final
 
-__all__ = ["ID_RE", "MODULE_RE", "NAME_RE", "TOPIC_RE", "id_time_ms", "is_id", "make_id"]
+__all__ = [
+    "ID_RE",
+    "MEMBER_RE",
+    "MODULE_RE",
+    "NAME_RE",
+    "TOPIC_RE",
+    "id_time_ms",
+    "is_id",
+    "make_id",
+]
 
 _ALPHABET: Final = "0123456789abcdefghjkmnpqrstvwxyz"
 _VALUES: Final = {c: i for i, c in enumerate(_ALPHABET)}
 _RANDOM_BITS: Final = 80
 
 ID_RE: Final = re.compile(r"[0-7][0-9a-hjkmnp-tv-z]{25}")
+MEMBER_RE: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 MODULE_RE: Final = re.compile(r"[A-Za-z0-9_][A-Za-z0-9._-]{0,127}")
 NAME_RE: Final = re.compile(r"[a-z0-9][a-z0-9._-]{0,62}")
 TOPIC_RE: Final = re.compile(r"[a-z0-9][a-z0-9._-]{0,199}")

@@ -12,11 +12,11 @@ from actors import limits
 from actors.core.spec.problems import Problems, TooManyProblemsError
 from actors.core.spec.stream import START
 from actors.core.topic.groups import find_group
-from actors.core.topic.members import MEMBER_ID, find_member
+from actors.core.topic.members import find_member
 from actors.core.topic.topics import find_topic
 from actors.errors import InvalidInput, NotFound
 from actors.model import keys
-from actors.model.ids import NAME_RE
+from actors.model.ids import MEMBER_RE, NAME_RE
 from actors.model.topic import Start
 from jobd.api.call import Call, Reply
 from jobd.api.cursor import page_of
@@ -184,17 +184,17 @@ def _assignment(call: Call[Any, Any]) -> Reply:
 
 
 def _names(call: Call[Any, Any]) -> tuple[str, str]:
-    name = _checked(call.path("group"), NAME_RE.pattern, "the name of a group")
+    name = _checked(call.path("group"), NAME_RE, "the name of a group")
     return call.path("topic"), name
 
 
 def _member_id(call: Call[Any, Any]) -> str:
-    return _checked(call.path("member"), MEMBER_ID, "the id of a member")
+    return _checked(call.path("member"), MEMBER_RE, "the id of a member")
 
 
-def _checked(text: str, pattern: str, what: str) -> str:
-    if not re.fullmatch(pattern, text):
-        raise InvalidInput(f"{text[:140]!r} is not {what}: it must match {pattern}")
+def _checked(text: str, pattern: re.Pattern[str], what: str) -> str:
+    if not pattern.fullmatch(text):
+        raise InvalidInput(f"{text[:140]!r} is not {what}: it must match {pattern.pattern}")
     return text
 
 

@@ -13,7 +13,7 @@ from typing import Any, Final
 import msgspec
 
 from actors import limits
-from actors.model.ids import ID_RE, MODULE_RE, NAME_RE, TOPIC_RE
+from actors.model.ids import ID_RE, MEMBER_RE, MODULE_RE, NAME_RE, TOPIC_RE
 from jobd.api.call import MOST_TAGS
 from jobd.api.problem import STATUS, ProblemDetails
 from jobd.api.query import ReadQuery
@@ -36,6 +36,8 @@ _SEGMENTS: Final = {
     "key": {"type": "string", "pattern": "^[!-~]{1,256}$"},
     "path": _NAME,
     "topic": {"type": "string", "pattern": f"^{TOPIC_RE.pattern}$"},
+    "group": _NAME,
+    "member": {"type": "string", "pattern": f"^{MEMBER_RE.pattern}$"},
     "partition": {"type": "integer", "minimum": 0, "maximum": limits.TOPIC_PARTITIONS - 1},
 }
 _ETAG: Final = {"type": "string", "pattern": '^"[0-9]+(-gzip|-deflate)?"$'}

@@ -12,7 +12,7 @@ M4  A heartbeat writes only to give partitions up, or to move the lease to anoth
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
-from typing import Final, Literal
+from typing import Literal
 
 from msgspec.structs import replace
 
@@ -25,9 +25,8 @@ from actors.model.codec import encode
 from actors.model.event import EventDraft
 from actors.model.topic import Group, Member
 
-__all__ = ["MEMBER_ID", "Reason", "find_member", "heartbeat", "join", "regranted", "remove"]
+__all__ = ["Reason", "find_member", "heartbeat", "join", "regranted", "remove"]
 
-MEMBER_ID: Final = r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}"
 Reason = Literal["joined", "left", "expired", "node_lost"]
 
 

@@ -167,6 +167,9 @@ class Groups:
         off, so that the member turns to another.
         """
         found = find_group(self._view, topic_name, name)
+        heard = Heard(found.key, id_, generation)
+        self._host.tell(addresses.LEASES, heard)  # an ask whose time is over is not delivered
+        self._contact.check("it can't keep a member's lease")
         if generation > found.group.generation:
             await self._writer.catch_up()
             found = self._find_again(found.topic, name)
@@ -175,12 +178,8 @@ class Groups:
             now, here = self._find_again(found.topic, name), (self._node, self._session())
             return members.heartbeat(now, id_, generation, *here, self._now_ms())
 
-        txn, heard = decide(), Heard(found.key, id_, generation)
         wait_s = min(wait_s, members.find_member(found, id_).timeout_ms / 2000)
-        if txn or not wait_s or self._contact.is_cut_off:
-            self._host.tell(addresses.LEASES, heard)
-        self._contact.check("it can't keep a member's lease")
-        if txn:
+        if decide() is not None:
             await self._change(topic_name, name, decide)
         if wait_s:
             with suppress(AskTimeout):

@@ -41,6 +41,7 @@ def test_answers_are_what_the_document_says(tmp_path: Path) -> None:
         spec = {"name": "subject", "type": "command", "cmd": "true", "trigger": {"every": "1h"}}
         node.call("PUT", "/schedules/subject", spec)
         node.call("PUT", "/streams/subject", {"partitions": 2})
+        node.call("PUT", "/streams/subject/groups/subject/members/subject", {})
         done = subprocess.run(
             [
                 *(TOOL, "--config-file", CONFIG, "run", f"{node.url}/api/v1/openapi.json"),
