@@ -14,6 +14,7 @@ from tests.cluster.clients import Clients
 from tests.cluster.cluster import running
 from tests.cluster.disk import Forgetful, need_fuse
 from tests.cluster.faults import Faults
+from tests.cluster.producers import producing
 from tests.cluster.trace import Trace
 from tests.integration.node_process import until
 
@@ -40,11 +41,14 @@ def test_power_loss_of_all_nodes_loses_nothing_that_was_acknowledged(
     with running([disk.mount for disk in disks]) as cluster:
         clients = Clients(cluster, trace, ledger).start()
         faults = Faults(cluster, trace, disks=disks)
-        for _ in range(_ROUNDS):
+        with producing(lambda: cluster.nodes, "orders", 3) as producers:
+            for _ in range(_ROUNDS):
+                time.sleep(2)
+                faults.one("power loss of all", cluster.nodes, 0)
+                producers.go_on()
             time.sleep(2)
-            faults.one("power loss of all", cluster.nodes, 0)
-        time.sleep(2)
         clients.stop()
+        producers.check(cluster.nodes[0])
         check_all(cluster, trace, ledger)
 
 

@@ -148,7 +148,12 @@ class NodeProcess:
     # -- HTTP
 
     def call(
-        self, method: str, path: str, body: Any = None, headers: dict[str, str] | None = None
+        self,
+        method: str,
+        path: str,
+        body: Any = None,
+        headers: dict[str, str] | None = None,
+        timeout_s: float = 70,
     ) -> Any:
         """Call the API; raises Refused for anything but 2xx."""
         data = body if isinstance(body, bytes) else None
@@ -165,7 +170,7 @@ class NodeProcess:
             },
         )
         try:
-            with urllib.request.urlopen(request, timeout=70) as response:
+            with urllib.request.urlopen(request, timeout=timeout_s) as response:
                 text = response.read()
                 return json.loads(text) if text else None
         except urllib.error.HTTPError as error:
