@@ -27,6 +27,7 @@ def test_every_actor_has_a_row() -> None:
         addresses.supervisor("<type>"),
         addresses.task_set("<job>"),
         addresses.pipeline_run("<id>"),
+        addresses.partition("<id>"),
     }
     page = DOCS / "internals" / "architecture.md"
     assert first_column(page, "address") == constants | entities
