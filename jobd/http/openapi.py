@@ -13,12 +13,13 @@ from typing import Any, Final
 import msgspec
 
 from actors import limits
+from actors.core.spec.stream import OFFSETS_SCHEMA
 from actors.model.ids import ID_RE, MEMBER_RE, MODULE_RE, NAME_RE, TOPIC_RE
 from jobd.api.call import MOST_TAGS
 from jobd.api.problem import STATUS, ProblemDetails
 from jobd.api.query import ReadQuery
 from jobd.api.route import JSON, SSE, Route
-from jobd.http.plain_schema import plain, whole_alternatives
+from jobd.http.plain_schema import plain, referring, whole_alternatives
 
 __all__ = ["openapi", "problem_codes"]
 
@@ -94,8 +95,9 @@ def openapi(routes: Iterable[tuple[str, Route]], version: str) -> dict[str, Any]
         types, ref_template="#/components/schemas/{name}"
     )
     refs = dict(zip(types, schemas, strict=True))
+    components["PartitionOffsets"] = OFFSETS_SCHEMA
     for content in dict.fromkeys(route.content for _, route in table if route.content):
-        schema = content()
+        schema = referring(content(), OFFSETS_SCHEMA, "PartitionOffsets")
         name = "".join(word.capitalize() for word in schema["title"].split())
         if "oneOf" in schema:
             schema, alternatives = whole_alternatives(schema, "type")

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-__all__ = ["plain", "whole_alternatives"]
+__all__ = ["plain", "referring", "whole_alternatives"]
 
 _VALUES: Final = ("default", "example", "enum", "const")  # of the key, not schemas
 
@@ -61,6 +61,20 @@ def _alternatives(given: list[dict[str, Any]]) -> dict[str, Any]:
     types = {"number" if each.get("type") == "integer" else each.get("type") for each in options}
     are_disjoint = len(types - {None, "null"}) == len(options)
     return {"oneOf" if are_disjoint and "object" in types else "anyOf": options}
+
+
+def referring(schema: Any, part: dict[str, Any], name: str) -> Any:
+    """Return a schema that names a component wherever it has this part.
+
+    Generators name an inner type after its property, and fail where two spellings have one.
+    """
+    if schema == part:
+        return {"$ref": f"#/components/schemas/{name}"}
+    if isinstance(schema, list):
+        return [referring(item, part, name) for item in schema]
+    if isinstance(schema, dict):
+        return {key: referring(item, part, name) for key, item in schema.items()}
+    return schema
 
 
 def whole_alternatives(schema: dict[str, Any], key: str) -> tuple[dict[str, Any], dict[str, Any]]:

@@ -15,10 +15,15 @@ from actors.model.spec import Retry
 from actors.model.topic import Start
 from actors.model.trigger import StreamSource
 
-__all__ = ["BATCH_RETRY", "REGISTERED_STREAM", "START", "STREAM", "with_name"]
+__all__ = ["BATCH_RETRY", "OFFSETS_SCHEMA", "REGISTERED_STREAM", "START", "STREAM", "with_name"]
 
 BATCH_RETRY: Final = Retry(max_attempts=3, delay_ms=1_000)  # of a job that names none
 _OFFSET: Final = integer(0, 2**53)
+OFFSETS_SCHEMA: Final = {
+    "type": "object",
+    "additionalProperties": _OFFSET.schema,
+    "minProperties": 1,
+}
 _PARTITIONS: Final = {str(number): number for number in range(limits.TOPIC_PARTITIONS)}
 _WANTED: Final = "earliest, latest, a moment such as 2026-12-01T09:00:00Z, or {partition: offset}"
 
@@ -46,7 +51,7 @@ START: Final = Kind(
         "anyOf": [
             {"enum": ["earliest", "latest"]},
             MOMENT.schema,
-            {"type": "object", "additionalProperties": _OFFSET.schema, "minProperties": 1},
+            OFFSETS_SCHEMA,
         ]
     },
     _read_start,
