@@ -7,7 +7,7 @@ from typing import Annotated, Final
 import msgspec
 from msgspec import Meta
 
-from actors.errors import InvalidInput
+from actors.errors import Conflict
 from actors.model.ids import ID_RE
 from jobd.api.call import Call, Reply
 from jobd.api.query import ChangeQuery
@@ -51,7 +51,7 @@ async def commit_batch(call: Call[ChangeQuery, BatchCommit]) -> Reply:
     """
     job_id, _, attempt = call.body.token.partition(":")
     if job_id != call.path("id"):
-        raise InvalidInput(f"the token is that of job {job_id}")
+        raise Conflict(f"the token is that of job {job_id}")
     revision = await call.gateway.consumers.commit(job_id, int(attempt), call.body.offset)
     return Reply(revision=revision)
 
