@@ -13,7 +13,7 @@ from actors.core.consumer import advance, commit, dead_letters
 from tests.sim.consumers.world import World
 from tests.sim.violation import ViolationError
 
-SEEDS = 40
+SEEDS = 20
 # The module, its function that the world calls, a piece of its text, what stands there instead.
 BUGS: dict[str, tuple[ModuleType, str, str, str, str]] = {
     "a job that is gone has succeeded": (

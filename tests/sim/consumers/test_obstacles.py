@@ -1,0 +1,54 @@
+"""What a partition can't deliver starts no job on a part of its records."""
+
+from __future__ import annotations
+
+import pytest
+
+from actors import limits
+from actors.core.consumer.advance import Known, advance
+from actors.core.consumer.consumer import consumer_at
+from actors.core.consumer.input import BatchInput
+from actors.core.supervisor_protocol import Launch
+from actors.core.topic import batch
+from actors.errors import Corrupt, NotFound, TooLarge, Unavailable
+from actors.model import keys
+from tests.sim.consumers.world import KEY, World
+
+
+def with_job() -> tuple[World, BatchInput]:
+    world = World(0)
+    world.is_faulty = False
+    world.produce()
+    while not world.cursor.job:
+        world.decide()
+        world.deliver()
+    spec = world.state.get(keys.spec(world.cursor.job))
+    assert spec is not None
+    return world, BatchInput(world.state, world.cursor.job, 1, spec.noun.batch)
+
+
+def test_an_obstacle_pauses_the_partition_and_passes_nothing() -> None:
+    world = World(0)
+    consumer = consumer_at(world.state, KEY)
+    assert consumer is not None
+    plan = advance(world.state, consumer, Known(obstacle="damaged"), new_id=str, now_ms=1)
+    world.apply(plan.txn)
+    assert (world.cursor.paused, world.cursor.offset, world.seen["paused"]) == ("damaged", 0, 1)
+    assert not plan.reads
+
+
+@pytest.mark.parametrize("error", [Corrupt("bad bytes"), NotFound("no topic")])
+def test_a_read_that_will_never_succeed_refuses_the_launch(error: Exception) -> None:
+    _, reader = with_job()
+    first = reader.request()
+    reader.fail(Unavailable("no owner"))
+    assert reader.request() == first
+    reader.fail(error)
+    assert reader.is_complete
+    assert str(error) in reader.given_to(Launch(argv=("true",))).refusal
+
+
+def test_no_record_is_taken_in_that_a_job_could_not_be_given() -> None:
+    record = batch.Record(0, 0, None, bytes(limits.TOPIC_BATCH_BYTES))
+    with pytest.raises(TooLarge, match="in one record"):
+        batch.check(batch.encode([record], gzip=True))
