@@ -8,6 +8,7 @@ run. The brokers are Debian's: apt-get install redis-server nats-server.
 publish   one node: the client library's producer, and JSON over HTTP
 consume   one node: a consumer that commits after each batch
 jobs      three nodes: JavaScript jobs as consumers
+failover  three nodes: the pause of producers and jobs when an owner fails
 beside    the latency of other jobs while a producer runs at full rate
 many      the latency with 1,000 partitions and 1,000 groups, against one of each
 large     start, reads by time and memory with a topic of 2 GB; the goals are for `large --scale 5`
@@ -21,10 +22,10 @@ from collections.abc import Callable
 from pathlib import Path
 
 from tests.bench.report import Report
-from tests.bench.topics import consumer_jobs, large, latencies, rates
+from tests.bench.topics import consumer_jobs, failover, large, latencies, rates
 from tests.bench.topics.records import BATCH
 
-PARTS = ("publish", "consume", "jobs", "beside", "many", "large")
+PARTS = ("publish", "consume", "jobs", "failover", "beside", "many", "large")
 
 
 def _parts(report: Report, rounds: int, scale: float) -> dict[str, Callable[[Path], None]]:
@@ -36,6 +37,7 @@ def _parts(report: Report, rounds: int, scale: float) -> dict[str, Callable[[Pat
         "publish": lambda at: rates.publish(report, at, rounds, records),
         "consume": lambda at: rates.consume(report, at, rounds, records),
         "jobs": lambda at: consumer_jobs.measure(report, at, scaled(150)),
+        "failover": lambda at: failover.measure(report, at, rounds),
         "beside": lambda at: latencies.beside(report, at, rounds, scaled(150)),
         "many": lambda at: latencies.many(report, at, rounds, scaled(1_000), scaled(1_000)),
         "large": lambda at: large.measure(report, at, 2 * scale),

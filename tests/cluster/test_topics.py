@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shutil
+from collections.abc import Callable
 from pathlib import Path
 
 import pytest
@@ -25,10 +26,11 @@ def test_producers_and_jobs_go_on_whatever_happens_to_an_owner(tmp_path: Path) -
             node.kill()
             shutil.rmtree(node.data / "topics")
 
-        faults = (ClusterNode.kill, ClusterNode.freeze, cluster.cut_off, without_files)
+        faults: list[Callable[[ClusterNode], object]] = [ClusterNode.kill, ClusterNode.freeze]
+        faults += [cluster.cut_off, without_files, ClusterNode.stop]
         with producing(lambda: cluster.nodes, "orders", 3) as producers:
             consumer = Consumer(door, producers, tmp_path / "ledger")
-            for number, fault in enumerate((*faults, ClusterNode.stop)):
+            for number, fault in enumerate(faults):
                 settled(door, "orders", set(nodes))
                 fault(nodes[partitions_of(door, "orders")[number % 3]["owner"]])
                 producers.go_on()

@@ -55,9 +55,7 @@ def _rate(client: Client, name: str, case: _Case, each: int) -> float:
         fill(client, name, each * case.batch_size, value_of(case.record_bytes), partition)
     source = {"topic": name, "start_from": "earliest", "batch_size": case.batch_size}
     began = time.perf_counter()
-    client.submit(
-        {"name": name, "type": "js", "code": _CODE, "trigger": {"stream": source}}
-    )
+    client.submit({"name": name, "type": "js", "code": _CODE, "trigger": {"stream": source}})
     while client.groups.get(name, name).lag_records != 0:
         time.sleep(0.05)
     took_s = time.perf_counter() - began
