@@ -61,6 +61,24 @@ def test_a_pipeline_stays_broken_when_anothers_step_of_that_name_succeeds(tab: T
     expect(broken).to_have_text(re.compile("^red.*has not succeeded since.*3 wrong"))
 
 
+def test_the_overview_accounts_for_a_failed_step_whose_run_went_on(
+    new_tab: Callable[..., Tab], tmp_path: Path
+) -> None:
+    with running(tmp_path / "data", "--slots=2", "--stop-jobs") as node:
+        step = {"type": "command", "shell": "false", "continue_on_failure": True}
+        node.call("PUT", "/pipelines/lax", {"name": "lax", "jobs": {"lint": step}})
+        run = node.call("POST", "/pipelines/lax/trigger", {})["run_id"]
+        node.call("GET", f"/runs/{run}?wait=60s")
+        tab = new_tab(node)
+        tab.log_in()
+        tab.sees("1 job in the last 24 hours: 1 failed")
+        assert "Nothing has failed" not in tab.main.inner_text()
+        tab.link("1 step failed").click()
+        expect(tab.row("lint")).to_contain_text("failed")
+        tab.page.close()
+        node.stop()
+
+
 def test_a_schedule_is_backfilled_and_edited_without_losing_anothers_change(tab: Tab) -> None:
     node = tab.node
     spec = "name: nightly\ntype: command\nshell: echo {}\ntrigger: {{cron: 0 2 * * *}}\n".format

@@ -13,6 +13,7 @@ import { linesOf } from "@/lib/log";
 import { useApi } from "@/lib/queries";
 
 const SHOWN = 8;
+const FAILED_JOBS = `/jobs?state=failed&since=${SINCE}`;
 
 function LastLines({ job }: { job: string }) {
   const { data, error } = useApi("/jobs/{id}/logs", { id: job, tail: 3 }, { live: false });
@@ -75,11 +76,22 @@ function Broken(breakage: Breakage) {
   );
 }
 
-export function AttentionList({ failures, gated, lost }: Attention) {
-  if (!failures.length && !gated.length && !lost.length)
+function AllClear({ failedSteps }: { failedSteps: number }) {
+  if (!failedSteps)
     return (
       <p className="mute">Nothing has failed in the last 24 hours, and nothing waits for you.</p>
     );
+  return (
+    <p className="mute">
+      <Link href={FAILED_JOBS}>{count(failedSteps, "step")} failed</Link> in the last 24 hours, but
+      no run did. Nothing waits for you.
+    </p>
+  );
+}
+
+export function AttentionList({ failures, gated, lost, failedSteps }: Attention) {
+  if (!failures.length && !gated.length && !lost.length)
+    return <AllClear failedSteps={failedSteps} />;
   const worstFirst = failures.toSorted((a, b) => Number(hasRecovered(a)) - Number(hasRecovered(b)));
   return (
     <>
@@ -108,9 +120,7 @@ export function AttentionList({ failures, gated, lost }: Attention) {
         ))}
       </ul>
       {gated.length > SHOWN && <Link href="/runs?state=running">Show all open runs</Link>}
-      {failures.length > SHOWN && (
-        <Link href={`/jobs?state=failed&since=${SINCE}`}>Show all failed jobs</Link>
-      )}
+      {failures.length > SHOWN && <Link href={FAILED_JOBS}>Show all failed jobs</Link>}
     </>
   );
 }

@@ -28,21 +28,26 @@ const readEnded = (id: string) =>
     gcTime: 600_000,
   });
 
-async function brokenJobs(): Promise<Breakage[]> {
+/** Return the names whose jobs have failed, and how many failures were those of steps. */
+async function brokenJobs(): Promise<{ names: Breakage[]; steps: number }> {
   const { groups } = await get("/jobs/summary", {
     since: SINCE,
     state: ["failed", "expired"],
     limit: NAMES,
   });
-  if (!groups.length) return [];
+  if (!groups.length) return { names: [], steps: 0 };
   const all = await get("/jobs/summary", { since: SINCE, name: groups.map((group) => group.key) });
   const found = groups.map(async ({ key: name, total, last }) => {
     const failed = last[0] && (await readEnded(last[0].id));
     const results = all.groups.find((group) => group.key === name)?.last ?? [];
-    // A step is judged by its run: other pipelines may have steps of the same name.
-    return failed && !failed.run ? [{ name, failed, total, results }] : [];
+    return failed ? [{ name, failed, total, results }] : [];
   });
-  return (await Promise.all(found)).flat();
+  const broken = (await Promise.all(found)).flat();
+  // A step is judged by its run: other pipelines may have steps of the same name.
+  return {
+    names: broken.filter(({ failed }) => !failed.run),
+    steps: broken.reduce((sum, { failed, total }) => sum + (failed.run ? total : 0), 0),
+  };
 }
 
 async function brokenPipelines(): Promise<Breakage[]> {
@@ -67,11 +72,12 @@ async function readAttention() {
     get("/runs", { state: "running", limit: 500 }),
     get("/nodes"),
   ]);
-  const failures = [...pipelines, ...jobs];
+  const failures = [...pipelines, ...jobs.names];
   const gated = runs.items.filter((run) => run.steps.waiting);
   const lost = nodes.items.filter((node) => node.state === "lost");
   const failing = failures.filter((failure) => !hasRecovered(failure));
-  return { failures, gated, lost, count: failing.length + gated.length + lost.length };
+  const count = failing.length + gated.length + lost.length;
+  return { failures, gated, lost, count, failedSteps: jobs.steps };
 }
 
 export type Attention = Awaited<ReturnType<typeof readAttention>>;
