@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
+from dataclasses import replace
 from typing import Final, TypeVar
 
 import msgspec
@@ -19,10 +20,11 @@ from actors.model import keys
 from jobd.api.call import Call, Item, Items, Stream
 from jobd.api.job_logs import Place, follow_task
 from jobd.api.job_views import JobView, job_view
-from jobd.api.query import Number, ReadQuery, TaskIndex
+from jobd.api.query import Number, TaskIndex
 from jobd.api.route import SSE, Route
 from jobd.api.run_views import RunView, run_view
 from jobd.api.stamp import Stamp, stamp
+from jobd.api.topic_tail import TailQuery, tail_topic
 
 __all__ = ["ROUTES"]
 
@@ -32,13 +34,17 @@ _ROW_OF: Final = {"job": "job", "task": "job", "attempt": "job", "run": "run", "
 _T = TypeVar("_T")
 
 
-class ChangesQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
-    """`log` is a job whose log is sent, too: of one task, from an attempt (0: the last) and seq."""
+class ChangesQuery(TailQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """`log` is a job whose log is sent, too: of one task, from an attempt (0: the last) and seq.
+
+    Without a `log`, `topic` is a topic whose tail is sent, with the parameters of a tail.
+    """
 
     log: str | None = None
     task: TaskIndex = 0
     attempt: Number = 0
     from_: Number = msgspec.field(default=0, name="from")
+    topic: str | None = None
 
 
 class Removed(msgspec.Struct, frozen=True):
@@ -65,15 +71,18 @@ class Changes(msgspec.Struct, frozen=True, kw_only=True):
 
 
 async def stream_changes(call: Call[ChangesQuery, None]) -> Stream:
-    """Send a `changes` item at once and then every second, and the items of one log in between.
+    """Send a `changes` item at once and then every second, and in between those of a log or tail.
 
     Nothing is replayed: after the first item, a listener reads again what it shows.
     """
     query = call.query
-    if query.log is None:
-        return Stream(_ticks(call))
-    log = await follow_task(call.gateway, query.log, Place(query.task, query.attempt, query.from_))
-    return Stream(_merged(_ticks(call), log))
+    if query.log is not None:
+        place = Place(query.task, query.attempt, query.from_)
+        return Stream(_merged(_ticks(call), await follow_task(call.gateway, query.log, place)))
+    if query.topic is not None:
+        tail = await tail_topic(replace(call, params={"topic": query.topic}))
+        return Stream(_merged(_ticks(call), tail.items))
+    return Stream(_ticks(call))
 
 
 async def _ticks(call: Call[ChangesQuery, None]) -> Items:

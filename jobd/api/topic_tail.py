@@ -17,7 +17,7 @@ from collections import deque
 from contextlib import suppress
 from functools import partial
 from itertools import islice
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import msgspec
 
@@ -41,7 +41,7 @@ from jobd.api.topic_records import Partition, read_page, topic_of
 if TYPE_CHECKING:
     from jobd.api.gateway.topics import Topics
 
-__all__ = ["ROUTES"]
+__all__ = ["ROUTES", "TailQuery", "tail_topic"]
 
 _ID: Final = re.compile(rf"({ID_RE.pattern})((?:\.[0-9]{{0,16}})+)")
 _WAIT_S: Final = 5.0  # of a fetch, which stays at the owner when the listener leaves
@@ -83,13 +83,14 @@ class _Wanted(NamedTuple):
             return False
 
 
-async def tail_topic(call: Call[TailQuery, None]) -> Stream:
+async def tail_topic(call: Call[Any, None]) -> Stream:
     """Follow a topic: each `record` in the order of its partition.
 
     `position` has only an id to resume at. `gap` says that retention has taken unread records.
     The stream ends when the topic is deleted or a record is damaged, with a `problem` that says so.
     """
-    query, topics = call.query, call.gateway.topics
+    query: TailQuery = call.query
+    topics = call.gateway.topics
     if query.last is not None and query.since is not None:
         raise InvalidInput("last does not go with since", remedy="Give one of them.")
     resumed = call.last_event_id and _ID.fullmatch(call.last_event_id)

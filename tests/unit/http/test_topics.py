@@ -364,6 +364,17 @@ def test_a_tail_filters(served: Facade, topic: Topic, query: str) -> None:
         assert data_of(frames, 1) == [wanted]
 
 
+def test_a_tail_comes_between_the_changes(served: Facade, topic: Topic) -> None:
+    path = f"/changes?topic={topic.path.rpartition('/')[2]}&key=k&last=9"
+    topic.put(0, "seen", "missed", key="k")
+    topic.put(0, "other")
+    topic.put(0, "last", key="k")
+    with served.stream(path, Last_Event_ID=f"{topic.id}.1.0.0") as frames:
+        assert data_of(frames, 2) == ["missed", "last"]
+        assert "changes" in (kind for kind, _, _ in islice(frames, 3))
+    assert served.api("GET", "/changes?topic=nothing").status == 404
+
+
 def test_a_tail_begins_with_the_last_records_of_all_partitions(topic: Topic) -> None:
     for at, partition in enumerate((0, 1, 1, 2, 0, 1)):
         topic.put(partition, at, timestamp=at)
