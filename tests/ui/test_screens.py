@@ -30,6 +30,7 @@ SCREENS = {
     "Triggers": ("webhook orders", "orders", "Last refused"),
     "Hooks": ("starts pipeline report", "react", "No such event"),
     "Events": (MARKUP,),
+    "Topics": ("1 topic", "notes", "in sync"),
     "Modules": ("1 module", "page.js", MARKUP),
     "Key-value": ("1 namespace", "pages", "home"),
     "SQL": ("Run query",),
@@ -74,6 +75,9 @@ def one_of_everything(node: NodeProcess) -> None:
     node.call("PUT", "/modules/page.js", {"code": f"export const run = () => '{MARKUP}';"})
     node.call("PUT", "/kv/pages/home", MARKUP)
     node.call("POST", "/events", {"type": "note", "subject": MARKUP})
+    node.call("PUT", "/streams/notes", {})
+    node.call("POST", "/streams/notes/records", {"records": [{"key": MARKUP, "text": MARKUP}]})
+    node.call("PUT", "/streams/notes/groups/readers", {"start_from": "earliest"})
 
 
 def check_view(tab: Tab) -> None:
@@ -122,6 +126,9 @@ def test_every_screen_opens_by_link_and_by_reload(tab: Tab) -> None:
             tab.link(inner[0]).click()
             page.wait_for_url(lambda url: "?" in url)
             check_page(tab, inner[1])
+        if screen == "Topics":
+            tab.link("readers").click()
+            check_page(tab, "No client reads")
     assert visited == pages
 
     tab.button("Verify").click()

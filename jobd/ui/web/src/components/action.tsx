@@ -166,6 +166,8 @@ interface Props<Result, Name extends string> extends Outcome<Result> {
   fields?: Record<Name, Field>;
   /** May throw, to say what is wrong with the values. */
   command: (values: Record<NoInfer<Name>, string>) => Command | Command[];
+  /** What would happen, shown while the values are valid. */
+  preview?: (values: Record<NoInfer<Name>, string>) => ReactNode;
   /** What to show of the answer before the dialog is closed. */
   report?: (result: Result) => ReactNode;
 }
@@ -185,6 +187,7 @@ function ActionDialog<Result, Name extends string>({
     command,
     goTo,
     onDone,
+    preview,
     report,
   } = action;
   const [values, setValues] = useState(() => initialValues(fields));
@@ -227,7 +230,7 @@ function ActionDialog<Result, Name extends string>({
         >
           {note && <p className="mute">{note}</p>}
           <Fields fields={fields} values={values} onChange={setValues} />
-          {invalid && <Failure error={invalid} />}
+          {invalid ? <Failure error={invalid} /> : commands.length > 0 && preview?.(values)}
         </CommandForm>
       )}
     </Dialog>

@@ -2,7 +2,7 @@
 
 export interface Field {
   label: string;
-  type?: "lines" | "datetime-local";
+  type?: "lines" | "datetime-local" | "number";
   /** Labels by value. The first is the default. */
   options?: Record<string, string>;
   initial?: string;

@@ -36,14 +36,14 @@ export function Search({ name, label, also }: Props) {
   );
 }
 
-/** A choice of values, or of labels by value. `unset` is what it says without the parameter. */
+/** A choice of values, or of labels by value. Without the parameter it says `unset`, or the first. */
 export function Choice({
   name,
   label,
   also,
   unset,
   options,
-}: Props & { unset: string; options: string[] | Record<string, string> }) {
+}: Props & { unset?: string; options: string[] | Record<string, string> }) {
   const value = useParams()[name] ?? "";
   const labels = new Map(
     Array.isArray(options) ? options.map((each) => [each, words(each)]) : Object.entries(options),
@@ -55,7 +55,7 @@ export function Choice({
       value={value}
       onChange={(event) => setParams({ ...also, [name]: event.target.value })}
     >
-      <option value="">{unset}</option>
+      {unset && <option value="">{unset}</option>}
       {[...labels].map(([each, text]) => (
         <option key={each} value={each}>
           {text}

@@ -16,6 +16,8 @@ interface Props<Row> {
   /** Those after the name. */
   columns: Column<Row>[];
   empty: ReactNode;
+  /** The action that makes one, if no page does. */
+  create?: ReactNode;
   children?: ReactNode;
 }
 
@@ -25,6 +27,7 @@ export function ListPage<Row extends { name: string }>({
   list,
   columns,
   empty,
+  create,
   children,
 }: Props<Row>) {
   const title = sentence(`${kind}s`);
@@ -34,9 +37,11 @@ export function ListPage<Row extends { name: string }>({
       title={title}
       summary={sizeOf(list, kind)}
       actions={
-        <ButtonTo href={`/${kind}s/new`} scopes={["write"]} className="main">
-          New {kind}
-        </ButtonTo>
+        create ?? (
+          <ButtonTo href={`/${kind}s/new`} scopes={["write"]} className="main">
+            New {kind}
+          </ButtonTo>
+        )
       }
     >
       <ListTable

@@ -23,6 +23,7 @@ const KEYS = {
   trigger: "name",
   hook: "name",
   module: "name",
+  topic: "name",
 };
 export type Kind = keyof typeof KEYS;
 
@@ -31,3 +32,11 @@ export const hasPage = (kind: string): kind is Kind => Object.hasOwn(KEYS, kind)
 /** Return the address of an object's page. */
 export const pageOf = (kind: Kind, key: string, params?: Params) =>
   url(`/${kind}`, { [KEYS[kind]]: key, ...params });
+
+export const pageOfGroup = (topic: string, name: string) => url("/topic/group", { topic, name });
+
+export const pageOfRecords = (
+  topic: string,
+  partition: number | string,
+  offset?: number | string,
+) => pageOf("topic", topic, { tab: "records", partition, offset });

@@ -7,17 +7,19 @@ export interface Command extends Call {
   jobctl: string[];
   /** A file that stands in for a body that must not be shown. */
   file?: string;
+  /** What jobctl reads instead of the body. */
+  input?: string;
 }
 
 const quote = (word: string) =>
   /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 
-export function asJobctl({ jobctl, body }: Command) {
+export function asJobctl({ jobctl, body, input = body }: Command) {
   const line = ["jobctl", ...jobctl].map(quote).join(" ");
-  if (body === undefined || !jobctl.some((word) => /^@?-$/.test(word))) return line;
+  if (input === undefined || !jobctl.some((word) => /^@?-$/.test(word))) return line;
   let end = "END";
-  while (body.includes(end)) end += "_";
-  return `${line} <<'${end}'\n${body.replace(/\n$/, "")}\n${end}`;
+  while (input.includes(end)) end += "_";
+  return `${line} <<'${end}'\n${input.replace(/\n$/, "")}\n${end}`;
 }
 
 export function asCurl({ method = "GET", path, headers = {}, body, file }: Command) {

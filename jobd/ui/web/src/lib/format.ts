@@ -44,17 +44,18 @@ export function bytes(size: number | null | undefined) {
   return `${Number((size / 1024 ** power).toFixed(1))} ${["B", "KiB", "MiB", "GiB"][power]}`;
 }
 
+export const number = (n: number | null | undefined) => n?.toLocaleString("en") ?? UNKNOWN;
+
 export const gib = (size: number) => `${Number((size / 2 ** 30).toFixed(1))} GiB`;
 
-export const count = (n: number, noun: string) =>
-  `${n.toLocaleString("en")} ${noun}${n === 1 ? "" : "s"}`;
+export const count = (n: number, noun: string) => `${number(n)} ${noun}${n === 1 ? "" : "s"}`;
 
 /** Return "2 failed, 5 succeeded". */
 export const tally = (states: Record<string, number>) =>
   Object.entries(states)
     .filter(([, n]) => n)
     .sort()
-    .map(([state, n]) => `${n.toLocaleString("en")} ${words(state)}`)
+    .map(([state, n]) => `${number(n)} ${words(state)}`)
     .join(", ");
 
 export const words = (code: string) => code.replaceAll("_", " ");

@@ -1,23 +1,27 @@
-// The page's only stream, GET /changes. It keeps the cache current and carries the open log.
+// The page's only stream, GET /changes. It keeps the cache current and carries a log or a tail.
 
-import { createParser } from "eventsource-parser";
-import { isNotFound, request, url, type Params } from "./api";
+import { createParser, type EventSourceMessage } from "eventsource-parser";
+import { Problem, request, url, type Params } from "./api";
 import { patchFeeds } from "./feed";
 import { noteChanges, refreshAll, refreshOutdated } from "./queries";
-import type { Changes, LogLine } from "./schema";
+import type { Changes } from "./schema";
 
 const CHECK_MS = 500;
 const SILENCE_MS = 4_000;
 const HIDDEN_MS = 10_000;
 
-interface LogReader {
-  /** Where the log continues. Asked at every connect. */
+export interface Reader {
+  /** What is followed, and from where. Asked at every connect. */
   position: () => Params;
-  receive: (record: LogLine) => void;
+  /** The id of the item to go on after. */
+  lastId?: string;
+  receive: (item: EventSourceMessage) => void;
+  /** Return whether it ends at this failure to connect. */
+  givesUp: (problem: Problem) => boolean;
 }
 
 let connection: AbortController | undefined;
-let reader: LogReader | undefined;
+let reader: Reader | undefined;
 let connectedAt = 0;
 let heardAt = 0;
 let visibleAt = 0;
@@ -42,27 +46,30 @@ function apply(changes: Changes, previous?: Changes) {
 async function connect() {
   connection?.abort();
   const own = (connection = new AbortController());
-  const log = reader;
+  const carried = reader;
   connectedAt = Date.now();
   let previous: Changes | undefined;
   const parser = createParser({
-    onEvent({ event, data }) {
+    onEvent(item) {
       heardAt = Date.now();
-      if (event === "log") log?.receive(JSON.parse(data));
-      if (event !== "changes") return;
-      const changes: Changes = JSON.parse(data);
+      if (own.signal.aborted) return;
+      if (item.event !== "changes") return carried?.receive(item);
+      const changes: Changes = JSON.parse(item.data);
       apply(changes, previous);
       previous = changes;
     },
   });
   try {
-    const { body } = await request({ path: url("/changes", log?.position()) }, own.signal);
+    const path = url("/changes", carried?.position());
+    const headers = carried?.lastId ? { "Last-Event-ID": carried.lastId } : undefined;
+    const { body } = await request({ path, headers }, own.signal);
     await body
       ?.pipeThrough(new TextDecoderStream())
       .pipeTo(new WritableStream({ write: parser.feed }));
   } catch (error) {
-    // The next check connects again: without the log, if its job was deleted.
-    if (isNotFound(error) && reader === log) reader = undefined;
+    // The next check connects again, without what was refused: the log of a deleted job, say.
+    if (error instanceof Problem && reader === carried && carried?.givesUp(error))
+      reader = undefined;
   }
   if (connection === own) connection = undefined;
 }
@@ -93,8 +100,8 @@ export function stayLive() {
   };
 }
 
-/** Receive the new records of a log until the returned function is called. */
-export function followLog(next: LogReader) {
+/** Receive the items of a log or a tail until the returned function is called. */
+export function carry(next: Reader) {
   reader = next;
   if (connection) void connect();
   return () => {

@@ -1,8 +1,8 @@
 // A window of a job's log, as lines, that grows while the job writes.
 
 import { useEffect, useEffectEvent, useState } from "react";
-import { get } from "./api";
-import { followLog } from "./live";
+import { get, isNotFound } from "./api";
+import { carry } from "./live";
 import type { Source } from "./queries";
 import type { JobView, LogLine } from "./schema";
 
@@ -93,9 +93,12 @@ function follow(
 ) {
   let { lines, ...rest } = structuredClone(excerpt);
   let timer: number | undefined;
-  const stop = followLog({
+  const stop = carry({
     position: () => ({ log: id, task, attempt: rest.attempt || undefined, from }),
-    receive(record) {
+    givesUp: isNotFound,
+    receive({ event, data }) {
+      if (event !== "log") return;
+      const record: LogLine = JSON.parse(data);
       if (record.attempt !== rest.attempt) {
         if (attempt) return;
         lines = [];

@@ -66,6 +66,9 @@ export function refreshAll() {
   void cache.invalidateQueries();
 }
 
+/** For what depends on the records of topics, which are not in the store. */
+export const POLLED = { live: false, everyMs: 2000 };
+
 interface Options {
   enabled?: boolean;
   /** Whether changes of the store affect it. By default they do. */

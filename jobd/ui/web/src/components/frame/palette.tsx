@@ -1,4 +1,4 @@
-// Ctrl-K: go to any screen, pipeline, schedule or job.
+// Ctrl-K: go to any screen, pipeline, schedule, topic or job.
 
 import { useRouter } from "next/navigation";
 import { useState, type KeyboardEvent, type ReactNode } from "react";
@@ -18,6 +18,7 @@ function useMatches(text: string): { label: string; href: string; hint: ReactNod
   const q = useDebounced(text);
   const pipelines = useApi("/pipelines", { limit: 500 }, STILL).data?.items ?? [];
   const schedules = useApi("/schedules", { limit: 500 }, STILL).data?.items ?? [];
+  const topics = useApi("/streams", { limit: 500 }, STILL).data?.items ?? [];
   const jobs =
     useApi("/jobs", { q, limit: SHOWN }, { ...STILL, enabled: q !== "" }).data?.items ?? [];
   const named = [
@@ -34,6 +35,7 @@ function useMatches(text: string): { label: string; href: string; hint: ReactNod
       href: pageOf("schedule", name),
       hint: "schedule",
     })),
+    ...topics.map(({ name }) => ({ label: name, href: pageOf("topic", name), hint: "topic" })),
   ];
   return [
     ...named.filter(({ label }) => label.toLowerCase().includes(text.toLowerCase())),
@@ -75,7 +77,7 @@ export function Palette({ onClose }: { onClose: () => void }) {
         aria-expanded
         aria-controls="matches"
         aria-activedescendant={match && `match-${chosen}`}
-        placeholder="A screen, pipeline, schedule, or a job's name or id"
+        placeholder="A screen, pipeline, schedule, topic, or a job's name or id"
         value={text}
         onKeyDown={press}
         onChange={(event) => {

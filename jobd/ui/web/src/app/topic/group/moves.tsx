@@ -1,0 +1,106 @@
+// Actions that move a group's offsets. Each shows a dry run first.
+
+import { Action } from "@/components/action";
+import { Loaded } from "@/components/feedback";
+import { Section } from "@/components/page";
+import { Table } from "@/components/table";
+import { json, send, url } from "@/lib/api";
+import type { Command } from "@/lib/command";
+import { useDebounced } from "@/lib/debounce";
+import { number, UNKNOWN } from "@/lib/format";
+import { useRead } from "@/lib/queries";
+import type { CursorMove, GroupDetail, GroupMoved } from "@/lib/schema";
+
+const OFFSETS = /^\d+=\d+(,\d+=\d+)*$/;
+
+export const pathOf = ({ topic, name }: GroupDetail, action = "") =>
+  url(`/streams/{topic}/groups/{name}${action}`, { topic, name });
+
+function effect({ before, after }: CursorMove) {
+  if (before === null) return UNKNOWN;
+  if (after === before) return "stays";
+  return `${after > before ? "skips" : "repeats"} ${number(Math.abs(after - before))}`;
+}
+
+function DryRun({ command }: { command: Command }) {
+  const body = useDebounced(command.body ?? "");
+  const call = { ...command, ...json({ ...JSON.parse(body), dry_run: true }) };
+  const moved = useRead(["dry run", call.path, body], () => send<GroupMoved>(call), {
+    live: false,
+  });
+  return (
+    <Section title="Dry run">
+      <Loaded source={moved} what="the dry run">
+        {({ partitions }) => (
+          <Table<CursorMove>
+            label="Offsets"
+            rows={partitions}
+            keyOf={(row) => row.partition}
+            columns={[
+              { title: "Partition", width: 72, cell: (row) => row.partition },
+              { title: "Now", right: true, cell: (row) => row.before ?? UNKNOWN },
+              { title: "Then", right: true, cell: (row) => row.after },
+              { title: "Effect", width: 128, right: true, cell: effect },
+            ]}
+          />
+        )}
+      </Loaded>
+    </Section>
+  );
+}
+
+function startOf(to: string) {
+  if (!OFFSETS.test(to)) return to;
+  const pairs = to.split(",").map((pair) => pair.split("=").map(Number));
+  return Object.fromEntries(pairs);
+}
+
+export function Reset({ group }: { group: GroupDetail }) {
+  const command = ({ to }: { to: string }): Command => ({
+    method: "PUT",
+    path: pathOf(group),
+    ...json({ start_from: startOf(to) }),
+    jobctl: ["stream", "reset", group.topic, group.name, "--to", to],
+  });
+  return (
+    <Action
+      label="Reset"
+      title={`Reset group ${group.name}`}
+      note="To earliest, latest, a moment such as 2026-12-01T09:00:00Z, or offsets by partition such as 0=17,1=4."
+      main
+      scopes={["write"]}
+      fields={{ to: { label: "To", initial: "earliest", required: true } }}
+      command={command}
+      preview={(values) => <DryRun command={command(values)} />}
+    />
+  );
+}
+
+export function Skip({ group, partition }: { group: GroupDetail; partition: number }) {
+  const command = ({ count }: { count: string }): Command => ({
+    method: "POST",
+    path: pathOf(group, "/skip"),
+    ...json({ partition, count: Number(count) }),
+    jobctl: [
+      "stream",
+      "skip",
+      group.topic,
+      group.name,
+      "--partition",
+      `${partition}`,
+      "--count",
+      count,
+    ],
+  });
+  return (
+    <Action
+      label="Skip"
+      title={`Skip records of partition ${partition}`}
+      note={`The group ${group.name} will not process them.`}
+      scopes={["write"]}
+      fields={{ count: { label: "How many", type: "number", initial: "1", required: true } }}
+      command={command}
+      preview={(values) => <DryRun command={command(values)} />}
+    />
+  );
+}

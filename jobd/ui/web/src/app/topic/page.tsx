@@ -1,0 +1,135 @@
+"use client";
+
+import { Action, IRREVERSIBLE } from "@/components/action";
+import { Empty } from "@/components/feedback";
+import { Link } from "@/components/link";
+import { Facts, ObjectPage, Page, Tabs } from "@/components/page";
+import { State } from "@/components/state";
+import { linkColumn, ListTable, numberColumn, Table } from "@/components/table";
+import { Time, useNodeName, Value } from "@/components/text";
+import { LAG_COLUMNS } from "@/components/topic/lag";
+import { ChangeTopic, retention } from "@/components/topic/settings";
+import { pageOfGroup, pageOfRecords, useParams } from "@/lib/address";
+import { remove } from "@/lib/command";
+import { bytes, count, number, UNKNOWN } from "@/lib/format";
+import { POLLED, useApi, useList } from "@/lib/queries";
+import type { GroupView, PartitionView, TopicDetail } from "@/lib/schema";
+import { Produce } from "./produce";
+import { Records, Tail } from "./records";
+
+function PartitionState({ available, copies, in_sync = [] }: PartitionView) {
+  if (!available) return <State state="unavailable" />;
+  const behind = copies.length - in_sync.length;
+  return behind > 0 ? <State state="behind">{behind} behind</State> : <State state="in_sync" />;
+}
+
+function Partitions({ name, partitions }: TopicDetail) {
+  const nodeName = useNodeName();
+  const names = (ids: string[] = []) => <Value text={ids.map(nodeName).sort().join(", ")} />;
+  return (
+    <Table<PartitionView>
+      label="Partitions"
+      rows={partitions}
+      keyOf={(row) => row.partition}
+      columns={[
+        {
+          title: "Partition",
+          width: 80,
+          cell: ({ partition }) => <Link href={pageOfRecords(name, partition)}>{partition}</Link>,
+        },
+        { title: "State", width: 112, cell: (row) => <PartitionState {...row} /> },
+        { title: "Owner", cell: (row) => names([row.owner]) },
+        { title: "Copies", width: 168, minor: true, cell: (row) => names(row.copies) },
+        { title: "In sync", width: 168, minor: true, cell: (row) => names(row.in_sync) },
+        numberColumn("Start", (row) => row.start ?? UNKNOWN),
+        numberColumn("End", (row) => row.end ?? UNKNOWN),
+        numberColumn("Records", (row) => number(row.records), 104),
+        numberColumn("Size", (row) => bytes(row.size_bytes), 88),
+      ]}
+    />
+  );
+}
+
+function Groups({ topic }: { topic: string }) {
+  return (
+    <ListTable<GroupView>
+      label="Groups"
+      list={useList("/streams/{topic}/groups", { topic }, POLLED)}
+      keyOf={(row) => row.name}
+      columns={[
+        linkColumn(
+          "Name",
+          (row) => row.name,
+          (row) => pageOfGroup(topic, row.name),
+        ),
+        { title: "State", width: 112, cell: (row) => <State state={row.state} /> },
+        {
+          title: "Read by",
+          minor: true,
+          cell: (row) => (row.kind === "jobs" ? "jobs" : count(row.member_count, "client")),
+        },
+        ...LAG_COLUMNS,
+      ]}
+      empty={
+        <Empty command={`jobctl stream consume ${topic} --group billing`}>
+          A group remembers how far its jobs or clients have read, and this topic has none yet.
+        </Empty>
+      }
+    />
+  );
+}
+
+function summary({ partition_count, unavailable, records, size_bytes }: TopicDetail) {
+  const partitions = count(partition_count, "partition");
+  return unavailable ? (
+    <State state="unavailable">
+      {unavailable} of {partitions} unavailable
+    </State>
+  ) : (
+    `${count(records, "record")} in ${partitions}, ${bytes(size_bytes)}`
+  );
+}
+
+export default function Topic() {
+  const { name = "" } = useParams();
+  return (
+    <ObjectPage noun="Topic" source={useApi("/streams/{topic}", { topic: name }, POLLED)}>
+      {(topic) => (
+        <Page
+          title={name}
+          summary={summary(topic)}
+          actions={
+            <>
+              <Action
+                label="Delete"
+                title={`Delete topic ${name} with ${topic.unavailable ? "its records" : count(topic.records, "record")}`}
+                note={IRREVERSIBLE}
+                scopes={["write"]}
+                command={() => remove("stream", name)}
+                goTo={() => "/topics"}
+              />
+              <ChangeTopic topic={topic} />
+              <Produce topic={name} />
+            </>
+          }
+        >
+          <Facts
+            facts={{
+              Retention: retention(topic),
+              Loops: topic.allow_loops && "allowed",
+              Created: <Time at={topic.created_at} />,
+            }}
+          />
+          <Tabs
+            tabs={{
+              Partitions: <Partitions {...topic} />,
+              Records: <Records topic={topic} />,
+              Tail: <Tail topic={topic} />,
+              Groups: <Groups topic={name} />,
+            }}
+          />
+        </Page>
+      )}
+    </ObjectPage>
+  );
+}

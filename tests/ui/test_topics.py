@@ -1,0 +1,71 @@
+"""The screens of topics, their records and their groups."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from playwright.sync_api import expect
+
+from tests.integration.node_process import NodeProcess
+from tests.ui.tab import Tab
+
+LONG_ID = "9007199254740993"  # which a JavaScript number would round
+
+
+def produce(node: NodeProcess, topic: str, *records: dict[str, Any]) -> None:
+    node.call("POST", f"/streams/{topic}/records", {"records": records})
+
+
+def test_a_topic_is_made_followed_browsed_and_deleted(tab: Tab) -> None:
+    node = tab.node
+    tab.log_in("/topics")
+    tab.act("New topic", {"Name": "orders", "Partitions": "2"})
+    tab.act("Change", {"Keep records for": "3h"})
+    tab.sees("3 h")
+    tab.button("Tail").click()
+    tab.button("Produce").click()
+    tab.confirm({"Value": f'{{"id": {LONG_ID}}}', "Partition": "1", "Headers": "source=shop"})
+    expect(tab.dialog).to_contain_text("offset 0 of partition 1")
+    tab.page.keyboard.press("Escape")
+    expect(tab.row(LONG_ID)).to_be_visible()
+
+    tab.tolerate("400", "404")
+    tab.main.get_by_label("Data: path=value").fill("land")
+    tab.sees("A filter is path=value")
+    tab.main.get_by_label("Data: path=value").fill("land=fr")
+    tab.sees("No record matches")
+    produce(node, "orders", *[{"data": {"land": land}, "partition": 1} for land in ("de", "fr")])
+    expect(tab.row("land")).to_have_count(1)
+    produce(node, "orders", *[{"data": {"land": "fr"}, "partition": 0}] * 3000)
+    tab.sees("Paused: more than 1,000 records")
+
+    tab.button("Records").click()
+    tab.sees("3,003 records")
+    tab.button("Last").click()
+    expect(tab.button("2900")).to_be_visible()
+    tab.main.get_by_label("Partition", exact=True).select_option("1")
+    expect(tab.row(LONG_ID)).to_be_visible()
+    tab.button("0").click()
+    expect(tab.dialog).to_contain_text('"source": "shop"')
+    tab.page.keyboard.press("Escape")
+    produce(node, "orders", {"text": "the latest", "partition": 1})
+    expect(tab.row("the latest")).to_be_visible()
+    tab.act("Delete")
+    expect(tab.main.locator("h1")).to_have_text("Topics")
+    assert node.call("GET", "/streams?prefix=orders")["items"] == []
+
+
+def test_a_group_is_reset_with_a_dry_run_and_skips(tab: Tab) -> None:
+    node, path = tab.node, "/streams/bills/groups/billing"
+    node.call("PUT", "/streams/bills", {})
+    produce(node, "bills", *[{"data": n} for n in range(5)])
+    node.call("PUT", path, {"start_from": "latest"})
+    tab.log_in("/topic?name=bills&tab=groups")
+    tab.link("billing").click()
+    tab.button("Reset").click()
+    expect(tab.dialog).to_contain_text("repeats 5")
+    assert node.call("GET", path)["lag_records"] == 0
+    tab.confirm({"To": "0=1"})
+    tab.sees("4 records and")
+    tab.act("Skip", {"How many": "3"})
+    tab.sees("1 record and")
