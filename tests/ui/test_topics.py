@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import time
+from pathlib import Path
 from typing import Any
 
 from playwright.sync_api import expect
 
-from tests.integration.node_process import NodeProcess
+from tests.integration.node_process import NodeProcess, until
 from tests.ui.tab import Tab
 
 LONG_ID = "9007199254740993"  # which a JavaScript number would round
@@ -36,6 +38,7 @@ def test_a_topic_is_made_followed_browsed_and_deleted(tab: Tab) -> None:
     tab.sees("No record matches")
     produce(node, "orders", *[{"data": {"land": land}, "partition": 1} for land in ("de", "fr")])
     expect(tab.row("land")).to_have_count(1)
+    tab.page.clock.set_fixed_time(time.time())  # all come in one second, however slow the machine
     produce(node, "orders", *[{"data": {"land": "fr"}, "partition": 0}] * 3000)
     tab.sees("Paused: more than 1,000 records")
 
@@ -69,3 +72,27 @@ def test_a_group_is_reset_with_a_dry_run_and_skips(tab: Tab) -> None:
     tab.sees("4 records and")
     tab.act("Skip", {"How many": "3"})
     tab.sees("1 record and")
+
+
+def test_a_failed_batch_leads_to_its_group_which_redrives_it(tab: Tab, tmp_path: Path) -> None:
+    node = tab.node
+    node.call("PUT", "/streams/carts", {})
+    trigger = {"stream": {"topic": "carts", "batch_size": 1}}
+    shell = f"[ -e {tmp_path}/mended ]"
+    node.submit(name="price", shell=shell, retry={"max_attempts": 1}, trigger=trigger)
+    produce(node, "carts", {"text": "chf"})
+    tab.log_in("/trigger?name=price")
+    tab.row("failed").get_by_role("link", name="price").click()
+    tab.sees("carts, partition 0, offset 0")
+    tab.button("Open group").click()
+    tab.sees("1 dead letter")
+    (tmp_path / "mended").touch()
+    tab.button("Redrive").click()
+    tab.confirm()
+    expect(tab.dialog).to_contain_text("1 record to process")
+    tab.page.keyboard.press("Escape")
+    tab.link("trigger price").click()
+    until(lambda: node.call("GET", "/jobs?name=price&state=succeeded")["items"])
+    tab.act("Pause")
+    tab.go("Triggers")
+    expect(tab.row("price")).to_contain_text("paused")

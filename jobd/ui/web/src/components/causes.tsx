@@ -6,8 +6,20 @@ import { Loaded } from "./feedback";
 import { Subject } from "./link";
 import { State } from "./state";
 import { Time } from "./text";
+import { RecordsLink } from "./topic/consumer";
 
-function Cause({ kind, id = "", name, by, by_name, subject }: CauseLink) {
+function Cause({ kind, id = "", name, by, by_name, subject, topic }: CauseLink) {
+  if (topic) {
+    const [partition = 0, first = 0, last = first] = id
+      .slice(topic.length + 1)
+      .split(/[/-]/)
+      .map(Number);
+    return (
+      <>
+        records of <RecordsLink {...{ topic, partition, first, last }} />
+      </>
+    );
+  }
   switch (kind) {
     case "request":
       return `request by ${by_name || by || "an unknown token"}`;

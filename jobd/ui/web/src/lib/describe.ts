@@ -9,7 +9,12 @@ export function rhythm({ cron, every_ms, at, timezone }: ScheduleView) {
 }
 
 /** Return what sets a trigger or a hook off. */
-export function stimulus({ event, webhook }: Partial<Pick<TriggerView, "event" | "webhook">>) {
+export function stimulus({
+  event,
+  webhook,
+  stream,
+}: Partial<Pick<TriggerView, "event" | "webhook" | "stream">>) {
+  if (stream) return `records of ${stream.topic}`;
   const filter = pairs((event ?? webhook)?.filter ?? {});
   return (
     (event ? event.types.join(", ") : `webhook ${webhook?.path}`) + (filter && ` with ${filter}`)

@@ -7,11 +7,12 @@ import { Follow } from "@/components/job/follow";
 import { Log } from "@/components/job/log";
 import { WhyItWaits } from "@/components/job/reasons";
 import { RunAgain } from "@/components/job/run-again";
-import { Subject } from "@/components/link";
+import { Link, Subject } from "@/components/link";
 import { Facts, ObjectPage, Page, Tabs } from "@/components/page";
 import { JobState, Results } from "@/components/state";
 import { Elapsed, Id, Snippet, Time, useNodeName, Value } from "@/components/text";
-import { useParams } from "@/lib/address";
+import { RecordsLink } from "@/components/topic/consumer";
+import { pageOfGroup, useParams } from "@/lib/address";
 import { verb } from "@/lib/command";
 import { bytes, duration, ending, pairs, tally } from "@/lib/format";
 import { useApi } from "@/lib/queries";
@@ -21,7 +22,7 @@ import { Data } from "./data";
 
 function Actions({ job }: { job: JobDetail }) {
   const { id, name } = job;
-  const change = (
+  const change = !job.batch && (
     <ButtonTo href={`/jobs/new?from=${id}`} scopes={["run"]}>
       Run with changes
     </ButtonTo>
@@ -72,6 +73,12 @@ function JobFacts({ job }: { job: JobDetail }) {
         Addresses: job.addresses?.join(", "),
         Labels: pairs(job.labels),
         "Step of": job.run && <Subject of={`run/${job.run}`} />,
+        Records: job.batch && (
+          <RecordsLink {...job.batch} first={job.batch.offset} last={job.batch.end - 1} />
+        ),
+        Group: job.batch && (
+          <Link href={pageOfGroup(job.batch.topic, job.batch.group)}>{job.batch.group}</Link>
+        ),
         Repeats: job.retry_of && <Subject of={`job/${job.retry_of}`} />,
         "Latest results": namesakes && namesakes.last.length > 1 && (
           <Results kind="job" results={namesakes.last} />

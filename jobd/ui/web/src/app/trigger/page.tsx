@@ -9,6 +9,7 @@ import { RunTable } from "@/components/pipeline/runs";
 import { reactionFacts, reactionSummary } from "@/components/reaction";
 import { ListTable } from "@/components/table";
 import { Json, Time, Value } from "@/components/text";
+import { DeadLetters, PauseOrResume, Standstill, streamFacts } from "@/components/topic/consumer";
 import { useParams } from "@/lib/address";
 import { API } from "@/lib/api";
 import { useFeed } from "@/lib/feed";
@@ -30,8 +31,8 @@ function JobsNamed({ name }: { name?: string }) {
   );
 }
 
-function Traffic({ name, event, emits, starts, spec }: TriggerDetail) {
-  const types = event?.types ?? emits;
+function Traffic({ name, event, stream, emits, starts, spec }: TriggerDetail) {
+  const types = stream ? null : (event?.types ?? emits);
   const [kind, target] = starts?.split("/") ?? [];
   return (
     <Tabs
@@ -39,7 +40,7 @@ function Traffic({ name, event, emits, starts, spec }: TriggerDetail) {
         Events: types && <EventFeed filters={{ types }} empty={NOTHING} />,
         Jobs: kind === "job" && <JobsNamed name={target} />,
         Runs: kind === "pipeline" && <RunTable filters={{ pipeline: target }} empty={NOTHING} />,
-        Refusals: event && (
+        Refusals: event && !stream && (
           <EventFeed
             filters={{ types: "jobd:trigger:*", subject: `trigger/${name}` }}
             empty={<Empty>No event has been refused.</Empty>}
@@ -59,7 +60,12 @@ export default function Trigger() {
         <Page
           title={name}
           summary={reactionSummary(trigger)}
-          actions={<Delete noun="trigger" name={name} />}
+          actions={
+            <>
+              <Delete noun="trigger" name={name} />
+              {trigger.stream && <PauseOrResume name={name} stream={trigger.stream} />}
+            </>
+          }
         >
           <Facts
             facts={{
@@ -67,6 +73,7 @@ export default function Trigger() {
                 <Value mono text={`${location.origin}${API}/webhooks/${trigger.webhook.path}`} />
               ),
               Scheme: trigger.webhook?.scheme,
+              ...(trigger.stream && streamFacts(trigger.stream)),
               ...reactionFacts(trigger),
             }}
           />
@@ -77,6 +84,8 @@ export default function Trigger() {
               </p>
             </div>
           )}
+          {trigger.stream && <Standstill {...trigger.stream} />}
+          {trigger.stream && <DeadLetters {...trigger.stream} />}
           <Traffic {...trigger} />
         </Page>
       )}

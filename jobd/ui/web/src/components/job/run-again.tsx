@@ -1,9 +1,20 @@
-import { pageOf } from "@/lib/address";
+import { pageOf, pageOfGroup } from "@/lib/address";
 import { verb } from "@/lib/command";
 import type { Accepted, JobView } from "@/lib/schema";
-import { Action } from "../action";
+import { Action, ButtonTo } from "../action";
 
 export function RunAgain({ job, main }: { job: JobView; main?: boolean }) {
+  // Only its group can have a batch processed again, by a redrive or a reset.
+  if (job.batch)
+    return (
+      <ButtonTo
+        href={pageOfGroup(job.batch.topic, job.batch.group)}
+        scopes={["read"]}
+        className={main ? "main" : undefined}
+      >
+        Open group
+      </ButtonTo>
+    );
   const note = job.run
     ? "This starts a job of its own. To continue the pipeline, rerun from its run."
     : "This starts a new job with the same spec.";

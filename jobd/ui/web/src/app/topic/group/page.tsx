@@ -1,5 +1,6 @@
 "use client";
 
+import { useEffect } from "react";
 import { Action, IRREVERSIBLE } from "@/components/action";
 import { Empty } from "@/components/feedback";
 import { Link, Subject } from "@/components/link";
@@ -7,10 +8,11 @@ import { Facts, ObjectPage, Page, Section } from "@/components/page";
 import { State } from "@/components/state";
 import { actionColumn, numberColumn, Table, timeColumn } from "@/components/table";
 import { Time, useNodeName, Value } from "@/components/text";
+import { DeadLetters, PauseOrResume, Standstill } from "@/components/topic/consumer";
 import { LAG_COLUMNS, lagTime } from "@/components/topic/lag";
 import { pageOf, pageOfRecords, useParams } from "@/lib/address";
 import { count, duration, UNKNOWN } from "@/lib/format";
-import { POLLED, useApi } from "@/lib/queries";
+import { POLLED, useApi, useList } from "@/lib/queries";
 import type { CursorView, GroupDetail, MemberView } from "@/lib/schema";
 import { pathOf, Reset, Skip } from "./moves";
 
@@ -80,26 +82,21 @@ function lagOf(group: GroupDetail) {
   return `${count(group.lag_records, "record")} and ${lagTime(group)} behind`;
 }
 
-function Trouble({ expired, partitions }: GroupDetail) {
-  const paused = partitions.filter((each) => each.paused);
-  return (
-    (expired > 0 || paused.length > 0) && (
-      <div className="notice ask">
-        {expired > 0 && (
-          <p>Retention has removed {count(expired, "offset")} before this group read them.</p>
-        )}
-        {paused.map(({ partition, paused }) => (
-          <p key={partition}>
-            Partition {partition} is paused: {paused}
-          </p>
-        ))}
-      </div>
-    )
+/** Return the trigger whose jobs read for a group: the records of its topic, or its dead letters. */
+function useTrigger({ topic, name, kind }: GroupDetail) {
+  const { data, loadMore } = useList("/triggers", {}, { enabled: kind === "jobs" });
+  const found = data?.find(
+    ({ stream }) => stream?.group === name && [stream.topic, stream.dead_letters].includes(topic),
   );
+  useEffect(() => {
+    if (!found) loadMore?.();
+  }, [found, loadMore]);
+  return found;
 }
 
 function Content({ group }: { group: GroupDetail }) {
-  const { topic, name } = group;
+  const { topic, name, expired } = group;
+  const trigger = useTrigger(group);
   const groups = pageOf("topic", topic, { tab: "groups" });
   return (
     <Page
@@ -123,6 +120,7 @@ function Content({ group }: { group: GroupDetail }) {
             })}
             goTo={() => groups}
           />
+          {trigger?.stream && <PauseOrResume name={trigger.name} stream={trigger.stream} />}
           <Reset group={group} />
         </>
       }
@@ -130,11 +128,17 @@ function Content({ group }: { group: GroupDetail }) {
       <Facts
         facts={{
           Topic: <Link href={groups}>{topic}</Link>,
-          "Read by": group.kind,
+          "Read by": trigger ? <Subject of={`trigger/${trigger.name}`} /> : group.kind,
           Created: <Time at={group.created_at} />,
         }}
       />
-      <Trouble {...group} />
+      {expired > 0 && (
+        <div className="notice ask">
+          <p>Retention has removed {count(expired, "offset")} before this group read them.</p>
+        </div>
+      )}
+      {trigger?.stream && <Standstill {...trigger.stream} />}
+      {trigger?.stream && <DeadLetters {...trigger.stream} />}
       <Section title="Partitions">
         <Offsets group={group} />
       </Section>

@@ -1,0 +1,108 @@
+// Jobs that consume a topic: their trigger, their dead letters and their records.
+
+import { pageOf, pageOfGroup, pageOfRecords } from "@/lib/address";
+import { url } from "@/lib/api";
+import { verb } from "@/lib/command";
+import { count, duration, words } from "@/lib/format";
+import { POLLED, useApi } from "@/lib/queries";
+import type { Redriven, StreamView } from "@/lib/schema";
+import { Action } from "../action";
+import { Link } from "../link";
+
+export const streamFacts = (stream: StreamView) => ({
+  Topic: stream.waits ? (
+    stream.topic
+  ) : (
+    <Link href={pageOf("topic", stream.topic)}>{stream.topic}</Link>
+  ),
+  Group: stream.waits ? (
+    stream.group
+  ) : (
+    <Link href={pageOfGroup(stream.topic, stream.group)}>{stream.group}</Link>
+  ),
+  Batches: `${count(stream.batch_size, "record")} or ${duration(stream.batch_timeout_ms)}`,
+  "Jobs at a time": `${stream.concurrency} a partition`,
+  "On failure": words(stream.on_failure),
+});
+
+/** Return whether a stream trigger is paused, in all partitions or in some. */
+export const isStopped = ({ paused, paused_partitions }: StreamView) =>
+  paused || Object.keys(paused_partitions).length > 0;
+
+/** Pause a stream trigger, or resume it with its paused partitions. */
+export function PauseOrResume({ name, stream }: { name: string; stream: StreamView }) {
+  const label = isStopped(stream) ? "Resume" : "Pause";
+  return (
+    <Action
+      label={label}
+      title={`${label} trigger ${name}`}
+      note={isStopped(stream) ? undefined : "Its records wait, and jobs under way go on."}
+      scopes={["write"]}
+      command={() => verb("trigger", label.toLowerCase(), name)}
+    />
+  );
+}
+
+/** Why a stream trigger starts no jobs, in all partitions or in some. */
+export function Standstill({ paused, paused_partitions, waits }: StreamView) {
+  const reasons = [
+    ...(paused ? ["The trigger is paused."] : []),
+    ...(waits ? [`It reads nothing: ${waits}`] : []),
+    ...Object.entries(paused_partitions).map(([where, why]) => `${where} is paused: ${why}`),
+  ];
+  return (
+    reasons.length > 0 && (
+      <div className="notice ask">
+        {reasons.map((reason) => (
+          <p key={reason}>{reason}</p>
+        ))}
+      </div>
+    )
+  );
+}
+
+/** The dead letters of a trigger's group, if it has any. */
+export function DeadLetters({ topic, group, dead_letters: name }: StreamView) {
+  const [found] = useApi("/streams", { prefix: name, limit: 1 }, POLLED).data?.items ?? [];
+  if (found?.name !== name || !found.records) return null;
+  return (
+    <div className="notice row spread">
+      <p>
+        <Link href={pageOf("topic", name)}>{count(found.records, "dead letter")}</Link> kept,
+        including any that were redriven.
+      </p>
+      <Action
+        label="Redrive"
+        title={`Redrive the dead letters of ${group}`}
+        note="Each is redriven once, and no other group sees it. What fails again is a new dead letter."
+        scopes={["write"]}
+        command={() => ({
+          method: "POST",
+          path: url("/streams/{topic}/groups/{group}/redrive", { topic, group }),
+          jobctl: ["stream", "redrive", topic, group],
+        })}
+        report={({ records }: Redriven) => <p>{count(records, "record")} to process.</p>}
+      />
+    </div>
+  );
+}
+
+/** A link to the records of a partition from one offset to another. */
+export function RecordsLink({
+  topic,
+  partition,
+  first,
+  last,
+}: {
+  topic: string;
+  partition: number;
+  first: number;
+  last: number;
+}) {
+  return (
+    <Link href={pageOfRecords(topic, partition, first)}>
+      {topic}, partition {partition},{" "}
+      {first === last ? `offset ${first}` : `offsets ${first} to ${last}`}
+    </Link>
+  );
+}
