@@ -119,6 +119,9 @@ class Membership:
         """Commit all that was handed out. Raises Conflict when some of it could not be."""
         for held in self._held.values():
             held.processed = held.handed
+        # Two turns from now the commit is sent: decode while the node writes it.
+        loop = asyncio.get_running_loop()
+        loop.call_soon(loop.call_soon, self._prefetch.decode_ahead, self._hand)
         await self._flush(self._client.call)
         fenced, self._fenced = sorted(self._fenced), set()
         if fenced:

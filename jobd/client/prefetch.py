@@ -8,13 +8,17 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass, field
+from functools import partial
+from itertools import starmap
 from typing import Any, Final
 
 import msgspec
 
 from actors import limits
 from actors.core.topic import batch
+from actors.errors import Corrupt
 
 __all__ = ["Chunk", "Consumed", "Held", "Prefetch"]
 
@@ -64,6 +68,7 @@ class Chunk:
         self._at = 0  # the first byte that is not decoded
         self._records: list[Consumed] = []
         self._taken = 0  # of `_records`
+        self._ahead: tuple[int, list[Consumed]] = (-1, [])  # the records of the batch at a byte
 
     @property
     def is_over(self) -> bool:
@@ -82,14 +87,24 @@ class Chunk:
         self.held.handed = self._end if is_last else records[-1].offset + 1
         return records
 
+    def decode_ahead(self) -> bool:
+        """Decode the next batch for a later `pop`, in any thread; return whether there is one."""
+        at = self._at
+        if at < self.size_bytes and self._ahead[0] != at:
+            with suppress(Corrupt):  # `pop` raises it
+                self._ahead = (at, self._batch_at(at))
+        return at < self.size_bytes
+
     def _decode(self, least: int) -> None:
-        records, at, number = self._records[self._taken :], self._at, self.held.number
+        records, at, ahead = self._records[self._taken :], self._at, self._ahead
         while len(records) < least and at < self.size_bytes:
-            end = at + batch.header(self._batches, at).size
-            decoded = batch.decode(self._batches[at:end], self._offset)
-            records += [Consumed(number, *record) for record in decoded]
-            at = end
+            records += ahead[1] if ahead[0] == at else self._batch_at(at)
+            at += batch.header(self._batches, at).size
         self._records, self._taken, self._at = records, 0, at
+
+    def _batch_at(self, at: int) -> list[Consumed]:
+        one = self._batches[at : at + batch.header(self._batches, at).size]
+        return list(starmap(partial(Consumed, self.held.number), batch.decode(one, self._offset)))
 
 
 class Prefetch:
@@ -117,6 +132,11 @@ class Prefetch:
         """Have a chunk wait."""
         self._chunks.append(chunk)
         self._count(chunk.size_bytes)
+
+    def decode_ahead(self, hand: Chunk | None) -> None:
+        """Decode the batch that is handed out next: of the chunk in hand, else of the next one."""
+        if not (hand is not None and hand.decode_ahead()) and self._chunks:
+            self._chunks[0].decode_ahead()
 
     def drain(self) -> Iterator[Chunk]:
         """Remove chunks one by one, and yield those that have something to hand out."""
