@@ -175,7 +175,8 @@ class AsyncConnection:
 
         answer.wake = wake
         try:
-            await asyncio.wait_for(waiter, timeout_s)
+            async with asyncio.timeout(timeout_s):  # `wait_for` may swallow a cancellation
+                await waiter
         finally:
             answer.wake = None
 

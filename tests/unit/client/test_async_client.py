@@ -28,7 +28,8 @@ from actors.model.codec import encode
 from actors.model.job import Output
 from jobd.api.job_logs import LogLine
 from jobd.client import AsyncClient, Client, Gap
-from jobd.client.session import Session
+from jobd.client.async_connection import AsyncConnection
+from jobd.client.session import Answer, Session
 from jobd.client.verb import Section
 from tests.unit.client.door import Door
 
@@ -215,3 +216,16 @@ def test_both_clients_have_the_same_verbs() -> None:
             )
             assert list(parameters.values()) == list(others.values()), name
     assert Client.submit.__doc__ == AsyncClient.submit.__doc__
+
+
+def test_a_call_that_is_cancelled_as_its_answer_comes_is_cancelled() -> None:
+    async def race() -> bool:
+        answer = Answer(1)
+        waiting = asyncio.ensure_future(AsyncConnection._arrival(answer, 60))
+        await asyncio.sleep(0)
+        answer.settle(None, None)
+        waiting.cancel()
+        await asyncio.wait([waiting])
+        return waiting.cancelled()
+
+    assert asyncio.run(race())
