@@ -53,7 +53,7 @@ class AsyncClient(Api["AsyncClient"]):
         self._prepare(Nodes(partial(find_nodes, address, token)), timeout_s)
 
     @classmethod
-    def beside(cls, other: Api[Any]) -> Self:
+    def _beside(cls, other: Api[Any]) -> Self:
         """Return a client that shares another's nodes, token and timeout, but no connection."""
         made = cls.__new__(cls)
         made._prepare(other._nodes, other._timeout_s)

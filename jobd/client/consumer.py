@@ -74,7 +74,7 @@ class Consumer(_Consumer["Client"]):
     """
 
     def _client_of(self, client: Client) -> AsyncClient:
-        return AsyncClient.beside(client)
+        return AsyncClient._beside(client)
 
     def _prepare(self) -> None:
         self._lock = threading.RLock()  # a signal's handler may close it
