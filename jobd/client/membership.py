@@ -19,7 +19,6 @@ import secrets
 import socket
 from collections.abc import Awaitable, Callable, Collection, Coroutine, Iterable
 from contextlib import suppress
-from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
 import msgspec
@@ -259,7 +258,7 @@ class Membership:
 
     def _heartbeat(self, wait_s: float) -> Operation[Assignment]:
         wait_s = min(wait_s, _FETCH_WAIT_S)
-        asked = operation(
+        return read(
             "send_heartbeat",
             reads_as(Assignment),
             params=self._params,
@@ -267,7 +266,6 @@ class Membership:
             body=msgspec.json.encode({"generation": self._generation}),
             takes_s=wait_s,
         )
-        return replace(asked, is_read=True)  # so that its offsets are not older than a commit
 
     def _commit(self, offsets: dict[Held, int]) -> Operation[None]:
         listed = [{"partition": held.number, "offset": at} for held, at in offsets.items()]

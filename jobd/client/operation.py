@@ -94,11 +94,12 @@ def read(
     *,
     params: Mapping[str, str] | None = None,
     query: Mapping[str, Any] | None = None,
+    body: bytes = b"",
     takes_s: float = 0.0,
     writer: Writer | None = None,
 ) -> Operation[T]:
     """Make an operation that reads what the cluster has stored."""
-    made = operation(name, reads, params=params, query=query, takes_s=takes_s)
+    made = operation(name, reads, params=params, query=query, body=body, takes_s=takes_s)
     return replace(made, is_read=True, writer=writer)
 
 
