@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterator, Sequence
 from itertools import islice
-from typing import IO, Any, Final
+from typing import IO, TYPE_CHECKING, Any, Final
 
 import click
-import msgspec
 
 from actors import limits
 from jobd.cli import stream_groups, stream_jobs
@@ -27,9 +27,10 @@ from jobd.cli.output import (
     table_lines,
 )
 from jobd.cli.session import Session, pass_session
-from jobd.cli.stream_input import requests_of
 from jobd.cli.stream_member import consume_in_group
-from jobd.cli.stream_pages import read_page
+
+if TYPE_CHECKING:
+    import msgspec
 
 __all__ = ["stream"]
 
@@ -166,6 +167,8 @@ def produce(
     Lines are sent in batches as they come, each once also through a restart of the node. Empty
     lines are passed over.
     """
+    from jobd.cli.stream_input import requests_of
+
     if are_records and (key is not None or partition is not None or headers):
         raise Failure("--records does not go with --key, --partition or --header", exit_code=USAGE)
     shared = None if are_records else {"key": key, "partition": partition, "headers": _of(headers)}
@@ -267,6 +270,8 @@ def _pages(
     client: Client, path: str, number: int, query: dict[str, Any], limit: int | None
 ) -> Iterator[list[msgspec.Raw]]:
     """Yield the records of a partition until the end that it had at the first read."""
+    from jobd.cli.stream_pages import read_page
+
     end = None
     while True:
         page = read_page(client, path, number, query, limit)
@@ -284,7 +289,7 @@ def _tail(client: Client, topic: str, query: dict[str, Any]) -> Iterator[str]:
             yield text
         elif name == "gap":
             told = "offsets {from} to {to} of partition {partition} are no longer kept"
-            note(f"jobctl: {told.format_map(msgspec.json.decode(text))}")
+            note(f"jobctl: {told.format_map(json.loads(text))}")
         elif name == "problem":
-            problem = msgspec.json.decode(text)
+            problem = json.loads(text)
             raise Refused(problem["status"], problem)

@@ -11,7 +11,6 @@ from urllib.parse import quote
 import click
 
 from actors import limits
-from actors.core.spec.quantity import duration_ms, moment_ms
 from jobd.cli.client import path_of
 from jobd.cli.complete import TOPIC
 from jobd.cli.failure import USAGE, Failure
@@ -142,6 +141,8 @@ def delete_group(session: Session, topic: str, group: str) -> None:
 
 
 def _start_of(text: str) -> str | dict[str, int]:
+    from actors.core.spec.quantity import duration_ms, moment_ms
+
     if text in ("earliest", "latest") or moment_ms(text) is not None:
         return text
     if _OFFSETS.fullmatch(text):

@@ -19,7 +19,6 @@ from jobd.cli.client import Client, Refused, path_of
 from jobd.cli.failure import CONFLICT, NOT_FOUND, Failure
 from jobd.cli.output import note
 from jobd.cli.stream_groups import group_path
-from jobd.cli.stream_pages import read_page
 
 __all__ = ["consume_in_group"]
 
@@ -91,6 +90,8 @@ def consume_in_group(
     client: Client, topic: str, group: str, limit: int | None, *, follow: bool
 ) -> None:
     """Print this member's records up to the ends that it first sees; with `follow`, without end."""
+    from jobd.cli.stream_pages import read_page
+
     member = _Member(client, topic, group)
     ends: dict[int, int] = {}
     with member.joined():
