@@ -32,7 +32,7 @@ from actors.core.topic.topics import create_topic
 from actors.core.view import Change, View
 from actors.errors import Busy, Corrupt, NotFound, Unavailable
 from actors.model import keys
-from actors.model.topic import Topic
+from actors.model.topic import Topic, partition_number
 from actors.model.trigger import StreamSource
 from actors.runtime import After, Answered, Ask, Context, Effect, Effects, Failed, handles
 from actors.store.store_actor import StoreActor
@@ -119,7 +119,8 @@ class Consumers(StoreActor):
     def _partition_changed(self, partition: str) -> None:
         for key, _ in self.view.scan(keys.cursor(partition, "")):
             self._due.set(key, 0)
-        if partition.endswith("-000") and (grant := self.view.get(keys.partition(partition))):
+        grant = self.view.get(keys.partition(partition))
+        if grant is not None and partition_number(partition) == 0:
             for key, _ in self.view.scan(keys.consumer(grant.noun.topic, "")):
                 self._due.set(key, 0)
 

@@ -9,7 +9,22 @@ from typing import Literal
 
 import msgspec
 
-__all__ = ["Batch", "Cursor", "Grant", "Group", "Member", "Span", "Start", "Topic"]
+__all__ = [
+    "Batch",
+    "Cursor",
+    "Grant",
+    "Group",
+    "Member",
+    "Span",
+    "Start",
+    "Topic",
+    "partition_number",
+]
+
+
+def partition_number(partition_id: str) -> int:
+    """Return the number of a partition within its topic."""
+    return int(partition_id.rpartition("-")[2])
 
 
 class Topic(msgspec.Struct, frozen=True, array_like=True):
@@ -159,4 +174,4 @@ class Batch(msgspec.Struct, frozen=True, array_like=True):
     @property
     def partition(self) -> int:
         """The partition's number."""
-        return int(self.partition_id.rpartition("-")[2])
+        return partition_number(self.partition_id)

@@ -26,6 +26,7 @@ from actors.errors import (
     Unavailable,
 )
 from actors.model import keys
+from actors.model.topic import partition_number
 from actors.runtime import (
     After,
     Answered,
@@ -176,8 +177,9 @@ class TopicRouter(LoopActor):
 def _unanswered(call: _Call, topic: str) -> JobdError:
     """Return why a request failed. A batch may have been appended all the same."""
     kind = AskTimeout if isinstance(call.request, Produce) else Unavailable
+    number = partition_number(call.request.partition)
     remedy = f"try again; `jobctl stream get {topic}` shows the nodes that it needs"
     return kind(
-        f"partition {int(call.request.partition[-3:])} of {topic} does not answer: {call.error}",
+        f"partition {number} of {topic} does not answer: {call.error}",
         remedy=getattr(call.error, "remedy", "") or remedy,
     )

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from actors.core.view import Entry, View
 from actors.model import keys
-from actors.model.topic import Cursor, Span, Topic
+from actors.model.topic import Cursor, Span, Topic, partition_number
 from actors.model.trigger import StreamSource
 
 __all__ = ["Consumer", "consumer_at", "cursors_of", "trigger_of", "with_spans"]
@@ -33,7 +33,7 @@ class Consumer(NamedTuple):
     @property
     def partition(self) -> int:
         """The partition's number."""
-        return int(self.partition_id.rpartition("-")[2])
+        return partition_number(self.partition_id)
 
     @property
     def source(self) -> StreamSource | None:

@@ -24,7 +24,7 @@ from actors.core.topic.owner import Owner, majority, seal_quorum
 from actors.core.view import View
 from actors.errors import Conflict
 from actors.model import keys
-from actors.model.topic import Grant
+from actors.model.topic import Grant, partition_number
 
 __all__ = ["Plan", "check_removal", "claimed", "first_grant", "heir_of", "owners_change", "plan_of"]
 
@@ -110,7 +110,7 @@ def check_removal(view: View, node: str) -> None:
         others = [each for each in copies if each != node and _session(view, each)]
         if node in copies and len(others) < seal_quorum(len(copies)):
             raise Conflict(
-                f"partition {int(key[-3:])} of the topic {entry.noun.topic} "
+                f"partition {partition_number(key)} of the topic {entry.noun.topic} "
                 f"has too few copies without node {node}",
                 remedy="start the nodes that `jobctl stream get` shows as its copies, wait until "
                 "it has more of them, or delete the topic",
