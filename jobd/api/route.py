@@ -282,9 +282,21 @@ def _bind(route: Route, raw: bytes) -> Any:
 def decode_body(body: Any, raw: bytes) -> Any:
     """Return a body as the struct that its route names. Raises InvalidInput."""
     try:
-        return _decoder(body).decode(raw or b"{}")
+        try:
+            return _decoder(body).decode(raw or b"{}")
+        except msgspec.ValidationError as error:
+            if "got `float`" not in str(error):
+                raise
+        value = msgspec.json.Decoder(float_hook=_without_zero_fraction).decode(raw)
+        return _decoder(body).decode(msgspec.json.encode(value))
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as e:
         raise InvalidInput(f"the body is not what this route takes: {e}") from None
+
+
+def _without_zero_fraction(number: str) -> msgspec.Raw:
+    """Write 7.0 as 7: both are integers to JSON Schema, and so to `openapi.json`."""
+    whole, point, fraction = number.partition(".")
+    return msgspec.Raw(whole if point and not fraction.strip("0") else number)
 
 
 @cache
