@@ -6,13 +6,14 @@ import sys
 from collections.abc import Hashable
 from typing import TYPE_CHECKING, Any
 
+from actors.runtime.effects import ReplyTo
 from actors.runtime.signals import Answered, Failed
 
 if TYPE_CHECKING:
     from actors.runtime.cell import Cell
     from actors.runtime.engine import Engine
 
-__all__ = ["ActorAsk"]
+__all__ = ["ActorAsk", "SharedAsk"]
 
 
 class ActorAsk:
@@ -62,3 +63,22 @@ class ActorAsk:
             cell.asking -= 1
             signal = Answered(self._tag, value) if error is None else Failed(self._tag, error)
             self._engine.put(cell, signal, self._target, self.trace)
+
+
+class SharedAsk:
+    """The ReplyTo of a `PassOn` effect with a tag: each of those who wait gets the answer."""
+
+    __slots__ = ("_replies",)
+
+    def __init__(self, *replies: ReplyTo | None) -> None:
+        self._replies = [reply for reply in replies if reply is not None]
+
+    def set(self, value: Any = None) -> None:
+        """Answer with a value."""
+        for reply in self._replies:
+            reply.set(value)
+
+    def fail(self, error: BaseException) -> None:
+        """Answer with an error."""
+        for reply in self._replies:
+            reply.fail(error)

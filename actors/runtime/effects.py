@@ -22,6 +22,7 @@ __all__ = [
     "Effects",
     "Fail",
     "Item",
+    "PassOn",
     "Reply",
     "ReplyTo",
     "Stop",
@@ -58,6 +59,17 @@ class Ask(msgspec.Struct, frozen=True):
     message: Any
     tag: Hashable
     timeout_s: float | None = limits.ASK_TIMEOUT_S
+
+
+class PassOn(msgspec.Struct, frozen=True):
+    """Have another actor answer the present ask, by this message; its deadline stays.
+
+    With a tag this actor gets the answer as well. The asker gets it whatever becomes of this actor.
+    """
+
+    to: str
+    message: Any
+    tag: Hashable = None
 
 
 class Reply(msgspec.Struct, frozen=True):
@@ -115,7 +127,7 @@ class Stop(msgspec.Struct, frozen=True):
     reason: str = "normal"
 
 
-Effect = Tell | Ask | Reply | Fail | Item | After | CancelTimer | Watch | Stop
+Effect = Tell | Ask | PassOn | Reply | Fail | Item | After | CancelTimer | Watch | Stop
 Effects = Iterable[Effect] | None
 
 

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Final
 
 from actors.errors import InvalidInput
-from actors.runtime.asks import ActorAsk
+from actors.runtime.asks import ActorAsk, SharedAsk
 from actors.runtime.cell import Cell
 from actors.runtime.effects import (
     After,
@@ -14,6 +14,7 @@ from actors.runtime.effects import (
     CancelTimer,
     Fail,
     Item,
+    PassOn,
     Reply,
     Stop,
     Tell,
@@ -41,6 +42,14 @@ def _ask(engine: Engine, cell: Cell, letter: Letter, effect: Ask) -> None:
         deadline_ms = engine.now_ms() + int(effect.timeout_s * 1000)
         engine.deadlines.add(ask, deadline_ms)
     question = Letter(effect.message, ask, cell.address, deadline_ms, letter.trace)
+    engine.transmit(cell.address, effect.to, question)
+
+
+def _pass_on(engine: Engine, cell: Cell, letter: Letter, effect: PassOn) -> None:
+    reply = letter.reply
+    if effect.tag is not None:
+        reply = SharedAsk(ActorAsk(engine, cell, effect.tag, effect.to, letter.trace), reply)
+    question = Letter(effect.message, reply, cell.address, letter.deadline_ms, letter.trace)
     engine.transmit(cell.address, effect.to, question)
 
 
@@ -109,6 +118,7 @@ CARRY_OUT: Final[dict[type, Callable[[Engine, Cell, Letter, Any], None]]] = {
     CancelTimer: _cancel_timer,
     Fail: _fail,
     Item: _item,
+    PassOn: _pass_on,
     Reply: _reply,
     Stop: _stop,
     Tell: _tell,

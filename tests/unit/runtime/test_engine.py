@@ -23,10 +23,12 @@ from actors.runtime import (
     Faults,
     Inspect,
     LoopActor,
+    PassOn,
     Ping,
     Reply,
     ReplyTo,
     SimHost,
+    Stop,
     Tell,
     Terminated,
     Watch,
@@ -73,6 +75,25 @@ def test_an_answer_comes_back_as_a_message() -> None:
     assert answered == Answered("a", 1)
     assert isinstance(failed, Failed) and failed.tag == ("b", 2)
     assert isinstance(failed.error, DeadLetter)
+
+
+@pytest.mark.parametrize("tag", [None, "also"])
+def test_an_ask_that_is_passed_on_is_answered_by_the_next_actor(tag: str | None) -> None:
+    host = SimHost(1)
+    actor = doer(host)
+    host.spawn(Counter, "/counter")
+    assert host.call("/doer", Do([PassOn("/counter", Count(), tag)])) == 1
+    with pytest.raises(DeadLetter):
+        host.call("/doer", Do([PassOn("/nobody", Count(), tag)]))
+    host.run_for(1)
+    assert [type(got) for got in actor.got] == ([Answered, Failed] if tag else [])
+
+
+def test_the_asker_is_answered_though_who_passed_it_on_has_ended() -> None:
+    host = SimHost(1)
+    doer(host)
+    host.spawn(Counter, "/counter")
+    assert host.call("/doer", Do([PassOn("/counter", Count(), "also"), Stop()])) == 1
 
 
 def test_a_kept_reply_may_be_used_in_a_later_turn_and_once() -> None:
