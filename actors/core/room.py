@@ -23,7 +23,16 @@ from actors.model import keys
 from actors.model.gpu import Card, GpuGrant
 from actors.model.resources import Resources
 
-__all__ = ["CLAIM_RANK_MS", "SILENT_MS", "ClaimTurns", "Room", "Taken", "cordoned", "room_beside"]
+__all__ = [
+    "CLAIM_RANK_MS",
+    "SILENT_MS",
+    "ClaimTurns",
+    "Room",
+    "Taken",
+    "cordoned",
+    "is_alone",
+    "room_beside",
+]
 
 CLAIM_RANK_MS: Final = 200
 SILENT_MS: Final = 5_000
@@ -33,6 +42,11 @@ def cordoned(view: View, node: str) -> bool:
     """Return whether a node takes no new work, by its record."""
     entry = view.get(keys.node(node))
     return entry is not None and entry.noun.cordoned
+
+
+def is_alone(view: View) -> bool:
+    """Return whether the cluster is one node, so that no other one places or decides anything."""
+    return view.count("node") <= 1
 
 
 class Taken(NamedTuple):

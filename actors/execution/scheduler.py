@@ -9,6 +9,7 @@ them is reserved with the slot.
 
 On a node alone, the next claim does not wait for the finish of the attempt before it: it is
 submitted right behind it, for another slot actor, and commits only if that attempt is gone (C6).
+And while nothing waits, a new job is claimed by the transaction that makes it (C7).
 """
 
 from __future__ import annotations
@@ -42,17 +43,19 @@ from actors.core.placement import (
     place,
 )
 from actors.core.room import ClaimTurns, Room, Taken, cordoned, room_beside
-from actors.core.store.txn import Committed, Result
+from actors.core.store.extension import ViewAfter
+from actors.core.store.txn import Committed, Result, Txn
 from actors.core.view import Change, View
 from actors.execution.agent import ClaimsAllowed, ClaimsForbidden, LookAtSlots
 from actors.execution.checkpoints import WhichAreKept
-from actors.execution.slot import Begin, CutOff, Finishing, Look, SlotFree
+from actors.execution.slot import Begin, CutOff, Look, SlotFree
 from actors.execution.supervisor_link import Unreached
 from actors.model import keys
 from actors.model.gpu import Card, GpuGrant
 from actors.model.job import Attempt, Job
 from actors.model.spec import JobSpec
-from actors.runtime import After, Context, Effect, Effects, Reply, Tell, handles
+from actors.runtime import After, Context, Effect, Effects, PassOn, Reply, Tell, handles
+from actors.store.replica_messages import ExtendTxn, SubmitTxn
 from actors.store.store_actor import StoreActor
 
 __all__ = ["CardsChanged", "Scheduler", "ScriptsWait"]
@@ -81,7 +84,7 @@ class Scheduler(StoreActor):
     `cards` returns its cards as they were measured last.
     """
 
-    mailbox_limit = 10_000  # all slots may become free at once, and each reports it once
+    mailbox_limit = 100_000  # more than the doors let wait: what a slot tells must not be dropped
 
     grows = True  # an attempt writes a log and an output
     follows: ClassVar = ("job", "task", "attempt", "permit", "node", "session")
@@ -264,15 +267,6 @@ class Scheduler(StoreActor):
         self._slots[slot] = None
         self._ending.discard(holder)
 
-    @handles(Finishing)
-    def finishing(self, message: Finishing, context: Context) -> Effects:
-        """Claim behind a finish; not beside other nodes, which all place by the same view."""
-        has_actor = len(self._ending) < self._total.slots_total
-        is_wanted = len(self._pending) and not self._room.others()
-        if message.attempt in self._held and has_actor and is_wanted:
-            self._ending.add(message.attempt)
-        return None if self.next_is(Finishing) else self.decide()
-
     @handles(SlotFree)
     def slot_free(self, message: SlotFree, context: Context) -> Effects:
         """Free a slot: nothing is left of its attempt."""
@@ -446,7 +440,8 @@ class Scheduler(StoreActor):
         if not any(self._spec(found.job_id).concurrency for found in placed):
             return placed
         within = []
-        claims = (_work_of(holder)[0] for holder in self._held if keys.kind(holder) != "attempt")
+        records = (holder for holder in self._held if keys.kind(holder) != "attempt")
+        claims = (_work_of(key)[0] for key in records if self.view.get(key))  # or made with it
         taken = Counter(each.key for job_id in claims for each in self._spec(job_id).concurrency)
         for found in placed:
             wanted = self._spec(found.job_id).concurrency
@@ -467,19 +462,7 @@ class Scheduler(StoreActor):
         gpus = choose(spec.gpu, cards) if spec.gpu is not None else ()
         if gpus is None:
             return  # what this node took over has them
-        slot, claim_as = self._slots.index(None), self._claim_as[spec.type]
-        txn = job.claim(
-            self.view,
-            entry.job_id,
-            entry.task_index,
-            node=self._node,
-            session_revision=claim_as.session,
-            slot=slot,
-            supervisor=claim_as.supervisor,
-            gpus=gpus,
-            behind=sorted(self._ending),
-            now_ms=self.clock.now_ms(),
-        )
+        txn = self._claim_in(self.view, entry.job_id, entry.task_index, spec, gpus)
         self._pending.discard(entry.job_id, entry.task_index)
         if isinstance(txn, job.Wait):
             if txn.reason == "concurrency":
@@ -487,8 +470,62 @@ class Scheduler(StoreActor):
             self._pass_on(entry.job_id, entry.task_index)
             return  # anything else never starts again from this state: its end is asked for
         record = self._record(entry.job_id, entry.task_index)
-        self._take(slot, record, _taken(spec, gpus))
+        self._take(self._slots.index(None), record, _taken(spec, gpus))
         yield from self.submit(record, txn)
+
+    def _claim_in(
+        self, view: View, job_id: str, index: int, spec: JobSpec, gpus: tuple[GpuGrant, ...] = ()
+    ) -> Txn | job.Wait:
+        """Return the claim for the first slot actor that is free."""
+        claim_as = self._claim_as[spec.type]
+        return job.claim(
+            view,
+            job_id,
+            index,
+            node=self._node,
+            session_revision=claim_as.session,
+            slot=self._slots.index(None),
+            supervisor=claim_as.supervisor,
+            gpus=gpus,
+            behind=sorted(self._ending),
+            now_ms=self.clock.now_ms(),
+        )
+
+    # -- transactions of others
+
+    @handles(ExtendTxn)
+    def extend_txn(self, message: ExtendTxn, context: Context) -> Iterator[Effect]:
+        """Claim the job that it makes, and behind the attempt that it ends.
+
+        Not beside other nodes, which all place by the same view.
+        """
+        yield from self.read_feed()
+        is_alone = not self._room.others()
+        has_actor = len(self._ending) < self._total.slots_total
+        if is_alone and has_actor and message.frees in self._held:
+            self._ending.add(message.frees)
+        is_idle = is_alone and not self.queue_depth and self._cursor == self.view.revision
+        claimed = self._claim_new(message.txn) if is_idle and self._may_claim else None
+        yield claimed or PassOn(addresses.REPLICA, SubmitTxn(message.txn, grows=message.grows))
+        if self._ending and not self.next_is(ExtendTxn):
+            yield from self.decide()
+
+    def _claim_new(self, txn: Txn) -> Effect | None:
+        """Reserve a slot for the job that a transaction makes, and submit both as one (C7)."""
+        job_id = job.only_new_job(txn)
+        record = keys.job(job_id)
+        if not job_id or self.undecided(record) or self.view.get(record) is not None:
+            return None
+        after = ViewAfter(self.view, txn)
+        spec = _spec_in(after, job_id)
+        if spec.fanned_out or spec.concurrency or spec.gpu is not None or not fits(spec, self.room):
+            return None
+        claim = self._claim_in(after, job_id, 0, spec)
+        both = None if isinstance(claim, job.Wait) else after.extend(claim)
+        if both is None:
+            return None
+        self._take(self._slots.index(None), record, _taken(spec, ()))
+        return self.submit_shared(record, both)
 
     # -- behind concurrency keys
 
@@ -557,9 +594,7 @@ class Scheduler(StoreActor):
     # -- names
 
     def _spec(self, job_id: str) -> JobSpec:
-        entry = self.view.get(keys.spec(job_id))
-        assert entry is not None, "a job has its spec"
-        return entry.noun  # type: ignore[no-any-return]
+        return _spec_in(self.view, job_id)
 
     def _wanted(self, job_id: str, index: int) -> JobSpec:
         """Return the spec as it is to be placed now: near its checkpoint, if it has one."""
@@ -572,6 +607,12 @@ class Scheduler(StoreActor):
 
     def _record(self, job_id: str, index: int) -> str:
         return keys.task(job_id, index) if self._spec(job_id).fanned_out else keys.job(job_id)
+
+
+def _spec_in(view: View, job_id: str) -> JobSpec:
+    entry = view.get(keys.spec(job_id))
+    assert entry is not None, "a job has its spec"
+    return entry.noun  # type: ignore[no-any-return]
 
 
 def _taken(spec: JobSpec, gpus: tuple[GpuGrant, ...]) -> Taken:

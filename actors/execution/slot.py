@@ -22,9 +22,10 @@ from actors.core.consumer.input import BatchInput
 from actors.core.container_rules import ContainerRules
 from actors.core.gpu.eviction import gives_way
 from actors.core.launch import ending, late_ending, launch, output_to_file, with_checkpoint
+from actors.core.room import is_alone
 from actors.core.schedule.moment import nominal_time
 from actors.core.script import ScriptLimits
-from actors.core.store.txn import Committed
+from actors.core.store.txn import Committed, Txn
 from actors.core.supervisor_protocol import Ack, ExitRecord, Held, Kill, Start
 from actors.core.view import View
 from actors.errors import Unavailable
@@ -46,9 +47,9 @@ from actors.runtime import (
     Tell,
     handles,
 )
-from actors.store.replica import SubmitTxn
+from actors.store.replica_messages import ExtendTxn, SubmitTxn
 
-__all__ = ["Begin", "CutOff", "ExecutorSlot", "Finishing", "Look", "SlotFree"]
+__all__ = ["Begin", "CutOff", "ExecutorSlot", "Look", "SlotFree"]
 
 _RETRY_S = 1.0
 _NO_RULES: Final = ContainerRules()
@@ -73,12 +74,6 @@ class CutOff(msgspec.Struct, frozen=True):
 
     system_lane: ClassVar[bool] = True
     is_cut_off: bool
-
-
-class Finishing(msgspec.Struct, frozen=True):
-    """To the scheduler: the attempt has exited and its finish is submitted; a claim may follow."""
-
-    attempt: str
 
 
 class SlotFree(msgspec.Struct, frozen=True):
@@ -145,6 +140,7 @@ class ExecutorSlot(LoopActor):
         self._link = 0
         self._can: frozenset[str] = frozenset()
         self._finishing = False
+        self._was_refused = False  # a finish
         self._late: Literal["", "telling", "told"] = ""
         self._to_file: str | bytes | None = None  # an output, before the record that names it
         self._archived: Archived | None = None
@@ -323,11 +319,22 @@ class ExecutorSlot(LoopActor):
             txn = job.lost_by_own_node(self._view, self.attempt, now_ms=now_ms, rand=rand)
         if txn is not None:
             self._finishing = True
-            assert self._spec is not None, "Begin brought the spec"
-            if ending_ is not None and job.frees_room_early(self._spec, ending_):
-                # First, so that the claim reaches the replica in time for the same write.
-                yield Tell(addresses.SCHEDULER, Finishing(self.attempt))
-            yield Ask(addresses.REPLICA, SubmitTxn(txn), _Finish(self.attempt), timeout_s=None)
+            to, message = self._way_of(txn, ending_)
+            yield Ask(to, message, _Finish(self.attempt), timeout_s=None)
+
+    def _way_of(self, txn: Txn, ending_: job.Ending | None) -> tuple[str, ExtendTxn | SubmitTxn]:
+        """Return who gets the finish: on a node alone, first those who decide what follows it.
+
+        After a refusal it goes by itself, so that nothing they add can keep it from committing.
+        """
+        assert self._spec is not None, "Begin brought the spec"
+        if ending_ is None or self._was_refused or not is_alone(self._view):
+            return addresses.REPLICA, SubmitTxn(txn)
+        entry = self._view.get(keys.job(keys.attempt_parts(self.attempt)[0]))
+        run = entry.noun.run if entry is not None and not self._spec.fanned_out else ""
+        frees = self.attempt if job.frees_room_early(self._spec, ending_) else ""
+        to = addresses.pipeline_run(run) if run else addresses.SCHEDULER
+        return to, ExtendTxn(txn, frees=frees)
 
     def _tell_late_result(self) -> Iterator[Effect]:
         """Record the result of an attempt that the other nodes had given up."""
@@ -366,7 +373,7 @@ class ExecutorSlot(LoopActor):
             case _Archive():
                 self._archived = message.value
             case _Finish() if not isinstance(message.value, Committed):
-                self._finishing = False  # the state moved on: decide again from what it is now
+                self._finishing, self._was_refused = False, True  # decide from the new state
             case _Late():
                 self._late = "told" if isinstance(message.value, Committed) else ""
             case _Read() if self._input is not None:
@@ -382,6 +389,9 @@ class ExecutorSlot(LoopActor):
         match message.tag:
             case _Archive():
                 self._archiving = False
+            case _Finish() if not self._was_refused:  # perhaps for what was added to it
+                self._finishing, self._was_refused = False, True
+                return self._act()
             case _Finish():
                 self._finishing = False
             case _Late():

@@ -112,8 +112,15 @@ class Entity(LoopActor):
         """Submit what is next, one transaction at a time."""
         txn = self.next(self.clock.now_ms()) if self._submitted is None else None
         if txn is not None:
-            self._submitted = tuple([key for key, _ in txn.checks if key.startswith(self._parts)])
-            yield Ask(addresses.REPLICA, SubmitTxn(txn, grows=self.grows), None, timeout_s=None)
+            self._note_submitted(txn)
+            yield self.submit(txn)
+
+    def _note_submitted(self, txn: Txn) -> None:
+        self._submitted = tuple([key for key, _ in txn.checks if key.startswith(self._parts)])
+
+    def submit(self, txn: Txn) -> Effect:
+        """Return what has a transaction ordered."""
+        return Ask(addresses.REPLICA, SubmitTxn(txn, grows=self.grows), None, timeout_s=None)
 
     @handles(Answered)
     def answered(self, message: Answered, context: Context) -> Effects:

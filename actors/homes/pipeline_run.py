@@ -9,11 +9,14 @@ import msgspec
 from actors import addresses
 from actors.core import buckets, dag
 from actors.core.homes import Homes
+from actors.core.room import is_alone
+from actors.core.store.extension import ViewAfter
 from actors.core.store.txn import Txn
 from actors.core.view import Entry, View
 from actors.homes.entity import Entity
 from actors.model import keys
-from actors.runtime import Context, Effect, Tell, handles
+from actors.runtime import Ask, Context, Effect, Effects, PassOn, Tell, handles
+from actors.store.replica_messages import ExtendTxn
 
 __all__ = ["PipelineRun", "Reconsider", "Repaired"]
 
@@ -47,9 +50,29 @@ class PipelineRun(Entity):
 
     def next(self, now_ms: int) -> Txn | None:
         """Return the next transaction of the run."""
+        return self._advance(self.view, now_ms)
+
+    def _advance(self, view: View, now_ms: int) -> Txn | None:
         return dag.advance(
-            self.view, self._run_id, now_ms=now_ms, new_id=self._new_id, standing=self._standing
+            view, self._run_id, now_ms=now_ms, new_id=self._new_id, standing=self._standing
         )
+
+    def submit(self, txn: Txn) -> Effect:
+        """On a node alone, let the scheduler add the claim of a job that it makes."""
+        if not is_alone(self.view):
+            return super().submit(txn)
+        return Ask(addresses.SCHEDULER, ExtendTxn(txn, grows=self.grows), None, timeout_s=None)
+
+    @handles(ExtendTxn)
+    def extend_txn(self, message: ExtendTxn, context: Context) -> Effects:
+        """Add what follows the end of a step's job, unless a decision is under way."""
+        after = ViewAfter(self.view, message.txn)
+        advance = self._advance(after, self.clock.now_ms()) if self._submitted is None else None
+        both = after.extend(advance) if advance is not None else None
+        if both is None:
+            return [PassOn(addresses.SCHEDULER, message)]
+        self._note_submitted(both)
+        return [PassOn(addresses.SCHEDULER, ExtendTxn(both, self.grows, message.frees), "extended")]
 
     def _new_id(self) -> str:
         return buckets.mint(self.view, self.clock.now_ms(), self.rng.getrandbits(80))

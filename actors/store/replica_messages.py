@@ -14,6 +14,7 @@ __all__ = [
     "EVENTS",
     "Barrier",
     "ChangeEpoch",
+    "ExtendTxn",
     "Nudge",
     "Published",
     "Room",
@@ -32,6 +33,18 @@ class SubmitTxn(msgspec.Struct, frozen=True):
     txn: Txn
     opens_session: bool = False
     grows: bool = False  # it takes on something new: refused while there is little room
+
+
+class ExtendTxn(msgspec.Struct, frozen=True):
+    """To an actor that decides: add what you would decide next, and have it ordered.
+
+    Answered as a SubmitTxn is; a refusal may be of what was added. `frees` is the attempt that the
+    transaction ends, if a claim may take its room.
+    """
+
+    txn: Txn
+    grows: bool = False
+    frees: str = ""
 
 
 class ChangeEpoch(msgspec.Struct, frozen=True):

@@ -26,6 +26,7 @@ from actors.runtime import (
     Effects,
     Failed,
     LoopActor,
+    PassOn,
     Tell,
     handles,
 )
@@ -100,6 +101,12 @@ class StoreActor(LoopActor):
             yield Ask(
                 addresses.REPLICA, SubmitTxn(txn, grows=self.grows), Decided(entity), timeout_s=None
             )
+
+    def submit_shared(self, entity: str, txn: Txn) -> Effect:
+        """Submit the transaction of who asks, extended by a decision; both get the answer."""
+        assert entity not in self._in_flight, "one transaction per entity (D2)"
+        self._in_flight[entity] = None
+        return PassOn(addresses.REPLICA, SubmitTxn(txn, grows=self.grows), Decided(entity))
 
     # -- the feed
 

@@ -142,6 +142,7 @@ async def submit_batch(call: Call[ChangeQuery, BatchBody]) -> Reply:
                 idempotency_key=None if key is None else f"{key}.{i}",
                 body_hash=batch if key else hashlib.sha256(bodies[i]).hexdigest(),
                 cause=cause,
+                is_one_of_many=True,
             )
         except JobdError as e:
             if i == 0 and isinstance(e, IdempotencyMismatch):

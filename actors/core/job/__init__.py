@@ -8,7 +8,7 @@ invariants I-a to I-s that the model checker (`tests/sim/jobs`) holds these func
 
 from actors.core.job.accept import KeyUse, accept, first_due_ms, first_state, retry_job, within
 from actors.core.job.cancel import cancel
-from actors.core.job.claim import Claimant, Wait, claim, frees_room_early
+from actors.core.job.claim import Wait, claim, frees_room_early, only_new_job
 from actors.core.job.due import due, due_at
 from actors.core.job.evict import Retention, evict, held_by, kept_since_ms
 from actors.core.job.finish import (
@@ -40,7 +40,6 @@ __all__ = [
     "ATTEMPT",
     "JOB",
     "TASK",
-    "Claimant",
     "Ending",
     "Finish",
     "HeldAttempt",
@@ -72,6 +71,7 @@ __all__ = [
     "lose",
     "loss_due_at",
     "lost_by_own_node",
+    "only_new_job",
     "output_of",
     "retry_job",
     "slot_action",

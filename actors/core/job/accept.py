@@ -6,7 +6,6 @@ A2  A client's idempotency key is put in the same transaction, under absent or, 
     use has run out, at its revision.
 A3  An input that is larger than a record is content, put with the job that refers to it. A stored
     module is content, too: the job refers to what it is now.
-A4  Accept and claim may be one transaction (`claim_with`), of the checks of both.
 """
 
 from __future__ import annotations
@@ -18,10 +17,9 @@ import msgspec
 
 from actors.core import buckets, permits
 from actors.core.content import Change
-from actors.core.job.claim import Claimant, Wait, start
 from actors.core.job.input import keep_input
 from actors.core.job.states import first
-from actors.core.job.work import Work, event, put
+from actors.core.job.work import event, put
 from actors.core.modules import keep_module
 from actors.core.store.txn import Check, Op, Txn, absent, at
 from actors.core.view import View
@@ -58,14 +56,12 @@ def accept(
     cause: Cause | None = None,
     run: str = "",
     step: str = "",
-    claim_with: Claimant | None = None,
 ) -> Txn:
     """Return the transaction that accepts a job.
 
     `idempotency`: the client's own key, the spec's own key, both or none. `trace`: the traceparent
     of the request. `cause` is what started it, None for a request; `run` and `step` say of what it
-    is a part. With `claim_with` the first attempt starts at once, if the job is eligible now and
-    has no fan-out. Raises TooLarge for its input, and Busy when there are too many large ones.
+    is a part. Raises TooLarge for its input, and Busy when there are too many large ones.
     """
     spec, held = keep_content(view, job_id, spec, is_step=bool(run))
     job_key, due_ms = keys.job(job_id), first_due_ms(spec, now_ms)
@@ -97,11 +93,6 @@ def accept(
     for use in idempotency:
         check, op = _idempotent(view, use, job_id, body_hash, now_ms)
         checks, ops = (*checks, check), (*ops, op)
-    if claim_with is not None and state == "pending" and not spec.fanned_out:
-        work = Work(job_id, 0, job_key, 0, record, record, 0, spec)
-        begin = start(view, work, claim_with, now_ms=now_ms)
-        if not isinstance(begin, Wait):
-            return Txn(checks + begin.checks, ops + begin.ops, events + begin.events, now_ms=now_ms)
     return Txn(checks, (*ops, put(job_key, record)), events, now_ms=now_ms)
 
 

@@ -11,6 +11,8 @@ C5  The claim is the grant of cards: they are in the attempt's record, which all
     keep two of them from the same room.
 C6  absent(attempt) for each attempt whose room it takes while that one's finish is under way: both
     are written together, and if the finish does not commit first, the claim does not (I-k).
+C7  The transaction that makes a job may be extended by its claim. Not where other work may have to
+    come first: a job that waits, or one that is made with it.
 """
 
 from __future__ import annotations
@@ -21,29 +23,15 @@ from typing import NamedTuple
 from actors.core import permits
 from actors.core.job.finish import Ending
 from actors.core.job.states import move
-from actors.core.job.work import Work, load, put
-from actors.core.store.txn import Check, Op, Txn, absent, at
+from actors.core.job.work import load, put
+from actors.core.store.txn import Txn, absent, at
 from actors.core.view import View
 from actors.model import keys
-from actors.model.event import EventDraft
 from actors.model.gpu import GpuGrant
 from actors.model.job import Attempt, Permit
 from actors.model.spec import Concurrency, JobSpec
 
-__all__ = ["Claimant", "Start", "Wait", "claim", "frees_room_early", "start"]
-
-
-class Claimant(NamedTuple):
-    """Who claims: a node, its session as applied in its view, a slot, its job supervisor.
-
-    `gpus` is what it grants of its cards.
-    """
-
-    node: str
-    session_revision: int
-    slot: int
-    supervisor: str
-    gpus: tuple[GpuGrant, ...] = ()
+__all__ = ["Wait", "claim", "frees_room_early", "only_new_job"]
 
 
 class Wait(NamedTuple):
@@ -51,14 +39,6 @@ class Wait(NamedTuple):
 
     reason: str
     detail: str
-
-
-class Start(NamedTuple):
-    """The part of a transaction that starts an attempt, besides at(job) and at(task)."""
-
-    checks: tuple[Check, ...]
-    ops: tuple[Op, ...]
-    events: tuple[EventDraft, ...]
 
 
 def claim(
@@ -85,35 +65,13 @@ def claim(
         return Wait("state", f"it is {work.record.state}")
     if work.stopping:
         return Wait("stopping", "it was asked to stop")
-    claimant = Claimant(node, session_revision, slot, supervisor, gpus)
-    begin = start(view, work, claimant, now_ms=now_ms)
-    if isinstance(begin, Wait):
-        return begin
-    checks = (*work.checks(), *map(absent, behind))
-    if work.spec.fanned_out:
-        checks += (at(keys.job(job_id), work.job_revision),)
-    return Txn(checks=checks + begin.checks, ops=begin.ops, events=begin.events, now_ms=now_ms)
-
-
-def frees_room_early(spec: JobSpec, ending: Ending) -> bool:
-    """Return whether a claim may take an attempt's room while its finish is under way (C6).
-
-    Not if the finish may make work ready that is to come first: the same job again, or one that
-    waits for its permit. Cards and containers are let go later, and scripts lend their slots.
-    """
-    is_plain = spec.type == "command" and not spec.concurrency and spec.gpu is None
-    return is_plain and ending.outcome in ("succeeded", "failed")
-
-
-def start(view: View, work: Work, claimant: Claimant, *, now_ms: int) -> Start | Wait:
-    """Return what starts the next attempt of a pending record; `accept` joins it to its own."""
     taken = permits.take(view, work.spec)
     if isinstance(taken, Concurrency):
         return Wait("concurrency", f"key {taken.key}: all {taken.max} permits are in use")
-    if work.spec.gpu is not None and not claimant.gpus:
+    if work.spec.gpu is not None and not gpus:
         return Wait("gpu", "nothing was granted to it")
     n = work.record.n + 1
-    attempt = keys.attempt(work.job_id, work.task_index, n)
+    attempt = keys.attempt(job_id, work.task_index, n)
     record = move(
         work.record,
         "claim",
@@ -124,19 +82,30 @@ def start(view: View, work: Work, claimant: Claimant, *, now_ms: int) -> Start |
         detail="",
         started_ms=work.record.started_ms or now_ms,
     )
-    node, session_revision, slot, supervisor, gpus = claimant
+    checks = [*work.checks(), *map(absent, behind)]
+    if work.spec.fanned_out:
+        checks.append(at(keys.job(job_id), work.job_revision))
+    checks += (absent(attempt), at(keys.session(node), session_revision))
     held = Attempt(node, slot, supervisor, now_ms, tuple(taken), gpus)
-    pairs = zip(taken, work.spec.concurrency, strict=True)
-    return Start(
-        checks=(
-            absent(attempt),
-            at(keys.session(node), session_revision),
-            *(absent(permit) for permit in taken),
-        ),
-        ops=(
-            put(work.key, record),
-            put(attempt, held),
-            *(put(permit, Permit(concurrency.key, attempt)) for permit, concurrency in pairs),
-        ),
-        events=() if work.spec.batch else (work.event("started", attempt=n, node=node),),
-    )
+    ops = [put(work.key, record), put(attempt, held)]
+    for permit, concurrency in zip(taken, work.spec.concurrency, strict=True):
+        checks.append(absent(permit))
+        ops.append(put(permit, Permit(concurrency.key, attempt)))
+    events = () if work.spec.batch else (work.event("started", attempt=n, node=node),)
+    return Txn(tuple(checks), tuple(ops), events, now_ms)
+
+
+def only_new_job(txn: Txn) -> str:
+    """Return the id of the job that a transaction makes; "" for none, and for several (C7)."""
+    made = [key for key, value in txn.ops if key.startswith("spec/") and value is not None]
+    return keys.last(made[0]) if len(made) == 1 else ""
+
+
+def frees_room_early(spec: JobSpec, ending: Ending) -> bool:
+    """Return whether a claim may take an attempt's room while its finish is under way (C6).
+
+    Not if the finish may make work ready that is to come first: the same job again, or one that
+    waits for its permit. Cards and containers are let go later, and scripts lend their slots.
+    """
+    is_plain = spec.type == "command" and not spec.concurrency and spec.gpu is None
+    return is_plain and ending.outcome in ("succeeded", "failed")

@@ -20,7 +20,7 @@ from sortedcontainers import SortedList
 
 from actors.core.store.feed import Feed
 from actors.core.store.sessions import SessionTables
-from actors.core.store.txn import EXISTS, Committed, Conflict, Result, Txn
+from actors.core.store.txn import Committed, Conflict, Result, Txn, holds
 from actors.core.view import Change, Entry
 from actors.model import keys
 from actors.model.codec import decode, is_readable
@@ -148,7 +148,7 @@ class State:
         for key, wanted in txn.checks:
             stored = values.get(key)
             current = stored[0] if stored is not None else 0
-            if (current == 0) if wanted == EXISTS else (current != wanted):
+            if current != wanted and not holds(wanted, current):
                 failed.append((key, current))
         if failed:
             return Conflict(tuple(failed))

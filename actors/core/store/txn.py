@@ -29,6 +29,7 @@ __all__ = [
     "absent",
     "at",
     "exists",
+    "holds",
     "with_checks",
 ]
 
@@ -100,6 +101,11 @@ def absent(key: str) -> Check:
 def exists(key: str) -> Check:
     """There is such a key, at whatever revision."""
     return (key, EXISTS)
+
+
+def holds(wanted: int, revision: int) -> bool:
+    """Return whether a check holds of a key that is at this revision (0: absent)."""
+    return revision != 0 if wanted == EXISTS else revision == wanted
 
 
 def with_checks(txn: Txn, checks: Iterable[Check]) -> Txn:

@@ -59,8 +59,9 @@ class Jobs:
         body_hash: str,
         retry_of: str | None = None,
         cause: Cause | None = None,
+        is_one_of_many: bool = False,
     ) -> Submitted:
-        """Accept a job durably.
+        """Accept a job durably; one of many doesn't start before the others are seen.
 
         A key in the form of an id minted within ten minutes of now is the job's id to be and has
         no record of its own; any other key is the client's, kept for IDEMPOTENCY_TTL_S.
@@ -87,7 +88,9 @@ class Jobs:
                 cause=cause,
             )
 
-        return await self._once(make, known_as, principal, body_hash, now_ms)
+        return await self._once(
+            make, known_as, principal, body_hash, now_ms, may_start=not is_one_of_many
+        )
 
     async def retry(
         self,
@@ -136,6 +139,8 @@ class Jobs:
         principal: str,
         body_hash: str,
         now_ms: int,
+        *,
+        may_start: bool = True,
     ) -> Submitted:
         """Accept the job of a spec, or replay what one of its keys made before."""
 
@@ -149,7 +154,7 @@ class Jobs:
             return with_checks(txn, self._check(spec))
 
         done = await self._writer.write(
-            decide, owner=principal, key=known_as.key, job_id=known_as.job_id
+            decide, owner=principal, key=known_as.key, job_id=known_as.job_id, may_start=may_start
         )
         if isinstance(done, Submitted):
             return done

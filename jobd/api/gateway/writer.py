@@ -13,12 +13,14 @@ from typing import Final, TypeVar
 
 from actors import addresses, errors, limits
 from actors.core.level import is_about_to_rise, not_yet
+from actors.core.room import is_alone
 from actors.core.spec.long_check import LongCheckError, in_short
 from actors.core.store.txn import (
     ABSENT,
     EXISTS,
     Committed,
     Conflict,
+    Result,
     Stale,
     Txn,
     at,
@@ -37,9 +39,9 @@ from actors.errors import (
     PreconditionFailed,
     Unauthenticated,
 )
-from actors.runtime import LoopHost
+from actors.runtime import LoopFuture, LoopHost
 from actors.runtime.trace import CURRENT
-from actors.store.replica_messages import Barrier, ChangeEpoch, SubmitTxn
+from actors.store.replica_messages import Barrier, ChangeEpoch, ExtendTxn, SubmitTxn
 from jobd.api.catch_up import CatchUp, catch_up_of_request
 from jobd.api.gateway.contact import Contact
 from jobd.api.reading import beside_loop
@@ -69,6 +71,7 @@ class Writer:
         key: str = "",
         job_id: str = "",
         frees: bool = False,
+        may_start: bool = False,
     ) -> int | T:
         """Return the revision of what `decide` made of the view, or what else it returned.
 
@@ -78,20 +81,26 @@ class Writer:
         earlier request with it has no answer; Busy after RULES_RETRIES conflicts; OutcomeUnknown,
         naming `key` and `job_id`, when the answer did not come in time, which ends as soon as the
         node is cut off; NoQuorum when it was so before, and nothing was submitted; ReadOnly while
-        the disk is full or, unless the write `frees` something, nearly so.
+        the disk is full or, unless the write `frees` something, nearly so. `may_start`: it makes
+        a job, which the scheduler of a node alone may claim in the same transaction.
         """
         if not key:
-            return await self._write(decide, key, job_id, frees)
+            return await self._write(decide, key, job_id, frees, may_start)
         if (owner, key) in self._under_way:
             raise InFlight(f"the first request with the key {key} has no answer yet")
         self._under_way.add((owner, key))
         try:
-            return await self._write(decide, key, job_id, frees)
+            return await self._write(decide, key, job_id, frees, may_start)
         finally:
             self._under_way.discard((owner, key))
 
     async def _write(
-        self, decide: Callable[[], Txn | ChangeEpoch | T], key: str, job_id: str, frees: bool
+        self,
+        decide: Callable[[], Txn | ChangeEpoch | T],
+        key: str,
+        job_id: str,
+        frees: bool,
+        may_start: bool,
     ) -> int | T:
         catch_up = catch_up_of_request()
         for _ in range(limits.RULES_RETRIES):
@@ -105,9 +114,7 @@ class Writer:
             self._contact.check("the write was not submitted")
             is_early = isinstance(txn, Txn) and is_about_to_rise(self._view, txn)
             try:
-                message = SubmitTxn(txn, grows=not frees) if isinstance(txn, Txn) else txn
-                asked = self._host.ask(addresses.REPLICA, message, trace=CURRENT.get())
-                result = await self._contact.answer(asked)
+                result = await self._contact.answer(self._submit(txn, frees, may_start))
             except (AskTimeout, ActorUnavailable) as error:
                 again = f"send it again with the idempotency key {key}" if key else _LOOK
                 raise OutcomeUnknown(
@@ -128,6 +135,14 @@ class Writer:
             if isinstance(result, Stale):
                 await asyncio.sleep(_PAUSE_S)  # the node is opening a new session
         raise Busy("the state changes too fast to decide", remedy="try again in a moment")
+
+    def _submit(self, txn: Txn | ChangeEpoch, frees: bool, may_start: bool) -> LoopFuture[Result]:
+        ask, trace = self._host.ask, CURRENT.get()
+        if isinstance(txn, ChangeEpoch):
+            return ask(addresses.REPLICA, txn, trace=trace)
+        if may_start and is_alone(self._view):
+            return ask(addresses.SCHEDULER, ExtendTxn(txn, grows=not frees), trace=trace)
+        return ask(addresses.REPLICA, SubmitTxn(txn, grows=not frees), trace=trace)
 
     async def _level_rises(self, txn: Txn) -> bool:
         """Wait while the level is about to rise; return whether it now allows a transaction."""

@@ -15,6 +15,7 @@ from actors.core import node_state, session, task_set
 from actors.core.job.slot import DRAINED
 from actors.core.job.work import load, load_job
 from actors.core.room import cordoned
+from actors.core.store.extension import ViewAfter
 from actors.core.store.txn import Committed, Result, SessionRef, Txn, at
 from actors.model import keys
 from actors.model.codec import encode
@@ -318,20 +319,23 @@ class Node:
         job_id, spec = world.job_id(j), world.specs[j]
         if self.view.get(keys.job(job_id)) is not None:
             return
-        with_claim = z % 3 == 0 and self.host.alive and len(self._used()) < SLOTS
-        claimant = jobs.Claimant(self.name, self.number, 0, self.host.instance)
-        txn = jobs.accept(
-            self.view,
-            spec,
-            job_id,
-            now_ms=world.now,
-            principal="p",
-            body_hash="",
-            claim_with=claimant if with_claim else None,
-        )
-        claimed = keys.attempt(job_id, 0, 1)
-        if any(key == claimed for key, _ in txn.ops):
-            self.submit("claim", claimed, txn, f"{job_id}/0")
+        txn = jobs.accept(self.view, spec, job_id, now_ms=world.now, principal="p", body_hash="")
+        both = None
+        if z % 3 == 0 and self.host.alive and len(self._used()) < SLOTS and not spec.fanned_out:
+            after = ViewAfter(self.view, txn)
+            claim = jobs.claim(
+                after,
+                job_id,
+                0,
+                node=self.name,
+                session_revision=self.number,
+                slot=0,
+                supervisor=self.host.instance,
+                now_ms=world.now,
+            )
+            both = after.extend(claim) if isinstance(claim, Txn) else None
+        if both is not None:
+            self.submit("claim", keys.attempt(job_id, 0, 1), both, f"{job_id}/0")
         else:
             self.submit("accept", job_id, txn, f"{job_id}/0")
 

@@ -83,6 +83,16 @@ def _reservation_dropped(real: Any) -> Any:
     return decided
 
 
+def _new_job_unreserved(real: Any) -> Any:
+    def claim_new(self: Scheduler, txn: Any) -> Any:
+        effect = real(self, txn)
+        if effect is not None:
+            self._free(effect.tag.entity)
+        return effect
+
+    return claim_new
+
+
 def _ack_early(real: Any) -> Any:
     def end(self: ExecutorSlot, ending: Any) -> Iterator[Any]:
         yield from real(self, ending)
@@ -217,6 +227,8 @@ _ALL = (
         "_discard", _log_forgotten, first=112),
     Bug("reservation_dropped", "a claim's slot is free before the feed shows it", Scheduler,
         "decided", _reservation_dropped),
+    Bug("new_job_unreserved", "a job that is claimed as it is made reserves no slot", Scheduler,
+        "_claim_new", _new_job_unreserved),
     Bug("tasks_missed", "the scheduler does not follow tasks", Scheduler, "changed",
         _tasks_missed),
     Bug("timers_missed", "the home sets no timer for jobs", JobHome, "update", _timers_missed),

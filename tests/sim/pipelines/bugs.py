@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from importlib import import_module
 from typing import Any, Final, NamedTuple
@@ -12,7 +12,8 @@ import msgspec
 
 from actors.core.dag import step_end, step_start
 from actors.core.dag.end import end_run
-from actors.core.store.txn import ABSENT, Txn
+from actors.core.store.extension import ViewAfter
+from actors.core.store.txn import ABSENT, Check, Txn
 from actors.model import keys
 
 __all__ = ["BUGS", "Bug"]
@@ -83,6 +84,17 @@ def _blind_to_ends(view: Any, spec: Any, step: Any, now_ms: int) -> Any:
     return None if step.run else step_end.end_of_step(view, spec, step, now_ms)
 
 
+def _extend_with(checks: Callable[[Txn, Txn], Iterable[Check]]) -> Bug:
+    """Keep only some of the checks of an extended transaction."""
+    real = ViewAfter.extend
+
+    def extend(after: ViewAfter, second: Txn) -> Txn | None:
+        both = real(after, second)
+        return both and msgspec.structs.replace(both, checks=tuple(checks(after._txn, both)))
+
+    return Bug(_as_it_is, ViewAfter, "extend", extend)
+
+
 BUGS: dict[str, Bug] = {
     # two nodes start the same step at once
     "start_unchecked": _without("step/", absent=True),
@@ -102,6 +114,9 @@ BUGS: dict[str, Bug] = {
         "has_ended",
         lambda draft, name: draft.steps.get(name) is not None,
     ),
+    # the end of a job with what follows it is checked as one of the two alone
+    "advance_unchecked": _extend_with(lambda first, both: first.checks),
+    "finish_unchecked": _extend_with(lambda first, both: both.checks[len(first.checks) :]),
     "ends_early": Bug(_as_it_is, advancing, "_go_on", _ends_early),
     "finally_with_main": Bug(_as_it_is, advancing, "_is_stopped", lambda draft, name: False),
     "omitted_is_enough": Bug(

@@ -17,6 +17,7 @@ SEEDS = range(200)
 SEEN = (  # what the schedules must come across, or they check nothing of it
     "conflict",
     "content",
+    "extended",
     "rerun",
     "taken over",
     "items taken over",

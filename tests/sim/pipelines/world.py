@@ -16,8 +16,10 @@ from actors.core import dag
 from actors.core.dag.standing import Standing
 from actors.core.job import whole
 from actors.core.job.states import move
+from actors.core.store.extension import ViewAfter
 from actors.core.store.state import State
 from actors.core.store.txn import Committed, Txn, at
+from actors.core.view import View
 from actors.model import keys
 from actors.model.codec import decode, encode
 from actors.model.ids import make_id
@@ -127,6 +129,11 @@ class World:
                     self._look_at_step(key, noun)
                 case "run":
                     self._look_at_run(key, noun)
+                case "job" if noun is not None:
+                    if self.ended.get(key, noun) != noun:
+                        raise Violation(f"I4: {key} changed after its end")
+                    if noun.state in TERMINAL:
+                        self.ended[key] = noun
                 case "spec" if noun is not None:
                     self.counts["content"] += bool(noun.input_digest)
                     self._look_at_input(key, noun)
@@ -237,8 +244,10 @@ class World:
             self._decide(decider)
         elif chance < 0.70 and self.flying:
             self._deliver()
-        elif chance < 0.90:
+        elif chance < 0.83:
             self._end_a_job()
+        elif chance < 0.90:
+            self._end_a_job_and_advance(decider)
         elif chance < 0.93:
             decider.crash()
         elif chance < 0.96 and self.flying:
@@ -258,20 +267,31 @@ class World:
 
     def _decide(self, decider: Decider) -> None:
         runs = [keys.last(key) for key, _ in decider.state.scan("run/")]
-        if not runs:
-            return
-        run_id = self.rng.choice(runs)
+        txn = self._advance(decider, decider.state, self.rng.choice(runs)) if runs else None
+        if txn is not None:
+            self.counts["decided"] += 1
+            self.flying.append(self.cut(txn))
+
+    def _advance(self, decider: Decider, view: View, run_id: str) -> Txn | None:
         standing = None
         if self.rng.random() < 0.7:
             if run_id not in decider.standings:
                 decider.standings[run_id] = dag.standing_of(decider.state, run_id)
             standing = decider.standings[run_id]
-        txn = dag.advance(
-            decider.state, run_id, now_ms=self.now_ms, new_id=self.new_id, standing=standing
-        )
-        if txn is not None:
-            self.counts["decided"] += 1
-            self.flying.append(self.cut(txn))
+        return dag.advance(view, run_id, now_ms=self.now_ms, new_id=self.new_id, standing=standing)
+
+    def _end_a_job_and_advance(self, decider: Decider) -> None:
+        """Decide the end of a job and what follows it as one, from a view that may be old."""
+        found = self._next_of_a_job(decider.state)
+        if found is None:
+            return
+        run_id, txn = found
+        after = ViewAfter(decider.state, txn)
+        advance = self._advance(decider, after, run_id)
+        both = after.extend(advance) if advance is not None else None
+        if both is not None:
+            self.counts["extended"] += 1
+            self.flying.append(self.cut(both))
 
     def _deliver(self) -> None:
         i = self.rng.randrange(len(self.flying))
@@ -281,13 +301,14 @@ class World:
         self.counts["committed" if self.commit(txn) else "conflict"] += 1
 
     def _end_a_job(self) -> bool:
-        jobs = [
-            (key, entry)
-            for key, entry in self.store.scan("job/")
-            if entry.noun.state not in TERMINAL
-        ]
+        found = self._next_of_a_job(self.store)
+        return found is not None and self.commit(found[1])
+
+    def _next_of_a_job(self, view: View) -> tuple[str, Txn] | None:
+        """Return the start or the end of any open job, with its run."""
+        jobs = [(key, e) for key, e in view.scan("job/") if e.noun.state not in TERMINAL]
         if not jobs:
-            return False
+            return None
         key, entry = self.rng.choice(jobs)
         job = entry.noun
         if job.state == "pending":
@@ -302,8 +323,7 @@ class World:
         if after.state == "succeeded":
             text = f'"{job.step}"'.encode()
             ops.append((keys.output(keys.last(key), 0), encode(Output(text, len(text)))))
-        self.commit(Txn((at(key, entry.revision),), tuple(ops)))
-        return True
+        return job.run, Txn((at(key, entry.revision),), tuple(ops))
 
     def _succeeds(self, job: Any) -> bool:
         run = self.store.get(keys.run(job.run))

@@ -7,8 +7,10 @@ from typing import Any
 import msgspec
 
 from actors.core import job, session
+from actors.core.store.extension import ViewAfter
 from actors.core.store.state import State
 from actors.core.store.txn import Committed, Txn, at
+from actors.core.view import View
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.ids import make_id
@@ -43,12 +45,25 @@ class Given:
 
     def accept(self, **spec: Any) -> str:
         """Accept a job, of type `command` unless told otherwise; return its id."""
+        txn = self.try_accept(**spec)
+        self.commit(txn)
+        return job.only_new_job(txn)
+
+    def try_accept(self, **spec: Any) -> Txn:
         self.minted += 1
         job_id = make_id(self.now, self.minted)
         wanted = JobSpec(**{"name": "work", "type": "command"} | spec)
-        self.commit(
-            job.accept(self.state, wanted, job_id, now_ms=self.now, principal="t1", body_hash="b")
+        return job.accept(
+            self.state, wanted, job_id, now_ms=self.now, principal="t1", body_hash="b"
         )
+
+    def accept_and_claim(self, **spec: Any) -> str:
+        """Accept a job and claim it by one transaction; return its id."""
+        txn = self.try_accept(**spec)
+        after, job_id = ViewAfter(self.state, txn), job.only_new_job(txn)
+        claim = self.try_claim(job_id, view=after)
+        assert isinstance(claim, Txn)
+        self.commit(after.extend(claim))
         return job_id
 
     def claim(self, job_id: str, index: int = 0, **who: Any) -> str:
@@ -57,14 +72,16 @@ class Given:
         self.commit(self.try_claim(job_id, index, **who))
         return keys.attempt(job_id, index, work.n + 1)
 
-    def try_claim(self, job_id: str, index: int = 0, **who: Any) -> Txn | job.Wait:
+    def try_claim(
+        self, job_id: str, index: int = 0, view: View | None = None, **who: Any
+    ) -> Txn | job.Wait:
         claimant: dict[str, Any] = {
             "node": NODE,
             "session_revision": self.session,
             "slot": 0,
             "supervisor": "s1",
         } | who
-        return job.claim(self.state, job_id, index, now_ms=self.now, **claimant)
+        return job.claim(view or self.state, job_id, index, now_ms=self.now, **claimant)
 
     def finish(
         self, attempt: str, outcome: Any = "succeeded", reason: str = "exit", **more: Any

@@ -7,11 +7,12 @@ from typing import Any
 import pytest
 
 from actors import addresses
-from actors.core.job import Ending, frees_room_early
-from actors.execution.slot import Finishing
+from actors.core.job import Ending, finish, frees_room_early
+from actors.core.store.txn import exists, with_checks
 from actors.model import keys
 from actors.model.job import Outcome
 from actors.model.spec import Concurrency, JobSpec
+from actors.store.replica_messages import ExtendTxn
 from tests.sim.node.test_scenarios import started, submit, with_
 from tests.unit.jobs.gpu_node import SLOTS, GpuNode
 
@@ -26,9 +27,10 @@ def _full_node(waiting: int = 1) -> tuple[GpuNode, list[str], list[str]]:
 def _finish(node: GpuNode, job_id: str, *, commits: bool = True) -> None:
     """Do as a slot that has not yet let go of its attempt."""
     attempt = keys.attempt(job_id, 0, 1)
-    if commits:
-        node.given.finish(attempt, "succeeded")
-    node.host.tell(addresses.SCHEDULER, Finishing(attempt))
+    txn = finish(node.given.state, attempt, Ending("succeeded", "exit"), now_ms=0, rand=0)
+    assert txn is not None
+    txn = with_checks(txn, [] if commits else [exists("kv/none")])
+    node.host.ask(addresses.SCHEDULER, ExtendTxn(txn, frees=attempt))
     node.settle()
 
 
@@ -44,7 +46,7 @@ def test_after_a_finish_that_failed_the_claim_is_tried_once_and_then_waits_for_t
     before = replica.handled
     _finish(node, running[0], commits=False)
     assert node.pending() == set(waiting)
-    assert replica.handled == before + 1
+    assert replica.handled == before + 2
     node.end(running[0])
     assert node.pending() == set()
 

@@ -85,20 +85,9 @@ def test_an_id_is_accepted_once(given: Given) -> None:
 
 
 def test_accept_and_claim_are_one_transaction(given: Given) -> None:
-    job_id = make_id(NOW, 1)
-    given.commit(
-        job.accept(
-            given.state,
-            JobSpec(name="x", type="command", concurrency=ONE),
-            job_id,
-            now_ms=NOW,
-            principal="p",
-            body_hash="h",
-            claim_with=job.Claimant(NODE, given.session, 3, "s1"),
-        )
-    )
+    job_id = given.accept_and_claim(concurrency=ONE)
     attempt = given.state.get(keys.attempt(job_id, 0, 1))
-    assert attempt is not None and attempt.noun.slot == 3 and len(attempt.noun.permits) == 1
+    assert attempt is not None and len(attempt.noun.permits) == 1
     assert given.job(job_id).state == "running"
 
 

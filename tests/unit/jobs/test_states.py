@@ -10,9 +10,8 @@ import pytest
 from actors.core import job, task_set
 from actors.core.job.states import ATTEMPT, JOB, NEW, TASK, Transition, first, move
 from actors.model import keys
-from actors.model.ids import make_id
 from actors.model.job import TERMINAL, Job, JobState, Task
-from actors.model.spec import Concurrency, JobSpec, NodeLost, OnLimit, Retry, Trigger
+from actors.model.spec import Concurrency, NodeLost, OnLimit, Retry, Trigger
 from tests.unit.jobs.given import Given
 
 STATES = get_args(JobState)
@@ -71,16 +70,7 @@ def _timers(given: Given) -> None:
 
 def _runs(given: Given) -> None:
     """Jobs that run: retry, requeue, each end, and both ways of being stopped."""
-    at_once = job.accept(
-        given.state,
-        JobSpec(name="x", type="command"),
-        make_id(given.now, 10**6),
-        now_ms=given.now,
-        principal="p",
-        body_hash="h",
-        claim_with=job.Claimant("n0", given.session, 0, "s1"),
-    )
-    given.commit(at_once)
+    given.accept_and_claim()
     running = given.accept(retry=Retry(3, delay_ms=1), node_lost=NodeLost(0, "requeue"))
     given.finish(given.claim(running), "failed")
     given.due(keys.job(running))

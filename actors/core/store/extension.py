@@ -1,0 +1,86 @@
+"""Extend a transaction by the decision that would follow it: one commit does what two would.
+
+Rules of this file:
+X1  The second decision is made from the view as the first transaction will leave it.
+X2  The checks of both are kept, so the whole commits exactly when the two would have, one right
+    behind the other. Those of the second on keys that the first writes are judged here.
+X3  A transaction that would be too large is not extended.
+"""
+
+from __future__ import annotations
+
+import heapq
+from collections.abc import Iterable, Iterator
+from operator import itemgetter
+from typing import Final
+
+from actors import limits
+from actors.core.store.txn import Txn, holds
+from actors.core.view import Change, Entry, View
+from actors.model import keys
+from actors.model.codec import decode
+
+__all__ = ["ViewAfter"]
+
+_MOST_BYTES: Final = limits.TXN_BYTES // 2  # of values: the rest is for keys, checks and events
+
+
+class ViewAfter:
+    """A view as it will be when a transaction has committed, and no other one."""
+
+    def __init__(self, view: View, txn: Txn) -> None:
+        self._view = view
+        self._txn = txn
+        self._values = dict(txn.ops)
+        self._entries: dict[str, Entry] = {}
+        self.revision = view.revision + 1
+
+    def get(self, key: str) -> Entry | None:
+        """Return a key's entry, or None."""
+        if key not in self._values:
+            return self._view.get(key)
+        value = self._values[key]
+        if value is not None and key not in self._entries:
+            self._entries[key] = Entry(self.revision, decode(keys.kind(key), value))
+        return self._entries.get(key)
+
+    def scan(self, prefix: str, after: str = "") -> Iterator[tuple[str, Entry]]:
+        """Yield (key, entry) of the keys with this prefix that are above `after`, in key order."""
+        kept = (row for row in self._view.scan(prefix, after) if row[0] not in self._values)
+        written = sorted(key for key in self._values if key.startswith(prefix) and key > after)
+        put = [(key, entry) for key in written if (entry := self.get(key)) is not None]
+        return heapq.merge(kept, put, key=itemgetter(0))
+
+    def count(self, prefix: str) -> int:
+        """Return how many keys have this kind, or this prefix when it goes on after the kind."""
+        begin = prefix if "/" in prefix else f"{prefix}/"
+        return self._view.count(prefix) + sum(
+            (value is not None) - (self._view.get(key) is not None)
+            for key, value in self._values.items()
+            if key.startswith(begin)
+        )
+
+    def size_bytes(self, kind: str) -> int:
+        """Return how many bytes the values of a kind take at most: what goes still counts."""
+        put = (len(value or b"") for key, value in self._values.items() if keys.kind(key) == kind)
+        return self._view.size_bytes(kind) + sum(put)
+
+    def changes(self, after: int, limit: int, kinds: Iterable[str] = ()) -> list[Change] | None:
+        """Return None: it has no feed."""
+        return None
+
+    def extend(self, second: Txn) -> Txn | None:
+        """Return the transaction with a decision made from this view; None if they can't be one."""
+        first = self._txn
+        checks = list(first.checks)
+        for key, wanted in second.checks:
+            if key not in self._values:
+                checks.append((key, wanted))
+            elif not holds(wanted, 0 if self._values[key] is None else self.revision):
+                return None
+        values = self._values | dict(second.ops)
+        size = sum([len(value) for value in values.values() if value is not None])
+        if len(values) > limits.TXN_OPS or size > _MOST_BYTES:
+            return None
+        events = first.events + second.events
+        return Txn(tuple(checks), tuple(values.items()), events, second.now_ms)
