@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from functools import cache
+from typing import Any
 
 from prometheus_client import CollectorRegistry, Counter, Histogram, ProcessCollector
 from prometheus_client.core import (
@@ -34,8 +36,12 @@ class NodeMetrics:
         self._state = state
         self.schedules = ScheduleMetrics(self.registry)
         self._scheduled = self._counter("jobd_jobs_scheduled", "Jobs accepted")
-        self._completed = self._counter("jobd_jobs_completed", "Jobs that succeeded")
-        self._failed = self._counter("jobd_jobs_failed", "Jobs that failed")
+        self._by_event = {
+            "jobd:job:submitted": self._scheduled,
+            "jobd:job:completed": self._counter("jobd_jobs_completed", "Jobs that succeeded"),
+            "jobd:job:failed": self._counter("jobd_jobs_failed", "Jobs that failed"),
+        }
+        self._of_type: Callable[[Any, str], Any] = cache(lambda metric, kind: metric.labels(kind))
         self._pipelines = Counter(
             "jobd_pipelines_started", "Runs of pipelines that began", registry=self.registry
         )
@@ -76,32 +82,22 @@ class NodeMetrics:
         if event.type == "jobd:pipeline:started":
             self._pipelines.inc()
         self.schedules.observe_event(event)
-        if not event.type.startswith("jobd:job:"):
+        counter = self._by_event.get(event.type)
+        if counter is None:
             return
         entry = self._state.get(event.subject)
         kind = entry.noun.type if entry is not None else "unknown"
-        match event.type.removeprefix("jobd:job:"):
-            case "submitted":
-                self._scheduled.labels(kind).inc()
-            case "completed":
-                self._completed.labels(kind).inc()
-            case "failed":
-                self._failed.labels(kind).inc()
-            case _:
-                return
-        if entry is not None and entry.noun.started_ms and entry.noun.state in _ENDED:
+        self._of_type(counter, kind).inc()
+        if counter is not self._scheduled and entry is not None and entry.noun.started_ms:
             took_ms = entry.noun.since_ms - entry.noun.started_ms
-            self._duration.labels(kind).observe(took_ms)
-            self._seconds.labels(kind).observe(took_ms / 1000)
+            self._of_type(self._duration, kind).observe(took_ms)
+            self._of_type(self._seconds, kind).observe(took_ms / 1000)
 
     def serve(
         self, host: LoopHost, queue_depth: Callable[[], int], repairs: Callable[[], int]
     ) -> None:
         """Add the gauges that are read when somebody asks."""
         self.registry.register(_AtScrape(self._state, host, queue_depth, repairs))
-
-
-_ENDED = ("succeeded", "failed")
 
 
 class _AtScrape(Collector):
