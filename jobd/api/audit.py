@@ -8,8 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import Final, NamedTuple, Protocol
+from typing import Final, Protocol
 
+import msgspec
 from msgspec.structs import replace
 
 from actors.core.audit import AuditDraft, AuditRecord, Head, Verdict
@@ -21,7 +22,7 @@ __all__ = ["SUBJECT_CHARS", "Audit", "Origin", "recorded"]
 SUBJECT_CHARS: Final = 256  # the rest of a longer path is cut off
 
 
-class Origin(NamedTuple):
+class Origin(msgspec.Struct, frozen=True):
     """Where a request came from: the door, the other end's address, the request's id."""
 
     door: str

@@ -5,9 +5,10 @@ from __future__ import annotations
 import hashlib
 import re
 from collections.abc import AsyncGenerator, Callable, Mapping
-from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, Generic, NamedTuple, TypeVar
+
+import msgspec
 
 from actors.core.store.txn import EXISTS
 from actors.errors import InvalidInput
@@ -47,8 +48,7 @@ Q = TypeVar("Q")
 B = TypeVar("B")
 
 
-@dataclass(frozen=True, slots=True)
-class Call(Generic[Q, B]):
+class Call(msgspec.Struct, Generic[Q, B], frozen=True):
     """An admitted request, with its parameters and its body in their types.
 
     `params` are the segments of the path. `headers` are HTTP's, by HTTP's names at every door.
@@ -103,19 +103,17 @@ class Call(Generic[Q, B]):
         return self.headers.get("Last-Event-ID")
 
 
-@dataclass(frozen=True, slots=True)
-class Reply:
+class Reply(msgspec.Struct, frozen=True):
     """One value. `revision` becomes X-JobD-Revision, `etag` the object's ETag."""
 
     value: Any = None  # bytes go as they are, the rest as JSON, None is not a body
     status: int | None = None  # None: the route's own
     revision: int | None = None  # None: what is applied at this node
     etag: int | None = None
-    headers: dict[str, str] = field(default_factory=dict)
+    headers: dict[str, str] = {}
 
 
-@dataclass(frozen=True, slots=True)
-class File:
+class File(msgspec.Struct, frozen=True):
     """The bytes of a file; `name` is what a browser would save it as."""
 
     path: Path
@@ -123,8 +121,7 @@ class File:
     name: str = ""
 
 
-@dataclass(frozen=True, slots=True)
-class Pieces:
+class Pieces(msgspec.Struct, frozen=True):
     """The bytes of a file that another node has, as they come. `size_bytes` is known before."""
 
     pieces: AsyncGenerator[bytes, None]
@@ -144,8 +141,7 @@ class Item(NamedTuple):
 Items = AsyncGenerator[list[Item], None]
 
 
-@dataclass(frozen=True, slots=True)
-class Stream:
+class Stream(msgspec.Struct, frozen=True):
     """Items as they come. An empty list says, after HEARTBEAT_S of silence, that it lives.
 
     The door pulls the items, so a slow listener only delays itself, and closes it at the end.

@@ -15,15 +15,14 @@ the cluster.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Awaitable, Callable
 from contextvars import ContextVar
-from typing import Final
+from typing import Final, Self
 
 from actors import limits
 from actors.core.script_write import ScriptWrite
 
-__all__ = ["Barrier", "CatchUp", "StrangersBarrier", "catch_up_of_request", "one_request"]
+__all__ = ["Barrier", "CatchUp", "StrangersBarrier", "catch_up_of_request"]
 
 Barrier = Callable[[], Awaitable[None]]  # returns once all that was acknowledged before is applied
 
@@ -48,21 +47,16 @@ class CatchUp:
             await barrier()
             self.is_done = True
 
+    def __enter__(self) -> Self:
+        """Have all that is done within share it: it is one request."""
+        self._before = _OF_REQUEST.set(self)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        _OF_REQUEST.reset(self._before)
+
 
 _OF_REQUEST: Final[ContextVar[CatchUp | None]] = ContextVar("catch_up", default=None)
-
-
-@contextmanager
-def one_request(
-    credentials: tuple[str, ...] = (), script: ScriptWrite | None = None
-) -> Iterator[CatchUp]:
-    """Give what all that is done within shares: it is one request, with these credentials."""
-    catch_up = CatchUp(credentials, script)
-    before = _OF_REQUEST.set(catch_up)
-    try:
-        yield catch_up
-    finally:
-        _OF_REQUEST.reset(before)
 
 
 def catch_up_of_request() -> CatchUp:

@@ -140,8 +140,9 @@ async def _count_store(
     call: Call[SummaryQuery, None], filters: JobList, reached: int, step_ms: int
 ) -> Tally:
     tally, by, view = Tally(), call.query.by, call.gateway.view
-    async for job_id, (revision, job) in matching_jobs(call.gateway, filters, call.clock()):
-        if revision >= reached or job.state not in TERMINAL:
+    async for job_id, entry in matching_jobs(call.gateway, filters, call.clock()):
+        job = entry.noun
+        if entry.revision >= reached or job.state not in TERMINAL:
             key = (node_of_job(view, job_id, job) or "") if by == "node" else getattr(job, by)
             tally.add(key, job.submitted_ms // step_ms * step_ms, job_id, job)
     return tally

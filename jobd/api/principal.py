@@ -8,7 +8,9 @@ will start jobs has both `run` and `write`.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Final, Literal, NamedTuple
+from typing import TYPE_CHECKING, Final, Literal
+
+import msgspec
 
 from actors.core.logins import find_login, is_live
 from actors.core.view import View
@@ -24,7 +26,7 @@ __all__ = ["LOCAL", "Principal", "Scope", "authenticate", "authenticated", "is_v
 Scope = Literal["public", "read", "run", "write", "admin"]
 
 
-class Principal(NamedTuple):
+class Principal(msgspec.Struct, frozen=True):
     """The token that a request came with, or that its browser session stands in for."""
 
     token_id: str

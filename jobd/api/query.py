@@ -8,7 +8,7 @@ may repeat.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
+from collections.abc import Collection
 from functools import cache
 from typing import Annotated, Any, Final, Literal, TypeVar
 
@@ -91,9 +91,9 @@ class ListQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True
     limit: PageSize = 50
 
 
-def parse_query(pairs: Iterable[tuple[str, str]], into: type[_Q]) -> _Q:
+def parse_query(pairs: Collection[tuple[str, str]], into: type[_Q]) -> _Q:
     """Return the struct that the parameters make. Raises InvalidInput naming the parameter."""
-    if issubclass(into, SenderQuery):
+    if issubclass(into, SenderQuery) or (into is ChangeQuery and not pairs):
         return into()
     fields = _fields(into)
     values: dict[str, list[str]] = {}

@@ -11,11 +11,12 @@ import inspect
 import re
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from contextlib import aclosing, suppress
-from dataclasses import dataclass, replace
-from functools import cache
+from dataclasses import dataclass
+from functools import cache, cached_property
 from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
+from msgspec.structs import replace
 
 from actors import limits
 from actors.core.audit import AuditDraft
@@ -31,7 +32,7 @@ from actors.errors import (
 )
 from jobd.api.audit import Origin, recorded
 from jobd.api.call import Answer, Call, Clock, Items, Reply, Stream, revisions_to_match
-from jobd.api.catch_up import Barrier, CatchUp, catch_up_of_request, one_request
+from jobd.api.catch_up import Barrier, CatchUp, catch_up_of_request
 from jobd.api.principal import Principal, Scope, is_valid
 from jobd.api.query import ChangeQuery, NoQuery, ReadQuery, SenderQuery, parse_query
 
@@ -60,7 +61,7 @@ _PARAMETER: Final = re.compile(r"{(\w+)(?::[^}]*)?}")
 Handler = Callable[[Call[Any, Any]], Awaitable[Answer]]
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Route:
     """One operation. `body` is a struct, or bytes for a body that the handler reads itself.
 
@@ -97,29 +98,41 @@ class Route:
         """The size of the largest body that it takes; where it takes none, `{}` is as good."""
         return _NOTHING_BYTES if self.body is None else int(getattr(limits, self.body_limit))
 
-    @property
+    @cached_property
     def operation(self) -> str:
         """The operation's id: the handler's name."""
         return getattr(self.handler, "__name__", "")
+
+    @cached_property
+    def parameters(self) -> tuple[str, ...]:
+        """The names of the parameters in its path."""
+        return tuple(_PARAMETER.findall(self.path))
+
+    @cached_property
+    def _form(self) -> str:
+        return _PARAMETER.sub("{}", self.path)
+
+    def path_with(self, params: Mapping[str, str]) -> str:
+        """Return its path with these parameters in it."""
+        return self._form.format(*[params.get(name, "") for name in self.parameters])
 
     @property
     def about(self) -> str:
         """What the handler says of itself."""
         return inspect.getdoc(self.handler) or ""
 
-    @property
+    @cached_property
     def changes(self) -> bool:
         """Whether it writes; a POST that only looks takes the query of a read."""
         return self.method != "GET" and not issubclass(self.query, ReadQuery)
 
-    @property
+    @cached_property
     def is_for_senders(self) -> bool:
         """Whether other programs send to it by rules of their own: JobD's don't hold for them."""
         return issubclass(self.query, SenderQuery)
 
 
-@dataclass(frozen=True, slots=True)
-class Request:
+class Request(msgspec.Struct, frozen=True):
     """What came through a door for a route, before it has its types."""
 
     principal: Principal
@@ -133,7 +146,7 @@ class Request:
 
 async def perform(route: Route, gateway: Gateway, clock: Clock, request: Request) -> Answer:
     """Have the handler of an admitted request answer it; a change is recorded with its outcome."""
-    with one_request(request.principal.credentials, request.script) as catch_up:
+    with CatchUp(request.principal.credentials, request.script) as catch_up:
         if route.changes:
             draft = audit_draft(route, request, clock())
             by_anybody = route.scope == "public"
@@ -202,7 +215,7 @@ def audit_draft(route: Route, request: Request, now_ms: int) -> AuditDraft:
         operation=route.operation,
         decision="allowed",
         actor=request.principal.token_id,
-        subject=_PARAMETER.sub(lambda match: request.params.get(match[1], ""), route.path),
+        subject=route.path_with(request.params),
         door=request.origin.door,
         remote=request.origin.remote,
         request=request.origin.request,
@@ -226,7 +239,7 @@ async def _call(route: Route, gateway: Gateway, clock: Clock, request: Request) 
         request.body,
         asked,
     )
-    if isinstance(query, ChangeQuery):
+    if asked and isinstance(query, ChangeQuery):
         await _catch_up(gateway, query)
     return call
 

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, replace
 from functools import cache
 from pathlib import Path
 from typing import Any, Generic, Literal, Protocol, TypeAlias, TypeVar
 
 import msgspec
+from msgspec.structs import replace
 
 from actors import addresses
 from jobd.api.failure import error_of
@@ -42,8 +42,7 @@ class _Listed(Protocol[T]):
     def items(self) -> list[T]: ...
 
 
-@dataclass(frozen=True, slots=True)
-class Operation(Generic[T]):
+class Operation(msgspec.Struct, Generic[T], frozen=True):
     """One request to an actor of the node, by default to the API.
 
     `again` says what a second sending is: `safe` is as good as one, since it only looks, or has a
@@ -84,7 +83,7 @@ def operation(
     sent = headers_of(os.environ) | dict(headers or {})
     if key:
         sent["Idempotency-Key"] = key
-    request = ApiRequest(name, dict(params or {}), _pairs(query or {}), sent, body)
+    request = ApiRequest(name, dict(params or {}), _pairs(query) if query else (), sent, body)
     return Operation(request, lambda answer: reads(_accepted(answer)), again, takes_s, key)
 
 

@@ -7,8 +7,6 @@ connection would keep the body until its next request.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
 from typing import Final
 
 from aiohttp import web
@@ -33,28 +31,34 @@ class Bodies:
     def __init__(self) -> None:
         self._size_bytes = 0
 
-    @asynccontextmanager
-    async def body_of(self, request: web.Request, route: Route) -> AsyncIterator[bytes]:
-        """Give a request's body. Raises Busy, InvalidInput, TooLarge."""
+    async def read(self, request: web.Request, route: Route) -> bytes:
+        """Return a body, which counts until `release`. Raises Busy, InvalidInput, TooLarge."""
         if not request.can_read_body:
-            yield b""
-            return
+            return b""
         _check_size(request.content_length or 0, route)
+        if request.content.is_eof() and "Expect" not in request.headers:  # as most are
+            body = request.content.read_nowait()
+            _check_size(len(body), route)
+            self._take(len(body))
+            return body
         pieces: list[bytes] = []
         try:
             await self._read(request, route, pieces)
-            pieces[:] = [b"".join(pieces)]
-            yield pieces[0]
-        finally:
+        except BaseException:
             self._size_bytes -= sum(map(len, pieces))
+            raise
+        return b"".join(pieces)
+
+    def release(self, body: bytes) -> None:
+        """Count a body no more."""
+        self._size_bytes -= len(body)
 
     async def _read(self, request: web.Request, route: Route, pieces: list[bytes]) -> None:
         size_bytes = 0
         if request.headers.get("Expect", "").lower() == "100-continue":
             await request.writer.write(_CONTINUE)
-        is_here = request.content.is_eof()  # most come with their head, and need no timer
         try:
-            async with asyncio.timeout(None if is_here else limits.BODY_TIMEOUT_S):
+            async with asyncio.timeout(limits.BODY_TIMEOUT_S):
                 async for piece in request.content.iter_any():
                     size_bytes += len(piece)
                     _check_size(size_bytes, route)

@@ -42,7 +42,8 @@ def dispatcher(
     """Return the aiohttp handler of a route."""
 
     async def dispatch(request: web.Request) -> web.StreamResponse:
-        async with bodies.body_of(request, route) as body:
+        body = await bodies.read(request, route)
+        try:
             asked = Request(
                 principal=principal_of(request),
                 params=request.match_info,
@@ -52,6 +53,8 @@ def dispatcher(
                 origin=origin_of(request),
             )
             answer = await perform(route, gateway, clock, asked)
+        finally:
+            bodies.release(body)
         if isinstance(answer, Reply):
             return await _respond(request, route, gateway, answer)
         if isinstance(answer, File):
@@ -93,14 +96,10 @@ async def _respond(
     if reply.etag is not None:
         headers["ETag"] = f'"{reply.etag}{suffix}"'
     empty = reply.value is None
-    response = web.Response(
-        body=None if empty else body,
-        status=reply.status or (204 if empty else route.status),
-        headers=headers,
-    )
     if not empty:
-        response.content_type = route.produces
-    return response
+        headers["Content-Type"] = route.produces
+    status = reply.status or (204 if empty else route.status)
+    return web.Response(body=None if empty else body, status=status, headers=headers)
 
 
 def _send_file(file: File) -> web.FileResponse:

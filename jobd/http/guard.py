@@ -65,7 +65,6 @@ _SECURITY_HEADERS: Final = {
     "Content-Security-Policy": "default-src 'none'; frame-ancestors 'none'",
     "Cross-Origin-Resource-Policy": "same-origin",
     "Referrer-Policy": "no-referrer",
-    "Server": "jobd",
     "X-Content-Type-Options": "nosniff",
 }
 
@@ -82,10 +81,11 @@ def principal_of(request: web.Request) -> Principal:
 
 async def add_security_headers(request: web.Request, response: web.StreamResponse) -> None:
     """Signal `on_response_prepare`: every response, streams too, says the same."""
+    headers = response.headers
     for name, value in _SECURITY_HEADERS.items():
-        if name not in response.headers or name == "Server":
-            response.headers[name] = value
-    response.headers["X-Request-ID"] = request.get(REQUEST_ID, "")
+        headers.setdefault(name, value)
+    headers["Server"] = "jobd"
+    headers["X-Request-ID"] = request.get(REQUEST_ID, "")
     request[_ANSWERED] = True
     if _NOTE_ANSWER in request:  # else it was refused before the first middleware
         request[_NOTE_ANSWER]()
@@ -95,7 +95,7 @@ async def add_security_headers(request: web.Request, response: web.StreamRespons
 async def problems(request: web.Request, handler: Handler) -> web.StreamResponse:
     """Give the request its id, and turn every error into a problem (G1)."""
     asked = request.headers.get("X-Request-ID", "")
-    request_id = asked if _REQUEST_ID.fullmatch(asked) else random_hex(8)
+    request_id = asked if asked and _REQUEST_ID.fullmatch(asked) else random_hex(8)
     request[REQUEST_ID] = request_id
     request[_NOTE_ANSWER] = note_arrival(request)
     try:
@@ -161,12 +161,14 @@ def host_guard(allowed_hosts: frozenset[str], refused: Refused) -> Middleware:
 
 
 def _is_foreign(request: web.Request, host: str) -> bool:
-    origins = request.headers.getall("Origin", [])
-    if any(_host_of(origin) != host.strip().lower() for origin in origins):
-        return True
-    site = request.headers.get("Sec-Fetch-Site", "none")
-    followed_link = request.method in SAFE and request.headers.get("Sec-Fetch-Mode") == "navigate"
-    return site not in ("same-origin", "none") and not followed_link
+    headers = request.headers
+    for origin in headers.getall("Origin", ()):
+        if _host_of(origin) != host.strip().lower():
+            return True
+    if headers.get("Sec-Fetch-Site", "none") in ("same-origin", "none"):
+        return False
+    followed_link = request.method in SAFE and headers.get("Sec-Fetch-Mode") == "navigate"
+    return not followed_link
 
 
 def _host_of(origin: str) -> str:
@@ -301,7 +303,7 @@ class Guard:
             raise _UnsupportedMediaType(
                 f"a body in the encoding {encoding} is refused", remedy="Send it as it is."
             )
-        if ANY_TYPE in route.accepts:
+        if ANY_TYPE in route.accepts or request.headers.get("Content-Type") in route.accepts:
             return
         if "Content-Type" not in request.headers or request.content_type not in route.accepts:
             raise _UnsupportedMediaType(

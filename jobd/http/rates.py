@@ -7,6 +7,7 @@ bucket of its own; without one it is the remote address. Buckets that are full a
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import cached_property
 
 __all__ = ["Rates"]
 
@@ -42,7 +43,7 @@ class Rates:
             "RateLimit": f'"{self._name}";r={left};t={self.refill_s}',
         }
 
-    @property
+    @cached_property
     def refill_s(self) -> int:
         """Whole seconds in which an empty bucket is full again."""
         return max(1, round(self._burst / self._per_s))

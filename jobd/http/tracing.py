@@ -50,8 +50,9 @@ def traced(record: Callable[[Span], None] | None) -> Middleware:
 def _parent_of(request: web.Request) -> SpanContext | None:
     """Return the caller's span. Of several nobody knows which is right."""
     given = request.headers.getall("traceparent", [])
-    state = ",".join(request.headers.getall("tracestate", []))
-    return SpanContext.parse(given[0].strip(), state) if len(given) == 1 else None
+    if len(given) != 1:
+        return None
+    return SpanContext.parse(given[0].strip(), ",".join(request.headers.getall("tracestate", [])))
 
 
 def _child(parent: SpanContext | None) -> SpanContext:
@@ -62,7 +63,7 @@ def _child(parent: SpanContext | None) -> SpanContext:
 
 def random_hex(size_bytes: int) -> str:
     """Return an id that need not be secret, without a system call."""
-    return random.randbytes(size_bytes).hex()  # noqa: S311
+    return f"{random.getrandbits(8 * size_bytes):0{2 * size_bytes}x}"
 
 
 def _span(

@@ -12,7 +12,6 @@ from __future__ import annotations
 
 import asyncio
 import logging
-import re
 from contextlib import aclosing
 from pathlib import Path
 from typing import Any, Final
@@ -51,7 +50,6 @@ from jobd.api.table import operations
 __all__ = ["ApiDoor", "RequestOf"]
 
 _log: Final = logging.getLogger(__name__)
-_PARAMETER: Final = re.compile(r"{(\w+)")
 _PIECE_BYTES: Final = 256 * 1024  # of a file, and of the items of a stream that go together
 
 
@@ -111,7 +109,7 @@ class ApiDoor(LoopActor):
 
     async def _serve(self, asked: RequestOf, reply: ReplyTo) -> None:
         message, caller, origin = asked.request, asked.caller, asked.origin
-        if is_traceparent(trace := message.headers.get("traceparent", "")):
+        if (trace := message.headers.get("traceparent")) and is_traceparent(trace):
             CURRENT.set(trace)  # of this task
         try:
             route = self._admit(message, caller, origin)
@@ -169,7 +167,7 @@ class ApiDoor(LoopActor):
             raise Forbidden(f"the token {caller.token_id} lacks the scope {route.scope}")
         if len(message.body) > limits.BODY_BYTES:
             raise TooLarge(f"the body is larger than {limits.BODY_BYTES} bytes (BODY_BYTES)")
-        for name in _PARAMETER.findall(route.path):
+        for name in route.parameters:
             if not message.params.get(name):
                 raise InvalidInput(f"{route.operation} needs the parameter {name!r}")
         return route

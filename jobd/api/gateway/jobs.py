@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
-from typing import Final, NamedTuple
+from typing import Final
+
+import msgspec
 
 from actors import limits
 from actors.core import buckets
@@ -32,7 +34,7 @@ _AHEAD_S: Final = 30  # more is not drift between the clocks of nodes
 _BUCKET_PAUSE_S: Final = 0.5
 
 
-class _Identity(NamedTuple):
+class _Identity(msgspec.Struct, frozen=True):
     """What a submission is known by: the id to be, the key to answer with, the keys to keep."""
 
     job_id: str

@@ -21,7 +21,7 @@ from actors.errors import JobdError
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.trigger import TriggerRecord
-from jobd.api.catch_up import one_request
+from jobd.api.catch_up import CatchUp
 from jobd.api.gateway.repeats import Repeats
 
 __all__ = ["TriggerCounts"]
@@ -117,7 +117,7 @@ class TriggerCounts:
             return Txn(tuple(checks), tuple(ops), now_ms=self._clock.now_ms())
 
         try:
-            with one_request():
+            with CatchUp():
                 await self._writer.write(decide)
         except JobdError as error:
             _log.info("the counts of webhooks are written later: %s", error.message)
