@@ -10,7 +10,8 @@ __all__ = ["DueIndex", "earliest"]
 
 def earliest(*times: int | None) -> int | None:
     """Return the first of some times, None when there is none."""
-    return min((time for time in times if time is not None), default=None)
+    known = [time for time in times if time is not None]
+    return min(known) if known else None
 
 
 class DueIndex:

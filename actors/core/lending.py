@@ -10,7 +10,7 @@ L3  When the loans are used up and every script waits, one more such child start
 
 from __future__ import annotations
 
-from typing import NamedTuple
+import msgspec
 
 from actors import limits
 from actors.model.job import Job
@@ -18,7 +18,7 @@ from actors.model.job import Job
 __all__ = ["ScriptSlots", "is_child_script", "most_scripts"]
 
 
-class ScriptSlots(NamedTuple):
+class ScriptSlots(msgspec.Struct, frozen=True):
     """A node's `own` slots for scripts, how many scripts it holds, and how many of these wait."""
 
     own: int

@@ -11,8 +11,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from itertools import chain
-from typing import Final, NamedTuple
+from typing import Final
 
+import msgspec
 from sortedcontainers import SortedList
 
 __all__ = ["Pending", "PendingQueue", "effective_priority", "order_at"]
@@ -21,7 +22,7 @@ _MINUTE_MS: Final = 60_000
 _CAP: Final = 100
 
 
-class Pending(NamedTuple):
+class Pending(msgspec.Struct, frozen=True):
     """A job without fan-out (index 0) or a task that waits for a slot. Times are Unix ms."""
 
     job_id: str
@@ -31,25 +32,19 @@ class Pending(NamedTuple):
     submitted_ms: int
 
 
-class _Capped(NamedTuple):
-    submitted_ms: int
-    job_id: str
-    task_index: int
-
-
-class _Aging(NamedTuple):
-    handicap: int  # minute of eligibility less priority: effective priority is minute - handicap
-    capped: _Capped
+_Capped = tuple[int, str, int]  # submitted_ms, job id, task index
+# The handicap is the minute of eligibility less priority: effective priority is minute - handicap.
+_Aging = tuple[int, _Capped]
 
 
 def effective_priority(entry: Pending, now_ms: int) -> int:
     """Return priority plus minutes waited, at most 100."""
-    return min(_CAP, now_ms // _MINUTE_MS - _place(entry).handicap)
+    return min(_CAP, now_ms // _MINUTE_MS - _place(entry)[0])
 
 
 def order_at(entry: Pending, now_ms: int) -> tuple[int, tuple[int, str, int]]:
     """Return what orders entries at a moment: the smaller, the better."""
-    return -effective_priority(entry, now_ms), _place(entry).capped
+    return -effective_priority(entry, now_ms), _place(entry)[1]
 
 
 class PendingQueue:
@@ -73,7 +68,7 @@ class PendingQueue:
         self._entries[entry.job_id, entry.task_index] = entry
         place = _place(entry)
         if self._is_capped(place):
-            self._capped.add(place.capped)
+            self._capped.add(place[1])
         else:
             self._aging.add(place)
 
@@ -84,16 +79,16 @@ class PendingQueue:
             return
         place = _place(entry)
         if self._is_capped(place):
-            self._capped.remove(place.capped)
+            self._capped.remove(place[1])
         else:
             self._aging.remove(place)
 
     def best_first(self, now_ms: int) -> Iterator[Pending]:
         """Yield the entries, best first. The queue must not change while this is in use."""
         self._advance(now_ms)
-        aged = (place.capped for place in self._aging)
-        for capped in chain(self._capped, aged):
-            yield self._entries[capped.job_id, capped.task_index]
+        aged = (capped for _, capped in self._aging)
+        for _, job_id, task_index in chain(self._capped, aged):
+            yield self._entries[job_id, task_index]
 
     def get(self, job_id: str, task_index: int) -> Pending | None:
         """Return an entry, None when it is not here."""
@@ -104,19 +99,19 @@ class PendingQueue:
         self._advance(now_ms)
         place = _place(entry)
         if self._is_capped(place):
-            return int(self._capped.bisect_left(place.capped))
+            return int(self._capped.bisect_left(place[1]))
         return len(self._capped) + int(self._aging.bisect_left(place))
 
     def _is_capped(self, place: _Aging) -> bool:
-        return self._minute - place.handicap >= _CAP
+        return self._minute - place[0] >= _CAP
 
     def _advance(self, now_ms: int) -> None:
         """Move what reached the cap by now; each entry is moved at most once."""
         self._minute = max(self._minute, now_ms // _MINUTE_MS)
         while self._aging and self._is_capped(self._aging[0]):
-            self._capped.add(self._aging.pop(0).capped)
+            self._capped.add(self._aging.pop(0)[1])
 
 
 def _place(entry: Pending) -> _Aging:
     handicap = entry.eligible_ms // _MINUTE_MS - entry.priority
-    return _Aging(handicap, _Capped(entry.submitted_ms, entry.job_id, entry.task_index))
+    return handicap, (entry.submitted_ms, entry.job_id, entry.task_index)

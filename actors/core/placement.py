@@ -17,6 +17,8 @@ import hashlib
 from collections.abc import Iterable
 from typing import Final, NamedTuple
 
+import msgspec
+
 from actors.core.gpu.admission import CardRoom, beside, choose, keep, lack
 from actors.model.gpu import GpuGrant
 from actors.model.resources import Resources
@@ -79,7 +81,7 @@ class NodeCapacity(NamedTuple):
         )
 
 
-class Slots(NamedTuple):
+class Slots(msgspec.Struct, frozen=True):
     """Attempts at a time."""
 
     total: int
@@ -114,7 +116,7 @@ class NodeRoom(NamedTuple):
         """Return what is left beside one more attempt."""
         now, scripts = self.capacity, self.scripts
         if spec.type == "js" and scripts is not None:
-            scripts, slots = scripts._replace(free=scripts.free - slots), 0
+            scripts, slots = Slots(scripts.total, scripts.free - slots), 0
         left = now.with_free(now.slots_free - slots, now.free - spec.resources)
         return NodeRoom(left, beside(self.cards, gpus), scripts)
 
@@ -127,7 +129,7 @@ class Reason(NamedTuple):
     permanent: bool
 
 
-class Candidate(NamedTuple):
+class Candidate(msgspec.Struct, frozen=True):
     """A pending job or task with its spec; `keeps_room` in the spans of its wait that P5 names."""
 
     job_id: str
@@ -136,7 +138,7 @@ class Candidate(NamedTuple):
     keeps_room: bool = False
 
 
-class Placed(NamedTuple):
+class Placed(msgspec.Struct, frozen=True):
     """Where a candidate may start now: node ids, the best first, and with which of its cards."""
 
     job_id: str
@@ -225,7 +227,7 @@ def place(
             if candidate.keeps_room and (kept := _keep(candidate.spec, free.values())) is not None:
                 free[kept.node] = kept
             continue
-        ranked = rank(candidate.spec, fitting, candidate.job_id)
+        ranked = rank(candidate.spec, fitting, candidate.job_id) if fitting[1:] else fitting
         best, asked = ranked[0], candidate.spec
         gpus = (choose(asked.gpu, best.cards) if asked.gpu is not None else None) or ()
         free[best.node] = best.less(asked, gpus)

@@ -13,7 +13,9 @@ Times are milliseconds of the monotonic clock.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable
-from typing import Final, NamedTuple
+from typing import Final
+
+import msgspec
 
 from actors.core.gpu.admission import card_rooms
 from actors.core.peers import Peers
@@ -49,7 +51,7 @@ def is_alone(view: View) -> bool:
     return view.count("node") <= 1
 
 
-class Taken(NamedTuple):
+class Taken(msgspec.Struct, frozen=True):
     """What one attempt takes of its node, or a claim under way, beside a slot."""
 
     resources: Resources

@@ -106,7 +106,7 @@ def _cancel_members(view: View, work: Work, now_ms: int) -> Txn | None:
         if entry.noun.state not in ("pending", "scheduled"):
             continue
         ended = move(entry.noun, "cancel", "cancelled", now_ms=now_ms, reason=reason)
-        task = work._replace(record=ended, task_index=int(keys.last(key)))
+        task = msgspec.structs.replace(work, record=ended, task_index=int(keys.last(key)))
         checks.append(at(key, entry.revision))
         ops.append(put(key, ended))
         events.append(task.ended(ended))

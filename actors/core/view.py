@@ -7,19 +7,21 @@ that it read here. The store, the simulator and the model checker each have a vi
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from typing import Any, NamedTuple, Protocol
+from typing import Any, Protocol
+
+import msgspec
 
 __all__ = ["Change", "Entry", "View"]
 
 
-class Entry(NamedTuple):
+class Entry(msgspec.Struct, frozen=True, gc=False):
     """A key's decoded noun and the revision that wrote it."""
 
     revision: int
     noun: Any
 
 
-class Change(NamedTuple):
+class Change(msgspec.Struct, frozen=True, gc=False):
     """One key of one commit, in commit order; `deleted` when the commit removed it."""
 
     revision: int

@@ -118,6 +118,7 @@ class Scheduler(StoreActor):
         self._bound: dict[str, int] = {}  # records that wait for a checkpoint → until when
         self._slots: list[str | None] = [None] * slots  # attempt, or record being claimed
         self._held: dict[str, tuple[int, Taken]] = {}  # the same → (slot, what it reserves)
+        self._scripts_held = 0  # of these
         self._ending: set[str] = set()  # attempts among these whose room counts as free
         self._of_job: dict[str, set[int]] = {}
 
@@ -141,9 +142,10 @@ class Scheduler(StoreActor):
 
     @property
     def _scripts(self) -> ScriptSlots:
-        held = sum([taken.is_script for _, taken in self._held.values()])
-        waiting = sum([attempt in self._held for attempt in self._waiting])
-        return ScriptSlots(self._script_slots, held if self._script_slots else 0, waiting)
+        waiting = len(self._waiting & self._held.keys()) if self._waiting else 0
+        return ScriptSlots(
+            self._script_slots, self._scripts_held if self._script_slots else 0, waiting
+        )
 
     @property
     def conditions(self) -> tuple[str, ...]:
@@ -261,9 +263,11 @@ class Scheduler(StoreActor):
         assert self._slots[slot] is None, "a slot holds one attempt (I-k)"
         self._slots[slot] = holder
         self._held[holder] = (slot, taken)
+        self._scripts_held += taken.is_script
 
     def _free(self, holder: str) -> None:
-        slot, _ = self._held.pop(holder)
+        slot, taken = self._held.pop(holder)
+        self._scripts_held -= taken.is_script
         self._slots[slot] = None
         self._ending.discard(holder)
 
@@ -345,7 +349,8 @@ class Scheduler(StoreActor):
 
     def decide(self) -> Iterator[Effect]:
         """Claim the next work of this node for each free slot."""
-        yield from self._unbind()
+        if self._bound:
+            yield from self._unbind()
         if not self._may_claim or not len(self._pending) or cordoned(self.view, self._node):
             return
         if self._waiting:
@@ -422,7 +427,7 @@ class Scheduler(StoreActor):
                 full.append(entry)
                 continue
             looked[entry.job_id, entry.task_index] = entry
-            keeps_room = self._keeps_for_ms(entry) > 0
+            keeps_room = spec.gpu is not None and self._keeps_for_ms(entry) > 0
             yield Candidate(entry.job_id, entry.task_index, spec, keeps_room)
 
     def _keeps_for_ms(self, entry: Pending) -> int:
@@ -457,9 +462,10 @@ class Scheduler(StoreActor):
         It takes the cards that it was `placed` on, any that do if it was to run elsewhere.
         """
         spec = self._spec(entry.job_id)
-        on = {grant.uuid for grant in placed}
-        cards = [room for room in self.room.cards if not on or room.card.uuid in on]
-        gpus = choose(spec.gpu, cards) if spec.gpu is not None else ()
+        gpus: tuple[GpuGrant, ...] | None = ()
+        if spec.gpu is not None:
+            on = {grant.uuid for grant in placed}
+            gpus = choose(spec.gpu, [c for c in self.room.cards if not on or c.card.uuid in on])
         if gpus is None:
             return  # what this node took over has them
         txn = self._claim_in(self.view, entry.job_id, entry.task_index, spec, gpus)

@@ -186,14 +186,15 @@ class ExecutorSlot(LoopActor):
 
     # -- comparing store and supervisor
 
-    def _act(self) -> Iterator[Effect]:
-        if not self.attempt or not self._instance:
-            return
+    def _act(self) -> Effects:
+        return self._compare() if self.attempt and self._instance else None
+
+    def _compare(self) -> Iterator[Effect]:
         if self._exit is not None and not self._archiving and self._archived is None:
             yield from self._archive()
         if self._to_file is not None and self._archived is None:
             return
-        held = self._seen()
+        held, gpus = self._seen(), self._gpus
         action = job.slot_action(
             self._view,
             self.attempt,
@@ -201,7 +202,7 @@ class ExecutorSlot(LoopActor):
             self._instance,
             now_ms=self.clock.now_ms(),
             is_cut_off=self._is_cut_off,
-            gives_way=gives_way(self._gpus, self._cards()) if self._gpus else "",
+            gives_way=gives_way(gpus, self._cards()) if gpus else "",
         )
         match action:
             case job.SendStart():
@@ -338,8 +339,8 @@ class ExecutorSlot(LoopActor):
 
     def _tell_late_result(self) -> Iterator[Effect]:
         """Record the result of an attempt that the other nodes had given up."""
-        late = late_ending(self._exit)
-        if late is None or self._late:
+        late = None if self._late else late_ending(self._exit)
+        if late is None:
             return
         txn = job.superseded(
             self._view, self.attempt, late, node=self._node, now_ms=self.clock.now_ms()
@@ -374,11 +375,13 @@ class ExecutorSlot(LoopActor):
                 self._archived = message.value
             case _Finish() if not isinstance(message.value, Committed):
                 self._finishing, self._was_refused = False, True  # decide from the new state
+            case _Finish():
+                self._late = "told"  # in time
             case _Late():
                 self._late = "told" if isinstance(message.value, Committed) else ""
             case _Read() if self._input is not None:
                 self._input.take(message.value)
-        yield from self._act()
+        yield from self._act() or ()
 
     @handles(Failed)
     def failed(self, message: Failed, context: Context) -> Effects:

@@ -21,6 +21,7 @@ __all__ = [
 ]
 
 _ALPHABET: Final = "0123456789abcdefghjkmnpqrstvwxyz"
+_PAIRS: Final = [first + second for first in _ALPHABET for second in _ALPHABET]
 _VALUES: Final = {c: i for i, c in enumerate(_ALPHABET)}
 _RANDOM_BITS: Final = 80
 
@@ -34,7 +35,7 @@ TOPIC_RE: Final = re.compile(r"[a-z0-9][a-z0-9._-]{0,199}")
 def make_id(time_ms: int, random80: int) -> str:
     """Return the id of a moment (Unix milliseconds) and 80 random bits."""
     value = (time_ms << _RANDOM_BITS) | random80
-    return "".join([_ALPHABET[(value >> shift) & 31] for shift in range(125, -1, -5)])
+    return "".join([_PAIRS[(value >> shift) & 1023] for shift in range(120, -1, -10)])
 
 
 def id_time_ms(id_: str) -> int:

@@ -16,7 +16,7 @@ import logging
 import os
 import random
 from abc import ABC, abstractmethod
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Awaitable, Callable
 from typing import Any, Final, TypeVar, cast
 
 import msgspec
@@ -299,12 +299,17 @@ class Engine(ABC):
         mailbox = cell.mailbox
         now_ms = 0
         traced = None
-        while budget and not mailbox.empty():
+        while True:
             # A message may have ended, restarted or lent the actor.
-            if cell.state != "running" or cell.busy or cell.actor is not actor or actor is None:
+            is_away = cell.state != "running" or cell.busy or cell.actor is not actor
+            if is_away or actor is None or not budget:
+                if not mailbox.empty():
+                    self.wake(cell)
+                break
+            letter: Any = mailbox.take()
+            if letter is None:
                 break
             budget -= 1
-            letter = cast(Letter, mailbox.get())
             if letter.deadline_ms:
                 now_ms = now_ms or self.now_ms()
                 if letter.deadline_ms < now_ms:
@@ -316,8 +321,6 @@ class Engine(ABC):
             self._run(cell, actor, letter)
         if traced is not None:
             CURRENT.set(None)
-        if not mailbox.empty():
-            self.wake(cell)
 
     def _run(self, cell: Cell, actor: AnyActor, letter: Letter) -> None:
         """Hand one letter to its actor and carry out what it decides."""
@@ -331,7 +334,7 @@ class Engine(ABC):
             )
             return
         try:
-            effects = actor.receive(letter.message, letter)
+            effects: Any = actor.receive(letter.message, letter)  # `cast` would be a call
             if effects is not None:
                 if actor.awaits and isinstance(effects, Awaitable):
                     cell.busy = True
@@ -341,8 +344,9 @@ class Engine(ABC):
                     )
                     return
                 if effects.__class__ is not list:
-                    effects = list(cast(Iterable[Effect], effects))
-                self.apply(cell, letter, cast(list[Effect], effects))
+                    effects = list(effects)
+                if effects:
+                    self.apply(cell, letter, effects)
         except UnknownMessage as error:
             self.refuse(cell.address, letter, error)
         except (Exception, SystemExit) as error:

@@ -81,8 +81,10 @@ class LoopFuture(pykka.Future[T]):
 
     def remove_done_callback(self, callback: Callable[[], object]) -> None:
         """Have a callback not called any more, if it hasn't been: who polls leaves none behind."""
-        with contextlib.suppress(ValueError):
-            (self._callbacks or []).remove(callback)
+        callbacks = self._callbacks
+        if callbacks is not None:
+            with contextlib.suppress(ValueError):
+                callbacks.remove(callback)
 
     def get(self, *, timeout: float | None = None) -> T:
         """Wait in another thread than a loop's. Raises the error, or AskTimeout."""

@@ -10,21 +10,22 @@ Rules:
 from __future__ import annotations
 
 from collections import deque
-from typing import Any
+from typing import Any, Final
 
 from pykka._envelope import Envelope
 
-__all__ = ["Mailbox", "in_system_lane"]
-
-_SYSTEM_LANE: dict[type, bool] = {}
+__all__ = ["Mailbox"]
 
 
-def in_system_lane(kind: type) -> bool:
-    """Return whether messages of a type overtake the others: they have `system_lane = True`."""
-    known = _SYSTEM_LANE.get(kind)
-    if known is None:
-        known = _SYSTEM_LANE[kind] = getattr(kind, "system_lane", False) is True
-    return known
+class _SystemLane(dict[type, bool]):
+    """Whether messages of a type overtake the others: they have `system_lane = True`."""
+
+    def __missing__(self, kind: type) -> bool:
+        self[kind] = getattr(kind, "system_lane", False) is True
+        return self[kind]
+
+
+_SYSTEM_LANE: Final = _SystemLane()
 
 
 class Mailbox:
@@ -45,7 +46,7 @@ class Mailbox:
         """Take a letter in, or say False: the mailbox is full or closed."""
         if self.closed:
             return False
-        if in_system_lane(letter.message.__class__):
+        if _SYSTEM_LANE[letter.message.__class__]:
             if self._system is None:
                 self._system = deque()
             self._system.append(letter)
@@ -61,7 +62,7 @@ class Mailbox:
 
     def put_back(self, letter: Envelope[Any]) -> None:
         """Put a letter at the head again, for the next incarnation."""
-        if in_system_lane(letter.message.__class__):
+        if _SYSTEM_LANE[letter.message.__class__]:
             assert self._system is not None, "it came out of the system lane"
             self._system.appendleft(letter)
         else:
@@ -69,9 +70,12 @@ class Mailbox:
 
     def get(self) -> Envelope[Any]:
         """Return the next letter. Raises IndexError when there is none."""
-        if self._system:
-            return self._system.popleft()
-        return self._user.popleft()
+        return (self._system or self._user).popleft()
+
+    def take(self) -> Envelope[Any] | None:
+        """Return the next letter, None when there is none."""
+        lane = self._system or self._user
+        return lane.popleft() if lane else None
 
     def next_is(self, kind: type) -> bool:
         """Return whether the next letter is of this type, but for those of the system lane."""

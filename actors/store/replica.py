@@ -70,7 +70,7 @@ from actors.store.replica_messages import (
 
 __all__ = ["ConsensusReplica", "Nudge", "Published", "Settle", "SubmitTxn", "Subscribe"]
 
-_IMAGE_EVERY_S: Final = 0.1
+_IMAGE_EVERY_S: Final = 0.25  # a short job's changes become one row, its attempt none
 _RETRY_S: Final = 1.0
 
 

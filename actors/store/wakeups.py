@@ -90,10 +90,12 @@ class Wakeups(StoreActor):
 
     def changed(self, change: Change) -> Effects:
         """Wake those that wait for the job, the run or the broadcast of this key."""
+        if not self._waiters:
+            return None
         kind, _, rest = change.key.partition("/")
         if kind in self.follows:
             self._wake(rest.partition("/")[0])
-        if self._waiters and (parent := parent_of(self.view, change.key)):
+        if parent := parent_of(self.view, change.key):
             self._wake(keys.last(parent))
         return None
 

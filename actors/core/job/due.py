@@ -86,7 +86,7 @@ def _job_due_at(view: View, work: Work) -> int | None:
     times = [_expires_at(view, work), _total_at(work)]
     if not spec.fanned_out or job.state == "scheduled":
         times.append(_attempt_due_at(work))
-    if _limited(view, work, job.since_ms) or _admissible(view, work):
+    if spec.concurrency and (_limited(view, work, job.since_ms) or _admissible(view, work)):
         times.append(job.since_ms)
     return earliest(*times)
 

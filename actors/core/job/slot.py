@@ -15,7 +15,9 @@ L7  A node that is cut off starts nothing, and ends what asks for it (`on_isolat
 
 from __future__ import annotations
 
-from typing import Final, Literal, NamedTuple
+from typing import Final, Literal
+
+import msgspec
 
 from actors.core.job.finish import Ending
 from actors.core.job.work import load
@@ -44,7 +46,7 @@ EVICTED: Final = "evicted: "  # and why
 ISOLATED: Final = "isolated"
 
 
-class HeldAttempt(NamedTuple):
+class HeldAttempt(msgspec.Struct, frozen=True):
     """What the job supervisor says of an attempt; `ending` once it exited.
 
     `left` is one that an earlier instance held and that this one can continue.
@@ -54,31 +56,31 @@ class HeldAttempt(NamedTuple):
     ending: Ending | None = None
 
 
-class SendStart(NamedTuple):
+class SendStart(msgspec.Struct, frozen=True):
     """Send `start`; it is idempotent by attempt."""
 
 
-class Leave(NamedTuple):
+class Leave(msgspec.Struct, frozen=True):
     """It runs as it should, or there is nothing of it on either side."""
 
 
-class SendKill(NamedTuple):
+class SendKill(msgspec.Struct, frozen=True):
     """Send `kill`; what follows comes with the exit record."""
 
     reason: str
 
 
-class Finish(NamedTuple):
+class Finish(msgspec.Struct, frozen=True):
     """Submit the finish transaction of this ending."""
 
     ending: Ending
 
 
-class SendAck(NamedTuple):
+class SendAck(msgspec.Struct, frozen=True):
     """Send `ack`: the exit is recorded and the attempt is gone from the store."""
 
 
-class ReportLost(NamedTuple):
+class ReportLost(msgspec.Struct, frozen=True):
     """End what still runs of its tree, then submit `lost_by_own_node`."""
 
 

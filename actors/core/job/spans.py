@@ -10,12 +10,17 @@ T2  Ids are hashes of what a span is of. So every node, after any restart, names
 from __future__ import annotations
 
 import hashlib
+from functools import lru_cache
+from typing import Final
 
 from actors.model.trace import SpanContext
 
 __all__ = ["attempt_span", "job_span"]
 
+_RECENT: Final = 1_024
 
+
+@lru_cache(_RECENT)  # each event of a job names it
 def job_span(job_id: str, trace: str) -> SpanContext:
     """Return the span of a job; `trace` is the context in its record, "" for none."""
     parent = SpanContext.parse(trace)

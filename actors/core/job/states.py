@@ -92,12 +92,12 @@ _Record = TypeVar("_Record", bound=Progress)
 
 def first(noun: type[Progress], cause: str, state: JobState) -> JobState:
     """Return the state that a new record begins in. An illegal one is a bug and asserts."""
-    assert Transition(NEW, cause, state) in _ALLOWED[noun], f"no {noun.__name__} begins {state}"
+    assert (NEW, cause, state) in _ALLOWED[noun], f"no {noun.__name__} begins {state}"
     return state
 
 
 def move(record: _Record, cause: str, target: JobState, *, now_ms: int, **changes: Any) -> _Record:
     """Return the record in its next state. An illegal transition is a bug and asserts (S1)."""
-    step = Transition(record.state, cause, target)
+    step = record.state, cause, target
     assert step in _ALLOWED[type(record)], f"no {type(record).__name__} does this: {step}"
     return msgspec.structs.replace(record, state=target, since_ms=now_ms, **changes)

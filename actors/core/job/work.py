@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final, NamedTuple
+from typing import Final
 
 import msgspec
 
@@ -39,7 +39,7 @@ ENDED: Final[dict[JobState, str]] = {
 }
 
 
-class Work(NamedTuple):
+class Work(msgspec.Struct, frozen=True):
     """The record that is decided on (`record`, at `key`), its job and the job's spec.
 
     `record` is a task of a fan-out, or the job itself: then `task_index` is 0.
@@ -84,7 +84,9 @@ def load(view: View, job_id: str, index: int) -> Work | None:
     task = view.get(key)
     if task is None:
         return None
-    return work._replace(task_index=index, key=key, revision=task.revision, record=task.noun)
+    return msgspec.structs.replace(
+        work, task_index=index, key=key, revision=task.revision, record=task.noun
+    )
 
 
 def load_job(view: View, job_id: str) -> Work | None:

@@ -11,7 +11,6 @@ from collections.abc import Iterable
 
 from actors import limits
 from actors.core.view import Change
-from actors.model import keys
 
 __all__ = ["Feed"]
 
@@ -23,22 +22,20 @@ class Feed:
         self._size = size
         self._ring: list[tuple[Change, ...]] = []  # as long as it has been needed
         self._first = revision + 1
-        self._floor = revision
         self._revision = revision
         self._latest: dict[str, int] = {}  # kind of keys → the last revision that changed one
 
-    def push(self, revision: int, changes: tuple[Change, ...]) -> None:
-        """Add the next commit."""
+    def push(self, revision: int, changes: tuple[Change, ...], kinds: Iterable[str]) -> None:
+        """Add the next commit, with the kinds of its keys."""
         assert revision == self._revision + 1, "revisions are dense"
         place = (revision - self._first) % self._size
         if place == len(self._ring):
             self._ring.append(changes)
         else:
             self._ring[place] = changes
-        for change in changes:
-            self._latest[keys.kind(change.key)] = revision
+        for kind in kinds:
+            self._latest[kind] = revision
         self._revision = revision
-        self._floor = max(self._floor, revision - self._size)
 
     def kinds_after(self, revision: int) -> set[str]:
         """Return the kinds of keys that were changed above a revision."""
@@ -49,7 +46,7 @@ class Feed:
 
         Nothing when none of them is of these kinds; () is all.
         """
-        if revision < self._floor:
+        if revision < max(self._first - 1, self._revision - self._size):
             return None
         if kinds and self.kinds_after(revision).isdisjoint(kinds):
             return []

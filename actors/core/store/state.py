@@ -157,16 +157,19 @@ class State:
 
     def _commit(self, txn: Txn) -> None:
         revision = self.revision = self.revision + 1
+        changes, kinds = [], []
         for key, value in txn.ops:
+            kind = keys.kind(key)
             if value is None:
-                self._delete(key)
+                self._delete(kind, key)
             else:
-                self._put(key, revision, value)
-            if key.startswith("session/"):
+                self._put(kind, key, revision, value)
+            if kind == "session":
                 self.sessions.drop(keys.last(key))
+            changes.append(Change(revision, key, value is None))
+            kinds.append(kind)
         if self._feed is not None:
-            changes = tuple([Change(revision, key, value is None) for key, value in txn.ops])
-            self._feed.push(revision, changes)
+            self._feed.push(revision, tuple(changes), kinds)
         for k, draft in enumerate(txn.events):
             self._events.append(
                 Event(
@@ -181,8 +184,8 @@ class State:
                 )
             )
 
-    def _put(self, key: str, revision: int, value: bytes) -> None:
-        kind, known = keys.kind(key), self._values.get(key)
+    def _put(self, kind: str, key: str, revision: int, value: bytes) -> None:
+        known = self._values.get(key)
         if known is None:
             order = self._order.get(kind)
             if order is None:
@@ -192,10 +195,9 @@ class State:
         self._values[key] = (revision, value)
         self._nouns.pop(key, None)
 
-    def _delete(self, key: str) -> None:
+    def _delete(self, kind: str, key: str) -> None:
         known = self._values.pop(key, None)
         if known is not None:
-            kind = keys.kind(key)
             self._order[kind].remove(key)
             self._sizes[kind] -= len(known[1])
             self._nouns.pop(key, None)

@@ -91,7 +91,8 @@ class Broadcasts(Campaign):
     def _look(self) -> None:
         truth = self.sim.monitor.truth
         jobs = Counter(entry.noun.cause.id for _, entry in truth.scan("job/"))
-        for key, (_, record) in truth.scan("broadcast/"):
+        for key, entry in truth.scan("broadcast/"):
+            record = entry.noun
             assert jobs[keys.last(key)] == sum(bool(member.job) for member in record.members)
             if record.state in BROADCAST_TERMINAL:
                 self._ended.add(keys.last(key))

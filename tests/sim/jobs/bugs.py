@@ -132,7 +132,7 @@ def _ends(cut: Cut) -> dict[str, Cut]:
 def _forgetful(real: Any, work: Any, summary: Any, **times: Any) -> Any:
     """Decide what follows an attempt as if no stop were asked for."""
     unasked = msgspec.structs.replace(work.job, cancel_ms=0, stop=False)
-    return real(work._replace(job=unasked), summary, **times)
+    return real(msgspec.structs.replace(work, job=unasked), summary, **times)
 
 
 def _not_started(view: View, key: str, held: Any, action: Any) -> Any:

@@ -162,7 +162,7 @@ def _key_not_kept(real: Any) -> Any:
 def _cancel_forgotten(real: Any) -> Any:
     def after(work: Any, summary: Any, **times: Any) -> Any:
         unasked = msgspec.structs.replace(work.job, cancel_ms=0, stop=False)
-        return real(work._replace(job=unasked), summary, **times)
+        return real(msgspec.structs.replace(work, job=unasked), summary, **times)
 
     return after
 

@@ -5,7 +5,7 @@ from actors.core.view import Change
 
 
 def commit(feed: Feed, revision: int) -> None:
-    feed.push(revision, (Change(revision, f"kv/{revision}", False),))
+    feed.push(revision, (Change(revision, f"kv/{revision}", False),), ["kv"])
 
 
 def test_it_has_the_last_commits_wherever_it_began() -> None:
@@ -23,7 +23,7 @@ def test_it_has_the_last_commits_wherever_it_began() -> None:
 def test_who_follows_other_kinds_looks_at_nothing() -> None:
     feed = Feed()
     commit(feed, 1)
-    feed.push(2, (Change(2, "job/a", False), Change(2, "spec/a", False)))
+    feed.push(2, (Change(2, "job/a", False), Change(2, "spec/a", False)), ["job", "spec"])
     commit(feed, 3)
     assert feed.kinds_after(0) == {"job", "kv", "spec"}
     assert feed.kinds_after(2) == {"kv"}
