@@ -32,7 +32,7 @@ from actors.backends.job_supervisor.runner import MakeRunner
 from actors.backends.job_supervisor.spool import Spool, directory_name
 from actors.backends.job_supervisor.succession import boot_id, take_over
 from actors.core import attempt_registry as registry
-from actors.core.supervisor_protocol import Hello, ListHeld, NodeFrame
+from actors.core.supervisor_protocol import Hello, ListHeld, NodeFrame, Start
 from actors.errors import InvalidInput
 from actors.limits import ABANDONED_S
 
@@ -41,6 +41,7 @@ __all__ = ["LINGER_S", "Supervisor"]
 LINGER_S: Final = 60.0  # without an attempt and without a node, it ends
 _WRITE_AGAIN_S: Final = 1.0
 _LOOK_S: Final = 5.0  # whether the data directory is there, while no node is
+_SPAWNS: Final = 3  # then the node hears what has ended, and works while more are spawned
 _PEERS: Final = 16  # more connections are closed at once
 
 
@@ -114,11 +115,14 @@ class Supervisor:
         self._remove_trash()
         while not self._is_over():
             self._poller.poll(self._wait_s())
-            now = time.monotonic()
-            self._attempts.on_time(now)
-            if now >= self._look_at:
-                self._look(now)
-            self._tell()
+            self._end_turn()
+
+    def _end_turn(self) -> None:
+        now = time.monotonic()
+        self._attempts.on_time(now)
+        if now >= self._look_at:
+            self._look(now)
+        self._tell()
 
     def _child_ended(self, wakeup: int) -> None:
         os.read(wakeup, 4096)
@@ -172,7 +176,13 @@ class Supervisor:
         peer = self._peers[number]
         try:
             frames = peer.read()
+            spawned = 0
             for frame in frames or ():
+                if isinstance(frame, Start):
+                    if spawned and spawned % _SPAWNS == 0:
+                        self._children.reap()
+                        self._end_turn()
+                    spawned += 1
                 self._receive(number, frame)
         except (InvalidInput, OSError):
             frames = None
