@@ -86,6 +86,7 @@ class Scheduler(StoreActor):
 
     mailbox_limit = 100_000  # more than the doors let wait: what a slot tells must not be dropped
 
+    is_urgent = True
     grows = True  # an attempt writes a log and an output
     follows: ClassVar = ("job", "task", "attempt", "permit", "node", "session")
 

@@ -102,6 +102,8 @@ class _Late(msgspec.Struct, frozen=True):
 class ExecutorSlot(LoopActor):
     """One per slot of the node. `checkpoints` is the directory of all jobs' checkpoints."""
 
+    is_urgent = True
+
     def __init__(
         self,
         view: View,

@@ -121,6 +121,7 @@ class SupervisorLink(LoopActor):
     # More frames than a supervisor queues for a node that doesn't read: past that it hangs up,
     # and the next link begins with a Listing. A frame that was dropped here would be missed.
     mailbox_limit = 400_000
+    is_urgent = True
 
     def __init__(self, port: SupervisorPort, job_type: str) -> None:
         super().__init__()

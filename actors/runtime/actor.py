@@ -101,6 +101,7 @@ class Behaviour:
 
     awaits: ClassVar[bool] = False  # leaf services only: handlers are coroutines
     blocks: ClassVar[bool] = False  # a thread actor; an isinstance of Pykka's ABCs costs 1 % of all
+    is_urgent: ClassVar[bool] = False  # a disk or a process waits for it: it runs before the others
     mailbox_limit: ClassVar[int] = limits.MAILBOX_MESSAGES
     strategy: Strategy = "one_for_one"  # towards its children in the supervision tree
     _handlers: ClassVar[dict[type, Handler]] = {}

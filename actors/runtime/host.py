@@ -34,6 +34,7 @@ __all__ = ["LoopHost"]
 _log: Final = logging.getLogger(__name__)
 T = TypeVar("T")
 _FOREIGN_PER_TURN: Final = 128
+_HOPS: Final = 6  # of urgent actors in one tick: from a commit to the start of its job
 
 
 class LoopHost(Engine):
@@ -52,7 +53,9 @@ class LoopHost(Engine):
         super().__init__(clock or SystemClock(), rng or random.SystemRandom(), on_fatal)
         self._loop = asyncio.get_running_loop()
         self._thread = get_ident()
-        self._run_queue: deque[Cell] = deque()
+        self._urgent: deque[Cell] = deque()
+        self._others: deque[Cell] = deque()
+        self._has_given_way = False
         self._run_is_due = False
         self.handling = Handling()
         self._current: Cell | None = None
@@ -152,18 +155,34 @@ class LoopHost(Engine):
         return self._loop.call_later(max(0.0, delay_s), function, *args)
 
     def schedule(self, cell: Cell) -> None:
-        """Queue a cell; all that are queued now run in the loop's next tick."""
-        self._run_queue.append(cell)
+        """Queue a cell for the loop's next tick."""
+        actor = cell.actor
+        (self._urgent if actor is not None and actor.is_urgent else self._others).append(cell)
+        self._run_soon()
+
+    def _run_soon(self) -> None:
         if not self._run_is_due:
             self._run_is_due = True
             self._loop.call_soon(self._run_queued)
 
     def _run_queued(self) -> None:
-        self._run_is_due = False
-        queue = self._run_queue
+        """Run urgent actors, and what they send each other; the others wait one tick for that."""
+        gives_way = bool(self._urgent) and not self._has_given_way
+        try:
+            for _ in range(_HOPS):
+                if self._urgent:
+                    self._run_turns(self._urgent)
+            if self._others and not gives_way:
+                self._run_turns(self._others)
+        finally:
+            self._has_given_way, self._run_is_due = gives_way, False
+            if self._urgent or self._others:
+                self._run_soon()
+
+    def _run_turns(self, queue: deque[Cell]) -> None:
         turn = self.turn
         began = time.perf_counter()
-        for _ in range(len(queue)):  # who is queued meanwhile waits for the next tick
+        for _ in range(len(queue)):  # who is queued meanwhile waits
             cell = self._current = queue.popleft()
             self._turns += 1
             before, actor = cell.handled, cell.actor

@@ -30,6 +30,8 @@ class Truncate(msgspec.Struct, frozen=True):
 class LogWriter(ThreadActor):
     """Appends in a thread of its own. A failed fsync is final: `fatal` stops the node."""
 
+    is_urgent = True
+
     def __init__(
         self,
         log: LogStore,

@@ -93,6 +93,7 @@ class ConsensusReplica(LoopActor):
     """
 
     mailbox_limit = 65_536  # the group's own queue is the bound that answers Busy
+    is_urgent = True
 
     def __init__(
         self,
