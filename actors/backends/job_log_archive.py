@@ -123,11 +123,10 @@ class Archive:
     def pack(self, log: Archived, body: bytes) -> None:
         """Append a small log to the current segment."""
         header = _header(log)
-        if os.fstat(self._fd).st_size >= _SEGMENT_BYTES:
+        while (start := os.fstat(self._fd).st_size) >= _SEGMENT_BYTES:
             os.close(self._fd)
             self._segment += 1
             self._fd = self._open_segment()
-        start = os.fstat(self._fd).st_size
         checked = header + body
         entry = _ENTRY.pack(len(body), google_crc32c.value(checked), len(header)) + checked
         if os.write(self._fd, entry) != len(entry):
@@ -160,8 +159,7 @@ class Archive:
                 body, _, header = _ENTRY.unpack(file.read(_ENTRY.size))
                 file.seek(offset)  # the lengths stay, so that what follows is found
                 file.write(_ENTRY.pack(body, 0, header) + bytes(size - _ENTRY.size))
-        with self._index:
-            self._index.execute("DELETE FROM log WHERE job = ?", (job_id,))
+        self._index.execute("DELETE FROM log WHERE job = ?", (job_id,))
 
     def prune(self, before_ms: int, keep_bytes: int) -> int:
         """Remove what ended before a time, then the oldest until `keep_bytes` hold the rest."""
@@ -210,8 +208,7 @@ class Archive:
                 self._fd = self._open_segment()
             self._segment_path(key).unlink(missing_ok=True)
             condition = "segment = ?"
-        with self._index:
-            return self._index.execute(f"DELETE FROM log WHERE {condition}", (key,)).rowcount  # noqa: S608
+        return self._index.execute(f"DELETE FROM log WHERE {condition}", (key,)).rowcount  # noqa: S608
 
     # -- segments and index
 
@@ -227,11 +224,10 @@ class Archive:
 
     def _enter(self, log: Archived) -> None:
         _, job, *_ = log.attempt.split("/")
-        with self._index:
-            self._index.execute(
-                "INSERT OR REPLACE INTO log VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
-                (log.attempt, job, *log[1:]),
-            )
+        self._index.execute(
+            "INSERT OR REPLACE INTO log VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
+            (log.attempt, job, *log[1:]),
+        )
 
     def _open_index(self) -> sqlite3.Connection:
         """Open the index; one that is missing or damaged is built from what it tells of."""
@@ -248,7 +244,8 @@ class Archive:
         return self._index
 
     def _connect(self) -> sqlite3.Connection:
-        index = sqlite3.connect(self._index_path, check_same_thread=False)
+        index = sqlite3.connect(self._index_path, check_same_thread=False, isolation_level=None)
+        # Each statement commits by itself.
         # WAL without an fsync per commit: a power loss may lose the last entries, never the index.
         index.execute("PRAGMA journal_mode = WAL")
         index.execute("PRAGMA synchronous = NORMAL")

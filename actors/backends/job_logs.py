@@ -20,6 +20,7 @@ Everything here blocks; it is used by one thread.
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Final
@@ -83,15 +84,16 @@ class JobLogs:
         if self._archive.find(attempt_key) is not None:
             return
         directory = self._spool_of(attempt_key) / directory_name(attempt_key)
-        if not directory.is_dir():
-            raise NotFound(f"nothing is held of {attempt_key}")
         chunks = chunks_of(directory)
-        next_seq = log_seq or logged_seq(directory)
-        size = sum(path.stat().st_size for _, path in chunks)
+        if not chunks and not directory.is_dir():
+            raise NotFound(f"nothing is held of {attempt_key}")
+        first_seq = chunks[0][0] if chunks else 0
         # By the cluster's clock: this machine's may be wrong, and put right before the log is old.
-        log = Archived(attempt_key, now_ms, chunks[0][0] if chunks else 0, next_seq)
-        if size <= _PACKED_BYTES and not self._archive.is_moving(attempt_key):
-            self._archive.pack(log, b"".join(path.read_bytes() for _, path in chunks))
+        log = Archived(attempt_key, now_ms, first_seq, log_seq or logged_seq(directory))
+        has_beginning = bool(chunks) and first_seq == 0  # which is moved first
+        body = _small(chunks) if has_beginning or not self._archive.is_moving(attempt_key) else None
+        if body is not None:
+            self._archive.pack(log, body)
         else:
             self._archive.move(log, chunks)
 
@@ -133,6 +135,24 @@ class JobLogs:
             return _page(chunks, from_seq, limit, stream, end_seq)
         except FileNotFoundError:
             return None
+
+
+def _small(chunks: list[tuple[int, Path]]) -> bytes | None:
+    """Return the bytes of a log that is to be packed, None for a larger one.
+
+    With few system calls: after each, this thread takes the interpreter from the node's loop.
+    """
+    body = b""
+    for _, path in chunks:
+        fd = os.open(path, os.O_RDONLY | os.O_CLOEXEC)
+        try:
+            size = os.fstat(fd).st_size
+            if len(body) + size > _PACKED_BYTES:
+                return None
+            body += os.read(fd, size)
+        finally:
+            os.close(fd)
+    return body
 
 
 def _bytes_of(chunk: Path) -> bytes:
