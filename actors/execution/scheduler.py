@@ -121,6 +121,9 @@ class Scheduler(StoreActor):
         self._held: dict[str, tuple[int, Taken]] = {}  # the same → (slot, what it reserves)
         self._scripts_held = 0  # of these
         self._ending: set[str] = set()  # attempts among these whose room counts as free
+        self._has_new_room = (
+            False  # by finishes that came together: they are claimed behind at once
+        )
         self._of_job: dict[str, set[int]] = {}
 
     # -- status
@@ -278,12 +281,13 @@ class Scheduler(StoreActor):
         if message.attempt not in self._held:
             return None  # meant for an earlier instance of this actor
         job_id, _, _ = keys.attempt_parts(message.attempt)
+        was_counted_free = message.attempt in self._ending
         self._free(message.attempt)
         slots = self._of_job[job_id]
         slots.discard(message.slot)
         if not slots:
             del self._of_job[job_id]
-        return self.decide()
+        return None if was_counted_free else self.decide()
 
     def _look_at_slots(self, job_id: str) -> Iterator[Effect]:
         for slot in self._of_job.get(job_id, ()):
@@ -511,10 +515,12 @@ class Scheduler(StoreActor):
         has_actor = len(self._ending) < self._total.slots_total
         if is_alone and has_actor and message.frees in self._held:
             self._ending.add(message.frees)
+            self._has_new_room = True
         is_idle = is_alone and not self.queue_depth and self._cursor == self.view.revision
         claimed = self._claim_new(message.txn) if is_idle and self._may_claim else None
         yield claimed or PassOn(addresses.REPLICA, SubmitTxn(message.txn, grows=message.grows))
-        if self._ending and not self.next_is(ExtendTxn):
+        if self._has_new_room and not self.next_is(ExtendTxn):
+            self._has_new_room = False
             yield from self.decide()
 
     def _claim_new(self, txn: Txn) -> Effect | None:
