@@ -9,13 +9,14 @@ them is reserved with the slot.
 
 On a node alone, the next claim does not wait for the finish of the attempt before it: it is
 submitted right behind it, for another slot actor, and commits only if that attempt is gone (C6).
-And while nothing waits, a new job is claimed by the transaction that makes it (C7).
+And a new job is claimed by the transaction that makes it, unless one that waits could start (C7).
 """
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Container, Iterable, Iterator
+from functools import partial
 from itertools import islice
 from typing import ClassVar, Final
 
@@ -516,8 +517,8 @@ class Scheduler(StoreActor):
         if is_alone and has_actor and message.frees in self._held:
             self._ending.add(message.frees)
             self._has_new_room = True
-        is_idle = is_alone and not self.queue_depth and self._cursor == self.view.revision
-        claimed = self._claim_new(message.txn) if is_idle and self._may_claim else None
+        may_claim = is_alone and self._may_claim and self._cursor == self.view.revision
+        claimed = self._claim_new(message.txn) if may_claim else None
         yield claimed or PassOn(addresses.REPLICA, SubmitTxn(message.txn, grows=message.grows))
         if self._has_new_room and not self.next_is(ExtendTxn):
             self._has_new_room = False
@@ -529,6 +530,8 @@ class Scheduler(StoreActor):
         record = keys.job(job_id)
         if not job_id or self.undecided(record) or self.view.get(record) is not None:
             return None
+        if len(self._pending) and (self._slots_free <= 0 or self._has_work_that_fits()):
+            return None
         after = ViewAfter(self.view, txn)
         spec = _spec_in(after, job_id)
         if spec.fanned_out or spec.concurrency or spec.gpu is not None or not fits(spec, self.room):
@@ -539,6 +542,11 @@ class Scheduler(StoreActor):
             return None
         self._take(self._slots.index(None), record, _taken(spec, ()))
         return self.submit_shared(record, both)
+
+    def _has_work_that_fits(self) -> bool:
+        """Return whether something that waits could start here now, or may keep room."""
+        fitting = self._pending.fitting(partial(fits, room=self.room), self.clock.now_ms())
+        return next(fitting, None) is not None
 
     # -- behind concurrency keys
 

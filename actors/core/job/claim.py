@@ -12,7 +12,7 @@ C5  The claim is the grant of cards: they are in the attempt's record, which all
 C6  absent(attempt) for each attempt whose room it takes while that one's finish is under way: both
     are written together, and if the finish does not commit first, the claim does not (I-k).
 C7  The transaction that makes a job may be extended by its claim. Not where other work may have to
-    come first: a job that waits, or one that is made with it.
+    come first: a job that waits and could start, or one that is made with it.
 """
 
 from __future__ import annotations

@@ -9,6 +9,7 @@ import pytest
 from actors import addresses
 from actors.core import job
 from actors.core.pipeline_spec import pipeline_from_mapping
+from actors.core.store.extension import ViewAfter
 from actors.core.store.txn import Committed, Conflict, Txn, exists, with_checks
 from actors.model import keys
 from actors.model.resources import Resources
@@ -54,10 +55,24 @@ def test_what_has_to_be_placed_first_is_only_accepted(spec: dict[str, Any]) -> N
     assert not _starts_at_once(GpuNode(), **spec)
 
 
-def test_a_new_job_does_not_pass_one_that_waits() -> None:
+def test_a_new_job_passes_one_that_does_not_fit() -> None:
     node = GpuNode()
     node.submit(resources=Resources(cpu_milli=9000))
-    assert not _starts_at_once(node)
+    assert _starts_at_once(node)
+
+
+def test_the_room_of_a_step_that_ends_goes_to_a_job_that_has_waited() -> None:
+    node = GpuNode()
+    first, *_, waiting = (node.submit() for _ in range(SLOTS + 1))
+    attempt, state = keys.attempt(first, 0, 1), node.given.state
+    finish = job.finish(state, attempt, job.Ending("succeeded", "exit"), now_ms=0, rand=0)
+    assert finish is not None
+    both = ViewAfter(state, finish).extend(node.given.try_accept(argv=("true",)))
+    assert both is not None
+    node.host.ask(addresses.SCHEDULER, ExtendTxn(both, frees=attempt))
+    node.settle()
+    assert waiting in node.running()
+    assert node.pending() == {job.only_new_job(both)}
 
 
 def test_jobs_that_come_together_take_no_more_slots_than_there_are() -> None:
