@@ -64,7 +64,7 @@ class Ask(msgspec.Struct, frozen=True):
 class PassOn(msgspec.Struct, frozen=True):
     """Have another actor answer the present ask, by this message; its deadline stays.
 
-    With a tag this actor gets the answer as well. The asker gets it whatever becomes of this actor.
+    With a tag this actor gets the answer as well. The asker gets it even if this actor ends.
     """
 
     to: str

@@ -24,6 +24,7 @@ from actors.core.store.state import State
 from actors.core.store.txn import Committed, Txn
 from actors.errors import Conflict, ReadOnly
 from actors.execution.run_log import RunLog
+from actors.execution.scheduler import Scheduler
 from actors.history.load_series import LoadSeries
 from actors.model import keys
 from actors.model.codec import encode
@@ -32,10 +33,11 @@ from actors.model.gpu import Card
 from actors.model.ids import make_id
 from actors.model.session import Session
 from actors.model.token import SCOPES, Token, format_token, hash_secret
-from actors.runtime import Clock, Context, Effects, LoopActor, LoopHost, Reply, handles
+from actors.runtime import Clock, Context, Effects, LoopActor, LoopHost, PassOn, Reply, handles
 from actors.runtime.letter import Letter
 from actors.store.event_bus import EventBus
 from actors.store.image_writer import ReadEvents
+from actors.store.replica_messages import ExtendTxn, SubmitTxn
 from actors.store.wakeups import Grown, Wakeups
 from jobd.api.event_tail import EventTails
 from jobd.api.gateway import NodeStatus, StagedBackup
@@ -80,6 +82,16 @@ class Dropped(LoopActor):
         assert context.reply is not None
         place = (self.upto, LAST_K)
         return [Reply(context.reply, EventPage((), gap=self.upto > 0, upto=place, floor=place))]
+
+
+class FullScheduler(LoopActor):
+    """A scheduler without a free slot: it claims nothing."""
+
+    mailbox_limit = Scheduler.mailbox_limit
+
+    @handles(ExtendTxn)
+    def extend_txn(self, message: ExtendTxn, context: Context) -> Effects:
+        return [PassOn(addresses.REPLICA, SubmitTxn(message.txn, grows=message.grows))]
 
 
 class Elsewhere:
@@ -128,6 +140,7 @@ class MemoryNode:
         host = self.host
         host.spawn(lambda: Replica(self.order, self.state, host), addresses.REPLICA)
         self.replica = cast(Replica, host.cells[addresses.REPLICA].actor)
+        host.spawn(FullScheduler, addresses.SCHEDULER)
         host.spawn(Dropped, addresses.IMAGE)
         host.spawn(lambda: EventBus(0, [], observe=self._observe), addresses.EVENT_BUS)
         host.spawn(lambda: LoadSeries(self._load), addresses.LOAD_SERIES)
