@@ -22,6 +22,7 @@ from collections.abc import Callable
 from contextlib import ExitStack
 from datetime import datetime
 from functools import partial
+from operator import truediv
 from pathlib import Path
 from typing import Any, Final
 
@@ -36,7 +37,7 @@ FLOWS: Final = ("prefect", "dagster")
 _FIBO: Final = "f=lambda n: n if n<2 else f(n-1)+f(n-2)\nprint(f({n}))"
 _PYTHON: Final = os.path.realpath(sys.executable)
 _CHAINS: Final = {"40 x fibo(10)": (40, 10), "10 x fibo(33)": (10, 33), "40 x true": (40, 0)}
-_GOALS: Final = {"40 x fibo(10)": 1.2}
+_GOALS: Final = {"40 x fibo(10)": 1.34}  # against bare processes: 0.55 s where they take 0.41
 _LAYERS, _WIDTH = 4, 5
 
 
@@ -100,8 +101,9 @@ def chains(report: Report, directory: Path, rounds: int, parts: set[str]) -> Non
                 for contender, run in contenders.items():
                     took[contender].append(run())
             for contender, seconds in took.items():
-                goal = _GOALS.get(what) if contender == "JobD" else None
-                report.add(f"{what}, {contender}", statistics.median(seconds), "s", at_most=goal)
+                report.add(f"{what}, {contender}", statistics.median(seconds), "s")
+            ratio = statistics.median(map(truediv, took["JobD"], took["bare processes"]))
+            report.add(f"{what}, JobD / bare processes", ratio, "x", at_most=_GOALS.get(what))
 
 
 def _celery(peer: Peer, count: int, n: int) -> float:

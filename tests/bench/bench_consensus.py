@@ -105,7 +105,7 @@ def _report(
     for name in ("JobD, actors of one", "JobD, actors of all", "JobD, client library"):
         for clients in _CLIENTS:
             mine, peer = medians[name, clients], medians["etcd", clients]
-            goal = 1.0 if (name, clients) == ("JobD, actors of one", 64) else None
+            goal = 1.0 if name != "JobD, actors of all" and clients == 64 else None
             report.add(f"{name} / etcd, {clients}: rate", mine[0] / peer[0], "x", at_least=goal)
             at_most = 4.0 if name == "JobD, actors of one" and clients in (1, 64) else None
             report.add(f"{name} / etcd, {clients}: p50", mine[1] / peer[1], "x", at_most=at_most)
