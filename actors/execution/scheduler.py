@@ -122,9 +122,7 @@ class Scheduler(StoreActor):
         self._held: dict[str, tuple[int, Taken]] = {}  # the same → (slot, what it reserves)
         self._scripts_held = 0  # of these
         self._ending: set[str] = set()  # attempts among these whose room counts as free
-        self._has_new_room = (
-            False  # by finishes that came together: they are claimed behind at once
-        )
+        self._has_new_room = False  # `_ending` has grown since the last decision
         self._of_job: dict[str, set[int]] = {}
 
     # -- status
@@ -147,10 +145,9 @@ class Scheduler(StoreActor):
 
     @property
     def _scripts(self) -> ScriptSlots:
+        held = self._scripts_held if self._script_slots else 0
         waiting = len(self._waiting & self._held.keys()) if self._waiting else 0
-        return ScriptSlots(
-            self._script_slots, self._scripts_held if self._script_slots else 0, waiting
-        )
+        return ScriptSlots(self._script_slots, held, waiting)
 
     @property
     def conditions(self) -> tuple[str, ...]:

@@ -378,7 +378,7 @@ class ExecutorSlot(LoopActor):
             case _Finish() if not isinstance(message.value, Committed):
                 self._finishing, self._was_refused = False, True  # decide from the new state
             case _Finish():
-                self._late = "told"  # in time
+                self._late = "told"  # by the finish itself
             case _Late():
                 self._late = "told" if isinstance(message.value, Committed) else ""
             case _Read() if self._input is not None:

@@ -29,9 +29,7 @@ from actors.store.store_actor import StoreActor
 __all__ = ["Home"]
 
 _RECONCILE_S: Final = 30.0
-_RECONCILED_PER_TURN: Final = (
-    32  # under a millisecond: each step of an urgent job may wait for a turn
-)
+_RECONCILED_PER_TURN: Final = 32  # under 1 ms: each step of an urgent job may wait for a turn
 _RECONCILE_PAUSE_S: Final = 0.004  # between two turns of a pass: others have work to do
 
 
