@@ -116,8 +116,9 @@ class Simulation:
 
     def rest(self) -> None:
         """Require progress: everything ends, nothing is left, all events are there."""
+        set_back_s = max(0, -self.machine.host.clock.step_ms) / 1000  # what is due waits that long
         done = self.run_until(
-            lambda: not self.clients.waiting and not self.monitor.leftover(), _REST_S
+            lambda: not self.clients.waiting and not self.monitor.leftover(), _REST_S + set_back_s
         )
         left = self.monitor.leftover() or f"{self.clients.waiting} requests wait"
         need(done, "N-n", left)
