@@ -224,7 +224,7 @@ def a_drain_waits_for_what_runs() -> None:
 
 @_scenario
 def a_frozen_best_node_costs_a_moment() -> None:
-    sim = _Cluster(seed=2)  # of seed 1 no job is left to the frozen node for long, bug or not
+    sim = _Cluster(seed=3)  # of some seeds no job is left to the frozen node for long, bug or not
     sim.clients.avoided = {"a"}
     sim.host.pause("a", 4.0)
     began_s = sim.now_s

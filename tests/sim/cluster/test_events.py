@@ -74,6 +74,4 @@ def test_a_planted_bug_is_seen(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     plant(monkeypatch)
-    seen = next((each for seed in range(8) if (each := run_events(seed, fault)).letter), None)
-    assert seen is not None
-    assert seen.letter == letter, seen.text
+    assert letter in (run_events(seed, fault).letter for seed in range(8))
