@@ -25,12 +25,13 @@ import msgspec
 from actors import addresses
 from actors.core import job
 from actors.core.backlog import Backlog
+from actors.core.blocked import Blocked
 from actors.core.checkpoint import bound_to, is_kept, placed_there
 from actors.core.gpu.admission import choose
 from actors.core.heartbeat import ENGINE_AWAY
 from actors.core.lending import ScriptSlots, is_child_script
 from actors.core.peers import Peers
-from actors.core.pending import Pending, PendingQueue
+from actors.core.pending import Pending
 from actors.core.permits import first_full, holders, key_hash
 from actors.core.placement import (
     Candidate,
@@ -114,9 +115,7 @@ class Scheduler(StoreActor):
         self._lacks_engine = False
         self._is_cut_off = False
         self._pending = Backlog()
-        self._blocked: dict[str, PendingQueue] = {}  # hash of a full key → what waits for it
-        self._blocked_on: dict[tuple[str, int], str] = {}
-        self._let_through: dict[tuple[str, int], str] = {}  # by a permit that was freed: its key
+        self._blocked = Blocked()
         self._bound: dict[str, int] = {}  # records that wait for a checkpoint → until when
         self._slots: list[str | None] = [None] * slots  # attempt, or record being claimed
         self._held: dict[str, tuple[int, Taken]] = {}  # the same → (slot, what it reserves)
@@ -130,7 +129,7 @@ class Scheduler(StoreActor):
     @property
     def queue_depth(self) -> int:
         """The number of attempts that wait for a slot."""
-        return len(self._pending) + len(self._blocked_on)
+        return len(self._pending) + len(self._blocked)
 
     @property
     def room(self) -> NodeRoom:
@@ -176,9 +175,7 @@ class Scheduler(StoreActor):
     def rescan(self) -> Iterator[Effect]:
         """Read the pending work and the attempts of this node from the state."""
         self._pending = Backlog()
-        self._blocked.clear()
-        self._blocked_on.clear()
-        self._let_through.clear()
+        self._blocked = Blocked()
         self._bound.clear()
         self._children.clear()
         self._room.clear()
@@ -209,7 +206,7 @@ class Scheduler(StoreActor):
     def _place(self, key: str) -> None:
         """Keep a record in the pending set exactly while it is pending and not being claimed."""
         job_id, index = _work_of(key)
-        self._forget_blocked(job_id, index)
+        self._blocked.discard(job_id, index)
         self._bound.pop(key, None)
         self._children.pop(key, None)
         entry = self.view.get(key)
@@ -256,7 +253,7 @@ class Scheduler(StoreActor):
         record = self._record(job_id, index)
         if record in self._held:
             self._free(record)
-        self._let_through.pop((job_id, index), None)
+        self._blocked.end_turn(job_id, index)
         self._take(noun.slot, attempt, taken)
         self._of_job.setdefault(job_id, set()).add(noun.slot)
         yield Tell(addresses.slot(noun.slot), Begin(attempt, fence))
@@ -509,12 +506,12 @@ class Scheduler(StoreActor):
         Not beside other nodes, which all place by the same view.
         """
         yield from self.read_feed()
-        is_alone = not self._room.others()
+        has_no_peers = not self._room.others()
         has_actor = len(self._ending) < self._total.slots_total
-        if is_alone and has_actor and message.frees in self._held:
+        if has_no_peers and has_actor and message.frees in self._held:
             self._ending.add(message.frees)
             self._has_new_room = True
-        may_claim = is_alone and self._may_claim and self._cursor == self.view.revision
+        may_claim = has_no_peers and self._may_claim and self._cursor == self.view.revision
         claimed = self._claim_new(message.txn) if may_claim else None
         yield claimed or PassOn(addresses.REPLICA, SubmitTxn(message.txn, grows=message.grows))
         if self._has_new_room and not self.next_is(ExtendTxn):
@@ -557,34 +554,19 @@ class Scheduler(StoreActor):
         """Let an entry wait until a permit of its full key is free."""
         full = first_full(self.view, self._spec(entry.job_id))
         assert full is not None, "the claim found that key full in this very view"
-        hashed = key_hash(full.key)
-        self._blocked.setdefault(hashed, PendingQueue()).add(entry)
-        self._blocked_on[entry.job_id, entry.task_index] = hashed
-        if self._let_through.get((entry.job_id, entry.task_index)) == hashed:
-            del self._let_through[entry.job_id, entry.task_index]  # another one was faster
+        self._blocked.add(entry, key_hash(full.key))
 
     def _unblock(self, hashed: str) -> None:
         """Let the best entry that waits for a permit try: one is free."""
-        waiting = self._blocked.get(hashed)
-        if waiting is not None:
-            best = next(waiting.best_first(self.clock.now_ms()))
-            self._forget_blocked(best.job_id, best.task_index)
+        best = self._blocked.let_through(hashed, self.clock.now_ms())
+        if best is not None:
             self._pending.add(best, self._wanted(best.job_id, best.task_index))
-            self._let_through[best.job_id, best.task_index] = hashed
 
     def _pass_on(self, job_id: str, task_index: int) -> None:
         """Let the next entry try if this one was let through and does not take the permit."""
-        hashed = self._let_through.pop((job_id, task_index), None)
+        hashed = self._blocked.end_turn(job_id, task_index)
         if hashed is not None:
             self._unblock(hashed)
-
-    def _forget_blocked(self, job_id: str, task_index: int) -> None:
-        hashed = self._blocked_on.pop((job_id, task_index), None)
-        if hashed is not None:
-            waiting = self._blocked[hashed]
-            waiting.discard(job_id, task_index)
-            if not len(waiting):
-                del self._blocked[hashed]
 
     # -- results of claims
 
