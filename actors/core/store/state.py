@@ -157,7 +157,7 @@ class State:
 
     def _commit(self, txn: Txn) -> None:
         revision = self.revision = self.revision + 1
-        changes, kinds = [], []
+        kinds = []
         for key, value in txn.ops:
             kind = keys.kind(key)
             if value is None:
@@ -166,10 +166,10 @@ class State:
                 self._put(kind, key, revision, value)
             if kind == "session":
                 self.sessions.drop(keys.last(key))
-            changes.append(Change(revision, key, value is None))
             kinds.append(kind)
         if self._feed is not None:
-            self._feed.push(revision, tuple(changes), kinds)
+            changes = tuple([Change(revision, key, value is None) for key, value in txn.ops])
+            self._feed.push(revision, changes, kinds)
         for k, draft in enumerate(txn.events):
             self._events.append(
                 Event(
