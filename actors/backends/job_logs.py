@@ -90,8 +90,7 @@ class JobLogs:
         first_seq = chunks[0][0] if chunks else 0
         # By the cluster's clock: this machine's may be wrong, and put right before the log is old.
         log = Archived(attempt_key, now_ms, first_seq, log_seq or logged_seq(directory))
-        has_beginning = bool(chunks) and first_seq == 0  # which is moved first
-        body = _small(chunks) if has_beginning or not self._archive.is_moving(attempt_key) else None
+        body = None if self._archive.is_moving(attempt_key) else _small(chunks)
         if body is not None:
             self._archive.pack(log, body)
         else:
