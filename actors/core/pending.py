@@ -32,19 +32,25 @@ class Pending(msgspec.Struct, frozen=True):
     submitted_ms: int
 
 
-_Capped = tuple[int, str, int]  # submitted_ms, job id, task index
-# The handicap is the minute of eligibility less priority: effective priority is minute - handicap.
-_Aging = tuple[int, _Capped]
+class _Capped(msgspec.Struct, frozen=True, order=True):
+    submitted_ms: int
+    job_id: str
+    task_index: int
+
+
+class _Aging(msgspec.Struct, frozen=True, order=True):
+    handicap: int  # minute of eligibility less priority: effective priority is minute - handicap
+    capped: _Capped
 
 
 def effective_priority(entry: Pending, now_ms: int) -> int:
     """Return priority plus minutes waited, at most 100."""
-    return min(_CAP, now_ms // _MINUTE_MS - _place(entry)[0])
+    return min(_CAP, now_ms // _MINUTE_MS - _place(entry).handicap)
 
 
-def order_at(entry: Pending, now_ms: int) -> tuple[int, tuple[int, str, int]]:
+def order_at(entry: Pending, now_ms: int) -> tuple[int, _Capped]:
     """Return what orders entries at a moment: the smaller, the better."""
-    return -effective_priority(entry, now_ms), _place(entry)[1]
+    return -effective_priority(entry, now_ms), _place(entry).capped
 
 
 class PendingQueue:
@@ -68,7 +74,7 @@ class PendingQueue:
         self._entries[entry.job_id, entry.task_index] = entry
         place = _place(entry)
         if self._is_capped(place):
-            self._capped.add(place[1])
+            self._capped.add(place.capped)
         else:
             self._aging.add(place)
 
@@ -79,16 +85,16 @@ class PendingQueue:
             return
         place = _place(entry)
         if self._is_capped(place):
-            self._capped.remove(place[1])
+            self._capped.remove(place.capped)
         else:
             self._aging.remove(place)
 
     def best_first(self, now_ms: int) -> Iterator[Pending]:
         """Yield the entries, best first. The queue must not change while this is in use."""
         self._advance(now_ms)
-        aged = (capped for _, capped in self._aging)
-        for _, job_id, task_index in chain(self._capped, aged):
-            yield self._entries[job_id, task_index]
+        aged = (place.capped for place in self._aging)
+        for capped in chain(self._capped, aged):
+            yield self._entries[capped.job_id, capped.task_index]
 
     def get(self, job_id: str, task_index: int) -> Pending | None:
         """Return an entry, None when it is not here."""
@@ -99,19 +105,19 @@ class PendingQueue:
         self._advance(now_ms)
         place = _place(entry)
         if self._is_capped(place):
-            return int(self._capped.bisect_left(place[1]))
+            return int(self._capped.bisect_left(place.capped))
         return len(self._capped) + int(self._aging.bisect_left(place))
 
     def _is_capped(self, place: _Aging) -> bool:
-        return self._minute - place[0] >= _CAP
+        return self._minute - place.handicap >= _CAP
 
     def _advance(self, now_ms: int) -> None:
         """Move what reached the cap by now; each entry is moved at most once."""
         self._minute = max(self._minute, now_ms // _MINUTE_MS)
         while self._aging and self._is_capped(self._aging[0]):
-            self._capped.add(self._aging.pop(0)[1])
+            self._capped.add(self._aging.pop(0).capped)
 
 
 def _place(entry: Pending) -> _Aging:
     handicap = entry.eligible_ms // _MINUTE_MS - entry.priority
-    return handicap, (entry.submitted_ms, entry.job_id, entry.task_index)
+    return _Aging(handicap, _Capped(entry.submitted_ms, entry.job_id, entry.task_index))

@@ -227,7 +227,7 @@ def place(
             if candidate.keeps_room and (kept := _keep(candidate.spec, free.values())) is not None:
                 free[kept.node] = kept
             continue
-        ranked = rank(candidate.spec, fitting, candidate.job_id) if fitting[1:] else fitting
+        ranked = rank(candidate.spec, fitting, candidate.job_id) if len(fitting) > 1 else fitting
         best, asked = ranked[0], candidate.spec
         gpus = (choose(asked.gpu, best.cards) if asked.gpu is not None else None) or ()
         free[best.node] = best.less(asked, gpus)

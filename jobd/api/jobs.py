@@ -142,7 +142,7 @@ async def submit_batch(call: Call[ChangeQuery, BatchBody]) -> Reply:
                 idempotency_key=None if key is None else f"{key}.{i}",
                 body_hash=batch if key else hashlib.sha256(bodies[i]).hexdigest(),
                 cause=cause,
-                is_one_of_many=True,
+                may_start=False,  # a later one of the batch may have to come first
             )
         except JobdError as e:
             if i == 0 and isinstance(e, IdempotencyMismatch):

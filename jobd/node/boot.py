@@ -59,6 +59,7 @@ _LOOPBACK: Final = ("127.0.0.1", "localhost", "::1")
 _SWITCH_INTERVAL_S: Final = 0.0005
 # What a batch of requests makes is gone before the collector looks; by default it looks at 700.
 _YOUNG_OBJECTS: Final = 10_000
+_YOUNG_ROUNDS: Final = 3  # then it looks at their survivors: fewer rounds, a shorter pause
 _STOP_JOBS_S: Final = 30.0
 _MINT_AGAIN_S: Final = 0.5
 
@@ -78,7 +79,7 @@ class Options(NamedTuple):
 def run(config: Config, options: Options) -> None:
     """Run a node until it is told to stop. Raises JobdError when it can't start or go on."""
     sys.setswitchinterval(_SWITCH_INTERVAL_S)
-    gc.set_threshold(_YOUNG_OBJECTS, 3, 10)
+    gc.set_threshold(_YOUNG_OBJECTS, _YOUNG_ROUNDS)
     allow_more()
     os.umask(0o077)  # specs and output are nobody else's, also in a directory that others may enter
     # Locked until the process is gone: a thread that a hanging disk holds may be in a write.

@@ -61,9 +61,9 @@ class Jobs:
         body_hash: str,
         retry_of: str | None = None,
         cause: Cause | None = None,
-        is_one_of_many: bool = False,
+        may_start: bool = True,
     ) -> Submitted:
-        """Accept a job durably; one of many doesn't start before the others are seen.
+        """Accept a job durably; unless it `may_start`, it is not claimed in the same commit.
 
         A key in the form of an id minted within ten minutes of now is the job's id to be and has
         no record of its own; any other key is the client's, kept for IDEMPOTENCY_TTL_S.
@@ -90,9 +90,7 @@ class Jobs:
                 cause=cause,
             )
 
-        return await self._once(
-            make, known_as, principal, body_hash, now_ms, may_start=not is_one_of_many
-        )
+        return await self._once(make, known_as, principal, body_hash, now_ms, may_start=may_start)
 
     async def retry(
         self,
