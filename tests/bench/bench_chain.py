@@ -37,7 +37,8 @@ FLOWS: Final = ("prefect", "dagster")
 _FIBO: Final = "f=lambda n: n if n<2 else f(n-1)+f(n-2)\nprint(f({n}))"
 _PYTHON: Final = os.path.realpath(sys.executable)
 _CHAINS: Final = {"40 x fibo(10)": (40, 10), "10 x fibo(33)": (10, 33), "40 x true": (40, 0)}
-_GOALS: Final = {"40 x fibo(10)": 1.34}  # against bare processes: 0.55 s where they take 0.41
+_GOALS: Final = {"40 x fibo(10)": 1.2}
+_AGAINST_BARE: Final = {"40 x fibo(10)": 1.34}  # 0.55 s where they take 0.41
 _LAYERS, _WIDTH = 4, 5
 
 
@@ -101,9 +102,12 @@ def chains(report: Report, directory: Path, rounds: int, parts: set[str]) -> Non
                 for contender, run in contenders.items():
                     took[contender].append(run())
             for contender, seconds in took.items():
-                report.add(f"{what}, {contender}", statistics.median(seconds), "s")
+                goal = _GOALS.get(what) if contender == "JobD" else None
+                report.add(f"{what}, {contender}", statistics.median(seconds), "s", at_most=goal)
             ratio = statistics.median(map(truediv, took["JobD"], took["bare processes"]))
-            report.add(f"{what}, JobD / bare processes", ratio, "x", at_most=_GOALS.get(what))
+            report.add(
+                f"{what}, JobD / bare processes", ratio, "x", at_most=_AGAINST_BARE.get(what)
+            )
 
 
 def _celery(peer: Peer, count: int, n: int) -> float:

@@ -74,4 +74,7 @@ def test_a_planted_bug_is_seen(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     plant(monkeypatch)
-    assert letter in (run_events(seed, fault).letter for seed in range(8))
+    seeds = range(1, 9)  # in 0 a hook passes an event over before a trigger does
+    seen = next((each for seed in seeds if (each := run_events(seed, fault)).letter), None)
+    assert seen is not None
+    assert seen.letter == letter, seen.text
