@@ -36,7 +36,8 @@ class Bodies:
         if not request.can_read_body:
             return b""
         _check_size(request.content_length or 0, route)
-        if request.content.is_eof() and "Expect" not in request.headers:  # as most are
+        is_here = request.content.is_eof() and request.content.exception() is None  # as most are
+        if is_here and "Expect" not in request.headers:
             body = request.content.read_nowait()
             _check_size(len(body), route)
             self._take(len(body))

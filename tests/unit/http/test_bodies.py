@@ -2,12 +2,19 @@
 
 from __future__ import annotations
 
+import asyncio
 import logging
 import socket
+from unittest.mock import Mock
 
 import pytest
+from aiohttp import StreamReader
+from aiohttp.test_utils import make_mocked_request
 
 from actors import limits
+from actors.errors import InvalidInput
+from jobd.api.table import operations
+from jobd.http.bodies import Bodies
 from jobd.http.refusals import REFUSED
 from tests.unit.http.facade import Facade
 
@@ -94,3 +101,18 @@ def test_no_header_is_a_fault_of_the_node(
         connection.sendall(head.encode("latin-1"))
         assert connection.recv(4_096).split()[1] in (b"403", b"404", b"415", b"417")
     assert not [record for record in caplog.records if record.levelno >= logging.ERROR]
+
+
+def test_a_hang_up_after_a_whole_body_is_a_refusal_too() -> None:
+    async def read() -> None:
+        content = StreamReader(Mock(), 2**16, loop=asyncio.get_running_loop())
+        content.feed_data(b"{}")
+        content.feed_eof()
+        content.set_exception(ConnectionResetError())
+        request = make_mocked_request("POST", "/jobs", payload=content)
+        await Bodies().read(request, operations()["submit_job"])
+
+    before = REFUSED["hang_up"]
+    with pytest.raises(InvalidInput):
+        asyncio.run(read())
+    assert REFUSED["hang_up"] == before + 1
