@@ -11,7 +11,6 @@ from typing import Any, Final
 from aiohttp import web
 from aiohttp.http_exceptions import HttpProcessingError
 from aiohttp.log import server_logger
-from aiohttp.typedefs import Middleware
 from prometheus_client import CollectorRegistry, generate_latest
 
 from actors import limits
@@ -25,25 +24,13 @@ from jobd.api.query import ReadQuery
 from jobd.api.route import SSE, Route
 from jobd.api.table import PREFIX, ROUTES
 from jobd.http.bodies import Bodies, expect_later
-from jobd.http.callers import name_callers
 from jobd.http.connections import Connections, GuardedRunner
 from jobd.http.dispatch import dispatcher
-from jobd.http.guard import (
-    LOOPBACK,
-    Guard,
-    Refused,
-    add_security_headers,
-    host_guard,
-    log_refusal,
-    principal_of,
-    problems,
-    split_host,
-)
+from jobd.http.front import add_security_headers, front
+from jobd.http.guard import Guard, log_refusal
 from jobd.http.openapi import openapi
-from jobd.http.pages import pages
 from jobd.http.refusals import REFUSED
 from jobd.http.sse import end_streams
-from jobd.http.tracing import traced
 from jobd.span import Span
 from jobd.ui import STATIC
 
@@ -94,21 +81,14 @@ def build_app(
     the files of the admin UI.
     """
     matched: dict[web.AbstractRoute, Route] = {}
-    guard = Guard(gateway, clock, matched, auth_enabled=auth_enabled)
+    guard = Guard(gateway, clock, matched, auth_enabled=auth_enabled, export=export)
     app = web.Application(
         client_max_size=limits.BODY_BYTES,
-        middlewares=[
-            traced(record),
-            *([name_callers(trusted_proxies)] if trusted_proxies else []),
-            problems,
-            _host_guard(allowed_hosts, guard.refuse),
-            pages(export),
-            guard.middleware,
-        ],
+        middlewares=[front(allowed_hosts, guard.refuse, trusted_proxies, record), guard.middleware],
     )
     table, bodies = route_table(), Bodies()
     for path, route in table:
-        handler = dispatcher(route, gateway, clock, principal_of, bodies)
+        handler = dispatcher(route, gateway, clock, bodies)
         resource = app.router.add_resource(_apart(path, table))
         added = resource.add_route(route.method, handler, expect_handler=expect_later)
         matched[added] = route
@@ -142,7 +122,7 @@ def build_metrics_app(
     async def metrics(request: web.Request) -> web.Response:
         return web.Response(body=generate_latest(registry), headers={"Content-Type": _METRICS})
 
-    app = web.Application(middlewares=[problems, _host_guard(allowed_hosts, log_refusal)])
+    app = web.Application(middlewares=[front(allowed_hosts, log_refusal)])
     app.router.add_get("/metrics", metrics)
     app.on_response_prepare.append(add_security_headers)
     return app
@@ -188,10 +168,6 @@ def _in_one_line(record: logging.LogRecord) -> bool:
         record.msg = f"{record.msg}: {type(error).__name__}"
         record.exc_info = None
     return True
-
-
-def _host_guard(allowed_hosts: tuple[str, ...], refused: Refused) -> Middleware:
-    return host_guard(LOOPBACK | {split_host(name) for name in allowed_hosts}, refused)
 
 
 def _only_declared_routes(matched: dict[web.AbstractRoute, Route]) -> Any:

@@ -3,34 +3,24 @@
 from __future__ import annotations
 
 import ipaddress
-from typing import Final
 
 from aiohttp import web
-from aiohttp.typedefs import Handler, Middleware
 
 from actors.core.url_policy import Networks
 
-__all__ = ["name_callers", "remote_of"]
-
-_REMOTE: Final = web.RequestKey("remote", str)
+__all__ = ["remote_of"]
 
 
-def remote_of(request: web.Request) -> str:
-    """Return the caller's address, "" where there is none."""
-    remote: str = request.get(_REMOTE, request.remote or "")
-    return remote
+def remote_of(request: web.Request, trusted: Networks) -> str:
+    """Return the caller's address, "" where there is none.
 
-
-def name_callers(trusted: Networks) -> Middleware:
-    """Return the middleware that believes `X-Forwarded-For` as far as trusted proxies wrote it."""
-
-    @web.middleware
-    async def name(request: web.Request, handler: Handler) -> web.StreamResponse:
-        forwarded = ",".join(request.headers.getall("X-Forwarded-For", []))
-        request[_REMOTE] = _caller(request.remote or "", forwarded.split(","), trusted)
-        return await handler(request)
-
-    return name
+    `X-Forwarded-For` is believed as far as trusted proxies wrote it.
+    """
+    remote = request.remote or ""
+    if not trusted:
+        return remote
+    forwarded = ",".join(request.headers.getall("X-Forwarded-For", []))
+    return _caller(remote, forwarded.split(","), trusted)
 
 
 def _caller(remote: str, forwarded: list[str], trusted: Networks) -> str:

@@ -10,47 +10,37 @@ import msgspec
 from aiohttp import web
 
 from actors.errors import Unauthenticated
-from jobd.api.audit import Origin
 from jobd.api.call import Clock, File, Pieces, Reply, Stream
 from jobd.api.gateway.gateway import Gateway
-from jobd.api.principal import Principal
 from jobd.api.problem import ProblemDetails
 from jobd.api.route import JSON, Request, Route, encode_value, perform
 from jobd.http.bodies import Bodies
-from jobd.http.callers import remote_of
 from jobd.http.compression import COMPRESSED_FROM_BYTES, choose_coding, compress
+from jobd.http.exchange import EXCHANGE
 from jobd.http.sse import EventStream
 
-__all__ = ["REQUEST_ID", "dispatcher", "origin_of", "respond_problem"]
+__all__ = ["dispatcher", "respond_problem"]
 
 RETRY_AFTER_S: Final = 1
-REQUEST_ID: Final = web.RequestKey("id", str)
-
-
-def origin_of(request: web.Request) -> Origin:
-    """Return where a request came from, for the audit trail."""
-    return Origin("http", remote_of(request), request.get(REQUEST_ID, ""))
 
 
 def dispatcher(
-    route: Route,
-    gateway: Gateway,
-    clock: Clock,
-    principal_of: Callable[[web.Request], Principal],
-    bodies: Bodies,
+    route: Route, gateway: Gateway, clock: Clock, bodies: Bodies
 ) -> Callable[[web.Request], Awaitable[web.StreamResponse]]:
     """Return the aiohttp handler of a route."""
 
     async def dispatch(request: web.Request) -> web.StreamResponse:
+        exchange = request[EXCHANGE]
+        assert exchange.principal is not None, "the guard has admitted it"
         body = await bodies.read(request, route)
         try:
             asked = Request(
-                principal=principal_of(request),
+                principal=exchange.principal,
                 params=request.match_info,
-                query=request.query.items(),
+                query=request.query.items() if request.query_string else (),
                 headers=request.headers,
                 body=body,
-                origin=origin_of(request),
+                origin=exchange.origin,
             )
             answer = await perform(route, gateway, clock, asked)
         finally:

@@ -1,7 +1,7 @@
 """The pages of the admin UI: the files of its static export.
 
 They hold no data of the node, so they need no credential. Only a GET or HEAD that matched no route
-is looked up here; what the export lacks goes on to the guard like any unknown path.
+is looked up here; what the export lacks is refused by the guard like any unknown path.
 """
 
 from __future__ import annotations
@@ -17,12 +17,11 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from aiohttp import web
-from aiohttp.typedefs import Handler, Middleware
 
 from jobd.http.compression import choose_coding
-from jobd.http.guard import SAFE
+from jobd.http.front import SAFE
 
-__all__ = ["pages"]
+__all__ = ["page_for"]
 
 _HASHED: Final = "/_next/static/"  # the names of these files change with their content
 _CACHED_FILES: Final = 1_024
@@ -45,23 +44,18 @@ class _File(NamedTuple):
     headers: dict[str, str]
 
 
-def pages(export: Path) -> Middleware:
-    """Return the middleware that serves an export, which may be built while the node runs."""
-
-    @web.middleware
-    async def serve(request: web.Request, handler: Handler) -> web.StreamResponse:
-        unrouted = isinstance(request.match_info.http_exception, web.HTTPNotFound)
-        if not unrouted or request.method not in SAFE or request.path.startswith("/api/"):
-            return await handler(request)
-        if file := await asyncio.to_thread(_read, export, request.path):
-            return _respond(request, file, 200)
-        if request.path != "/" and "text/html" not in request.headers.get("Accept", ""):
-            return await handler(request)
-        if file := await asyncio.to_thread(_read, export, "/404.html"):
-            return _respond(request, file, 404)
-        return web.Response(text=_NOT_BUILT, status=404)
-
-    return serve
+async def page_for(request: web.Request, export: Path) -> web.Response | None:
+    """Return the page that is asked for, if one is; the export may be built while the node runs."""
+    unrouted = isinstance(request.match_info.http_exception, web.HTTPNotFound)
+    if not unrouted or request.method not in SAFE or request.path.startswith("/api/"):
+        return None
+    if file := await asyncio.to_thread(_read, export, request.path):
+        return _respond(request, file, 200)
+    if request.path != "/" and "text/html" not in request.headers.get("Accept", ""):
+        return None
+    if file := await asyncio.to_thread(_read, export, "/404.html"):
+        return _respond(request, file, 404)
+    return web.Response(text=_NOT_BUILT, status=404)
 
 
 def _respond(request: web.Request, file: _File, status: int) -> web.Response:

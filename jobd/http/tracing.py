@@ -9,42 +9,43 @@ import logging
 import random
 import time
 from collections.abc import Callable
-from typing import Final
+from typing import Final, Self
 
 from aiohttp import web
-from aiohttp.typedefs import Handler, Middleware
 
 from actors.model.trace import SpanContext
 from actors.runtime.trace import CURRENT
 from jobd.span import Span
 
-__all__ = ["random_hex", "traced"]
+__all__ = ["RequestTrace", "random_hex"]
 
 _log: Final = logging.getLogger("jobd.http")
 _SERVER_ERROR: Final = 500
 
 
-def traced(record: Callable[[Span], None] | None) -> Middleware:
-    """Return the middleware; `record` takes the span of every request whose trace is sampled."""
+class RequestTrace:
+    """Has what is done within belong to a request's span. `status` is 0 until it is answered."""
 
-    @web.middleware
-    async def trace(request: web.Request, handler: Handler) -> web.StreamResponse:
-        parent = _parent_of(request)
-        context = _child(parent)
-        began_ns, status = time.time_ns(), 0
-        before = CURRENT.set(context.traceparent)
-        try:
-            response = await handler(request)
-            status = response.status
-            return response
-        finally:
-            _log.debug("%s %s: %s", request.method, request.path, status or "broken off")
-            if record is not None and context.is_sampled:
-                parent_id = parent.span_id if parent is not None else ""
-                record(_span(request, context, parent_id, began_ns, status))
-            CURRENT.reset(before)
+    def __init__(self, request: web.Request, record: Callable[[Span], None] | None) -> None:
+        self._request = request
+        self._record = record
+        self._parent = _parent_of(request)
+        self._context = _child(self._parent)
+        self._began_ns = time.time_ns()
+        self.status = 0
 
-    return trace
+    def __enter__(self) -> Self:
+        self._before = CURRENT.set(self._context.traceparent)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        request = self._request
+        if _log.isEnabledFor(logging.DEBUG):
+            _log.debug("%s %s: %s", request.method, request.path, self.status or "broken off")
+        if self._record is not None and self._context.is_sampled:
+            parent_id = self._parent.span_id if self._parent is not None else ""
+            self._record(_span(request, self._context, parent_id, self._began_ns, self.status))
+        CURRENT.reset(self._before)
 
 
 def _parent_of(request: web.Request) -> SpanContext | None:
@@ -63,7 +64,7 @@ def _child(parent: SpanContext | None) -> SpanContext:
 
 def random_hex(size_bytes: int) -> str:
     """Return an id that need not be secret, without a system call."""
-    return f"{random.getrandbits(8 * size_bytes):0{2 * size_bytes}x}"
+    return random.getrandbits(8 * size_bytes).to_bytes(size_bytes).hex()
 
 
 def _span(

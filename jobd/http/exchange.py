@@ -1,0 +1,27 @@
+"""What the facade knows of one request, from its head to its answer."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Final
+
+import msgspec
+from aiohttp import web
+
+from jobd.api.audit import Origin
+from jobd.api.principal import Principal
+
+__all__ = ["EXCHANGE", "Exchange"]
+
+
+class Exchange(msgspec.Struct):
+    """The front makes it, the guard adds who asks. `note_answer` tells the connection."""
+
+    origin: Origin
+    note_answer: Callable[[], None]
+    principal: Principal | None = None
+    requests_left: int | None = None  # of the caller's rate
+    is_answered: bool = False
+
+
+EXCHANGE: Final = web.RequestKey("exchange", Exchange)

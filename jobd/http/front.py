@@ -1,0 +1,163 @@
+"""What every request passes first, at every port.
+
+G1  Every request gets an id and every refusal is a problem document; nothing leaks a traceback.
+G2  Host must be on the allow-list, on every method (DNS rebinding: CVE-2026-27482, CVE-2025-62593).
+G3  A foreign Origin or a cross-site fetch is refused, on every method.
+
+It is one middleware: each further one is entered and resumed for every request.
+"""
+
+from __future__ import annotations
+
+import logging
+import re
+from collections.abc import Callable, Iterable
+from typing import Final
+from urllib.parse import urlsplit
+
+from aiohttp import web
+from aiohttp.typedefs import Handler, Middleware
+
+from actors.core.url_policy import Networks
+from actors.errors import Forbidden, InvalidInput, JobdError, NotFound
+from jobd.api.audit import Origin
+from jobd.api.problem import ProblemDetails, problem_of
+from jobd.http.callers import remote_of
+from jobd.http.connections import note_arrival
+from jobd.http.dispatch import respond_problem
+from jobd.http.exchange import EXCHANGE, Exchange
+from jobd.http.tracing import RequestTrace, random_hex
+from jobd.span import Span
+
+__all__ = ["SAFE", "add_security_headers", "front"]
+
+_log: Final = logging.getLogger("jobd.http")
+
+SAFE: Final = frozenset(("GET", "HEAD"))
+_LOOPBACK: Final = frozenset(("127.0.0.1", "localhost", "[::1]"))
+_REQUEST_ID: Final = re.compile(r"[A-Za-z0-9._-]{1,64}")
+_PORT: Final = re.compile(r":[0-9]{1,5}\Z")
+_SECURITY_HEADERS: Final = {
+    "Cache-Control": "no-store",
+    "Content-Security-Policy": "default-src 'none'; frame-ancestors 'none'",
+    "Cross-Origin-Resource-Policy": "same-origin",
+    "Referrer-Policy": "no-referrer",
+    "X-Content-Type-Options": "nosniff",
+}
+
+
+def front(
+    allowed_hosts: Iterable[str],
+    refused: Callable[[web.Request, str], None],
+    trusted_proxies: Networks = (),
+    record: Callable[[Span], None] | None = None,
+) -> Middleware:
+    """Return the middleware; `refused` is told what a request was refused for.
+
+    `record` takes the span of every request whose trace is sampled.
+    """
+    hosts = _LOOPBACK | {_without_port(name) for name in allowed_hosts}
+
+    @web.middleware
+    async def serve(request: web.Request, handler: Handler) -> web.StreamResponse:
+        asked = request.headers.get("X-Request-ID")
+        request_id = asked if asked and _REQUEST_ID.fullmatch(asked) else random_hex(8)
+        origin = Origin("http", remote_of(request, trusted_proxies), request_id)
+        exchange = request[EXCHANGE] = Exchange(origin, note_arrival(request))
+        with RequestTrace(request, record) as trace:
+            try:
+                _check_site(request, hosts, refused)
+                response = await handler(request)
+            except ConnectionResetError:
+                raise
+            except Exception as error:
+                if exchange.is_answered:  # a stream has begun: the connection is broken off
+                    _log.warning("request %s: %s ended by %r", request_id, request.path, error)
+                    raise
+                response = _answer(error, request, request_id)
+            trace.status = response.status
+            return response
+
+    return serve
+
+
+async def add_security_headers(request: web.Request, response: web.StreamResponse) -> None:
+    """Signal `on_response_prepare`: every response, streams too, says the same."""
+    headers = response.headers
+    for name, value in _SECURITY_HEADERS.items():
+        headers.setdefault(name, value)
+    headers["Server"] = "jobd"
+    exchange = request.get(EXCHANGE)  # None: it was refused before the front
+    headers["X-Request-ID"] = exchange.origin.request if exchange is not None else ""
+    if exchange is not None:
+        exchange.is_answered = True
+        exchange.note_answer()
+
+
+def _answer(error: Exception, request: web.Request, request_id: str) -> web.StreamResponse:
+    if isinstance(error, JobdError):
+        return respond_problem(problem_of(error, instance=request_id))
+    if isinstance(error, web.HTTPException):
+        return error if error.status < 400 else _from_http(error, request_id)
+    _log.error("request %s: %s %s", request_id, request.method, request.path, exc_info=error)
+    broken = JobdError(f"the node failed; its log has request {request_id}")
+    return respond_problem(problem_of(broken, instance=request_id))
+
+
+def _from_http(error: web.HTTPException, request_id: str) -> web.Response:
+    if isinstance(error, web.HTTPMethodNotAllowed):
+        wrong: JobdError = InvalidInput(f"this path does not take {error.method}")
+        response = respond_problem(
+            problem_of(wrong, code="method_not_allowed", instance=request_id)
+        )
+        response.headers["Allow"] = error.headers["Allow"]
+        return response
+    if error.status == 404:
+        return respond_problem(problem_of(NotFound("no such route"), instance=request_id))
+    return respond_problem(
+        ProblemDetails(
+            type="about:blank",
+            title=error.reason,
+            status=error.status,
+            instance=request_id,
+        )
+    )
+
+
+def _check_site(
+    request: web.Request, allowed: frozenset[str], refused: Callable[[web.Request, str], None]
+) -> None:
+    """Raise Forbidden for a request to another host (G2), or from another site (G3)."""
+    hosts = request.headers.getall("Host", ())
+    if len(hosts) != 1 or _without_port(hosts[0]) not in allowed:
+        refused(request, "host")
+        raise Forbidden(
+            f"the host {', '.join(hosts) or '(none)'} is not one of this node's names",
+            remedy="Use 127.0.0.1 or localhost, or name the host in http.allowed_hosts.",
+        )
+    if _is_foreign(request, hosts[0]):
+        refused(request, "origin")
+        raise Forbidden("requests of other sites are refused")
+
+
+def _without_port(host: str) -> str:
+    return _PORT.sub("", host.strip().lower())
+
+
+def _is_foreign(request: web.Request, host: str) -> bool:
+    headers = request.headers
+    for origin in headers.getall("Origin", ()):
+        if _host_of(origin) != host.strip().lower():
+            return True
+    if headers.get("Sec-Fetch-Site", "none") in ("same-origin", "none"):
+        return False
+    followed_link = request.method in SAFE and headers.get("Sec-Fetch-Mode") == "navigate"
+    return not followed_link
+
+
+def _host_of(origin: str) -> str:
+    """Return the host and port of an origin, "" for what is none."""
+    try:
+        return urlsplit(origin).netloc.lower()
+    except ValueError:  # half an IPv6 address
+        return ""
