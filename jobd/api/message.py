@@ -40,7 +40,7 @@ class ApiReply(NamedTuple):
     @classmethod
     def of(cls, value: Any) -> ApiReply:
         """Return the reply that came as a plain value. Raises ValueError for what is none."""
-        return msgspec.convert(value, cls)
+        return value if isinstance(value, cls) else msgspec.convert(value, cls)
 
 
 class ApiItem(NamedTuple):

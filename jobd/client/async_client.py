@@ -145,8 +145,7 @@ class AsyncClient(Api["AsyncClient"]):
                     answer = await connection.ask(request, retry.left_s, asked.to)
                 else:
                     answer = await connection.fetch(request, asked.writer)
-                self._nodes.saw(asked, answer)
-                return asked.value_of(answer)
+                return self._nodes.answered(asked, answer)
             except JobdError as error:
                 await asyncio.sleep(retry.after(error, address))
 

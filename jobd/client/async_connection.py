@@ -167,18 +167,22 @@ class AsyncConnection:
         """Wait until something has come for an answer. Raises TimeoutError."""
         if answer.done:
             return
-        waiter: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+        loop = asyncio.get_running_loop()
+        waiter: asyncio.Future[bool] = loop.create_future()
 
-        def wake() -> None:
+        def wake(has_come: bool = True) -> None:
             if not waiter.done():
-                waiter.set_result(None)
+                waiter.set_result(has_come)
 
         answer.wake = wake
+        timer = None if timeout_s is None else loop.call_later(timeout_s, wake, False)
         try:
-            async with asyncio.timeout(timeout_s):  # `wait_for` may swallow a cancellation
-                await waiter
+            if not await waiter:
+                raise TimeoutError
         finally:
             answer.wake = None
+            if timer is not None:
+                timer.cancel()
 
     # -- the socket
 

@@ -124,8 +124,7 @@ class Client(Api["Client"]):
                         answer = connection.ask(request, retry.left_s, asked.to)
                     else:
                         answer = connection.fetch(request, asked.writer)
-                self._nodes.saw(asked, answer)
-                return asked.value_of(answer)
+                return self._nodes.answered(asked, answer)
             except JobdError as error:
                 time.sleep(retry.after(error, address))
 

@@ -17,7 +17,7 @@ import threading
 import time
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 import msgspec
 
@@ -37,6 +37,7 @@ from jobd.client.operation import Operation
 
 __all__ = ["TIMEOUT_S", "Nodes", "Retry"]
 
+T = TypeVar("T")
 TIMEOUT_S: Final = 30.0  # of a call, unless the caller says otherwise
 _FIRST_PAUSE_S: Final = 0.05
 _LONGEST_PAUSE_S: Final = 2.0
@@ -55,17 +56,21 @@ class Nodes:
 
     def __init__(self, locate: Callable[[], Target]) -> None:
         self._locate = locate
-        self._target = locate()
         self.reached = False  # whether any of them ever answered
-        self._told: tuple[str, ...] = ()
+        self._use(locate(), ())
         self._turn = 0
         self._seen = 0
         self._lock = threading.Lock()  # of `_seen`
 
+    def _use(self, target: Target, told: tuple[str, ...]) -> None:
+        self._target, self._told = target, told
+        self._all = tuple(dict.fromkeys((*target.addresses, *told)))
+
     @property
     def current(self) -> str:
         """The address to use."""
-        return self._all[self._turn % self.count]
+        addresses = self._all
+        return addresses[self._turn % len(addresses)]
 
     @property
     def token(self) -> str:
@@ -78,17 +83,13 @@ class Nodes:
         return len(self._all)
 
     @property
-    def _all(self) -> tuple[str, ...]:
-        return tuple(dict.fromkeys((*self._target.addresses, *self._told)))
-
-    @property
     def asks_for_others(self) -> bool:
         """Whether the node that answers first is to be asked for the others: it is the only one."""
         return not self.reached and self.count == 1
 
     def told(self, others: tuple[str, ...]) -> None:
         """Take where a node says that the others are."""
-        self._told = others
+        self._use(self._target, others)
 
     def failed(self, address: str) -> None:
         """Switch to the next address, unless another thread has done so already."""
@@ -103,7 +104,7 @@ class Nodes:
             if found.source == self._target.source:
                 if found.token != self._target.token:  # a new cluster, which counts from 1
                     self._seen = 0
-                self._target = found
+                self._use(found, self._told)
 
     def request_of(self, asked: Operation[Any]) -> Any:
         """Return what to send for an operation."""
@@ -115,12 +116,14 @@ class Nodes:
         query = (*query, ("min_revision", str(self._seen)))
         return msgspec.structs.replace(asked.request, query=query)
 
-    def saw(self, asked: Operation[Any], answer: Any) -> None:
-        """Take note of the revision that an answer shows."""
+    def answered(self, asked: Operation[T], answer: Any) -> T:
+        """Return the value of an answer, and take note of the revision that it shows."""
         if isinstance(asked.request, ApiRequest):
-            revision = int(ApiReply.of(answer).headers.get("X-JobD-Revision", 0))
+            answer = ApiReply.of(answer)
+            revision = int(answer.headers.get("X-JobD-Revision", 0))
             with self._lock:
                 self._seen = max(self._seen, revision)
+        return asked.value_of(answer)
 
 
 class Retry:
