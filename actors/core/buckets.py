@@ -12,6 +12,7 @@ B5  Hour keys stay `CLOSED_HOURS_KEEP_S`; a door refuses ids older than that bef
 
 from __future__ import annotations
 
+from functools import lru_cache
 from typing import Final
 
 from actors import limits
@@ -36,6 +37,7 @@ __all__ = [
 
 FINE_MS: Final = 10_000
 HOUR_MS: Final = 3_600_000
+_RECENT: Final = 8  # keys of buckets: each accept names the present ones
 
 
 def buckets_of(job_id: str) -> tuple[str, str]:
@@ -110,10 +112,12 @@ def compact(view: View, key: str, now_ms: int) -> Txn | None:
     return Txn(checks=(absent(hour_key),), ops=((hour_key, encode(True)), *gone), now_ms=now_ms)
 
 
+@lru_cache(_RECENT)
 def _fine(number: int) -> str:
     return keys.closed(f"s{number:012d}")
 
 
+@lru_cache(_RECENT)
 def _hour(number: int) -> str:
     return keys.closed(f"h{number:08d}")
 

@@ -42,6 +42,7 @@ class ClusterClock:
 
     def __init__(self, own: OwnClock, node: str, *, wait_ms: int) -> None:
         self._own = own
+        self.monotonic_s = own.monotonic_s
         self._node = node
         self._wait_ms = wait_ms
         self._voters: tuple[str, ...] = (node,)
@@ -69,10 +70,6 @@ class ClusterClock:
             time_ms = max(time_ms, shown_ms + (monotonic_ms - since_ms) // 2)
         self._last = monotonic_ms, time_ms
         return time_ms
-
-    def monotonic_s(self) -> float:
-        """Return the seconds of the machine's monotonic clock."""
-        return self._own.monotonic_s()
 
     def own_ms(self) -> int:
         """Return the machine's wall clock: what a heartbeat says."""

@@ -73,6 +73,11 @@ class Peers:
             if node in self._alive
         }
 
+    @property
+    def is_isolated(self) -> bool:
+        """Whether no majority of voters is in contact."""
+        return self._isolated_since_ms is not None
+
     def isolated_ms(self, now_ms: int) -> int:
         """Return for how long no majority of voters has been in contact; 0: one is.
 

@@ -22,7 +22,7 @@ __all__ = [
 
 _ALPHABET: Final = "0123456789abcdefghjkmnpqrstvwxyz"
 _PAIRS: Final = [first + second for first in _ALPHABET for second in _ALPHABET]
-_VALUES: Final = {c: i for i, c in enumerate(_ALPHABET)}
+_DIGITS: Final = str.maketrans(_ALPHABET, "0123456789abcdefghijklmnopqrstuv")  # of `int`
 _RANDOM_BITS: Final = 80
 
 ID_RE: Final = re.compile(r"[0-7][0-9a-hjkmnp-tv-z]{25}")
@@ -40,10 +40,7 @@ def make_id(time_ms: int, random80: int) -> str:
 
 def id_time_ms(id_: str) -> int:
     """Return the Unix milliseconds that an id was minted at."""
-    value = 0
-    for c in id_[:10]:
-        value = value << 5 | _VALUES[c]
-    return value
+    return int(id_[:10].translate(_DIGITS), 32)
 
 
 def is_id(text: str) -> bool:

@@ -14,6 +14,4 @@ class SystemClock:
         """Return Unix milliseconds."""
         return time.time_ns() // 1_000_000
 
-    def monotonic_s(self) -> float:
-        """Return seconds of the monotonic clock."""
-        return time.monotonic()
+    monotonic_s = staticmethod(time.monotonic)  # in seconds

@@ -6,8 +6,7 @@ and code that refuses a request calls `deny`. A handler records nothing by itsel
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from typing import Final, Protocol
 
 import msgspec
@@ -54,29 +53,33 @@ class Audit(Protocol):
         """Walk over the whole chain; `kept` is a head that was noted elsewhere."""
 
 
-@contextmanager
-def recorded(
-    audit: Audit, draft: AuditDraft, *, by_anybody: bool = False, counted: bool = False
-) -> Iterator[None]:
+class recorded:  # noqa: N801 - a context manager
     """Record what is done within, with its outcome. Raises ReadOnly and Busy before it is done.
 
     What was broken off, by its caller or by a fault, has the outcome `unknown`. `by_anybody`: it
     needs no credential, so what fails is counted as a refusal: else anybody could fill the trail.
     What is `counted` would fill it, too.
     """
-    audit.admit()
-    outcome = "unknown"
-    try:
-        yield
-        outcome = "ok"
-    except JobdError as error:
-        outcome = error.code
-        raise
-    finally:
-        told = replace(draft, subject=draft.subject[:SUBJECT_CHARS], outcome=outcome)
-        if by_anybody and outcome not in ("ok", "unknown"):
-            audit.deny(replace(told, decision="denied"))
-        elif counted:
-            audit.count(told)
+
+    def __init__(
+        self, audit: Audit, draft: AuditDraft, *, by_anybody: bool = False, counted: bool = False
+    ) -> None:
+        self._audit = audit
+        self._draft = draft
+        self._by_anybody = by_anybody
+        self._counted = counted
+
+    def __enter__(self) -> None:
+        self._audit.admit()
+
+    def __exit__(self, _: object, error: BaseException | None, __: object) -> None:
+        outcome = "ok" if error is None else "unknown"
+        if isinstance(error, JobdError):
+            outcome = error.code
+        told = replace(self._draft, subject=self._draft.subject[:SUBJECT_CHARS], outcome=outcome)
+        if self._by_anybody and isinstance(error, JobdError):
+            self._audit.deny(replace(told, decision="denied"))
+        elif self._counted:
+            self._audit.count(told)
         else:
-            audit.note(told)
+            self._audit.note(told)

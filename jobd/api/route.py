@@ -114,6 +114,8 @@ class Route:
 
     def path_with(self, params: Mapping[str, str]) -> str:
         """Return its path with these parameters in it."""
+        if not self.parameters:
+            return self.path
         return self._form.format(*[params.get(name, "") for name in self.parameters])
 
     @property
@@ -247,7 +249,8 @@ async def _call(route: Route, gateway: Gateway, clock: Clock, request: Request) 
 async def _answer(route: Route, call: Call[Any, Any]) -> Answer:
     key = call.idempotency_key if route.changes and not route.is_for_senders else None
     try:
-        answer = await _matched(route, call)
+        is_conditional = route.conditional and "If-Match" in call.headers
+        answer = await (_matched(route, call) if is_conditional else route.handler(call))
     except InvalidSpec as error:
         if error.for_admins is None or "admin" not in call.principal.scopes:
             raise
@@ -266,8 +269,6 @@ async def _matched(route: Route, call: Call[Any, Any]) -> Answer:
 
     An object has one revision at a time, and a refusal has changed nothing.
     """
-    if not route.conditional or "If-Match" not in call.headers:
-        return await route.handler(call)
     *others, last = revisions_to_match(call.headers.get("If-Match"))
     for revision in others:
         with suppress(PreconditionFailed):

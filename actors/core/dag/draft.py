@@ -15,7 +15,7 @@ from actors.core.dag.definition import Plan
 from actors.core.dag.spans import run_span
 from actors.core.dag.standing import Census, Standing
 from actors.core.dag.values import Values
-from actors.core.spec.effort import effort
+from actors.core.spec.effort import Effort
 from actors.core.store.txn import Check, Op, Txn, absent, at
 from actors.core.view import View
 from actors.model import keys
@@ -77,7 +77,7 @@ class Draft:
     @contextmanager
     def checking(self) -> Iterator[None]:
         """Count what the checks within take."""
-        with effort(_NO_BOUND) as own:
+        with Effort(_NO_BOUND) as own:
             try:
                 yield
             finally:

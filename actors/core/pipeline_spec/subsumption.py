@@ -12,7 +12,7 @@ from __future__ import annotations
 import math
 from typing import Any, Final, Literal, NamedTuple
 
-from actors.core.spec.effort import TooManyStepsError, effort, take
+from actors.core.spec.effort import Effort, TooManyStepsError, take
 from actors.core.spec.json_schema import value_problems
 from actors.core.spec.problems import shown
 
@@ -72,7 +72,7 @@ Schema = Any  # a mapping or a boolean
 def subsumes(wide: Schema, narrow: Schema) -> Verdict:
     """Return whether `wide` takes every value of `narrow`."""
     try:
-        with effort(_STEPS):
+        with Effort(_STEPS):
             return _within(narrow, wide, (), 0)
     except TooManyStepsError:
         return Verdict("unknown", (), "it takes too long to compare")

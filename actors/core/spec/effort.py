@@ -8,12 +8,11 @@ has.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from contextvars import ContextVar
-from typing import Final, TypeVar
+from typing import Final, Self, TypeVar
 
-__all__ = ["Effort", "TooManyStepsError", "effort", "take", "within"]
+__all__ = ["Effort", "TooManyStepsError", "take", "within"]
 
 T = TypeVar("T")
 
@@ -25,9 +24,17 @@ class TooManyStepsError(Exception):
 class Effort:
     """So many steps, of those that whatever is around it has left."""
 
-    def __init__(self, steps: int, around: Effort | None = None) -> None:
+    def __init__(self, steps: int) -> None:
         self.left = self.most = steps
-        self._around = around
+        self._around = _current.get()
+
+    def __enter__(self) -> Self:
+        """Have the checks within take these steps together at most."""
+        self._before = _current.set(self)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        _current.reset(self._before)
 
     def take(self, steps: int) -> None:
         """Count steps. Raises TooManyStepsError."""
@@ -39,17 +46,6 @@ class Effort:
 
 
 _current: Final[ContextVar[Effort | None]] = ContextVar("effort", default=None)
-
-
-@contextmanager
-def effort(steps: int) -> Iterator[Effort]:
-    """Have the checks within take so many steps together at most."""
-    own = Effort(steps, _current.get())
-    token = _current.set(own)
-    try:
-        yield own
-    finally:
-        _current.reset(token)
 
 
 def take(steps: int) -> None:
@@ -64,7 +60,7 @@ def within(steps: int, read: Callable[[], T]) -> T:
 
     Also where the reader went on with a check left undone, or told of it as a problem.
     """
-    with effort(steps) as own:
+    with Effort(steps) as own:
         try:
             return read()
         finally:

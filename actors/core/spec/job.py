@@ -74,6 +74,7 @@ _NOT_OF_BATCHES: Final = {
     "tasks": "it has one task; use the stream's concurrency, or more partitions",
     "idempotency": "each batch is a job of its own",
 }
+_AT_ONCE: Final = Trigger()
 _ONE_OF: Final = {
     "command": ("cmd", "shell"),
     "container": ("image",),
@@ -276,7 +277,7 @@ def _check_schemas(values: Values, problems: Problems) -> None:
 def _take_input(obj: Values, values: Values, problems: Problems) -> None:
     """Check the input by its schema."""
     values["has_input"] = "input" in obj
-    if values.get("trigger", Trigger()).is_given_input:
+    if values.get("trigger", _AT_ONCE).is_given_input:
         return  # each input is checked when it comes
     if "input_schema" in values and problems.clean("input", "input_schema"):
         if not values["has_input"]:
@@ -302,7 +303,7 @@ def _take_keys(values: Values, problems: Problems) -> None:
     if not problems.clean("input"):
         return
     data = values.get("input")
-    trigger = values.get("trigger", Trigger())
+    trigger = values.get("trigger", _AT_ONCE)
     if trigger.is_given_input:
         _leave_keys(values)
         return
@@ -352,7 +353,7 @@ def _take_fan_out(values: Values, problems: Problems) -> None:
 
 
 def _check_trigger(values: Values, problems: Problems, now_ms: int) -> None:
-    trigger = values.get("trigger", Trigger())
+    trigger = values.get("trigger", _AT_ONCE)
     if not problems.clean("trigger"):
         return
     wait_ms = trigger.delay_ms or 0 if trigger.at_ms is None else trigger.at_ms - now_ms
@@ -362,7 +363,7 @@ def _check_trigger(values: Values, problems: Problems, now_ms: int) -> None:
 
 def _take_stream(obj: Values, values: Values, problems: Problems) -> None:
     """Give the jobs of a stream trigger their defaults, and refuse what they can't have."""
-    trigger = values.get("trigger", Trigger())
+    trigger = values.get("trigger", _AT_ONCE)
     if trigger.stream is None or not problems.clean("trigger", "name"):
         return
     source = with_name(trigger.stream, values["name"], ("trigger", "stream"), problems)

@@ -19,7 +19,7 @@ from actors.core.spec.bounded_validator import (
     schema_validator,
     value_validator,
 )
-from actors.core.spec.effort import TooManyStepsError, effort
+from actors.core.spec.effort import Effort, TooManyStepsError
 from actors.core.spec.long_check import known_or_short
 from actors.core.spec.problems import Path, shown
 from actors.limits import CHECK_STEPS
@@ -54,7 +54,7 @@ def value_problems(schema: dict[str, Any], value: Any, most: int = _LISTED) -> F
 
 def _collect(check: Callable[[], Iterator[Any]], most: int = _LISTED) -> Found:
     try:
-        with effort(CHECK_STEPS):
+        with Effort(CHECK_STEPS):
             return [(tuple(error.absolute_path), _told(error)) for error in islice(check(), most)]
     except TooManyStepsError as error:
         return [((), str(error))]

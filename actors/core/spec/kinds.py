@@ -361,7 +361,7 @@ def read_fields(
             continue
         if item is None:
             continue
-        target, kind, *_ = field
+        target, kind = field[:2]
         if target in said:
             problems.add(here, f"{said[target]} says the same; give one of them")
         said[target] = key

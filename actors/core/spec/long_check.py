@@ -14,7 +14,7 @@ from typing import Any, Final, TypeVar
 
 import msgspec
 
-from actors.core.spec.effort import effort
+from actors.core.spec.effort import Effort
 
 __all__ = ["LongCheckError", "in_short", "known_or_short"]
 
@@ -47,7 +47,7 @@ def known_or_short(check: Callable[[], T], *about: Any) -> T:
     """Return what a check finds; `about` is all that it depends on. Raises LongCheckError."""
     if not _is_short.get():
         return check()
-    with effort(_STEPS) as own:
+    with Effort(_STEPS) as own:
         found = check()
     if own.left >= 0:
         return found

@@ -75,7 +75,7 @@ class Problems:
 
     def clean(self, *keys: str) -> bool:
         """Return whether nothing was found under these top-level keys."""
-        return not any(path[:1] == (key,) for path in self._found for key in keys)
+        return not self._found or not any(path and path[0] in keys for path in self._found)
 
     def raise_if_any(self, place: Place, page: str = "job-spec") -> None:
         """Raise InvalidSpec with every problem, in the order of the text."""

@@ -26,7 +26,7 @@ import msgspec
 from actors import limits
 from actors.core.dag import takes_input
 from actors.core.job.work import brief
-from actors.core.spec.effort import effort
+from actors.core.spec.effort import Effort
 from actors.core.start import Refused, start
 from actors.core.store.txn import Check, Op, Txn, at
 from actors.core.view import View
@@ -152,7 +152,7 @@ class _Firing:
         cause = chained(kind, event.id, self._key, cause_of(event))
         if isinstance(cause, Refused):
             return self._refuse(event, cause)
-        with effort(limits.EVENT_STEPS) as own:
+        with Effort(limits.EVENT_STEPS) as own:
             try:
                 made = start(
                     self._view,

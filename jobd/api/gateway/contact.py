@@ -39,7 +39,7 @@ class Contact:
     @property
     def isolated_ms(self) -> int:
         """For how long this node has heard no majority, 0 while it does."""
-        return self._peers.isolated_ms(self._now_ms())
+        return self._peers.isolated_ms(self._now_ms()) if self._peers.is_isolated else 0
 
     @property
     def is_there(self) -> bool:

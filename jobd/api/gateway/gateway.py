@@ -202,8 +202,9 @@ class Gateway:
         name = keys.kv(namespace, key)
 
         def decide() -> Txn:
-            entry = check_place(self._state, name, if_match, if_none_match)
-            if entry is None and self._state.count("kv") >= limits.KV_KEYS:
+            if if_match is not None or if_none_match:
+                check_place(self._state, name, if_match, if_none_match)
+            if self._state.raw(name) is None and self._state.count("kv") >= limits.KV_KEYS:
                 raise Busy(f"there are {limits.KV_KEYS} keys already", remedy="delete some of them")
             checks = (at(name, if_match),) if if_match is not None else ()
             checks = (absent(name),) if if_none_match else checks
