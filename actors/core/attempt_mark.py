@@ -6,6 +6,7 @@ It is their soft RLIMIT_RTTIME, which every descendant inherits and everybody ma
 from __future__ import annotations
 
 import hashlib
+from functools import lru_cache
 from typing import Final
 
 __all__ = ["LEAST_MARK", "mark_of"]
@@ -13,6 +14,7 @@ __all__ = ["LEAST_MARK", "mark_of"]
 LEAST_MARK: Final = 1 << 61  # microseconds; nobody else sets such a limit
 
 
+@lru_cache(1)  # a spawn asks twice
 def mark_of(attempt: str) -> int:
     """Return an attempt's mark, the same everywhere."""
     return LEAST_MARK + int.from_bytes(hashlib.sha256(attempt.encode()).digest()[:7])

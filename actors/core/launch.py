@@ -9,6 +9,7 @@ from collections.abc import Callable, Collection, Sequence
 from typing import Any, Final, NamedTuple
 
 import msgspec
+from msgspec.structs import replace
 
 from actors import limits
 from actors.core.container_rules import ContainerRules
@@ -127,15 +128,13 @@ def with_checkpoint(launched: Launch, checkpoint: Checkpoint, directory: str) ->
     container, path = launched.container, directory
     if container is not None:
         path = checkpoint.path
-        container = msgspec.structs.replace(
+        container = replace(
             container,
             volumes=(*container.volumes, Volume(directory, path)),
             volume_roots=(*container.volume_roots, directory),
         )
     environment = launched.environment | {"JOBD_CHECKPOINT": path}
-    return msgspec.structs.replace(
-        launched, environment=environment, container=container, checkpoint=directory
-    )
+    return replace(launched, environment=environment, container=container, checkpoint=directory)
 
 
 def _given(**variables: str) -> dict[str, str]:
@@ -266,7 +265,7 @@ def ending(exit_: ExitRecord, spec: JobSpec, filed: FiledOutput | None) -> Endin
         image=exit_.image,
     )
     if exit_.reason == "lost":
-        return LOST._replace(detail=exit_.detail)
+        return replace(LOST, detail=exit_.detail)
     if exit_.reason == "killed":
         return _killed(failed, exit_.kill_reason)
     return _with_output(failed, exit_, spec, filed) if _is_success(exit_) else failed
@@ -293,13 +292,13 @@ def _killed(failed: Ending, why: str) -> Ending:
     A user's reason may be one of these words: a job that is to stop ends the same by all of them.
     """
     if why == DRAINED:
-        return failed._replace(outcome="preempted", reason=why, detail="its node drains")
+        return replace(failed, outcome="preempted", reason=why, detail="its node drains")
     if why.startswith(EVICTED):
         detail = why.removeprefix(EVICTED)
-        return failed._replace(outcome="preempted", reason="evicted", detail=detail)
+        return replace(failed, outcome="preempted", reason="evicted", detail=detail)
     if why == ISOLATED:
-        return LOST._replace(detail="its node was cut off from the others")
-    return failed._replace(outcome="cancelled", reason=why or "cancelled")
+        return replace(LOST, detail="its node was cut off from the others")
+    return replace(failed, outcome="cancelled", reason=why or "cancelled")
 
 
 def _with_output(
@@ -307,7 +306,7 @@ def _with_output(
 ) -> Ending:
     """Exit code 0 is a success if the output, where there is one, is what was promised."""
     if exit_.output_error:
-        return failed._replace(reason="output", detail=exit_.output_error)
+        return replace(failed, reason="output", detail=exit_.output_error)
     if filed is not None:
         output = Output(None, filed.size_bytes, filed.digest) if filed.digest else None
         reason, detail, data = filed.reason, filed.detail, filed.data
@@ -316,5 +315,5 @@ def _with_output(
         text, reason, detail = read_output(exit_.output, spec.output_schema)
         output = Output(text, len(text)) if text is not None else None
     if reason:
-        return failed._replace(reason=reason, detail=detail, output=output)
-    return failed._replace(outcome="succeeded", output=output, data=data)
+        return replace(failed, reason=reason, detail=detail, output=output)
+    return replace(failed, outcome="succeeded", output=output, data=data)

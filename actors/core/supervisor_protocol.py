@@ -16,6 +16,7 @@ Rules
 from __future__ import annotations
 
 import struct
+from operator import attrgetter
 from typing import Any, Final, Literal, NamedTuple
 
 import msgspec
@@ -140,6 +141,9 @@ class Script(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     context: Any = None  # of that registration
 
 
+_OF_COMMAND: Final = attrgetter(*Command._fields)
+
+
 class Launch(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     """What every attempt has, and what is run. 0 or None: no limit of that kind.
 
@@ -180,7 +184,7 @@ class Launch(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     @property
     def command(self) -> Command:
         """The command that is run."""
-        return Command._make(getattr(self, name) for name in Command._fields)
+        return Command(*_OF_COMMAND(self))
 
 
 class ExitRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):

@@ -285,8 +285,10 @@ class Scheduler(StoreActor):
         return None if was_counted_free else self.decide()
 
     def _look_at_slots(self, job_id: str) -> Iterator[Effect]:
+        """Have the slots of a job compare again; one whose attempt is gone is told for that."""
         for slot in self._of_job.get(job_id, ()):
-            yield Tell(addresses.slot(slot), Look())
+            if self.view.get(self._slots[slot] or "") is not None:
+                yield Tell(addresses.slot(slot), Look())
 
     @handles(LookAtSlots)
     def look_at_slots(self, message: LookAtSlots, context: Context) -> Effects:
@@ -520,11 +522,13 @@ class Scheduler(StoreActor):
 
     def _claim_new(self, txn: Txn) -> Effect | None:
         """Reserve a slot for the job that a transaction makes, and submit both as one (C7)."""
+        if len(self._pending) and self._slots_free <= 0:
+            return None
         job_id = job.only_new_job(txn)
         record = keys.job(job_id)
         if not job_id or self.undecided(record) or self.view.get(record) is not None:
             return None
-        if len(self._pending) and (self._slots_free <= 0 or self._has_work_that_fits()):
+        if len(self._pending) and self._has_work_that_fits():
             return None
         after = ViewAfter(self.view, txn)
         spec = _spec_in(after, job_id)

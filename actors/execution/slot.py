@@ -238,7 +238,8 @@ class ExecutorSlot(LoopActor):
         exit_, spec = self._exit, self._spec
         assert spec is not None, "Begin brought the spec"
         filed = self._archived.output if self._archived is not None else None
-        end = ending(exit_, spec, filed) if exit_ is not None else None
+        is_open = self._view.get(self.attempt) is not None  # else its ending is recorded already
+        end = ending(exit_, spec, filed) if exit_ is not None and is_open else None
         return job.HeldAttempt("left" if self._held.is_left else self._held.state, end)
 
     def _start(self) -> Iterator[Effect]:
@@ -360,9 +361,7 @@ class ExecutorSlot(LoopActor):
             if self._archived is None:
                 return
         attempt = self.attempt
-        if self._held is not None:
-            yield Tell(self._supervisor, Ack(attempt))
-        yield Tell(self._supervisor, Unfollow(attempt))
+        yield Tell(self._supervisor, Unfollow(attempt) if self._held is None else Ack(attempt))
         yield Tell(addresses.SCHEDULER, SlotFree(self._index, attempt))
         self._clear()
 

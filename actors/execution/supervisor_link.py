@@ -254,7 +254,8 @@ class SupervisorLink(LoopActor):
 
     @handles(Ack)
     def acknowledge(self, message: Ack, context: Context) -> Effects:
-        """Let the supervisor forget an exited attempt."""
+        """Let the supervisor forget an exited attempt, which nobody follows any more."""
+        self._followers.pop(message.attempt, None)
         self._held.pop(message.attempt, None)
         return self._send(message)
 

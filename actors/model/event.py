@@ -40,7 +40,7 @@ class EventDraft(msgspec.Struct, frozen=True, array_like=True):
     cause: Cause | None = None  # unless its data names it
 
 
-class Event(msgspec.Struct, frozen=True, array_like=True):
+class Event(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """A committed event: the k-th of its revision. `time_ms` is the transaction's stamp."""
 
     revision: int

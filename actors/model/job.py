@@ -32,7 +32,7 @@ TERMINAL: Final = frozenset(("succeeded", "failed", "cancelled", "expired"))
 OPEN: Final = frozenset(("scheduled", "waiting", "pending", "running"))
 
 
-class Summary(msgspec.Struct, frozen=True, array_like=True):
+class Summary(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """The result of one attempt. Times are Unix milliseconds."""
 
     n: int
@@ -48,7 +48,7 @@ class Summary(msgspec.Struct, frozen=True, array_like=True):
     max_rss_bytes: int = 0
 
 
-class Progress(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
+class Progress(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=True):
     """What a job without fan-out and a task have in common."""
 
     state: JobState
@@ -89,7 +89,7 @@ class Job(Progress, frozen=True, array_like=True, kw_only=True):
     step: str = ""  # likewise: the step's name
 
 
-class Attempt(msgspec.Struct, frozen=True, array_like=True):
+class Attempt(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """attempt/<job>/<task>/<n>: written once; its revision is the fence."""
 
     node: str

@@ -36,7 +36,7 @@ OnLimit = Literal["queue", "cancel_running", "cancel_new", "fail"]
 JobType = Literal["command", "container", "js"]
 
 
-class Retry(msgspec.Struct, frozen=True, array_like=True):
+class Retry(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """How failures are tried again; `max_attempts` counts the first one."""
 
     max_attempts: int = 1
@@ -49,14 +49,14 @@ class Retry(msgspec.Struct, frozen=True, array_like=True):
     no_retry_exit: tuple[int, ...] = ()
 
 
-class NodeLost(msgspec.Struct, frozen=True, array_like=True):
+class NodeLost(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """What happens to an attempt whose node is lost: after `wait_ms`, requeue or fail."""
 
     wait_ms: int = 120_000
     then: Literal["requeue", "fail"] = "fail"
 
 
-class Placement(msgspec.Struct, frozen=True, array_like=True):
+class Placement(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """Where an attempt may run."""
 
     labels: dict[str, str] = {}
@@ -64,7 +64,7 @@ class Placement(msgspec.Struct, frozen=True, array_like=True):
     spread: bool = False
 
 
-class Concurrency(msgspec.Struct, frozen=True, array_like=True):
+class Concurrency(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """At most `max` attempts of a key (its templates filled in) at a time, in the whole cluster."""
 
     key: str
@@ -72,7 +72,7 @@ class Concurrency(msgspec.Struct, frozen=True, array_like=True):
     on_limit: OnLimit = "queue"
 
 
-class Limits(msgspec.Struct, frozen=True, array_like=True):
+class Limits(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """Resource limits of the process (setrlimit); None leaves the node's own."""
 
     nofile: int | None = None
@@ -80,7 +80,7 @@ class Limits(msgspec.Struct, frozen=True, array_like=True):
     nproc: int | None = None
 
 
-class Trigger(msgspec.Struct, frozen=True, array_like=True):
+class Trigger(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """When a job becomes due: at a moment or after a delay; neither means now.
 
     With a recurrence, events, a webhook or a stream the spec is not a job, but what a schedule's
@@ -115,7 +115,7 @@ class Checkpoint(msgspec.Struct, frozen=True, array_like=True):
     wait_ms: int = 600_000
 
 
-class JobSpec(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
+class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=True):
     """What a job is and how it is to be run."""
 
     name: str

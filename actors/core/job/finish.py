@@ -12,7 +12,10 @@ F4  An attempt of a node whose session is up is ended by that node only (I-l); o
 
 from __future__ import annotations
 
-from typing import Any, NamedTuple
+from typing import Any
+
+import msgspec
+from msgspec.structs import replace
 
 from actors import limits
 from actors.core import retry
@@ -40,7 +43,7 @@ __all__ = [
 _OUTCOMES = frozenset(row.target for row in ATTEMPT if row.source == "running")
 
 
-class Ending(NamedTuple):
+class Ending(msgspec.Struct, frozen=True):
     """The result of an attempt; `cancelled` is one that was killed on request.
 
     `data` is an output that is larger than a record, where that is to be had in the store.
@@ -75,7 +78,7 @@ def finish(view: View, attempt_key: str, ending: Ending, *, now_ms: int, rand: f
 
 def lost_by_own_node(view: View, attempt_key: str, *, now_ms: int, rand: float) -> Txn | None:
     """End an attempt of a dead job supervisor, its processes ended before: lost, without `wait`."""
-    ending = LOST._replace(detail="its job supervisor died")
+    ending = replace(LOST, detail="its job supervisor died")
     return _end(view, attempt_key, ending, (), now_ms=now_ms, rand=rand)
 
 
@@ -92,7 +95,7 @@ def lose(view: View, attempt_key: str, *, now_ms: int, rand: float) -> Txn | Non
     session_key = keys.session(attempt.noun.node)
     session = view.get(session_key)
     assert session is not None, "what is due has a lost session"
-    ending = LOST._replace(detail=f"node {session.noun.name or attempt.noun.node} was lost")
+    ending = replace(LOST, detail=f"node {session.noun.name or attempt.noun.node} was lost")
     lost_still = at(session_key, session.revision)
     return _end(view, attempt_key, ending, (lost_still,), now_ms=now_ms, rand=rand)
 
@@ -167,7 +170,7 @@ def _end(
     if entry is None:
         return None
     assert ending.outcome in _OUTCOMES, f"an attempt does not end {ending.outcome}"
-    ending = ending._replace(reason=brief(ending.reason), detail=brief(ending.detail))
+    ending = replace(ending, reason=brief(ending.reason), detail=brief(ending.detail))
     job_id, index, n = keys.attempt_parts(attempt_key)
     work = load(view, job_id, index)
     assert work is not None, "an attempt has its job and spec (I-h)"

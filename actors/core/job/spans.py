@@ -31,7 +31,7 @@ def job_span(job_id: str, trace: str) -> SpanContext:
 
 def attempt_span(job: SpanContext, attempt_key: str) -> SpanContext:
     """Return the span of an attempt, a child of its job's."""
-    return job._replace(span_id=_hash(attempt_key, 8))
+    return SpanContext(job.trace_id, _hash(attempt_key, 8), job.flags, job.state)
 
 
 def _hash(text: str, size: int) -> str:

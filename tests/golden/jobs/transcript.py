@@ -141,7 +141,7 @@ def _loss(given: Recorder) -> None:
         ),
     )
     given.note("but first it tells the late result")
-    result = ending._replace(outcome="superseded")
+    result = msgspec.structs.replace(ending, outcome="superseded")
     given.commit(
         job.superseded(given.state, attempt, result, node="n0", now_ms=given.now),
     )

@@ -223,7 +223,7 @@ class Node:
         held = self.host.held(key)
         if held is None or held.ending is None or held.ending.outcome == "cancelled":
             return False
-        late = held.ending._replace(outcome="superseded")
+        late = msgspec.structs.replace(held.ending, outcome="superseded")
         txn = jobs.superseded(self.view, key, late, node=self.name, now_ms=self.world.now)
         self.submit("late", key, txn, _busy(key))
         return txn is not None and bool(txn.ops)
