@@ -82,7 +82,7 @@ class Archive:
                 if self.find(log.attempt) is None:
                     self._enter(log)
         self._segment = segments[-1][0] + 1 if segments else 0  # never behind a torn tail
-        self._fd = self._open_segment()
+        self._fd, self._size = self._open_segment(self._segment), 0
 
     def close(self) -> None:
         """Release the files."""
@@ -123,14 +123,15 @@ class Archive:
     def pack(self, log: Archived, body: bytes) -> None:
         """Append a small log to the current segment."""
         header = _header(log)
-        while (start := os.fstat(self._fd).st_size) >= _SEGMENT_BYTES:
-            os.close(self._fd)
-            self._segment += 1
-            self._fd = self._open_segment()
+        if self._size >= _SEGMENT_BYTES:
+            self._next_segment()
+        start = self._size
         checked = header + body
         entry = _ENTRY.pack(len(body), google_crc32c.value(checked), len(header)) + checked
-        if os.write(self._fd, entry) != len(entry):
+        self._size += os.write(self._fd, entry)
+        if self._size != start + len(entry):
             os.ftruncate(self._fd, start)
+            self._size = start
             raise OSError("the disk took only a part of a log")
         self._enter(log._replace(segment=self._segment, offset=start, bytes=len(entry)))
 
@@ -203,9 +204,7 @@ class Archive:
             condition = "attempt = ?"
         else:
             if key == self._segment:
-                os.close(self._fd)
-                self._segment += 1
-                self._fd = self._open_segment()
+                self._next_segment()
             self._segment_path(key).unlink(missing_ok=True)
             condition = "segment = ?"
         return self._index.execute(f"DELETE FROM log WHERE {condition}", (key,)).rowcount  # noqa: S608
@@ -218,9 +217,14 @@ class Archive:
     def _segments(self) -> list[tuple[int, Path]]:
         return sorted((int(path.stem), path) for path in self._packed.glob("*.seg"))
 
-    def _open_segment(self) -> int:
+    def _open_segment(self, number: int) -> int:
         flags = os.O_WRONLY | os.O_CREAT | os.O_APPEND | os.O_CLOEXEC
-        return os.open(self._segment_path(self._segment), flags, 0o600)
+        return os.open(self._segment_path(number), flags, 0o600)
+
+    def _next_segment(self) -> None:
+        fd = self._open_segment(self._segment + 1)  # if the disk refuses, the old one stays open
+        os.close(self._fd)
+        self._segment, self._fd, self._size = self._segment + 1, fd, 0
 
     def _enter(self, log: Archived) -> None:
         _, job, *_ = log.attempt.split("/")

@@ -15,7 +15,7 @@ from actors.backends.job_supervisor.log_writer import LogWriter
 from actors.backends.job_supervisor.spool import chunks_behind
 from actors.core.log_record import STDOUT
 from actors.core.supervisor_protocol import ExitRecord
-from actors.errors import InvalidInput, NotFound
+from actors.errors import InvalidInput, NotFound, StorageFailed
 
 
 def key(job: str) -> str:
@@ -229,4 +229,47 @@ def test_segments_are_begun_anew(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
     gone = logs.prune(0, keep_s=0, keep_bytes=5_000)
     assert 5 <= gone < 20
     assert text_of(logs, "j19") == b"x" * 400 + b"\n"
+    logs.close()
+
+
+@pytest.mark.parametrize("lines", [1, 3_000, 10_000, 150_000])
+@pytest.mark.parametrize("place", [".", "containers"])
+def test_a_log_is_whole_where_its_end_is_known(tmp_path: Path, lines: int, place: str) -> None:
+    directory = spooled(tmp_path / place, "j", b"line\n" * lines)
+    logs = JobLogs(tmp_path)
+    logs.archive(key("j"), 0, lines)
+    shutil.rmtree(directory)
+    assert text_of(logs, "j") == b"line\n" * lines
+    logs.close()
+
+
+def test_a_short_first_chunk_is_not_taken_for_the_log(tmp_path: Path) -> None:
+    directory = tmp_path / "spool" / "j.00000.0001"
+    directory.mkdir(parents=True)
+    writer = LogWriter(str(directory))
+    for line in (b"one\n", b"two\n"):
+        writer.feed(STDOUT, line, 0)
+        writer.chunks.close()
+    logs = JobLogs(tmp_path)
+    logs.archive(key("j"), 0, 2)
+    shutil.rmtree(directory)
+    assert text_of(logs, "j") == b"one\ntwo\n"
+    logs.close()
+
+
+def test_it_goes_on_after_a_new_segment_was_refused(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("actors.backends.job_log_archive._SEGMENT_BYTES", 1)
+    logs = JobLogs(tmp_path)
+    archived(tmp_path, logs, "first", b"1\n")
+    spooled(tmp_path, "second", b"2\n")
+    in_the_way = tmp_path / "joblogs" / "packed" / "00000001.seg"
+    in_the_way.mkdir()
+    with pytest.raises(StorageFailed):
+        logs.archive(key("second"), 0)
+    in_the_way.rmdir()
+    logs.archive(key("second"), 0)
+    shutil.rmtree(tmp_path / "spool")
+    assert (text_of(logs, "first"), text_of(logs, "second")) == (b"1\n", b"2\n")
     logs.close()
