@@ -28,6 +28,7 @@ from typing import Final
 from actors.backends.disk import refusing
 from actors.backends.job_log_archive import Archive, Archived
 from actors.backends.job_supervisor.spool import (
+    chunk_name,
     chunks_behind,
     chunks_of,
     directory_name,
@@ -42,6 +43,7 @@ from actors.limits import LOG_CHUNK_BYTES, LOG_PAGE_BYTES
 __all__ = ["JobLogs"]
 
 _PACKED_BYTES: Final = LOG_CHUNK_BYTES  # a larger log is moved, not copied
+_SHORT_BYTES: Final = 16 * 1024
 
 
 class JobLogs:
@@ -83,6 +85,9 @@ class JobLogs:
         """
         if self._archive.find(attempt_key) is not None:
             return
+        if log_seq and (short := self._short(attempt_key, log_seq)):
+            self._archive.pack(Archived(attempt_key, now_ms, 0, log_seq), short)
+            return
         directory = self._spool_of(attempt_key) / directory_name(attempt_key)
         chunks = chunks_of(directory)
         if not chunks and not directory.is_dir():
@@ -114,6 +119,26 @@ class JobLogs:
         """Remove the oldest archived logs until this much is freed; return how many went."""
         return self._archive.shrink(needed_bytes)
 
+    def _short(self, attempt_key: str, log_seq: int) -> bytes:
+        """Return a log that is whole in the beginning of its first chunk, as most are; else b"".
+
+        It needs no look at directories. After each system call, this thread waits until the node's
+        loop gives the interpreter back.
+        """
+        for spool in self._spools:
+            path = f"{spool}/{directory_name(attempt_key)}/{chunk_name(0)}"
+            try:
+                fd = os.open(path, os.O_RDONLY | os.O_CLOEXEC)
+            except FileNotFoundError:
+                continue
+            try:
+                data = os.read(fd, _SHORT_BYTES)
+            finally:
+                os.close(fd)
+            ends = (each.seq + line_count(each.data) for each in _sound_records([data]))
+            return data if len(data) < _SHORT_BYTES and log_seq in ends else b""
+        return b""
+
     def _spool_of(self, attempt_key: str) -> Path:
         """Return the spool that holds an attempt; that of commands when none does."""
         name = directory_name(attempt_key)
@@ -137,21 +162,10 @@ class JobLogs:
 
 
 def _small(chunks: list[tuple[int, Path]]) -> bytes | None:
-    """Return the bytes of a log that is to be packed, None for a larger one.
-
-    With few system calls: after each, this thread takes the interpreter from the node's loop.
-    """
-    body = b""
-    for _, path in chunks:
-        fd = os.open(path, os.O_RDONLY | os.O_CLOEXEC)
-        try:
-            size = os.fstat(fd).st_size
-            if len(body) + size > _PACKED_BYTES:
-                return None
-            body += os.read(fd, size)
-        finally:
-            os.close(fd)
-    return body
+    """Return the bytes of a log that is to be packed, None for a larger one."""
+    if sum(path.stat().st_size for _, path in chunks) > _PACKED_BYTES:
+        return None
+    return b"".join(path.read_bytes() for _, path in chunks)
 
 
 def _bytes_of(chunk: Path) -> bytes:
