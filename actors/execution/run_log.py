@@ -74,6 +74,7 @@ class RunLog(ThreadActor):
     """One per node; blocking file work in a thread of its own."""
 
     mailbox_limit = 10_000
+    is_urgent = True  # a slot is held until its log is archived
 
     def __init__(self, logs: JobLogStore, artifacts: ArtifactStore) -> None:
         super().__init__()
