@@ -3,7 +3,7 @@
 Run: scripts/bench consensus [PART...] [--rounds N]; parts: writes, jobs, failover, restart,
 unchanged. Both sync every write before they answer. Writes are puts of 200 B: etcd's come from
 h2load, which goes to the leader alone; JobD's from actors of one node or of all, which is where its
-own writes come from, and from users through the client library, which costs more than the store.
+own writes come from, and from users through the client library, at one node or spread over all.
 Rounds alternate and medians are compared: trust the ratios of one run.
 """
 
@@ -29,6 +29,7 @@ PARTS = ("writes", "jobs", "failover", "restart", "unchanged")
 _CLIENTS = (1, 8, 64, 256)
 _SECONDS = 3.0
 _VALUE = b"v" * 200
+_LEVEL_WITH_ETCD = ("JobD, actors of one", "JobD, client library")
 Put = Callable[[int], Load]
 
 
@@ -44,10 +45,13 @@ def writes(report: Report, directory: Path, rounds: int) -> None:
                 network=Direct(),
             )
         )
-        one, all_, users = ByActors(cluster.nodes[:1]), ByActors(cluster.nodes), ByUsers(cluster)
+        one, all_ = ByActors(cluster.nodes[:1]), ByActors(cluster.nodes)
+        at_one = ByUsers(cluster.nodes[:1], cluster.token)
+        users = ByUsers(cluster.nodes, cluster.token)
         puts: dict[str, Put] = {
             "JobD, actors of one": lambda clients: one.put(clients, _SECONDS, len(_VALUE)),
             "JobD, actors of all": lambda clients: all_.put(clients, _SECONDS, len(_VALUE)),
+            "JobD, clients of one": lambda clients: at_one.put(clients, _SECONDS, _VALUE),
             "JobD, client library": lambda clients: users.put(clients, _SECONDS, _VALUE),
         }
         pids = {name: _pids(cluster) for name in puts}
@@ -102,10 +106,10 @@ def _report(
         print(f"    {told}, client {client:.2f} ms")
     if ("etcd", 64) not in medians:
         return
-    for name in ("JobD, actors of one", "JobD, actors of all", "JobD, client library"):
+    for name in dict.fromkeys(name for name, _ in medians if name != "etcd"):
         for clients in _CLIENTS:
             mine, peer = medians[name, clients], medians["etcd", clients]
-            goal = 1.0 if name != "JobD, actors of all" and clients == 64 else None
+            goal = 1.0 if name in _LEVEL_WITH_ETCD and clients == 64 else None
             report.add(f"{name} / etcd, {clients}: rate", mine[0] / peer[0], "x", at_least=goal)
             at_most = 4.0 if name == "JobD, actors of one" and clients in (1, 64) else None
             report.add(f"{name} / etcd, {clients}: p50", mine[1] / peer[1], "x", at_most=at_most)

@@ -17,7 +17,7 @@ from actors.errors import JobdError
 from jobd.client import AsyncClient
 from tests.bench.etcd import Load
 from tests.bench.submitting_node import SOCKET
-from tests.cluster.cluster import Cluster, ClusterNode
+from tests.cluster.cluster import ClusterNode
 
 __all__ = ["ByActors", "ByUsers", "submit"]
 
@@ -68,11 +68,11 @@ class ByActors:
 
 
 class ByUsers:
-    """One process with a connection to each node, over which its share of the clients call."""
+    """One process with a connection to each of some nodes; the clients share them evenly."""
 
-    def __init__(self, cluster: Cluster) -> None:
-        self._addresses = [node.at["cluster"] for node in cluster.nodes]
-        self._token = cluster.token
+    def __init__(self, nodes: Sequence[ClusterNode], token: str) -> None:
+        self._addresses = [node.at["cluster"] for node in nodes]
+        self._token = token
         self._numbers = count()
 
     def put(self, clients: int, seconds: float, value: bytes) -> Load:
