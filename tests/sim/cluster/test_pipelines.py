@@ -23,7 +23,7 @@ from tests.sim.cluster.tempo_order import TempoOrder
 
 _JOB = {"type": "command", "cmd": "400:0", "node_lost": "requeue"}
 _SEEDS = range(20, 23)
-_HUNTED = range(26, 66)  # until one sees the planted bug: about 1 in 20 does
+_HUNTED = range(66, 106)  # until one sees the bug; fewer than 1 in 100 see `standing_trusted`
 _STEPS = ("a", "b", "c", "d", "e", "f")
 _PIPELINE = {
     "name": "p",
