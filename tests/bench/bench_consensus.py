@@ -63,9 +63,9 @@ def writes(report: Report, directory: Path, rounds: int) -> None:
             pids["etcd"] = peer.pids
             ceiling = peer.get(64, _SECONDS)
             report.add("etcd, 64 clients: reads without consensus", ceiling.rate, "/s")
+        found = _rounds(puts, pids, rounds)
         local = users.get(64, _SECONDS)
         report.add("JobD, client library, 64: reads without consensus", local.rate, "/s")
-        found = _rounds(puts, pids, rounds)
     _report(report, found)
 
 

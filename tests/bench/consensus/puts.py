@@ -83,7 +83,8 @@ class ByUsers:
 
     def get(self, clients: int, seconds: float) -> Load:
         async def one(client: AsyncClient) -> None:
-            await client.kv.get(_NAMESPACE, "k0")
+            stored = await client.kv.get(_NAMESPACE, "k0")
+            assert stored is not None, "a key that is missing is looked for with consensus"
 
         return asyncio.run(self._load(one, clients, seconds))
 
