@@ -18,7 +18,7 @@ import msgspec
 from actors import addresses, limits
 from actors.core import buckets
 from actors.core.consumer.advance import Known, advance
-from actors.core.consumer.consumer import Consumer, consumer_at, cursors_of
+from actors.core.consumer.consumer import Consumer, consumer_at, consumers_of
 from actors.core.consumer.dead_letters import Failure, dead_letter
 from actors.core.consumer.definition import late_group
 from actors.core.consumer.window import read_of
@@ -126,7 +126,7 @@ class Consumers(StoreActor):
 
     def _source_changed(self, source: StreamSource) -> None:
         self._due.set(keys.consumer(source.topic, source.group), 0)
-        for consumer in cursors_of(self.view, source):
+        for consumer in consumers_of(self.view, source):
             self._due.set(consumer.key, 0)
 
     # -- deciding

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any, Final, Literal
 
 import msgspec
 
-from actors.core.consumer.consumer import cursors_of
+from actors.core.consumer.consumer import consumers_of
 from actors.core.consumer.definition import waits_for
 from actors.core.registration import is_finished, registered_by
 from actors.core.spec.trigger_document import parse_trigger, trigger_schema
@@ -232,7 +232,7 @@ def _fields(gateway: Gateway, name: str, entry: Entry) -> dict[str, Any]:
 
 def _stream_fields(view: View, source: StreamSource, *, paused: bool) -> dict[str, Any]:
     """Return what differs for a stream trigger, whose counts are in its cursors."""
-    consumers = list(cursors_of(view, source))
+    consumers = list(consumers_of(view, source))
     fired_ms = [each.cursor.updated_ms for each in consumers if each.cursor.fires]
     stream = StreamView(
         topic=source.topic,

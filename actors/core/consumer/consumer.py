@@ -12,7 +12,7 @@ from actors.model import keys
 from actors.model.topic import Cursor, Span, Topic, partition_number
 from actors.model.trigger import StreamSource
 
-__all__ = ["Consumer", "consumer_at", "cursors_of", "trigger_of", "with_spans"]
+__all__ = ["Consumer", "consumer_at", "consumers_of", "trigger_of", "with_spans"]
 
 _ENDLESS: Final = 2**63
 
@@ -78,7 +78,7 @@ def trigger_of(view: View, topic_name: str, group: str) -> str:
     return ""
 
 
-def cursors_of(view: View, source: StreamSource) -> Iterator[Consumer]:
+def consumers_of(view: View, source: StreamSource) -> Iterator[Consumer]:
     """Yield a source's consumers: in its topic, then in that of its dead letters."""
     for name in (source.topic, source.dead_letters):
         topic = view.get(keys.topic(name))

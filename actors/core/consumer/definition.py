@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from actors.core.consumer.consumer import cursors_of
+from actors.core.consumer.consumer import consumers_of
 from actors.core.store.txn import Txn, at
 from actors.core.topic.groups import create_group
 from actors.core.view import View
@@ -95,7 +95,7 @@ def set_paused(view: View, name: str, now_ms: int, *, paused: bool) -> Txn | Non
             f"the trigger {name} reads no topic, so nothing would wait for it",
             remedy="delete it, and define it again later",
         )
-    stopped = [] if paused else [c for c in cursors_of(view, record.stream) if c.cursor.paused]
+    stopped = [] if paused else [c for c in consumers_of(view, record.stream) if c.cursor.paused]
     if record.paused == paused and not stopped:
         return None
     checks = [at(key, entry.revision), *[at(each.key, each.revision) for each in stopped]]
