@@ -120,10 +120,10 @@ class JobLogs:
         return self._archive.shrink(needed_bytes)
 
     def _short(self, attempt_key: str, log_seq: int) -> bytes:
-        """Return a log that is whole in the beginning of its first chunk, as most are; else b"".
+        """Return the whole log if it is one chunk under _SHORT_BYTES, as most are; else b"".
 
-        It needs no look at directories. After each system call, this thread waits until the node's
-        loop gives the interpreter back.
+        This lists no directory. System calls are costly here: after each, this thread waits for the
+        node's loop to release the interpreter.
         """
         for spool in self._spools:
             path = f"{spool}/{directory_name(attempt_key)}/{chunk_name(0)}"

@@ -285,7 +285,7 @@ class Scheduler(StoreActor):
         return None if was_counted_free else self.decide()
 
     def _look_at_slots(self, job_id: str) -> Iterator[Effect]:
-        """Have the slots of a job compare again; one whose attempt is gone is told for that."""
+        """Have the slots of a job compare again; `changed` tells one whose attempt is gone."""
         for slot in self._of_job.get(job_id, ()):
             if self.view.get(self._slots[slot] or "") is not None:
                 yield Tell(addresses.slot(slot), Look())

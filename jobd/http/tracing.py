@@ -24,7 +24,7 @@ _SERVER_ERROR: Final = 500
 
 
 class RequestTrace:
-    """Has what is done within belong to a request's span. `status` is 0 until it is answered."""
+    """Runs a block under a request's span. `status` is 0 until the request is answered."""
 
     def __init__(self, request: web.Request, record: Callable[[Span], None] | None) -> None:
         self._request = request
