@@ -325,6 +325,11 @@ FILES_DISK_PERCENT: Final = 50  # of the data's file system for file sets; then 
 # -- containers
 IMAGE_KEEP_S: Final = 14 * 24 * 3600  # an image that JobD pulled is deleted if unused this long
 
+# -- pools
+POOLS: Final = 16  # in a node's configuration; more stop its start
+POOL_SLOTS: Final = 10_000  # attempts handed over to one pool; a larger setting stops the start
+POOL_TEXT_CHARS: Final = 1_000  # of a pool's problem, or of why an attempt waits; the rest is cut
+
 # -- history
 HISTORY_BATCH_ROWS: Final = 5_000  # the rest goes with the next batch
 HISTORY_BATCH_BYTES: Final = 1024 * 1024  # the rest goes with the next batch
