@@ -2,7 +2,7 @@
 
 The runner calls `started`, `wrote` and `ended`, or only `failed`. It calls `starting` before
 `started` if the next job supervisor must know that the attempt may have started, and `call` for the
-job's requests to its node.
+job's requests to its node. The runner of a pool calls `waiting` until the attempt starts.
 
 Invariants
 1. The first cause of termination wins. No limit applies once there is a cause or a result.
@@ -24,9 +24,16 @@ from actors.backends.job_supervisor.output import find_output
 from actors.backends.job_supervisor.spool import Spawned
 from actors.core.security.redact import Redactor
 from actors.core.security.secret_forms import forms_of, masked
-from actors.core.supervisor.supervisor_protocol import Answer, Call, ExitReason, ExitRecord, Launch
+from actors.core.supervisor.supervisor_protocol import (
+    NOT_STARTED_IN_TIME,
+    Answer,
+    Call,
+    ExitReason,
+    ExitRecord,
+    Launch,
+)
 from actors.errors import Busy
-from actors.limits import ATTEMPT_CALL_BYTES, ATTEMPT_CALLS, OUTPUT_BYTES
+from actors.limits import ATTEMPT_CALL_BYTES, ATTEMPT_CALLS, OUTPUT_BYTES, POOL_TEXT_CHARS
 
 NEVER: Final = float("inf")
 _OPEN_LINE_S: Final = 0.1  # a line without its end is shown after this
@@ -38,6 +45,9 @@ class Listener(Protocol):
 
     def starting(self, attempt: Attempt, spawned: Spawned) -> None:
         """Note that it may run from now on."""
+
+    def waiting(self, attempt: Attempt, text: str) -> None:
+        """Note what it waits for in its pool."""
 
     def started(self, attempt: Attempt, spawned: Spawned, now_ms: int) -> None:
         """Note that it runs."""
@@ -86,6 +96,10 @@ class Attempt:
         self._output_bytes = launch.output_bytes or OUTPUT_BYTES
         self._started_ms = 0
         self._idle_s = launch.idle_timeout_ms / 1000 if launch.idle_timeout_ms else NEVER
+        within_ms = launch.pool.start_within_ms if launch.pool else 0
+        self._start_by = time.monotonic() + within_ms / 1000 if within_ms else NEVER
+        self._give_up_at = NEVER  # `_start_by`, while it is known to wait
+        self._waits_for = ""
         self._heard_at = NEVER
         self._open_line_at = NEVER
         self._check_at = NEVER
@@ -104,6 +118,16 @@ class Attempt:
         """Note that it is about to run."""
         self._listener.starting(self, spawned)
 
+    def waiting(self, text: str) -> None:
+        """Note that it is known not to have started in its pool; `text` may say why.
+
+        Only from then on is it ended for not starting in time: an attempt that this supervisor has
+        inherited may have been running for long.
+        """
+        self._give_up_at = self._start_by
+        self._waits_for = self.masked(text)[:POOL_TEXT_CHARS]
+        self._listener.waiting(self, self._waits_for)
+
     def started(self, spawned: Spawned, started_ms: int = 0) -> None:
         """Note that it runs: its limits count from now on, its timeout from its start."""
         now, now_ms = time.monotonic(), _now_ms()
@@ -111,6 +135,7 @@ class Attempt:
         if self.launch.timeout_ms:
             ran_ms = now_ms - self._started_ms
             self.timeout_at = now + (self.launch.timeout_ms - ran_ms) / 1000
+        self._start_by = self._give_up_at = NEVER
         self._heard_at = now
         self._check_at = now + _OUTPUT_CHECK_S
         self._listener.started(self, spawned, self._started_ms)
@@ -159,6 +184,7 @@ class Attempt:
     def lift_limits(self) -> None:
         """Enforce no more limits."""
         self.timeout_at = self._idle_s = self._check_at = NEVER
+        self._start_by = self._give_up_at = NEVER
 
     def note(self, text: str) -> None:
         """Add a sentence about the end to the log and to the exit record."""
@@ -217,6 +243,8 @@ class Attempt:
         return text and masked(text, (*self.launch.secrets.by_variable.values(), password))
 
     def _why(self) -> str:
+        if self._kill_reason == NOT_STARTED_IN_TIME:
+            return self._waits_for
         if self.cause != "idle_timeout":
             return ""
         silent = f"it wrote nothing for {self.launch.idle_timeout_ms / 1000:g} s"
@@ -241,15 +269,16 @@ class Attempt:
 
     def due(self) -> float:
         """Return when `passed` has something to do."""
-        return min(
-            self.timeout_at, self._heard_at + self._idle_s, self._open_line_at, self._check_at
-        )
+        idle_at = self._heard_at + self._idle_s
+        return min(self.timeout_at, idle_at, self._open_line_at, self._check_at, self._give_up_at)
 
     def passed(self, now: float) -> Limit | None:
         """Show an open line that has waited, and return the limit that was passed, if one was."""
         if now >= self._open_line_at:
             self._open_line_at = NEVER
             self.flush()
+        if now >= self._give_up_at:
+            return Limit("killed", NOT_STARTED_IN_TIME)
         if now >= self.timeout_at:
             return Limit("timeout")
         if now >= self._heard_at + self._idle_s:

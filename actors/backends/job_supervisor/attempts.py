@@ -22,6 +22,7 @@ class Attempts:
         runner: Runner,
         *,
         on_started: Callable[[str, int, int, int], None],
+        on_waiting: Callable[[str, str], None],
         on_called: Callable[[Call], None],
         on_wrote: Callable[[str, int], None],
         on_ended: Callable[[str, ExitRecord], None],
@@ -29,6 +30,7 @@ class Attempts:
         self._spool = spool
         self._runner = runner
         self._on_started = on_started
+        self._on_waiting = on_waiting
         self._on_called = on_called
         self._on_wrote = on_wrote
         self._on_ended = on_ended
@@ -79,6 +81,13 @@ class Attempts:
         if attempt is not None:
             attempt.answered(answer)
 
+    def abandon(self) -> None:
+        """Hold nothing any more; the runner has let go of it all."""
+        for attempt in self._held.values():
+            attempt.log.close(0)
+        self._held.clear()
+        self._untold.clear()
+
     def follow(self) -> None:
         """Find the spool again if its data directory was moved."""
         if self._spool.follow():
@@ -118,6 +127,11 @@ class Attempts:
     def starting(self, attempt: Attempt, spawned: Spawned) -> None:
         """Write down that it may run from now on, for a successor."""
         self._spool.spawned(attempt.key, spawned)
+
+    def waiting(self, attempt: Attempt, text: str) -> None:
+        """Have the node told what it waits for."""
+        self._due_at = min(self._due_at, attempt.due())
+        self._on_waiting(attempt.key, text)
 
     def started(self, attempt: Attempt, spawned: Spawned, now_ms: int) -> None:
         """Write down what it became, for a successor."""

@@ -7,13 +7,13 @@ spool, logs and limits. A runner only runs attempts, and reports their events to
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Sequence
-from typing import NamedTuple, Protocol
+from typing import NamedTuple, Protocol, runtime_checkable
 
 from actors.backends.job_supervisor.attempt import Attempt
 from actors.backends.job_supervisor.children import Children
 from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.spool import Spawned
-from actors.core.supervisor.supervisor_protocol import CgroupMode, ExitReason
+from actors.core.supervisor.supervisor_protocol import CgroupMode, Configure, ExitReason, PoolStatus
 
 
 class Left(NamedTuple):
@@ -60,6 +60,23 @@ class Runner(Protocol):
 
     def on_time(self, now: float) -> None:
         """Do what is due."""
+
+
+@runtime_checkable
+class PoolRunner(Runner, Protocol):
+    """Runs attempts in a pool, where they outlive this process and its node."""
+
+    def configure(self, frame: Configure, report: Callable[[PoolStatus], None]) -> None:
+        """Hold the pool, and `report` its status, now and whenever it changes.
+
+        It does nothing at the pool before this. The node claims nothing until a status is good.
+        """
+
+    def acknowledged(self, key: str) -> None:
+        """Let the pool forget an ended attempt, of which it may never have heard."""
+
+    def let_go(self) -> None:
+        """Forget the pool and all attempts, but end or delete nothing. Report nothing more."""
 
 
 MakeRunner = Callable[[Poller, Children], Runner]

@@ -22,19 +22,30 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
 
+from msgspec.structs import replace
+
 from actors.backends.job_supervisor.attempt import NEVER, not_started
 from actors.backends.job_supervisor.attempts import Attempts
 from actors.backends.job_supervisor.children import Children
 from actors.backends.job_supervisor.complaints import complain
 from actors.backends.job_supervisor.peer import Peer
 from actors.backends.job_supervisor.poller import Poller
-from actors.backends.job_supervisor.runner import MakeRunner
+from actors.backends.job_supervisor.runner import MakeRunner, PoolRunner
 from actors.backends.job_supervisor.spool import Spool, directory_name
 from actors.backends.job_supervisor.succession import boot_id, take_over
+from actors.core.security.secret_forms import masked
 from actors.core.supervisor import attempt_registry as registry
-from actors.core.supervisor.supervisor_protocol import Hello, ListHeld, NodeFrame, Start
+from actors.core.supervisor.supervisor_protocol import (
+    Configure,
+    Hello,
+    LetGo,
+    ListHeld,
+    NodeFrame,
+    PoolStatus,
+    Start,
+)
 from actors.errors import InvalidInput
-from actors.limits import ABANDONED_S
+from actors.limits import ABANDONED_S, POOL_TEXT_CHARS
 
 LINGER_S: Final = 60.0  # without an attempt and without a node, it ends
 _WRITE_AGAIN_S: Final = 1.0
@@ -63,6 +74,7 @@ class Supervisor:
         self._poller = Poller()
         self._children = Children()
         runner = make_runner(self._poller, self._children)
+        self._pool = runner if isinstance(runner, PoolRunner) else None
         self._registry = registry.AttemptRegistry(
             instance=os.urandom(8).hex(),
             boot_id=self._boot_id,
@@ -76,6 +88,7 @@ class Supervisor:
             self._spool,
             runner,
             on_started=lambda *started: self._do(self._registry.spawned(*started)),
+            on_waiting=lambda *waits: self._do(self._registry.waits(*waits)),
             on_called=lambda call: self._do(self._registry.called(call)),
             on_wrote=lambda *wrote: self._do(self._registry.wrote(*wrote)),
             on_ended=lambda *ended: self._do(self._registry.ended(*ended)),
@@ -98,7 +111,9 @@ class Supervisor:
             registry.Terminate: lambda e: self._attempts.terminate(e.attempt, e.reason, e.grace_ms),
             registry.Deliver: lambda e: self._attempts.signal(e.attempt, e.signal),
             registry.Settle: lambda e: self._attempts.answered(e.answer),
-            registry.Forget: self._forget,
+            registry.Forget: self._acknowledged,
+            registry.Abandon: self._abandon,
+            Configure: self._configure,
             registry.Send: self._send,
             registry.Close: self._close,
         }
@@ -188,7 +203,10 @@ class Supervisor:
             self._drop(number)
 
     def _receive(self, number: int, frame: NodeFrame) -> None:
-        if not isinstance(frame, (Hello, ListHeld)):
+        if isinstance(frame, (Configure, LetGo)):
+            if self._pool is None:
+                raise InvalidInput("this job supervisor holds no pool")
+        elif not isinstance(frame, (Hello, ListHeld)):
             directory_name(frame.attempt)  # what is not an attempt's key never becomes a path
         self._do(self._registry.receive(number, frame, time.time_ns() // 1_000_000))
 
@@ -250,14 +268,34 @@ class Supervisor:
         else:
             self._attempts.start(attempt, effect.launch)
 
-    def _forget(self, effect: registry.Forget) -> None:
-        self._unregistered.pop(effect.attempt, None)
+    def _configure(self, frame: Configure) -> None:
+        def report(status: PoolStatus) -> None:
+            detail = masked(status.detail, frame.credentials.by_variable.values())
+            self._do(self._registry.pool_is(replace(status, detail=detail[:POOL_TEXT_CHARS])))
+
+        assert self._pool is not None, "only the supervisor of a pool accepts the frame"
+        self._pool.configure(frame, report)
+
+    def _abandon(self, effect: registry.Abandon) -> None:
+        assert self._pool is not None, "only the supervisor of a pool accepts the frame"
+        self._pool.let_go()
+        self._attempts.abandon()
+        for attempt in effect.attempts:
+            self._forget(attempt)
+
+    def _acknowledged(self, effect: registry.Forget) -> None:
+        self._forget(effect.attempt)
+        if self._pool is not None:
+            self._pool.acknowledged(effect.attempt)
+
+    def _forget(self, attempt: str) -> None:
+        self._unregistered.pop(attempt, None)
         self._alone_since = time.monotonic()
         try:
-            if self._spool.forget(effect.attempt):
+            if self._spool.forget(attempt):
                 self._remove_trash()
         except OSError as error:  # it stays; a successor reports it once more, to be forgotten
-            complain(f"can't remove the files of {effect.attempt}: {error}")
+            complain(f"can't remove the files of {attempt}: {error}")
 
     def _remove_trash(self) -> None:
         """Remove what is too much to be removed here, in a process of its own."""

@@ -13,7 +13,8 @@ Invariants (R4 and R6 in `docs/internals/job-lifecycle.md`)
 2. A repeated `Start` of a known attempt spawns nothing, and is answered with the attempt's status.
 3. After a newer `Hello`, frames from an older incarnation or connection have no effect.
 4. A `Kill` of an unknown attempt registers it as killed, so a `Start` in flight finds it killed.
-5. Only `Ack` removes an attempt, and only after it has exited. The supervisor runs until then.
+5. Only `Ack` removes an attempt, and only after it has exited. The supervisor runs until then. The
+   exception is `LetGo`, after which the attempts of a pool are another node's.
 6. An attempt exits once: its first exit record is final.
 7. A call is kept until it is answered or its attempt has finished.
 8. An attempt left by an earlier instance is continued, never spawned again. Continuing it waits for
@@ -33,6 +34,7 @@ from actors.core.supervisor.supervisor_protocol import (
     Answer,
     Call,
     CgroupMode,
+    Configure,
     Exited,
     ExitRecord,
     Held,
@@ -40,15 +42,18 @@ from actors.core.supervisor.supervisor_protocol import (
     Hello,
     Kill,
     Launch,
+    LetGo,
     ListHeld,
     Listing,
     NodeFrame,
     Output,
+    PoolStatus,
     Refused,
     Signal,
     Start,
     Started,
     SupervisorFrame,
+    Waiting,
     Welcome,
 )
 
@@ -126,7 +131,26 @@ class Settle(NamedTuple):
     answer: Answer
 
 
-Effect = Register | Spawn | Continue | Record | Terminate | Deliver | Forget | Send | Close | Settle
+class Abandon(NamedTuple):
+    """Stop holding a pool, and remove the spools of these attempts without ending them."""
+
+    attempts: tuple[str, ...]
+
+
+Effect = (
+    Register
+    | Spawn
+    | Continue
+    | Record
+    | Terminate
+    | Deliver
+    | Forget
+    | Send
+    | Close
+    | Settle
+    | Configure
+    | Abandon
+)
 
 _KILLED_UNKNOWN: Final = "the attempt was stopped before it started"
 _NOTHING: Final = Launch(argv=())
@@ -135,7 +159,7 @@ _NOTHING: Final = Launch(argv=())
 class _Holding:
     """One held attempt."""
 
-    __slots__ = ("calls", "exit", "fence", "is_left", "log_seq", "started", "state")
+    __slots__ = ("calls", "exit", "fence", "is_left", "log_seq", "started", "state", "waiting")
 
     def __init__(self, fence: int, state: HeldState) -> None:
         self.fence = fence
@@ -144,6 +168,7 @@ class _Holding:
         self.exit: ExitRecord | None = None
         self.log_seq = 0
         self.is_left = False
+        self.waiting = ""
         self.calls: dict[int, Call] = {}  # without an answer
 
 
@@ -169,6 +194,7 @@ class AttemptRegistry:
         self._incarnation = 0
         self._owner: Peer | None = None
         self._owner_answers = False
+        self._status: PoolStatus | None = None
 
     def __len__(self) -> int:
         return len(self._held)
@@ -182,8 +208,10 @@ class AttemptRegistry:
         """Everything held, in the order in which it came."""
         return Listing(
             tuple(
-                Held(attempt, held.fence, held.state, held.exit, held.log_seq, held.is_left)
-                for attempt, held in self._held.items()
+                Held(
+                    key, held.fence, held.state, held.exit, held.log_seq, held.is_left, held.waiting
+                )
+                for key, held in self._held.items()
             )
         )
 
@@ -200,7 +228,13 @@ class AttemptRegistry:
         if isinstance(frame, Kill):
             return self._kill(frame, now_ms)
         if isinstance(frame, ListHeld):
-            return [Send(peer, self.listing()), *self._open_calls(peer)]
+            status = [] if self._status is None else [Send(peer, self._status)]
+            return [Send(peer, self.listing()), *self._open_calls(peer), *status]
+        if isinstance(frame, Configure):
+            return [frame]
+        if isinstance(frame, LetGo):
+            abandoned, self._held, self._status = tuple(self._held), {}, None
+            return [Abandon(abandoned)]
         held = self._held.get(frame.attempt)
         if held is None:
             return []
@@ -281,9 +315,22 @@ class AttemptRegistry:
         """Its process runs."""
         held = self._held[attempt]
         assert held.state == "registered", "spawned twice"
-        held.state = "running"
+        held.state, held.waiting = "running", ""
         held.started = Started(attempt, pid, start_ticks, now_ms)
         return self._tell(held.started)
+
+    def waits(self, attempt: str, text: str) -> list[Effect]:
+        """It waits in its pool."""
+        held = self._held[attempt]
+        if held.state != "registered" or held.waiting == text:
+            return []
+        held.waiting = text
+        return self._tell(Waiting(attempt, text))
+
+    def pool_is(self, status: PoolStatus) -> list[Effect]:
+        """The pool has been reached, or has a problem."""
+        known, self._status = self._status, status
+        return [] if status == known else self._tell(status)
 
     def wrote(self, attempt: str, next_seq: int) -> list[Effect]:
         """Its log records below `next_seq` can be read."""
@@ -302,6 +349,7 @@ class AttemptRegistry:
         if held.exit is not None:
             return []
         held.state, held.exit, held.log_seq = "exited", exit_record, exit_record.log_seq
+        held.waiting = ""
         held.calls.clear()
         return [Record(attempt, exit_record), *self._tell(Exited(attempt, exit_record))]
 

@@ -12,6 +12,8 @@ Rules
 4. `Listing` may come in parts (`more`), so that no frame exceeds `FRAME_BYTES`.
 5. A `Call` is resent after each `Listing` until its `Answer` arrives. Calls go only to a node whose
    `Hello` sets `answers`.
+6. `Configure`, `LetGo`, `Waiting` and `PoolStatus` pass only between a node and the supervisor of a
+   pool, so releases without pools never see them. The status is resent after each `Listing`.
 """
 
 from __future__ import annotations
@@ -23,6 +25,7 @@ from typing import Any, Final, Literal, NamedTuple
 import msgspec
 
 from actors.core.supervisor.container_rules import Injection
+from actors.core.supervisor.pools.settings import PoolSettings
 from actors.errors import InvalidInput, TooLarge
 from actors.limits import ENVELOPE_BYTES
 
@@ -46,6 +49,8 @@ _LENGTH: Final = struct.Struct(">I")
 CgroupMode = Literal["v2", "hybrid", "none"]
 HeldState = Literal["registered", "running", "exited"]
 ExitReason = Literal["exit", "signal", "timeout", "idle_timeout", "oom", "killed", "spawn", "lost"]
+PoolProblem = Literal["", "unreachable", "credential", "fenced", "unusable"]
+NOT_STARTED_IN_TIME: Final = "schedule_timeout"  # the reason of the kill at `start_within_ms`
 
 
 class SecretValues(msgspec.Struct, frozen=True, array_like=True):
@@ -148,6 +153,14 @@ class Wasm(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     is_bare: bool  # the guest gets no directories
 
 
+class InPool(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
+    """What only an attempt in a pool has. Its CPU and memory are those of the `Launch`."""
+
+    gpus: int = 0  # how many; the pool chooses them
+    start_within_ms: int = 0  # it is cancelled if it still waits after this time; 0: no limit
+    is_adopted: bool = False  # another supervisor may have handed it over, so this one must not
+
+
 _OF_COMMAND: Final = attrgetter(*Command._fields)
 
 
@@ -192,6 +205,7 @@ class Launch(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     token: str = ""  # for the API, valid while it runs; masked in its log
     work: Work | None = None
     wasm: Wasm | None = None
+    pool: InPool | None = None
 
     @property
     def command(self) -> Command:
@@ -238,6 +252,7 @@ class Held(msgspec.Struct, frozen=True, array_like=True):
     exit: ExitRecord | None = None
     log_seq: int = 0
     is_left: bool = False
+    waiting: str = ""  # what it waits for in its pool, until it runs
 
 
 # -- node to supervisor
@@ -297,6 +312,25 @@ class Answer(msgspec.Struct, frozen=True, array_like=True, tag=True):
     value: bytes
 
 
+class Configure(msgspec.Struct, frozen=True, array_like=True, tag=True, kw_only=True):
+    """Hold this pool. It precedes every `Start` of a link, and is sent again when it changes.
+
+    `attempts` are all that the store has in this pool. The supervisor removes any other attempt of
+    this cluster from the pool, unless it holds that attempt itself.
+    """
+
+    cluster: str  # its id
+    pool: str
+    settings: PoolSettings
+    credentials: SecretValues = SecretValues()  # by the name of the secret
+    epoch: int = 0  # grows with each change of holder
+    attempts: tuple[str, ...] = ()
+
+
+class LetGo(msgspec.Struct, frozen=True, array_like=True, tag=True):
+    """Hold the pool no longer: forget all attempts, but end or delete nothing at the pool."""
+
+
 # -- supervisor to node
 
 
@@ -338,6 +372,24 @@ class Started(msgspec.Struct, frozen=True, array_like=True, tag=True):
     started_ms: int
 
 
+class Waiting(msgspec.Struct, frozen=True, array_like=True, tag=True):
+    """It has not started yet, and `text` says what it waits for in its pool."""
+
+    attempt: str
+    text: str
+
+
+class PoolStatus(msgspec.Struct, frozen=True, array_like=True, tag=True):
+    """Whether the pool can be used. With a `problem`, it gets no new attempts.
+
+    `detail` is one sentence with the cause and the remedy, and `version` that of the engine.
+    """
+
+    problem: PoolProblem = ""
+    detail: str = ""
+    version: str = ""
+
+
 class Output(msgspec.Struct, frozen=True, array_like=True, tag=True):
     """New log records below `next_seq` can be read."""
 
@@ -371,8 +423,10 @@ class Refused(msgspec.Struct, frozen=True, array_like=True, tag=True):
     reason: str
 
 
-NodeFrame = Hello | Start | Kill | Signal | ListHeld | Ack | Answer
-SupervisorFrame = Welcome | Listing | Started | Output | Exited | Call | Refused
+NodeFrame = Hello | Start | Kill | Signal | ListHeld | Ack | Answer | Configure | LetGo
+SupervisorFrame = (
+    Welcome | Listing | Started | Output | Exited | Call | Refused | Waiting | PoolStatus
+)
 Frame = NodeFrame | SupervisorFrame
 
 _ENCODER: Final = msgspec.msgpack.Encoder()

@@ -1,0 +1,1 @@
+"""The settings of pools, which a node reads from its configuration and passes to a supervisor."""
