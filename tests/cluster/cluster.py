@@ -177,6 +177,27 @@ class Cluster:
         for node in self.nodes:
             until(node.ready, max(0.1, deadline - time.monotonic()))
 
+    @contextmanager
+    def worker(
+        self, name: str, *args: str, environment: Mapping[str, str] | None = None
+    ) -> Iterator[ClusterNode]:
+        """Join a worker on loopback, and end it afterwards."""
+        first = self.nodes[0]
+        token = first.call("POST", "/cluster/join-tokens", {"ttl": "10m"})["token"]
+        joining = ("--join", first.at["cluster"], "--join-token", token)
+        worker = ClusterNode(name, first.data.parent / name, "127.0.0.1", *joining, *args)
+        worker.environment = {
+            **{key: value for key, value in first.environment.items() if key.endswith("_MS")},
+            "JOBD_CFG_CLUSTER__ROLE": "worker",
+            **(environment or {}),
+        }
+        try:
+            worker.launch()
+            until(worker.ready, _READY_S)
+            yield worker
+        finally:
+            worker.end()
+
     @property
     def token(self) -> str:
         """A token that every node takes."""

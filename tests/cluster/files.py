@@ -7,8 +7,6 @@ from contextlib import contextmanager
 
 from actors.core.files.bundle import bundles
 from actors.folders.packing import pack, walk
-from tests.cluster.cluster import ClusterNode
-from tests.integration.node_process import until
 
 RAW = {"Content-Type": "application/octet-stream"}
 VERIFY = "sha256sum --quiet --strict -c sums"  # fails unless the job has all its files, intact
@@ -46,21 +44,8 @@ def download(node, job_id):
 @contextmanager
 def hidden_worker(cluster, name, environment=None):
     """Join a worker as if it were behind NAT: the address that it advertises accepts nobody."""
-    first = cluster.nodes[0]
-    token = first.call("POST", "/cluster/join-tokens", {"ttl": "10m"})["token"]
-    joining = ("--join", first.at["cluster"], "--join-token", token)
-    worker = ClusterNode(name, first.data.parent / name, "127.0.0.1", *joining)
     with socket.socket() as router:
         router.bind(("127.0.0.1", 0))
-        worker.environment = {
-            **{key: value for key, value in first.environment.items() if key.endswith("_MS")},
-            "JOBD_CFG_CLUSTER__ROLE": "worker",
-            "JOBD_CFG_CLUSTER__ADVERTISE": f"127.0.0.1:{router.getsockname()[1]}",
-            **(environment or {}),
-        }
-        try:
-            worker.launch()
-            until(worker.ready, 120)
+        hidden = {"JOBD_CFG_CLUSTER__ADVERTISE": f"127.0.0.1:{router.getsockname()[1]}"}
+        with cluster.worker(name, environment=hidden | (environment or {})) as worker:
             yield worker
-        finally:
-            worker.end()

@@ -16,7 +16,7 @@ from tests.cluster.cluster import DEFAULTS, running
 from tests.cluster.network import Direct
 from tests.integration.node_process import NodeProcess
 
-_TRUE = {"name": "bench", "type": "command", "cmd": "/usr/bin/true"}
+TRUE = {"name": "bench", "type": "command", "cmd": "/usr/bin/true"}
 _SLOTS = ("--slots", "8")
 _SUBMITTERS = 16
 _COUNT = 800
@@ -40,7 +40,7 @@ def measure(report: Report, directory: Path, rounds: int) -> None:
         for _ in range(rounds):
             for name, nodes in contenders.items():
                 rates[name].append(throughput(nodes, _COUNT))
-                client, body = Client(nodes[0]), json.dumps(_TRUE).encode()
+                client, body = Client(nodes[0]), json.dumps(TRUE).encode()
                 singles[name] += [client.run(body) for _ in range(_ONE_BY_ONE)]
     for name in contenders:
         report.add(f"{name}: jobs", statistics.median(rates[name]), "jobs/s")
@@ -50,7 +50,7 @@ def measure(report: Report, directory: Path, rounds: int) -> None:
 
 def throughput(nodes: Sequence[NodeProcess], count: int) -> float:
     """Return jobs per second from the first submission to the last end."""
-    body = json.dumps(_TRUE).encode()
+    body = json.dumps(TRUE).encode()
 
     def submit(node: NodeProcess) -> None:
         client = Client(node)
