@@ -215,7 +215,7 @@ class NodeUnreachable(Unavailable):
     def at(cls, node: str, what: str, why: str = "") -> NodeUnreachable:
         """Return the error of something that only this node has; `why` is what was met."""
         error = cls(
-            f"{what} is at node {node}, which can't be reached from here{why and f': {why}'}",
+            f"{what} is on node {node}, which can't be reached from here{why and f': {why}'}",
             remedy="try again when that node is back, or send the request directly to it",
         )
         error.node = node

@@ -302,7 +302,9 @@ def _flags(options: dict[str, Any]) -> dict[str, Any]:
 def _label(text: str) -> tuple[str, str]:
     name, equals, value = text.partition("=")
     if not equals or not name:
-        raise ConfigError(f"--label {text!r} is not K=V", remedy="for example --label zone=a")
+        raise ConfigError(
+            f"--label {text!r} must have the form K=V", remedy="for example --label zone=a"
+        )
     return name, value
 
 

@@ -51,7 +51,7 @@ _NO_EVENTS: Final = b"\x90"
 _MARK: Final = re.compile(rb"(?=\x00\x00\x00\x01.{12}\x90)", re.DOTALL)
 _DECODER: Final = msgspec.msgpack.Decoder(list[Event])
 _ENCODER: Final = msgspec.msgpack.Encoder()
-_REMEDY: Final = "Remove the `events` directory: past events are lost, jobs are not."
+_REMEDY: Final = "Remove the `events` directory. You lose the past events, but no jobs."
 
 
 class _Frame(NamedTuple):

@@ -122,7 +122,7 @@ class SegmentLog:
         try:
             self._firsts = sorted(int(path.stem) for path in self._directory.glob("*.seg"))
         except ValueError as error:
-            raise Corrupt(f"log {self._directory} holds a file that is not a segment") from error
+            raise Corrupt(f"{self._directory} contains a file that is not a log segment") from error
         if not self._firsts:
             self._begin(first_index, 0)
             return

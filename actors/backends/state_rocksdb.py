@@ -42,7 +42,7 @@ class RocksdbStateStore(image.Engine):
             import rocksdict
         except ImportError as error:
             raise ConfigError(
-                "the store engine rocksdb is not installed",
+                "the storage engine rocksdb is not installed",
                 remedy="Run: pip install 'jobd-cluster[rocksdb]'",
             ) from error
         with _errors(path):
@@ -162,7 +162,7 @@ def _errors(path: Path) -> Iterator[None]:
         if os.strerror(errno.ENOSPC) in text or os.strerror(errno.EDQUOT) in text:
             raise ReadOnly(what, remedy="Free space on the disk of the data directory.") from error
         if "LOCK" in text or "lock" in text:
-            raise DataDirectory(what, remedy="Another process has it open.") from error
+            raise DataDirectory(what, remedy="Stop the process that has the state open.") from error
         if text.startswith("IO error"):
             raise StorageFailed(what) from error
         raise Corrupt(what, remedy=image.REMEDY) from error

@@ -224,7 +224,9 @@ def _translated(path: Path, error: sqlite3.Error) -> Exception:
     if primary == sqlite3.SQLITE_FULL:
         return ReadOnly(what, remedy="Free space on the disk of the data directory.")
     if primary in (sqlite3.SQLITE_BUSY, sqlite3.SQLITE_LOCKED):
-        return DataDirectory(what, remedy="Another process has it open; stop that one first.")
+        return DataDirectory(
+            what, remedy="Another process has the state open. Stop that process first."
+        )
     if primary in (sqlite3.SQLITE_CANTOPEN, sqlite3.SQLITE_PERM, sqlite3.SQLITE_READONLY):
         return DataDirectory(what, remedy="The data directory must be writable for this user.")
     if primary == sqlite3.SQLITE_IOERR:

@@ -73,7 +73,7 @@ class Certificates(StoreActor):
         view, own, now_ms = self.view, self._own, self.clock.now_ms()
         if level_of(view) < authority.LEVEL:
             if own.serves_tls and (older := self._older_nodes()):
-                self._warn(f"this node gets its certificate once these are upgraded: {older}")
+                self._warn(f"this node gets no certificate until these nodes are upgraded: {older}")
             return
         if own.request is not None or not own.serves_tls:
             asked = authority.ask(view, self._node, own.request, now_ms)

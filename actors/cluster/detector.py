@@ -219,7 +219,7 @@ class Detector(StoreActor):
         if still_ms and not self._is_alone:
             still_s = still_ms / 1000
             _log.warning(
-                "this node was stalled for %.1f s; it suspects no other node because of that",
+                "this node was stalled for %.1f s; that time doesn't count against the other nodes",
                 still_s,
             )
         since_ms = core.isolated_since_ms(now_ms)

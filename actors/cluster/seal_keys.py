@@ -58,4 +58,4 @@ class SealKeys(StoreActor):
             for place, txn in self._vault.wraps(self.clock.now_ms()):
                 yield from self.submit(place, txn)
         except JobdError as error:
-            _log.error("sealing keys can't be wrapped for other nodes: %s", error)
+            _log.error("the encryption key for secrets can't be shared with other nodes: %s", error)

@@ -92,5 +92,5 @@ def _too_few(digest: str, failures: dict[str, JobdError]) -> JobdError:
     causes = "".join(f"; node {node}: {error.message}" for node, error in failures.items())
     return NoQuorum(
         f"the file set {digest} can't be copied to a majority of the voters{causes}",
-        remedy="Try again when more voters are up. The files needn't be sent again.",
+        remedy="Try again when more voters are up. You don't have to upload the files again.",
     )

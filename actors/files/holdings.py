@@ -167,7 +167,8 @@ class Holdings:
             if not self._peers.in_contact:
                 raise AskTimeout(
                     f"the file set {digest} can't be recorded without a majority of the voters",
-                    remedy="Try again when they are back. The files needn't be sent again.",
+                    remedy="Try again when they are back. You don't have to upload the "
+                    "files again.",
                 )
         return task.result()
 

@@ -128,8 +128,8 @@ class FileKeeper(StoreActor):
             self._tasks.discard(task)
             error = Cancelled("the task was cancelled") if task.cancelled() else task.exception()
             if error is not None and not isinstance(error, JobdError):
-                _log.error("a task on files failed", exc_info=error)
-                error = JobdError(f"a task on files failed: {error!r}")
+                _log.error("a file operation failed unexpectedly", exc_info=error)
+                error = JobdError(f"a file operation failed unexpectedly: {error!r}")
             if reply is not None and error is not None:
                 reply.fail(error)
             elif reply is not None:

@@ -148,7 +148,7 @@ class PeerChunks:
         if not holders_of(self._view, digest):
             return no_such_set(digest)
         return Corrupt(
-            f"the file set {digest} is damaged: no node has a sound copy of its chunk {chunk}",
+            f"the file set {digest} is damaged: no node has an intact copy of its chunk {chunk}",
             remedy="Upload the files again, or run the job that made them again.",
         )
 

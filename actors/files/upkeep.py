@@ -157,4 +157,6 @@ def _logging(subject: str) -> Iterator[None]:
     try:
         yield
     except JobdError as error:
-        _log.warning("the upkeep of %s failed, and will be tried again: %s", subject, error.message)
+        _log.warning(
+            "maintenance of %s failed, and will be tried again: %s", subject, error.message
+        )

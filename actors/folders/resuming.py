@@ -41,7 +41,7 @@ def survey(entries: Iterable[FileEntry], directory: Path, *, overwrite: bool) ->
         if _is_complete(entry, place):
             present.complete.add(entry.path)
         elif not overwrite and os.path.lexists(place):
-            raise Conflict(f"{place} already exists with other contents; nothing was written")
+            raise Conflict(f"{place} already exists with different contents; nothing was written")
         elif len(entry.chunks) > 1:
             present.started[entry.path] = _good_chunks(entry, partial_of(place))
     return present

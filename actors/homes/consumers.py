@@ -154,7 +154,7 @@ class Consumers(StoreActor):
             case "consumer":
                 yield from self._make_group(key, now_ms)
             case "job":
-                why = "its group has moved on, or was reset or deleted"
+                why = "its consumer group has moved past this batch, or was reset or deleted"
                 yield from self.submit(key, cancel(self.view, keys.last(key), why, now_ms))
 
     @handles(_Tick)

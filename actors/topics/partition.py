@@ -284,7 +284,7 @@ class Partition(LoopActor):
         elif not isinstance(message, Produce):
             yield from serving.look_up(message, self._damage, reply)
         elif self._heir:
-            yield Fail(reply, Unavailable("the partition is changing its owner"))
+            yield Fail(reply, Unavailable("the partition is moving to another owner node"))
         else:
             yield from serving.produce(message, reply)
             self._local.count_unacknowledged(self._id, owner.tail_bytes)
@@ -295,7 +295,7 @@ class Partition(LoopActor):
 
     def _why_not_serving(self) -> Unavailable:
         if self._owner is None:
-            return Unavailable("the partition is changing its owner")
+            return Unavailable("the partition is moving to another owner node")
         if self._owner.is_lost:
             return Unavailable(
                 "too many replicas of the partition have lost their files",

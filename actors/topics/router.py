@@ -91,7 +91,10 @@ class TopicRouter(LoopActor):
     def request(self, message: Request, context: Context) -> Effects:
         """Ask the owner."""
         if self._count >= limits.TOPIC_REQUESTS:
-            busy = f"{limits.TOPIC_REQUESTS} requests to topics are under way (TOPIC_REQUESTS)"
+            busy = (
+                f"{limits.TOPIC_REQUESTS} requests to topics are already in progress "
+                "(TOPIC_REQUESTS)"
+            )
             return [Fail(context.reply, Busy(busy))]
         waits_until_s = self.clock.monotonic_s()
         if isinstance(message, Fetch):
@@ -178,6 +181,6 @@ def _unanswered(call: _Call, topic: str) -> JobdError:
     number = partition_number(call.request.partition)
     remedy = f"try again; `jobctl stream get {topic}` shows the nodes that it needs"
     return kind(
-        f"partition {number} of {topic} does not answer: {call.error}",
+        f"partition {number} of {topic} is not responding: {call.error}",
         remedy=getattr(call.error, "remedy", "") or remedy,
     )

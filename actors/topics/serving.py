@@ -165,7 +165,7 @@ class Serving:
 
     def close(self) -> Iterator[Effect]:
         """Fail all that waits; the router asks the next owner."""
-        error = Unavailable("the partition is changing its owner")
+        error = Unavailable("the partition is moving to another owner node")
         for replies in self._producers.values():
             yield from [Fail(reply, error) for reply, _ in replies]
         for number, waiting in self._waiting.items():

@@ -132,7 +132,7 @@ async def _show(cluster: DevCluster, began: float, *, kept: bool) -> None:
     for node in cluster.nodes.values():
         click.echo(f"{node.name}  {node.url}  pid {node.pid}  {_shown(node.data)}")
     token = (cluster.directory / "admin.token").read_text().strip()
-    click.echo(f"\nThe token {token}\nworks at each of them.\n")
+    click.echo(f"\nThe token {token}\nworks on every node.\n")
     await _beside(partial(_submit_demo, cluster.directory))
     shown = _shown(cluster.directory)
     where = "" if shown == DIRECTORY else f", after `export JOBD_DATA={shown}`"

@@ -1,4 +1,4 @@
-"""Save the NVIDIA driver's raw answers to a file, for a bug report that the tests can replay."""
+"""Save the NVIDIA driver's raw responses to a file, for a bug report that the tests can replay."""
 
 from __future__ import annotations
 
@@ -36,11 +36,11 @@ def save_recording(file: Path, environment: Mapping[str, str]) -> str:
     try:
         status = process.wait(SECONDS + _PATIENCE_S)
     except subprocess.TimeoutExpired:
-        return f"the driver stopped responding; its answers until then are in {file}"
+        return f"the driver stopped responding; the recording so far is in {file}"
     finally:
         process.kill()
         with suppress(subprocess.TimeoutExpired):  # inside the driver, it may never end
             process.wait(_DIES_S)
     if status:
-        return f"the recording failed (status {status}); the answers until then are in {file}"
-    return f"saved the driver's answers to {file}; it names the programs that use the GPU"
+        return f"the recording failed (status {status}); the recording so far is in {file}"
+    return f"saved the driver's responses to {file}; it names the programs that use the GPU"

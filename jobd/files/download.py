@@ -98,6 +98,6 @@ def _read(read_chunks: ReadChunks, wanted: list[str]) -> list[Chunk]:
     while left := wanted[len(chunks) :]:
         more = unbundle(read_chunks(left))
         if not more or [digest for digest, _ in more] != left[: len(more)]:
-            raise Corrupt("the node sent other chunks than those that were requested")
+            raise Corrupt("the node sent chunks that were not requested")
         chunks += more
     return chunks

@@ -30,7 +30,9 @@ class Call(Generic[R]):
     def id(self) -> str:
         """The job's id. Raises InvalidInput if the spec has created a schedule or a trigger."""
         if self._accepted.defined:
-            raise InvalidInput(f"{self._accepted.defined} was created, and it is not a job")
+            raise InvalidInput(
+                f"{self._accepted.defined} was created instead of a job, so there is no result"
+            )
         return self._accepted.id
 
     def result(self, timeout_s: float | None = None) -> R:

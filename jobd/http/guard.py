@@ -188,4 +188,4 @@ def log_refusal(request: web.Request, what: str, who: str = "-") -> None:
         "principal": who,
     }
     REFUSED[what.partition(" ")[0]] += 1
-    _log.warning("refused for its %s: %s", what, details)
+    _log.warning("request rejected (%s): %s", what, details)

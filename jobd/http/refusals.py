@@ -22,7 +22,7 @@ class RefusalMetrics(Collector):
 
     def collect(self) -> Iterator[Metric]:
         """Read the counters."""
-        text = "Requests refused at the HTTP ports of this node"
+        text = "Requests rejected on this node's HTTP ports"
         family = CounterMetricFamily("jobd_http_refused", text, labels=["reason"])
         for reason in REASONS:
             family.add_metric([reason], REFUSED[reason])

@@ -99,7 +99,7 @@ class Session:
         """Record a rejected request in the audit trail and in the log."""
         self.gateway.audit.deny(self._draft(operation, subject, reason))
         details = {"remote": self.remote, "operation": operation, "token": self.principal.token_id}
-        _log.warning("a Kafka client was refused for its %s: %s", reason, details)
+        _log.warning("Kafka request rejected (%s): %s", reason, details)
 
     def change(self, operation: str, subject: str, *, counted: bool = False) -> recorded:
         """Return the context that records a change in the audit trail. Raises Forbidden."""

@@ -244,7 +244,7 @@ async def _serve(
         if not node.fatal.done():
             await node.stop()
             left = running_on(node.state, node.peers.node)
-            _log.info("stopped; attempts that keep running: %d", left)
+            _log.info("stopped; attempts that are still running: %d", left)
     if node.fatal.done():
         raise node.fatal.result()
     gc.unfreeze()
@@ -420,7 +420,11 @@ def _point_to(data: Path) -> None:
         note = {"data": str(data), "older": older}
         write_atomically(folder / "node.json", json.dumps(note).encode())
     except (OSError, DataDirectory) as error:
-        _log.warning("no note of this node in %s: %s", runtime, error)
+        _log.warning(
+            "can't record this node's location in %s, so jobctl needs --data or JOBD_DATA: %s",
+            runtime,
+            error,
+        )
 
 
 async def _stop_jobs(node: Node) -> None:

@@ -28,7 +28,7 @@ from jobd.platforms import require_linux
     "recording",
     type=click.Path(path_type=Path),
     metavar="FILE",
-    help="Instead of checking, save the NVIDIA driver's raw answers for a bug report.",
+    help="Instead of checking, save the NVIDIA driver's raw responses for a bug report.",
 )
 def doctor(config_file: Path | None, data: str | None, recording: Path | None) -> None:
     """Check this machine for problems, and explain how to fix them.

@@ -43,7 +43,7 @@ def enrol(plan: Plan, invite: NodeInvite | None, *, is_system: bool) -> None:
     data = plan.data
     if invite and has_served(data):
         raise DataDirectory(
-            f"{data} holds a cluster of its own, so this node can't join another cluster",
+            f"{data} already belongs to a cluster, so this node can't join another cluster",
             remedy=f"Run `jobd uninstall`, move {data} and its configuration file elsewhere, "
             "and repeat this command.",
         )

@@ -55,7 +55,7 @@ def install(layout: Layout, systemd: Systemd | None, options: Options, say: Say)
     """Install or update the service. Repeating this restarts the node. Raises JobdError."""
     data, invite = Path(layout.load_config().node.data), options.invite
     if invite and has_joined(data) and has_served(data):
-        say(f"The node in {data} belongs to a cluster already, so the invite was not used.")
+        say(f"The node in {data} already belongs to a cluster, so the invite was not used.")
         invite = None
     plan = make_plan(layout, systemd, options.public, joins=bool(invite))
     if options.dry_run:

@@ -60,7 +60,7 @@ def export(web: Path = WEB, static: Path = STATIC) -> None:
             _replace(static, built)
     except OSError as error:
         raise Unavailable(
-            f"cannot write the admin UI's files: {error}",
+            f"can't write the admin UI's files: {error}",
             remedy="build it as the user who installed JobD, with 1 GiB free for temporary files",
         ) from None
 

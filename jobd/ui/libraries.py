@@ -58,7 +58,7 @@ def install(project: Path = LIBRARIES) -> None:
         (static / _LOCK).write_bytes(lock)  # last, because it marks the folder as complete
     except OSError as error:
         raise Unavailable(
-            f"cannot write the libraries of JavaScript jobs: {error}",
+            f"can't write the libraries of JavaScript jobs: {error}",
             remedy="install them as the user who installed JobD",
         ) from None
 

@@ -188,7 +188,7 @@ def test_refusals_are_logged_without_the_credential(
     shared: Facade, caplog: pytest.LogCaptureFixture
 ) -> None:
     shared.api("GET", "/jobs", token="jobd_someone_verysecret")
-    assert "refused for its credential" in caplog.text
+    assert "request rejected (credential)" in caplog.text
     assert "verysecret" not in caplog.text
 
 
@@ -221,5 +221,5 @@ def test_taken_port_is_a_clear_error(shared: Facade) -> None:
             build_app(shared.node.gateway, clock=lambda: 0), "127.0.0.1", shared.port
         )
 
-    with pytest.raises(ConfigError, match="is taken by another process"):
+    with pytest.raises(ConfigError, match="is in use by another process"):
         asyncio.run(start())

@@ -30,7 +30,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="jobd: gpu", description=__doc__)
     parser.add_argument("--node", type=int, help="exit when this parent process exits")
     parser.add_argument(
-        "--record", type=int, metavar="N", help="print the driver's raw answers for N seconds"
+        "--record", type=int, metavar="N", help="print the driver's raw responses for N seconds"
     )
     options = parser.parse_args()
     if options.record is not None:

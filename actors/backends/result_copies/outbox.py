@@ -60,7 +60,9 @@ class DiskOutbox:
             (limits.UNCOPIED_RESULTS,),
         )
         if displaced.rowcount:
-            _log.warning("too many results wait for a voter, so the oldest gets no copy")
+            _log.warning(
+                "too many results are waiting to be copied to a voter; skipping the oldest"
+            )
 
     @refusing("the results that wait for a voter")
     def next_pieces(self, progress: Progress) -> CopyPieces | None:
@@ -95,7 +97,9 @@ class DiskOutbox:
                     return
         except OSError as error:  # it must not hold up the others
             _log.warning(
-                "a result of %s can't be read, and gets no copy: %s", original.attempt, error
+                "a result of %s can't be read, so it won't be copied to a voter: %s",
+                original.attempt,
+                error,
             )
             parts = []
         if not parts:
@@ -146,7 +150,7 @@ def _open(path: Path) -> sqlite3.Connection:
     except sqlite3.DatabaseError:
         pass
     connection.close()
-    _log.warning("%s is damaged, so the results that it lists get no copy", path)
+    _log.warning("%s is damaged, so the results that it lists won't be copied to a voter", path)
     for suffix in ("", "-wal", "-shm"):
         Path(f"{path}{suffix}").unlink(missing_ok=True)
     return _open(path)

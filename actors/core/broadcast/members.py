@@ -21,7 +21,7 @@ MemberState = Literal["pending", "running", "ok", "failed", "missing"]
 _MISSING: Final = {
     "cancelled": "the broadcast was stopped",
     "cordoned": "the node is cordoned",
-    "executor": "the node has no working container engine",
+    "executor": "the node can't run jobs of this type",
     "left": "the node was shut down",
     "lost": "the node is lost",
     "not_needed": "the outcome was already certain without this node",
@@ -58,7 +58,9 @@ def status(view: View, member: Member) -> Status:
     """Return how a member stands."""
     if reason := member.missing:
         return Status(
-            "missing", reason, _MISSING.get(reason, f"the node lacks the {reason} for it")
+            "missing",
+            reason,
+            _MISSING.get(reason, f"the node doesn't meet the job's {reason} requirement"),
         )
     entry = view.get(keys.job(member.job))
     if entry is None:

@@ -72,7 +72,7 @@ def _check_feasible(view: View, record: Broadcast) -> None:
     counts, policy = count(view, record), record.policy
     if counts.needed > counts.total and not policy.include_joiners:
         raise Conflict(
-            f"min_success is {counts.needed}, but only {counts.total} would take part",
+            f"min_success is {counts.needed}, but only {counts.total} of the nodes would take part",
             remedy="lower it, or widen broadcast.targets",
         )
     if policy.wait_for_all and policy.stagger_ms * (counts.pending - 1) >= policy.timeout_ms:

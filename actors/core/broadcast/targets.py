@@ -66,7 +66,10 @@ def choose(
     if not matching:
         raise Conflict("no node matches the targets", remedy=_SEE_NODES)
     if wanted > len(matching):
-        raise Conflict(f"count is {wanted}, but only {len(matching)} match", remedy=_SEE_NODES)
+        raise Conflict(
+            f"count is {wanted}, but the targets match only {len(matching)} of the nodes",
+            remedy=_SEE_NODES,
+        )
     if wanted > limits.BROADCAST_NODES:
         raise Conflict(
             f"{wanted} nodes match; the limit is {limits.BROADCAST_NODES} (BROADCAST_NODES)",

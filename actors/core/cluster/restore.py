@@ -38,7 +38,7 @@ def leaped(revision: int) -> int:
     """Return the revision to begin at (B1). Raises Conflict above the ceiling."""
     if revision + 2 * LEAP > CEILING:
         raise Conflict(
-            f"revision {revision} can't leap by {LEAP} below {CEILING}",
+            f"revision {revision} is too close to the maximum, {CEILING}, to be raised by {LEAP}",
             remedy="export the state (`jobctl store export`) and import what you need of it",
         )
     return revision + LEAP

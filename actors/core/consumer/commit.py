@@ -24,7 +24,7 @@ def span_of(view: View, job_id: str, batch: Batch) -> tuple[Entry[Cursor], Span]
         if span.job == job_id:
             assert entry is not None, "it has the span"
             return entry, span
-    raise Conflict(f"the group {batch.group} has moved on, or was reset or deleted")
+    raise Conflict(f"the group {batch.group} has moved past this batch, or was reset or deleted")
 
 
 def commit(view: View, job_id: str, n: int, offset: int | None, now_ms: int) -> Txn | None:
@@ -44,7 +44,7 @@ def commit(view: View, job_id: str, n: int, offset: int | None, now_ms: int) -> 
     if offset is not None and not batch.offset <= offset < batch.end:
         raise InvalidInput(
             f"the batch has the offsets {batch.offset} to {batch.end - 1}, not {offset}",
-            remedy="give the offset of the last record that is processed",
+            remedy="give the offset of the last record that the job has processed",
         )
     entry, span = span_of(view, job_id, batch)
     rest = replace(span, offset=span.end if offset is None else offset + 1)

@@ -104,8 +104,8 @@ def set_paused(view: View, name: str, now_ms: int, *, paused: bool) -> Txn | Non
     record = entry.noun
     if record.stream is None:
         raise Conflict(
-            f"the trigger {name} reads no topic, so nothing would wait for it",
-            remedy="delete it, and define it again later",
+            f"the trigger {name} is not a stream trigger, so it can't be paused or resumed",
+            remedy="to stop it, delete the trigger, and create it again later",
         )
     stopped = [] if paused else [c for c in consumers_of(view, record.stream) if c.cursor.paused]
     if record.paused == paused and not stopped:

@@ -126,10 +126,10 @@ def _items(spec: StepSpec, values: Values) -> list[Any]:
     if items is None:
         return []
     if not isinstance(items, list):
-        raise _Unstartable("map", f"map.over is {shown(items)} here, not a list")
+        raise _Unstartable("map", f"map.over must be a list, but its value is {shown(items)}")
     if len(items) > limits.MAP_ITEMS:
         raise _Unstartable(
-            "map", f"map.over has {len(items)} items; MAP_ITEMS is {limits.MAP_ITEMS}"
+            "map", f"map.over has {len(items)} items; the limit is {limits.MAP_ITEMS} (MAP_ITEMS)"
         )
     return items
 
@@ -303,7 +303,7 @@ def _sub_run(draft: Draft, spec: StepSpec, given: tuple[Any] | None) -> Step:
             "depth", f"runs are nested more than {limits.CAUSE_DEPTH} levels deep (CAUSE_DEPTH)"
         )
     if is_within(draft.view, run, spec.pipeline):
-        raise _Unstartable("loop", f"{spec.pipeline} would run within itself")
+        raise _Unstartable("loop", f"the pipeline {spec.pipeline} can't be a step of its own run")
     run_id = draft.new_id()
     try:
         begun = trigger(

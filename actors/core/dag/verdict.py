@@ -25,7 +25,7 @@ def verdict(draft: Draft, names: Iterable[str]) -> tuple[RunState, str, str]:
         timeout_ms = draft.plan.spec.timeout_ms
         is_late = 0 < timeout_ms <= run.stop_ms - run.started_ms  # a person may say the same word
         if run.stop_reason == TIMEOUT and is_late:
-            return "failed", TIMEOUT, f"the run took longer than {timeout_ms} ms"
+            return "failed", TIMEOUT, f"the run exceeded its timeout of {timeout_ms} ms"
         return "cancelled", "cancelled", run.stop_reason
     broken = [name for name in names if steps[name].state in ("failed", "cancelled")]
     fatal = [name for name in broken if not nodes[name].spec.continue_on_failure]

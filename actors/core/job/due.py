@@ -133,7 +133,13 @@ def _attempt_due(view: View, work: Work, now_ms: int, rand: float) -> Txn | None
     fails, reason = record.fails + 1, "schedule_timeout"
     if not retry.may_retry(spec.retry, fails, reason, None):
         return _end(
-            work, "timeout", "failed", now_ms, reason, "no node was free in time", fails=fails
+            work,
+            "timeout",
+            "failed",
+            now_ms,
+            reason,
+            "no node had free capacity within its schedule_timeout",
+            fails=fails,
         )
     again = move(
         record,
@@ -169,7 +175,9 @@ def _total_at(work: Work) -> int | None:
 def _expire(view: View, work: Work, now_ms: int) -> Txn:
     """D4: not started, or a fan-out of which no member started; then it ends as after a cancel."""
     if work.job.state != "running":
-        return _end(work, "expire", "expired", now_ms, "expired", "not started in time")
+        return _end(
+            work, "expire", "expired", now_ms, "expired", "it expired before it could start"
+        )
     txn = flag(work.job_id, work.job, work.job_revision, "expired", now_ms)
     members = list(view.scan(keys.tasks_of(work.job_id)))
     unstarted: list[Check] = [at(key, entry.revision) for key, entry in members]
@@ -195,7 +203,14 @@ def _limited(view: View, work: Work, now_ms: int) -> Txn | None:
     if full.on_limit == "cancel_running":
         return _cancel_oldest(view, work, full, now_ms)
     target: JobState = "cancelled" if full.on_limit == "cancel_new" else "failed"
-    return _end(work, "limit", target, now_ms, "concurrency", f"key {full.key} is in use")
+    return _end(
+        work,
+        "limit",
+        target,
+        now_ms,
+        "concurrency",
+        f"the concurrency key {full.key} is at its limit",
+    )
 
 
 def _cancel_oldest(view: View, work: Work, full: Concurrency, now_ms: int) -> Txn | None:

@@ -28,13 +28,19 @@ def file_problems(
         yield path, "the files of a pipeline can't have templates; move this entry to a step"
     receivers = [step for step in steps if _takes_files(step)]
     if shared and not receivers:
-        yield ("files",), "no step gets these files: JavaScript steps and steps with cwd don't"
+        yield (
+            ("files",),
+            "no step gets these files, because JavaScript steps and steps with cwd get none",
+        )
     jobs = {step.name: step.job for step in steps}
     for step in receivers:
         here = (*where[step.name], "files")
         own = step.job.get("files", [])
         if shared and not isinstance(own, list):
-            yield here, "beside the pipeline's files, these must be a list, not a template"
+            yield (
+                here,
+                "the pipeline has files too, so a step's files must be a list, not a template",
+            )
         elif shared and len(shared) + len(own) > FILE_SOURCES:
             yield here, f"with the pipeline's, there are more than {FILE_SOURCES} (FILE_SOURCES)"
         for i, name in entries_of(step.job, "step"):

@@ -28,9 +28,9 @@ from actors.limits import EXPRESSION_BYTES, MAP_ITEMS
 from actors.model.ids import NAME_RE
 from actors.model.pipeline import Gate, RunLimit
 
-_NAME: Final = text(NAME_RE.pattern, "a name of a-z, 0-9, `.`, `_`, `-`, at most 63 characters")
+_NAME: Final = text(NAME_RE.pattern, "a name of up to 63 characters from a-z, 0-9, `.`, `_`, `-`")
 STEP_NAME: Final = text(
-    r"[a-z0-9][a-z0-9_-]{0,62}", "a step's name of a-z, 0-9, `_`, `-`, at most 63 characters"
+    r"[a-z0-9][a-z0-9_-]{0,62}", "a step name of up to 63 characters from a-z, 0-9, `_`, `-`"
 )
 _EXPRESSION: Final = text(r"(?s:.*\S.*)", "an expression", lines=True, most=EXPRESSION_BYTES)
 _SCHEMA: Final = map_of(text(lines=True), JSON)._replace(
@@ -83,7 +83,7 @@ def _needs() -> Kind:
 _MAP: Final = {
     "over": Field(
         "over",
-        either("a list, or a template of one", {list: JSON, str: text(lines=True)}),
+        either("a list, or a template whose value is a list", {list: JSON, str: text(lines=True)}),
         "the items",
     ),
     "parallelism": Field(
@@ -95,8 +95,11 @@ _MAP: Final = {
     "min_success": Field(
         "min_success",
         either(
-            "a count or a share such as 80%",
-            {int: integer(0, MAP_ITEMS), str: text(r"([1-9][0-9]?|100)%", "a share such as 80%")},
+            "a count or a percentage such as 80%",
+            {
+                int: integer(0, MAP_ITEMS),
+                str: text(r"([1-9][0-9]?|100)%", "a percentage such as 80%"),
+            },
         ),
         "how many items must succeed",
         "all",
@@ -104,7 +107,12 @@ _MAP: Final = {
 }
 _GATE: Final = {
     **durations("timeout", "timeout_ms", "how long to wait for approval"),
-    "on_timeout": Field("on_timeout", choice("approve", "reject"), "what then", "reject"),
+    "on_timeout": Field(
+        "on_timeout",
+        choice("approve", "reject"),
+        "what happens if nobody decides in time",
+        "reject",
+    ),
     "description": Field(
         "description", text(lines=True), "what the person who approves needs to know", "none"
     ),

@@ -62,8 +62,10 @@ def reasons(view: View, name: str, schedule: Schedule, now_ms: int) -> list[dict
         found.append(("no_template", f"there is no spec {keys.template(schedule.target.name)}"))
     still = [each for each in schedule.running if is_open(view, schedule.target, each)]
     if still and recurrence.overlap in ("skip", "queue_one", "queue_all"):
-        then = "is skipped" if recurrence.overlap == "skip" else "waits"
-        text = f"{schedule.target.kind} {still[-1]} still runs: the next fire {then} until it ends"
+        then = "will be skipped" if recurrence.overlap == "skip" else "will wait for it"
+        text = (
+            f"{schedule.target.kind} {still[-1]} is still running, so the next scheduled run {then}"
+        )
         found.append(("overlap", text))
     if not found and schedule.next_ms > now_ms:
         found.append(("waiting", "the schedule is waiting for its next run time"))

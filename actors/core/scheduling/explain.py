@@ -337,10 +337,8 @@ def _until_gpus(view: View, spec: JobSpec, node: NodeRoom) -> tuple[str, dict[st
     if found is None or not found.jobs:
         return "", {}
     data = {"due_ms": found.by_ms} if found.by_ms is not None else {}
-    return (
-        f"; enough frees up once {_names(found.jobs)} end{'s' if len(found.jobs) == 1 else ''}",
-        data,
-    )
+    verb = "finishes" if len(found.jobs) == 1 else "finish"
+    return f"; enough is freed when {_names(found.jobs)} {verb}", data
 
 
 def gpu_holders(view: View, node: str) -> Iterator[Holder]:

@@ -160,7 +160,9 @@ class Walk:
     def _missing(self) -> str:
         before = Head(max(self._first - 1, 0), self._start)
         if before not in (Head(), self._pruned):
-            return f"the records before {self._first} are missing, and retention did not drop them"
+            return (
+                f"the records before {self._first} are missing, and were not deleted by retention"
+            )
         if not self._met_kept and self._kept is not None:
             return f"there is no record {self._kept.n} with the digest {self._kept.digest}"
         return ""

@@ -60,7 +60,7 @@ _POLICY: Final = {
         "allow_partial_failure", BOOLEAN, "succeed if at least one node succeeds", "false"
     ),
     "min_success": COMMON["min_success"]._replace(
-        doc="how many nodes must succeed: a count, or a share such as 80%"
+        doc="how many nodes must succeed: a count, or a percentage such as 80%"
     ),
 }
 _REDUCE: Final = {

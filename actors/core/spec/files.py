@@ -40,7 +40,9 @@ _SOURCE: Final = {
     "step": Field("step", LINE, "in a pipeline, a step whose artifacts to use; implies `needs`"),
     "job": Field("job", text(ID_RE.pattern, "a job's id"), "a job whose artifacts to use"),
     "task": Field("task", integer(0, TASKS - 1), "the task of that job or step", "every task"),
-    "artifact": Field("artifact", _RELATIVE, "the file or folder to take from them", "all"),
+    "artifact": Field(
+        "artifact", _RELATIVE, "the file or folder to take from those artifacts", "all"
+    ),
     "url": Field(
         "url", LINE, "an HTTP or HTTPS URL of a file, or an s3:// URL of a file or folder"
     ),

@@ -45,7 +45,7 @@ AS_WRITTEN: Final = frozenset(
 )
 REQUIRED: Final = ("name", "type")
 
-_NAME: Final = text(NAME_RE.pattern, "a name of a-z, 0-9, `.`, `_`, `-`, at most 63 characters")
+_NAME: Final = text(NAME_RE.pattern, "a name of up to 63 characters from a-z, 0-9, `.`, `_`, `-`")
 _LABEL: Final = text(r"[A-Za-z0-9][A-Za-z0-9._/-]{0,62}", "a label of letters, digits, . _ / -")
 _ENV_NAME: Final = text(r"[A-Za-z_][A-Za-z0-9_]*", "the name of an environment variable")
 _TEMPLATE: Final = text(r".+", "text that isn't empty", most=512)
@@ -86,7 +86,10 @@ _RETRY: Final = {
     "factor": Field("factor", number(1, 100), "factor of the exponential backoff", "2"),
     **durations("max_delay", "max_delay_ms", "longest delay", least_ms=0, default="5m, or `delay`"),
     "jitter": Field(
-        "jitter", choice("none", "full", "equal", "decorrelated"), "spreads delays", "full"
+        "jitter",
+        choice("none", "full", "equal", "decorrelated"),
+        "how each delay is randomized",
+        "full",
     ),
     "retry_on": Field(
         "retry_on",
@@ -279,10 +282,10 @@ COMMON: Final[dict[str, Field]] = {
     "min_success": Field(
         "min_success",
         either(
-            "a count or a share such as 80%",
-            {int: integer(1, TASKS), str: text(r"([1-9][0-9]?|100)%", "a share such as 80%")},
+            "a count or a percentage such as 80%",
+            {int: integer(1, TASKS), str: text(r"([1-9][0-9]?|100)%", "a percentage such as 80%")},
         ),
-        "how many tasks must succeed: a count, or a share such as 80%",
+        "how many tasks must succeed: a count, or a percentage such as 80%",
         "all",
     ),
     "fail_fast": Field(

@@ -24,7 +24,7 @@ from actors.model.spec import JobSpec
 from actors.model.trigger import EventSource
 
 _PAGE: Final = "hook-spec"
-_NAME: Final = text(NAME_RE.pattern, "a name of a-z, 0-9, `.`, `_`, `-`, at most 63 characters")
+_NAME: Final = text(NAME_RE.pattern, "a name of up to 63 characters from a-z, 0-9, `.`, `_`, `-`")
 _HEADER: Final = text(r"[A-Za-z0-9!#$%&'*+.^_`|~-]{1,64}", "the name of a header")
 _HEADER_VALUE: Final = text(r"[ -~]{0,1024}", "visible ASCII text")
 _OWN_HEADERS: Final = re.compile(
@@ -88,7 +88,7 @@ _TYPES: Final = text("[!-~]{1,128}", "an event's type, or a glob such as order:*
 _JOB: Final = map_of(text(), JSON)
 _FIELDS: Final = {
     "name": Field("name", _NAME, "the hook's name, which must match the name in the request path"),
-    "on": Field("on", EVENT, "events: a glob, a list of globs, or {type, filter}"),
+    "on": Field("on", EVENT, "the events to match: a glob, a list of globs, or {type, filter}"),
     "filter": Field("where", FILTER, "values that the event's data must contain, by path", "{}"),
     "webhook": Field("webhook", record(_WEBHOOK_FIELDS, dict, ("url",)), "a webhook to send"),
     "js": Field(

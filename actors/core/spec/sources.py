@@ -29,7 +29,7 @@ from actors.model.event import Where
 from actors.model.ids import NAME_RE
 from actors.model.trigger import EventSource, WebhookSource
 
-_NAME: Final = text(NAME_RE.pattern, "a name of a-z, 0-9, `.`, `_`, `-`, at most 63 characters")
+_NAME: Final = text(NAME_RE.pattern, "a name of up to 63 characters from a-z, 0-9, `.`, `_`, `-`")
 _GLOB: Final = text("[!-~]{1,128}", "an event's type, or a glob such as order:*")
 _PATH: Final = text(r"(\$\.)?[^.]+(\.[^.]+)*", "a path such as order.country", most=256)
 _WHOLE: Final = integer(-(2**53), 2**53)
@@ -41,7 +41,7 @@ _SCALARS: Final[Mapping[type, Kind]] = {
 }
 _SCALAR: Final = either("text, a number or a boolean", _SCALARS)
 _WANTED: Final = either(
-    "a value, or a list of values of which it is one",
+    "a value, or a list of allowed values",
     {**_SCALARS, list: list_of(_SCALAR, least=1, most=EVENT_FILTERS)},
 )
 

@@ -61,7 +61,7 @@ _FIELDS: Final = {
     "topic": Field("topic", text(TOPIC_RE.pattern, "the name of a topic"), "the topic to read"),
     "group": Field(
         "group",
-        text(NAME_RE.pattern, "a name of a-z, 0-9, `.`, `_`, `-`, at most 63 characters"),
+        text(NAME_RE.pattern, "a name of up to 63 characters from a-z, 0-9, `.`, `_`, `-`"),
         "the consumer group that stores the offsets; a group belongs to one trigger",
         "the job's name",
     ),

@@ -22,7 +22,7 @@ from actors.model.target import Target
 from actors.model.trigger import EventSource, StreamSource, WebhookSource
 
 _PAGE: Final = "hook-spec"
-_NAME: Final = text(NAME_RE.pattern, "a name of a-z, 0-9, `.`, `_`, `-`, at most 63 characters")
+_NAME: Final = text(NAME_RE.pattern, "a name of up to 63 characters from a-z, 0-9, `.`, `_`, `-`")
 _EMITS: Final = text(r"(?!jobd:)[!-~]{1,128}", "a custom event type, which can't begin with jobd:")
 _ROOTS: Final = ("headers.", "body.", "query.")
 _HEADER: Final = re.compile(r"\$\{headers\.[^}]*")  # a request's have lower case here
@@ -31,9 +31,11 @@ _FIELDS: Final = {
     "name": Field(
         "name", _NAME, "the trigger's name, which must match the name in the request path"
     ),
-    "event": Field("events", EVENT, "events: a glob, a list of globs, or {type, filter}"),
+    "event": Field(
+        "events", EVENT, "the events to match: a glob, a list of globs, or {type, filter}"
+    ),
     "filter": BESIDE,
-    "webhook": Field("webhook", WEBHOOK, "requests: {path, auth, wait, filter}"),
+    "webhook": Field("webhook", WEBHOOK, "the requests to accept: {path, auth, wait, filter}"),
     "emit": Field(
         "emits",
         _EMITS,

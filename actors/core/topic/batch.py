@@ -400,7 +400,7 @@ def check(batch: bytes, *, is_dated: bool = True) -> Header:
         if not is_dated and max(timestamps) < 2**63:
             found = found._replace(max_timestamp_ms=max(timestamps))
         if min(timestamps) < 0 or max(timestamps) != found.max_timestamp_ms:
-            raise ValueError("a timestamp is negative, or the header does not name the latest")
+            raise ValueError("a timestamp is negative, or the header's maximum timestamp is wrong")
     except IndexError as error:
         raise InvalidInput("the batch ends inside a record", remedy=_REMEDY) from error
     except (ValueError, zlib.error) as error:
@@ -421,7 +421,7 @@ def _check_attributes(attributes: int) -> None:
     if attributes not in (0, _GZIP):
         raise InvalidInput(
             f"the batch has the attributes {attributes & 0xFFFF:#06x}",
-            remedy="Set no attribute but gzip: a record keeps the timestamp of its producer.",
+            remedy="Set no attribute other than gzip. JobD always keeps the producer's timestamps.",
         )
 
 

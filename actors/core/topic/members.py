@@ -85,8 +85,8 @@ def heartbeat(
     group, member = found.group, find_member(found, id_)
     if not member.joined <= generation <= group.generation:
         raise Conflict(
-            f"the member {id_} joined in generation {member.joined}, and the group is in "
-            f"{group.generation}: {generation} is not one of its own",
+            f"the generation {generation} is not valid for the member {id_}, which joined in "
+            f"generation {member.joined}; the group is in generation {group.generation}",
             remedy="give each consumer an id of its own",
         )
     beating = replace(member, node=node, session=session)

@@ -163,7 +163,7 @@ def sent(view: View, key: Key[Delivery], result: Sent, *, now_ms: int) -> Txn | 
     elif result.status == _GONE and hook is not None:
         record = msgspec.structs.replace(record, state="failed")
         if not hook.noun.disabled:
-            why = "its receiver answered 410 Gone"
+            why = "its receiver responded with 410 Gone"
             checks.append(at(keys.hook(name), hook.revision))
             disabled = msgspec.structs.replace(hook.noun, disabled=why)
             ops.append((keys.hook(name), encode(disabled)))

@@ -111,7 +111,7 @@ def chained(kind: CauseKind, id_: str, key: str, behind: Cause | None) -> Cause 
     """
     via = (*behind.via, key) if behind is not None else (key,)
     if via.count(key) > limits.CAUSE_REPEATS:
-        return Refused("loop", f"{key} is among its own causes")
+        return Refused("loop", f"{key} has caused itself too many times, which suggests a loop")
     return Cause(kind, id_, behind.depth + 1 if behind is not None else 0, via)
 
 

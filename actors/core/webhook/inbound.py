@@ -150,7 +150,11 @@ def _out_of_window(stamp: str, now_s: int) -> str:
     if not (stamp.isascii() and stamp.isdecimal()) or len(stamp) > _DIGITS:
         return "its timestamp is missing or invalid"
     off_s = abs(int(stamp) - now_s)
-    return f"its timestamp is {off_s} s off" if off_s > limits.WEBHOOK_WINDOW_S else ""
+    return (
+        f"its timestamp is {off_s} s off the current time"
+        if off_s > limits.WEBHOOK_WINDOW_S
+        else ""
+    )
 
 
 def _any_equal(given: Sequence[str], wanted: Sequence[str]) -> bool:

@@ -44,7 +44,7 @@ def received_key(secret: str) -> bytes:
     try:
         return base64.b64decode(secret.removeprefix("v1,").removeprefix(PREFIX), validate=True)
     except (ValueError, binascii.Error):
-        raise InvalidInput("the secret is not base64, which Standard Webhooks asks for") from None
+        raise InvalidInput("the secret is not base64, as Standard Webhooks requires") from None
 
 
 def sign(key: bytes, id_: str, timestamp_s: int, body: bytes) -> str:

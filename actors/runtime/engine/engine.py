@@ -362,7 +362,7 @@ class Engine(ABC):
     ) -> None:
         """Carry out what a thread or a coroutine has decided."""
         if cell.actor is not actor:
-            ended = f"{cell.address} ended before it answered"
+            ended = f"{cell.address} stopped before it responded"
             letter.fail(ActorUnavailable(ended, maybe_executed=True))
             return
         cell.busy = False

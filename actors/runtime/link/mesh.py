@@ -285,7 +285,7 @@ class Mesh:
         if hello.node != self._outbound.node:
             return False
         if hello.key != self._key:
-            raise Conflict(f"two nodes have the ID {hello.node[:64]}: a data directory was copied")
+            raise Conflict(f"two nodes have the id {hello.node[:64]}: a data directory was copied")
         return True
 
     def still_admits(self, peer: Peer) -> bool:

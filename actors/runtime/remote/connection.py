@@ -101,7 +101,7 @@ class Connection:
         try:
             self._directory = f"{SCHEME}{opened.get(timeout=timeout_s)}/directory"
         except AskTimeout:
-            none = f"no node answers at {self.endpoint} within {timeout_s:g} s"
+            none = f"no node responded at {self.endpoint} within {timeout_s:g} s"
             remedy = "`jobd start --cluster HOST:PORT` opens a node's port for actors."
             raise ActorUnavailable(none, maybe_executed=False, remedy=remedy) from None
 

@@ -43,7 +43,9 @@ class Departures:
         """Send a call once its arguments are there."""
         held = self._held.setdefault(address, deque())
         if len(held) >= limits.ASKS_PER_PEER:
-            letter.fail(Busy(f"{len(held)} calls to {address} wait for their arguments"))
+            letter.fail(
+                Busy(f"{len(held)} calls to {address} are already waiting for their arguments")
+            )
             return
         held.append(letter)
         if len(held) == 1:

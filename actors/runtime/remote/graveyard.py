@@ -25,5 +25,5 @@ class Graveyard:
         death = self._deaths.get(address)
         if death is None:
             death = ActorDied(f"no actor is at {address} any more")
-            death.reason = "it ended too long ago for the reason to be known"
+            death.reason = "it stopped so long ago that the reason is no longer known"
         return death

@@ -65,7 +65,7 @@ class Names:
         if known is not handle:
             if options.get_if_exists:
                 return known
-            raise Conflict(f"an actor of this process is named {options.name!r} already")
+            raise Conflict(f"this process already has an actor named {options.name!r}")
         service = self.service
         if service is None:
             self._home.start(plan, handle._address)
@@ -102,7 +102,7 @@ class Names:
             return self.service.resolve(key)
         raise NotFound(
             f"no actor of this process is named {key[1]!r}",
-            remedy="actors.connect(address) finds those of other processes.",
+            remedy="To find the actors of other processes, call actors.connect(address) first.",
         )
 
     def own(self) -> dict[Key, ActorHandle]:

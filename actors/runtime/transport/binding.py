@@ -20,7 +20,7 @@ def not_bound(where: str, error: OSError) -> JobdError:
     """Return what to raise: Unavailable where the address or its name may yet come."""
     number = error.errno or 0
     if number == errno.EADDRINUSE:
-        return AddressTaken(f"{where} is taken by another process")
+        return AddressTaken(f"{where} is in use by another process")
     # asyncio's own text repeats the address and hides the cause; a resolver's error has no errno.
     cause = os.strerror(number) if number > 0 else error.strerror
     if number in _NOT_YET or number < 0:

@@ -20,7 +20,8 @@ def read_key_file(path: Path) -> Curve | None:
     try:
         if path.stat().st_mode & _OTHERS and os.name == "posix":
             raise ConfigError(
-                f"{path} can be read by others", remedy=f"chmod 600 {path}, or make another key"
+                f"{path} can be read by other users",
+                remedy=f"run `chmod 600 {path}`, or generate a new key",
             )
         secret = key_of_text(path.read_text().strip())
     except FileNotFoundError:

@@ -116,7 +116,7 @@ async def create_node_invite(call: Call[ChangeQuery, NodeInviteBody]) -> Reply:
 
 
 async def accept_invite(call: Call[NoQuery, AcceptBody]) -> Reply:
-    """Exchange an invite for a token and a client key, which the client has drawn.
+    """Exchange an invite for a token and a client key, both of which the client has generated.
 
     `jobctl login` sends this request. Repeating it with the same hash gives the same response.
     """

@@ -105,7 +105,7 @@ async def list_gpus(call: Call[ReadQuery, None]) -> Reply:
 
 
 async def pause_gpus(call: Call[ChangeQuery, GpuPauseBody]) -> Reply:
-    """Free a node's GPUs for their owner.
+    """Free a node's GPUs for other programs, such as a game.
 
     Jobs that hold a GPU get their stop signal and grace period. They restart later from their
     checkpoints, and no failure is counted. A new pause replaces the current one.

@@ -159,7 +159,8 @@ class Cluster:
         record = entry.noun
         if record.worker:
             raise Conflict(
-                f"node {node} is a worker", remedy="start it with cluster.role: voter first"
+                f"node {node} is a worker",
+                remedy="set cluster.role to voter in its configuration, and restart it first",
             )
         status, alive = self._own.group(), self._peers.alive()
         executed = executed_by(status, self.nodes(), self._peers.node)

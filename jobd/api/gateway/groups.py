@@ -259,7 +259,8 @@ class Groups:
         for number, answer in bounds.items():
             if offsets[number] > answer.end:
                 raise InvalidInput(
-                    f"partition {number} ends at offset {answer.end}, below {offsets[number]}",
+                    f"partition {number} ends at offset {answer.end}, so you can't commit "
+                    f"{offsets[number]}",
                     remedy="commit the offset of the last processed record plus 1",
                 )
         starts = {number: answer.start for number, answer in bounds.items()}

@@ -38,7 +38,10 @@ class KeyValues:
             if if_match is not None or if_none_match:
                 check_place(self._state, name, if_match, if_none_match)
             if self._state.raw(name) is None and self._state.count("kv") >= limits.KV_KEYS:
-                raise Busy(f"there are {limits.KV_KEYS} keys already", remedy="delete some of them")
+                raise Busy(
+                    f"the limit of {limits.KV_KEYS} keys (KV_KEYS) has been reached",
+                    remedy="delete the keys that you no longer need",
+                )
             checks = (at(name, if_match),) if if_match is not None else ()
             checks = (absent(name),) if if_none_match else checks
             return Txn(checks, ((name, encode(value)),), now_ms=self._now_ms())

@@ -131,7 +131,9 @@ class NodeHistory:
         try:
             await self._delete_here(job_id)
         except JobdError as error:
-            _log.warning("the history keeps the deleted job %s: %s", job_id, error)
+            _log.warning(
+                "the deleted job %s could not be removed from the history: %s", job_id, error
+            )
 
     async def run(self, query: RunQuery) -> QueryResult:
         """Run one SELECT over all that has ended by now; the first one starts the history.

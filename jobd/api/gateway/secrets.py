@@ -35,7 +35,7 @@ async def ready_secrets(vault: Vault, state: State) -> None:
         await asyncio.to_thread(vault.prepare)
         vault.check()
     except Unavailable as error:
-        _log.info("secrets don't open here yet: %s; %s", error.message, error.remedy)
+        _log.info("this node can't decrypt secrets yet: %s; %s", error.message, error.remedy)
     except JobdError as error:
         _log.error("jobs with secrets will fail: %s; %s", error.message, error.remedy)
 
@@ -46,7 +46,11 @@ async def ready_key(vault: Vault, before: asyncio.Task[None]) -> None:
     try:
         await asyncio.to_thread(vault.make_ready)
     except JobdError as error:
-        _log.error("other nodes' secrets won't open here: %s; %s", error.message, error.remedy)
+        _log.error(
+            "this node can't decrypt the secrets that other nodes store: %s; %s",
+            error.message,
+            error.remedy,
+        )
 
 
 class Secrets:

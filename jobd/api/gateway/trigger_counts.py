@@ -118,7 +118,7 @@ class TriggerCounts:
             with CatchUp():
                 await self._writer.write(decide)
         except JobdError as error:
-            _log.info("the counts of webhooks are written later: %s", error.message)
+            _log.info("the webhook counters can't be saved yet: %s", error.message)
             self._written = {}
             self._write_in(REFUSED_S)
             return

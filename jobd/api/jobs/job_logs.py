@@ -150,7 +150,8 @@ async def read_logs(call: Call[LogQuery, None]) -> Reply:
     attempt = begun if query.attempt is None else query.attempt
     if attempt > begun:
         raise NotFound(
-            f"task {query.task} of job {job_id} has no attempt {attempt}; it has started {begun}"
+            f"task {query.task} of job {job_id} has no attempt {attempt}; the number of "
+            f"attempts so far is {begun}"
         )
     backwards = query.tail is not None or query.before is not None
     if backwards and query.from_:

@@ -130,7 +130,7 @@ def _step_ms(query: SummaryQuery, now_ms: int) -> int:
     if until_ms - moment_or_ago("since", query.since, now_ms) > step_ms * limits.SUMMARY_STEPS:
         raise InvalidInput(
             f"the range has more than {limits.SUMMARY_STEPS} steps (SUMMARY_STEPS)",
-            remedy="Give a later since, or a longer step.",
+            remedy="Use a later `since` or a longer `step`.",
         )
     return min(step_ms, _ALL_TIME_MS)
 

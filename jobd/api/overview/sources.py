@@ -23,7 +23,9 @@ from jobd.api.routing.route import Route
 from jobd.api.schedules.schedule_preview import entry_of
 from jobd.api.views.run_views import find_pipeline, pipeline_detail
 
-_NO_VALUES: Final = "# The history keeps no values of environment variables: fill them in.\n"
+_NO_VALUES: Final = (
+    "# The history doesn't keep the values of environment variables. Fill them in.\n"
+)
 
 
 class Source(msgspec.Struct, frozen=True):
@@ -34,7 +36,10 @@ class Source(msgspec.Struct, frozen=True):
 
 
 async def get_job_source(call: Call[ReadQuery, None]) -> Reply:
-    """Return the spec of a job as text. The history has no values of its environment."""
+    """Return the spec of a job as text.
+
+    For a job in the history, the values of its environment variables are missing.
+    """
     view = await view_of(call.gateway, call.path("id"))
     entry = view.get(keys.spec(call.path("id")))
     assert entry is not None, "a job has its spec"

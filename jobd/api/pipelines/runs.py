@@ -163,7 +163,7 @@ async def get_run(call: Call[RunGet, None]) -> Reply:
 
 
 async def draw_run(call: Call[ReadQuery, None]) -> Reply:
-    """Draw a run's graph as an SVG image, with each step coloured by its state."""
+    """Draw a run's graph as an SVG image, with each step colored by its state."""
     run = run_detail(call.gateway.view, await summary_of(call.gateway, call.path("id")))
     layers = layers_of({step.name: step.needs for step in run.graph})
     return Reply(draw(run, layers).encode())

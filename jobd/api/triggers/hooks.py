@@ -116,7 +116,7 @@ async def put_hook(call: Call[ChangeQuery, bytes]) -> Reply:
     """Create or update a hook from YAML or JSON.
 
     A new hook starts with the next event. An updated hook continues from where it was, and a
-    disabled hook starts afresh. Supports `If-Match` and `If-None-Match: *`.
+    disabled hook is enabled again. Supports `If-Match` and `If-None-Match: *`.
     """
     name = name_of(call.path("name"))
     body, now_ms = call.body, call.clock()

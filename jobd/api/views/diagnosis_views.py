@@ -37,6 +37,6 @@ class NodeLogLine(msgspec.Struct, frozen=True):
 
 
 class NodeLog(msgspec.Struct, frozen=True):
-    """Messages of a node's own log, oldest first. To read on, pass the last `seq` as `after`."""
+    """Messages of a node's own log, oldest first. For more, pass the last `seq` as `after`."""
 
     items: list[NodeLogLine]

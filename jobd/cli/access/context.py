@@ -143,7 +143,9 @@ def move(name: str, place: str, old: str | None) -> None:
     new = _PLACE.fullmatch(place)
     if not before.ca:
         remedy = "Replace its URLs with `jobctl context add`."
-        raise Failure(f"context {name!r} is not from a login", remedy=remedy, exit_code=USAGE)
+        raise Failure(
+            f"context {name!r} was not created by `jobctl login`", remedy=remedy, exit_code=USAGE
+        )
     if new is None:
         raise click.UsageError(f"{place!r} is not HOST or HOST:PORT")
     hosts = sorted(set(map(_host_of, before.urls)))

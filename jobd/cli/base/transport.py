@@ -59,7 +59,7 @@ def why(error: Exception) -> str:
     if isinstance(error, ConnectionRefusedError):
         return "connection refused"
     if isinstance(error, TimeoutError):
-        return "no answer in time"
+        return "no response in time"
     if type(error) is http.client.BadStatusLine:  # a subclass is a connection that was closed
         return "the response is not HTTP"
     return str(error) or type(error).__name__

@@ -44,7 +44,7 @@ def replace(session: Session, yes: bool) -> None:
         click.confirm("Everybody else will have to log in again. Continue?", abort=True, err=True)
     config = ConfigFile.read(os.environ)
     new = client.request("POST", "/cluster/ca/replace").json
-    note(f"The CA is replaced. Its fingerprint is {new['fingerprint']}.")
+    note(f"The CA has been replaced. Its fingerprint is {new['fingerprint']}.")
     for context in [each for each in config.contexts.values() if each.ca == old]:
         config.add(context._replace(ca=inline(new["certificate"])))
         config.write()

@@ -79,7 +79,7 @@ def thaw(session: Session, node: str) -> None:
 def restart(session: Session, node: str) -> None:
     """Restart a node, or start it if it is down."""
     _ask(session, "restart", node=node)
-    note(f"{node} runs")
+    note(f"{node} is running")
 
 
 @dev.command()

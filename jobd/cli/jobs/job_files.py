@@ -70,7 +70,7 @@ def files(
     type=click.IntRange(min=0),
     help="Download only this task's files.  [default: all, each task into a numbered folder]",
 )
-@click.option("--force", is_flag=True, help="Replace local files that have other contents.")
+@click.option("--force", is_flag=True, help="Replace local files whose contents differ.")
 @pass_session
 def download(
     session: Session,

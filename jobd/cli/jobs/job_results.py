@@ -98,7 +98,10 @@ def output(session: Session, reference: str, task: int) -> None:
 @output_option
 @pass_session
 def artifacts(session: Session, reference: str, name: str | None, task: int, form: str) -> None:
-    """List a job's artifacts, or write the artifact NAME to stdout."""
+    """List a job's large or invalid outputs, or write the output NAME to stdout.
+
+    For the files that a job has left, use `jobctl job files` and `jobctl job download`.
+    """
     path = f"/jobs/{session.job_id(reference)}/artifacts"
     if name is None:
         body = session.client.get(path)

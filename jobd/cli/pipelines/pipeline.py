@@ -197,7 +197,7 @@ def _inputs(pairs: tuple[str, ...], whole: str | None, kinds: dict[str, Any]) ->
     for pair in pairs:
         key, equals, text_of = pair.partition("=")
         if not equals or not key:
-            raise Failure(f"--input {pair!r} is not K=V", exit_code=USAGE)
+            raise Failure(f"--input {pair!r} must have the form K=V", exit_code=USAGE)
         values[key] = _value(text_of, kinds.get(key))
     return dict(values)
 

@@ -140,7 +140,7 @@ def _with_its_program(session: Session, step: dict[str, Any], start: Path) -> di
     if not files and (pinned := _pinned_here(session, step)) is not None:
         return pinned | {"cwd": str(start)}
     if ".." in cmd.split("/"):
-        note(f"warning: {cmd} is on this machine, but its step won't run here; give it a cwd")
+        note(f"warning: {cmd} is outside the spec's folder, so it isn't sent; give its step a cwd")
         return step
     # The step's own files come later, so they replace the program if they include it.
     return step | {"files": [cmd, *files]} if isinstance(files, list) else step

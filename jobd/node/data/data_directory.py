@@ -287,7 +287,7 @@ def _check_format(path: Path) -> None:
     if not file.exists():
         if (path / "log").exists():
             raise DataDirectory(
-                f"{path} holds a log but no `format` file",
+                f"{path} contains a write-ahead log but no `format` file",
                 remedy="restore the file from a backup; this directory may be a partial copy",
             )
         write_atomically(file, f"{FORMAT}\n".encode(), sync=True)
@@ -316,8 +316,8 @@ def _identity(path: Path, new_id: str) -> dict[str, Any]:
     if not file.exists():
         if (path / "log").exists():
             raise DataDirectory(
-                f"{path} holds a log but no `node.json`",
-                remedy="restore the file from a backup; a node must not lose its identity",
+                f"{path} contains a write-ahead log but no `node.json`",
+                remedy="that file holds the node's identity; restore it from a backup",
             )
         identity: dict[str, Any] = {"id": new_id, "cluster": new_id, "incarnation": 0}
         write_atomically(file, json.dumps(identity).encode(), sync=True)
@@ -331,6 +331,7 @@ def _identity(path: Path, new_id: str) -> dict[str, Any]:
     except (ValueError, KeyError, TypeError, msgspec.ValidationError) as error:
         raise DataDirectory(
             f"{file} is damaged: {error}",
-            remedy="restore it from a backup; its incarnation must not go back",
+            remedy="restore it from a backup; don't use an older `incarnation` than the "
+            "node last had",
         ) from None
     return identity

@@ -131,7 +131,7 @@ class HistoryProcess:
             return await self._host.ask(address, message, timeout_s=timeout_s)
         except ActorUnavailable as error:
             self._kill_at_s = self._loop.time() + self._patience_s - _START_S
-            raise Unavailable(f"the history process went: {error}") from error
+            raise Unavailable(f"the history process has stopped: {error}") from error
 
     # -- starting
 
@@ -148,7 +148,7 @@ class HistoryProcess:
                 except Exception as error:  # P1: no process to be had, or no socket
                     raise Unavailable(f"the history process can't start: {error}") from error
             if now_s > deadline:
-                raise Unavailable("the history process did not come up in time")
+                raise Unavailable("the history process did not start in time")
             await asyncio.sleep(_LOOK_S)
         self._kill_at_s = None
 
@@ -209,7 +209,9 @@ class HistoryProcess:
         longer_s = min(max(2 * self._pause_s, _FIRST_PAUSE_S), _LONGEST_PAUSE_S)
         self._pause_s = longer_s if soon else _FIRST_PAUSE_S
         self._start_at_s = self._loop.time() + self._pause_s
-        _log.warning("the history process ended (%d); another one starts when needed", status)
+        _log.warning(
+            "the history process exited with status %d; it restarts when it is needed", status
+        )
         self._link.lose(NODE, "its process ended")
 
     def _let_go(self) -> None:

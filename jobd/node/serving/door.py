@@ -142,7 +142,9 @@ class ApiDoor(LoopActor):
         except Exception:
             _log.exception("the operation %s failed", message.operation)
             reply.set(
-                self._problem(JobdError(f"{message.operation} failed; the node's log says why"))
+                self._problem(
+                    JobdError(f"{message.operation} failed; the node's log has the cause")
+                )
             )
 
     def _admit(self, message: ApiRequest, caller: Principal, origin: Origin) -> Route:
@@ -161,7 +163,7 @@ class ApiDoor(LoopActor):
         if not caller.may(route.scope):
             self._deny(message, caller, origin, f"scope {route.scope}")
             _log.warning(
-                "refused for its scope %s: %s",
+                "request rejected (scope %s): %s",
                 route.scope,
                 {"operation": route.operation, "principal": caller.token_id},
             )

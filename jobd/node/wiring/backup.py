@@ -220,7 +220,7 @@ def _applied(state: State, txns: list[Txn]) -> list[Row]:
 def _check_digest(store: StateStore, origin: Origin) -> None:
     if store.digest() != origin.digest:
         raise Corrupt(
-            f"the state has the digest {store.digest()}, the manifest says {origin.digest}",
+            f"the state has the digest {store.digest()}, but the manifest lists {origin.digest}",
             remedy="this backup can't be used: use another one",
         )
 

@@ -129,7 +129,9 @@ class Entrance:
         settings, directory = self._config.cluster, self._directory
         check_peers(self._keys, settings, self._bound)
         if len(settings.bootstrap_peers) == 2:
-            _log.warning("two voters: each write needs both of them, and neither may fail")
+            _log.warning(
+                "this cluster has two voters, so writes stop if either fails; add a third voter"
+            )
         decided: asyncio.Future[Form | Refuse] = self._loop.create_future()
         for peer in settings.bootstrap_peers:
             self._mesh.connect("", peer, bytes.fromhex(settings.keys.get(peer, "")))

@@ -65,7 +65,7 @@ def main() -> None:
 
 def _end_hung() -> None:
     """End at once: nothing else ends a query that heeds no interrupt. The node starts another."""
-    _log.error("a query did not end at its timeout: the history process does")
+    _log.error("a query kept running after its timeout, so the history process is exiting")
     os.kill(os.getpid(), signal.SIGKILL)
 
 

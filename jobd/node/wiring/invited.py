@@ -47,7 +47,7 @@ def why_give_up(invite: NodeInvite, rows: list[LinkRow], waited_s: float) -> Job
         return None
     reasons = "; ".join(f"{row.address}: {row.error or 'no response'}" for row in rows)
     return Unavailable(
-        f"no node of the invite can be reached ({reasons})",
+        f"none of the nodes in the invite can be reached ({reasons})",
         remedy="check that the node is running and that its firewall or router lets that port "
         "through, then use the same invite again",
     )

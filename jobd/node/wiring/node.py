@@ -113,8 +113,8 @@ _SHUTDOWN_S: Final = 2.0
 def _warn_of_late_peers(config: Config, epoch: Epoch) -> None:
     if len(config.cluster.bootstrap_peers) > 1 and len(epoch.members) == 1:
         _log.warning(
-            "bootstrap_peers is set, but this node already forms its own cluster: join empty "
-            "nodes to it, or empty its data directory and join their cluster"
+            "bootstrap_peers is ignored, because this node is already a cluster of its own; add "
+            "other nodes to it with --join, or empty its data directory to form a new cluster"
         )
 
 
@@ -471,7 +471,7 @@ class Node:
             try:
                 await self.host.ask(address, message, timeout_s=_LEAVE_S)
             except JobdError as error:
-                _log.info("the others will find out by themselves: %s", error)
+                _log.info("can't tell the other nodes that this node is stopping: %s", error)
 
     async def stop(self) -> None:
         """End the actors; running jobs stay with the job supervisor.
@@ -488,7 +488,9 @@ class Node:
         try:
             await self.host.ask(addresses.REPLICA, Settle(), timeout_s=_SETTLE_S)
         except JobdError as error:
-            _log.warning("the image is behind the log: %s", error)
+            _log.warning(
+                "the on-disk state is incomplete, so the next start replays the log: %s", error
+            )
         try:
             await asyncio.wait_for(self.host.shutdown(), _SHUTDOWN_S)
         except TimeoutError:

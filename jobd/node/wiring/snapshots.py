@@ -39,7 +39,7 @@ class OutgoingFolder:
         self._folder = data / "outgoing"
         self._engine = engine
 
-    @refusing("the copy of the image")
+    @refusing("the copy of the on-disk state")
     def make_room(self) -> Path:
         """Drop the checkpoint that there is; return the path for another."""
         self.drop()
@@ -62,13 +62,13 @@ class IncomingFolder:
         self._folder = data / "incoming"
         self.engine = engine
 
-    @refusing("the image being received")
+    @refusing("the incoming snapshot")
     def begin(self) -> StateStore:
         """Drop what was begun before; return an empty image. Raises ConfigError for memory."""
         self._clear()
         return open_store(self.engine, self._folder)
 
-    @refusing("the image being made")
+    @refusing("the new on-disk state")
     def copy(self, store: StateStore) -> StateStore:
         """Drop what was begun before; return a copy of an image."""
         store.checkpoint(self._clear())
@@ -80,7 +80,7 @@ class IncomingFolder:
         self._folder.mkdir(mode=0o700)
         return path
 
-    @refusing("the image being received")
+    @refusing("the incoming snapshot")
     def complete(self, arrived: Arrived) -> None:
         """Have it put in the place of the present image at the next open: durable on return."""
         sync_path(self._folder)
@@ -109,7 +109,7 @@ def install_arrived(data: Path) -> Arrived | None:
         sync_path(data)
     if not (data / name).exists():
         raise Corrupt(
-            f"{folder} says that a snapshot is complete, and there is none",
+            f"{folder} is marked as complete, but its snapshot is missing",
             remedy=f"restore {data} from a backup",
         )
     _begin_events(data, arrived)
@@ -118,7 +118,7 @@ def install_arrived(data: Path) -> Arrived | None:
     (folder / _COMPLETE).unlink()
     sync_path(folder)
     shutil.rmtree(folder)
-    _log.info("goes on from a snapshot at revision %d", arrived.revision)
+    _log.info("continuing from a snapshot at revision %d", arrived.revision)
     return arrived
 
 
@@ -135,7 +135,10 @@ def _place(data: Path, folder: Path, arrived: Arrived) -> bool:
         if not arrived.forced:
             applied_index, own = _own_place(data)
             if own and executed(own) >= executed(stored.position):
-                _log.info("the snapshot at revision %d came too late", arrived.revision)
+                _log.info(
+                    "ignoring the snapshot at revision %d, because this node is already past it",
+                    arrived.revision,
+                )
                 return False
             position = placed(own, stored.position)
         store.write(

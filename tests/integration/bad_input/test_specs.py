@@ -45,7 +45,7 @@ resources: {disk: 1}
     assert places(refused(node, text, YAML)) == [
         (
             "$.name", 1, 1,
-            "expected a name of a-z, 0-9, `.`, `_`, `-`, at most 63 characters,"
+            "expected a name of up to 63 characters from a-z, 0-9, `.`, `_`, `-`,"
             ' got "Build Image"',
         ),
         ("$.cdm", 3, 1, 'unknown key "cdm"; did you mean cmd?'),

@@ -49,7 +49,7 @@ def test_a_port_that_is_taken(node: NodeProcess, tmp_path: Path, flag: str, key:
     said = refusal(tmp_path / "other", flag, taken)
     assert said == Refusal(
         CONFIG,
-        f"{taken} is taken by another process",
+        f"{taken} is in use by another process",
         f"choose another address with {flag}; for a second node on this machine, use"
         " --http 127.0.0.1:0 --cluster 127.0.0.1:0 --metrics 127.0.0.1:0 to pick free ports",
     )
@@ -156,21 +156,21 @@ def test_directories_that_are_not_as_they_were(data: Path) -> None:
             version,
         ),
         (
-            "format", None, f"{data} holds a log but no `format` file",
+            "format", None, f"{data} contains a write-ahead log but no `format` file",
             "restore the file from a backup; this directory may be a partial copy",
         ),
         (
-            "node.json", None, f"{data} holds a log but no `node.json`",
-            "restore the file from a backup; a node must not lose its identity",
+            "node.json", None, f"{data} contains a write-ahead log but no `node.json`",
+            "that file holds the node's identity; restore it from a backup",
         ),
         (
             "node.json", "{", f"{data}/node.json is damaged: ",
-            "restore it from a backup; its incarnation must not go back",
+            "restore it from a backup; don't use an older `incarnation` than the node last had",
         ),
         (
             "node.json", '{"id": 7, "incarnation": 1}',
             f"{data}/node.json is damaged: id or incarnation has the wrong type",
-            "restore it from a backup; its incarnation must not go back",
+            "restore it from a backup; don't use an older `incarnation` than the node last had",
         ),
     ):  # fmt: skip
         before = changed(data, name, content)
@@ -359,8 +359,12 @@ def test_the_environment(tmp_path: Path, name: str, value: str, cause: str) -> N
 @pytest.mark.parametrize(
     ("args", "cause", "remedy"),
     [
-        (["--label", "zone"], "--label 'zone' is not K=V", "for example --label zone=a"),
-        (["--label", "=a"], "--label '=a' is not K=V", "for example --label zone=a"),
+        (
+            ["--label", "zone"],
+            "--label 'zone' must have the form K=V",
+            "for example --label zone=a",
+        ),
+        (["--label", "=a"], "--label '=a' must have the form K=V", "for example --label zone=a"),
         (["--http", ""], "http.bind '' is not HOST:PORT", "for example --http 127.0.0.1:8080"),
         (
             ["--data", ""],

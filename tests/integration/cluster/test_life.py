@@ -36,7 +36,7 @@ def write(node: NodeProcess, size: int) -> None:
 
 def arrived(node: NodeProcess) -> bool:
     """Say whether a node has begun to go on from a snapshot."""
-    return "goes on from a snapshot" in node.log()
+    return "continuing from a snapshot" in node.log()
 
 
 def submitted(node: NodeProcess) -> Any:

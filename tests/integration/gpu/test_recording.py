@@ -23,7 +23,7 @@ def test_the_saved_answers_are_replayed(tmp_path, monkeypatch) -> None:
             {"uuid": "GPU-1", "name": "NVIDIA H200", "mig": 1, "mig0": instance},
         )
         ran = CliRunner().invoke(doctor, ["--save-gpu", str(file)], env=machine.environment)
-        assert (ran.exit_code, f"saved the driver's answers to {file}" in ran.output) == (0, True)
+        assert (ran.exit_code, f"saved the driver's responses to {file}" in ran.output) == (0, True)
         machine.set(driver="")
         first, second = replay(machine, file.read_text())
     assert first == second

@@ -173,7 +173,7 @@ def test_what_is_wrong_is_refused(topic: Topic, node: NodeProcess) -> None:
         ("PUT", "/members/a!", {}, "400.*id of a member"),
         ("PUT", "/members/b", {"timeout_ms": 5}, "400.*timeout_ms"),
         ("POST", "/members/b/heartbeat", {"generation": 1}, "404.*no member"),
-        ("POST", "/members/a/heartbeat", {"generation": 9}, "409.*not one of its own"),
+        ("POST", "/members/a/heartbeat", {"generation": 9}, "409.*is not valid for the member"),
         ("POST", "/members/a/commit", beyond, "400.*ends at offset 0"),
     ]:
         with pytest.raises(Refused, match=says):

@@ -75,7 +75,7 @@ def test_cancel_new(node: NodeProcess) -> None:
     held = [hold(node, concurrency=concurrency) for _ in range(2)]
     job = node.ended(node.submit(cmd="true", concurrency=concurrency))
     assert (job["state"], job["reason"]) == ("cancelled", "concurrency")
-    assert job["detail"] == f"key {concurrency[0]['key']} is in use"
+    assert job["detail"] == f"the concurrency key {concurrency[0]['key']} is at its limit"
     release(node, *held)
     assert node.ended(node.submit(cmd="true", concurrency=concurrency))["state"] == "succeeded"
 

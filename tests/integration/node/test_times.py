@@ -97,12 +97,12 @@ def test_no_slot_in_time(node: NodeProcess) -> None:
     expired = node.submit(cmd="true", placement=nowhere, expires_ms=100, retry=retry)
     job = node.ended(late)
     assert (job["state"], job["reason"], job["detail"]) == (
-        "failed", "schedule_timeout", "no node was free in time",
+        "failed", "schedule_timeout", "no node had free capacity within its schedule_timeout",
     )  # fmt: skip
     assert job["attempt"] == 0
     job = node.ended(expired)
     assert (job["state"], job["reason"]) == ("expired", "expired")
-    assert job["detail"] == "not started in time"
+    assert job["detail"] == "it expired before it could start"
     events = node.call("GET", f"/jobs/{expired}/events")["items"]
     assert events[-1]["type"] == "jobd:job:expired"
 

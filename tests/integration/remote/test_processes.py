@@ -187,7 +187,7 @@ def test_who_may_not_connect_is_told_why(node: NodeProcess, address: str) -> Non
     for wrong in (address.removeprefix("tcp://"), host, f"{host}:", f"{host}:99999", "tcp://*:1"):
         with pytest.raises(InvalidInput, match="not the address of a node"):
             actors.connect(wrong)
-    with pytest.raises(actors.ActorUnavailable, match="no node answers"):
+    with pytest.raises(actors.ActorUnavailable, match="no node responded"):
         actors.connect("tcp://127.0.0.1:9", token="", timeout=0.3)
     actors.connect(address, token=node.token)
     with pytest.raises(actors.Conflict):

@@ -508,7 +508,7 @@ def test_a_node_that_comes_back_is_found_again() -> None:
 
 def test_a_taken_port_is_a_clear_error() -> None:
     async def scenario(cluster: Cluster) -> None:
-        with pytest.raises(ConfigError, match="is taken by another process"):
+        with pytest.raises(ConfigError, match="is in use by another process"):
             cluster.bind(cluster.link.endpoint)
 
     run(scenario)

@@ -247,7 +247,7 @@ def test_a_copied_data_directory_is_refused() -> None:
         own = nodes.node("a", 1)
         own.mesh.connect("", a.address)
         await until(
-            lambda: any("two nodes have the ID a" in str(each.error) for each in a.refusals)
+            lambda: any("two nodes have the id a" in str(each.error) for each in a.refusals)
         )
 
     run(scenario)

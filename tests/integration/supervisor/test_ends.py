@@ -239,7 +239,7 @@ def _spawn_errors(tmp_path: Path) -> list[tuple[Launch, str, str]]:
         (Launch(argv=("/bin/true", "a\0b")), "null", "shell"),
         (Launch(argv=(str(script),), nofile=64), "Exec format error", "#!"),
         (Launch(argv=("no-such-program",), nofile=64), "not found in PATH", "full path"),
-        (Launch(argv=("/bin/true",), nofile=10**9), "`nofile` can't be set", "ask for less"),
+        (Launch(argv=("/bin/true",), nofile=10**9), "`nofile` can't be set", "lower it"),
     ]
 
 

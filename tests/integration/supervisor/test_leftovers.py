@@ -182,7 +182,9 @@ def test_files_that_go_with_the_job_are_named(tmp_path: Path) -> None:
         end = await node.run(shell("touch shop.sql .cache 'a\nb'; mkdir __pycache__"))
         assert (end.code, end.detail) == (0, "")
         (line,) = notes(tmp_path).splitlines()
-        assert "are deleted with it: 'a\\nb', shop.sql; to keep them, use `artifacts`" in line
+        assert (
+            "is deleted with these files: 'a\\nb', shop.sql; to keep them, use `artifacts`" in line
+        )
         await node.run(shell("touch shop.sql", cwd=str(tmp_path)), "k")
         await node.run(shell("touch .cache"), "c")
         assert notes(tmp_path, "k") + notes(tmp_path, "c") == ""

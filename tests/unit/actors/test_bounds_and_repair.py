@@ -48,7 +48,7 @@ def test_keys_of_the_store_are_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
         ask(sim, gateway.kv.put("n", name, b"1"))
     refused = ask(sim, gateway.kv.put("n", "c", b"1"))
     assert isinstance(refused, Busy)
-    assert "2 keys already" in refused.message
+    assert "the limit of 2 keys" in refused.message
     ask(sim, gateway.kv.delete("n", "a"))
     assert isinstance(ask(sim, gateway.kv.put("n", "c", b"1")), int)
 

@@ -161,7 +161,7 @@ def test_retention_drops_the_oldest_and_says_so(
     oldest = many_segments.verify(None)
     assert (oldest.problem, oldest.first) == ("", int(newest.subject) + 1)
     files(many_segments)[0].unlink()
-    assert "retention did not drop them" in problem(many_segments)
+    assert "were not deleted by retention" in problem(many_segments)
 
 
 def test_retention_by_age(many_segments: AuditSegments) -> None:

@@ -21,7 +21,7 @@ def test_the_leap_stays_below_what_json_holds() -> None:
     assert leaped(7) == 7 + LEAP
     highest = CEILING - 2 * LEAP
     assert leaped(highest) + LEAP <= CEILING, "a cluster's life of revisions is left"
-    with pytest.raises(ConflictError, match="can't leap"):
+    with pytest.raises(ConflictError, match="too close to the maximum"):
         leaped(highest + 1)
 
 

@@ -300,7 +300,7 @@ async def test_a_damaged_chunk_is_never_used_and_is_fetched_again(make, tmp_path
         damage(b, third)
         with pytest.raises(Corrupt):
             a.files.store.read(third)
-        with pytest.raises(Corrupt, match="no node has a sound copy"):
+        with pytest.raises(Corrupt, match="no node has an intact copy"):
             await unpacked(a, packed, tmp_path / "again")
         assert 0 < await a.upload(packed) < MIB + 100
 

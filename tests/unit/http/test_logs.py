@@ -53,7 +53,8 @@ def test_what_is_not_there_is_named(served: Facade) -> None:
     job_id, many = submit(served), submit(served, tasks=3)
     served.do(served.node.run, job_id)
     for path, said in {
-        f"{job_id}/logs?attempt=2": f"task 0 of job {job_id} has no attempt 2; it has started 1",
+        f"{job_id}/logs?attempt=2": f"task 0 of job {job_id} has no attempt 2; the number of "
+        "attempts so far is 1",
         f"{job_id}/logs?task=9": f"job {job_id} has no task 9: it has 1, numbered from 0",
         f"{job_id}/logs/stream?task=9": f"job {job_id} has no task 9: it has 1, numbered from 0",
         f"{many}/logs?task=3": f"job {many} has no task 3: it has 3, numbered from 0",

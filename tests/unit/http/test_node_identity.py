@@ -37,9 +37,9 @@ def test_an_error_names_the_node(served, method, path, body, problem):
 def test_only_bare_ids_of_known_nodes_get_a_name(served):
     node = served.node
     add_worker(node)
-    text = f"job {JOB} is at node {NODE}: no link to {NODE} at jobd://{NODE}/api"
+    text = f"job {JOB} is on node {NODE}: no link to {NODE} at jobd://{NODE}/api"
     named = with_node_names(node.state, text)
-    assert named == f"job {JOB} is at node attic ({NODE}): no link to attic at jobd://{NODE}/api"
+    assert named == f"job {JOB} is on node attic ({NODE}): no link to attic at jobd://{NODE}/api"
     assert with_node_names(node.state, named) == named  # another node may pass the error on
 
 

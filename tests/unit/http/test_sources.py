@@ -97,7 +97,7 @@ def test_the_history_keeps_no_environment_values_in_a_text(served: Facade) -> No
     served.node.past.jobs[job_id] = ended
     served.do(served.node.commit, Txn((), ((key, None),)))
     text = source(served, f"/jobs/{job_id}")
-    assert "fill them in" in text
+    assert "Fill them in" in text
     assert send(served, "POST", "/jobs", text).status == 422
 
 

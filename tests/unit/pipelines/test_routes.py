@@ -304,7 +304,10 @@ def test_a_map_over_what_is_no_list_says_what_it_is(served: Facade) -> None:
     end(served, run_id, "list", output='{"n": 3}')
     run = served.api("GET", f"/runs/{run_id}").json
     (step,) = [each for each in run["graph"] if each["name"] == "each"]
-    assert (step["state"], step["detail"]) == ("failed", "map.over is a mapping here, not a list")
+    assert (step["state"], step["detail"]) == (
+        "failed",
+        "map.over must be a list, but its value is a mapping",
+    )
 
 
 def evicted(served: Facade, run_id: str) -> None:
@@ -386,7 +389,7 @@ def test_a_run_is_refused_within_its_own_pipeline(served: Facade) -> None:
     served.do(advance, served, second)
     (step,) = served.api("GET", f"/runs/{second}").json["graph"]
     assert (step["state"], step["reason"]) == ("failed", "loop")
-    assert step["detail"] == "a would run within itself"
+    assert step["detail"] == "the pipeline a can't be a step of its own run"
 
 
 def test_an_input_that_there_is_not_is_told_with_what_may_be_meant(served: Facade) -> None:

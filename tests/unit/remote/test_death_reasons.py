@@ -56,4 +56,4 @@ def test_an_actor_whose_process_has_ended_has_a_reason():
 
 
 def test_a_death_that_is_no_longer_remembered_has_a_reason():
-    assert "too long ago" in Graveyard().death_of("jobd://p-1/actor/1").reason
+    assert "so long ago" in Graveyard().death_of("jobd://p-1/actor/1").reason

@@ -125,7 +125,7 @@ def test_what_runs() -> None:
     assert job(cmd="a", args=["-b", "", "c\nd"]).argv == ("a", "-b", "", "c\nd")
     assert job(cmd=None, shell="one | line").argv == ("/bin/sh", "-c", "one | line")
     assert problems(cmd=None) == ["$.cmd cmd or shell is missing"]
-    assert problems(shell="x") == ["$.shell cmd and shell stand together; give one of them"]
+    assert problems(shell="x") == ["$.shell cmd and shell can't be combined; use only one of them"]
     assert problems(cmd=None, shell="x", args=["y"]) == [
         "$.args args can only be used with cmd; put the arguments in the shell command"
     ]
@@ -226,7 +226,7 @@ def test_normal_form(given: dict[str, Any], field: str, expected: Any) -> None:
 @pytest.mark.parametrize(
     ("given", "expected"),
     [
-        ({"name": "Nope"}, "$.name expected a name of a-z, 0-9, `.`, `_`, `-`, at most 63"),
+        ({"name": "Nope"}, "$.name expected a name of up to 63 characters from a-z, 0-9"),
         ({"name": "../etc"}, "$.name expected a name"),
         (
             {"name": "a\0"},
@@ -317,8 +317,8 @@ def test_normal_form(given: dict[str, Any], field: str, expected: Any) -> None:
         ({"tasks": 0}, "$.tasks expected a whole number from 1 to 10000"),
         ({"tasks": TASKS + 1}, "$.tasks expected a whole number from 1 to 10000"),
         ({"tasks": 2, "min_success": 3}, "$.min_success exceeds the number of tasks (2)"),
-        ({"min_success": "101%"}, "$.min_success expected a share such as 80%"),
-        ({"min_success": 0.5}, "$.min_success expected a count or a share"),
+        ({"min_success": "101%"}, "$.min_success expected a percentage such as 80%"),
+        ({"min_success": 0.5}, "$.min_success expected a count or a percentage"),
         ({"node_lost": {"wait": "1m"}}, "$.node_lost.then then is missing"),
         ({"node_lost": "ask"}, "$.node_lost expected requeue or fail"),
         ({"input": {"a": float("nan")}}, "$.input.a expected JSON, got NaN"),

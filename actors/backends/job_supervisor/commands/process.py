@@ -225,7 +225,7 @@ class Process:
         said = failure if reason == "exit" else Failure(detail)
         if left := _named(self._left_files()):
             self.attempt.log_note(
-                "files in the job's own directory are deleted with it:"
+                "the job's temporary working directory is deleted with these files:"
                 f" {left}; to keep them, use `artifacts` or --get"
             )
         if self.group is not None:

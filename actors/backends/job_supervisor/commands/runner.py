@@ -184,7 +184,7 @@ class Commands:
             group.limit(memory_bytes=launch.memory_bytes, cpu_milli=launch.cpu_milli)
         except OSError as error:
             raise SpawnError(
-                f"the job's cgroup can't be set up ({error.strerror}); ask for other `resources`"
+                f"the job's cgroup can't be set up ({error.strerror}); change or remove `resources`"
             ) from error
         return group
 

@@ -269,7 +269,7 @@ def explain(step: str, error: Exception, plan: Plan) -> str:
     if step == "cgroup":
         return f"the job's cgroup can't be joined ({cause}); leave `resources` out"
     if step != "exec":
-        return f"the limit `{step}` can't be set ({cause}); ask for less or leave it out"
+        return f"the limit `{step}` can't be set ({cause}); lower it, or remove it from `limits`"
     remedies = {
         errno.ENOENT: _WORDS
         if " " in program

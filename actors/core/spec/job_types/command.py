@@ -19,7 +19,7 @@ from actors.model.spec import Checkpoint, JobSpec
 _DIRECTORY: Final = text(r"/.*", "an absolute path (a node can't resolve a relative one)")
 _FORM: Final = {
     "cmd": Field("cmd", LINE, "the program"),
-    "args": Field("args", list_of(LINES), "its arguments", "[]"),
+    "args": Field("args", list_of(LINES), "the program's arguments", "[]"),
     "shell": Field(
         "shell",
         SHELL_LINE,
@@ -50,7 +50,7 @@ class _Keys(msgspec.Struct, frozen=True):
 
 def _normalize(written: Values, values: Values, problems: Problems) -> None:
     if written.get("shell") is not None and written.get("cmd") is not None:
-        problems.add(("shell",), "cmd and shell stand together; give one of them")
+        problems.add(("shell",), "cmd and shell can't be combined; use only one of them")
     if written.get("shell") is not None and written.get("args") is not None:
         problems.add(
             ("args",), "args can only be used with cmd; put the arguments in the shell command"

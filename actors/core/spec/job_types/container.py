@@ -36,7 +36,7 @@ ABSOLUTE: Final = text(r"/(?!(.*/)?\.\.(/|$)).*", "an absolute path without `..`
 _VOLUME: Final = {
     "source": Field("source", LINE, "a path on the node, absolute or from `~`, or a volume's name"),
     "target": Field("target", ABSOLUTE, "path in the container"),
-    "read_only": Field("read_only", BOOLEAN, "no writes", "false"),
+    "read_only": Field("read_only", BOOLEAN, "whether the container may only read it", "false"),
     "selinux": Field(
         "selinux",
         choice("shared", "private"),
@@ -111,7 +111,11 @@ _FORM: Final = {
     "checkpoint": Field(
         "checkpoint",
         record(
-            {"path": Field("path", ABSOLUTE, "where it is in the container", "/checkpoint")}
+            {
+                "path": Field(
+                    "path", ABSOLUTE, "the directory's path in the container", "/checkpoint"
+                )
+            }
             | CHECKPOINT,
             Checkpoint,
         ),
