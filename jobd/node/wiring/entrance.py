@@ -234,12 +234,27 @@ class Entrance:
                 text.secret if text is not None else "",
             )
             cluster = await self._let_in(ask, hosts, invite)
-        for (
-            host,
-            key,
-        ) in hosts.items():  # it is let in: it comes as itself, for its token is used up
-            self._dial("", host, key)
-        await self._fetch(cluster)
+        for host, key in hosts.items():
+            self._dial("", host, key)  # with its own key, because its token is used up
+        if invite is None:
+            await self._fetch(cluster)
+            return
+        watch = asyncio.create_task(self._fail_without_links(invite))
+        try:
+            await self._fetch(cluster)
+        finally:
+            watch.cancel()
+
+    async def _fail_without_links(self, invite: NodeInvite) -> None:
+        """Give up joining once the node has had no link to the cluster for too long."""
+        error, linked_s = None, self._loop.time()
+        while error is None:
+            await asyncio.sleep(_PAUSE_S)
+            if self._mesh.linked():
+                linked_s = self._loop.time()
+            else:
+                error = why_give_up(invite, self._mesh.rows(), self._loop.time() - linked_s)
+        self._fail(error)
 
     def _dial(self, node: str, address: str, key: bytes, ticket: Curve | None = None) -> None:
         """Dial a node, and let it in if it dials: there is no state yet that says who it is."""

@@ -111,12 +111,16 @@ def test_own_certificate_is_served_and_tokens_are_always_needed(nodes, jobctl, t
     assert jobctl("run", "--node", "pc", "--", "echo", "joined")[:2] == (0, "joined\n")
 
 
-def test_a_node_gives_up_on_a_closed_port(tmp_path, monkeypatch):
+@pytest.mark.parametrize("was_admitted", [False, True])
+def test_a_node_gives_up_on_a_closed_port(tmp_path, monkeypatch, was_admitted):
     async def join():
         directory = NodeDirectory.open(tmp_path / "data", new_id=new_node_id())
+        if was_admitted:  # and the cluster went away before it had sent its state
+            directory.belong(new_node_id())
         entrance = Entrance(Config(), directory, "tcp://127.0.0.1:*", None)
         try:
-            await entrance.accept(NodeInvite("x", bytes(32), 0, ((address, b""),)))
+            async with asyncio.timeout(20):
+                await entrance.accept(NodeInvite("x", bytes(32), 0, ((address, b""),)))
         finally:
             await entrance.close()
             directory.close()
