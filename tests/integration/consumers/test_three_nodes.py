@@ -25,7 +25,7 @@ def test_a_group_goes_on_without_the_owner_and_its_job(tmp_path: Path) -> None:
         consume(owner, "orders", {"batch_size": 4}, shell=shell, retry={"max_attempts": 1})
         until(lambda: ledger.exists() and ledger.read_text().count("\n") == 4)
         owner.call("POST", f"/nodes/{ids[other.name]}/uncordon")
-        owner.end()
+        owner.lose_power()
         hang.unlink()
         until(lambda: len(jobs(other, "orders", "succeeded")) == 3)
         assert [job["attempt"] for job in jobs(other, "orders")] == [2, 1, 1]
