@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from actors.errors import ConfigError
+from jobd.user_folders import config_folder
 
 LOCAL: Final = "local"
 
@@ -35,12 +36,6 @@ class Context(NamedTuple):
     ca: str = ""
     addresses: tuple[str, ...] = ()
     key: str = ""
-
-
-def config_folder(env: Mapping[str, str]) -> Path:
-    """Return this user's folder for JobD's settings, where XDG puts it."""
-    home = env.get("XDG_CONFIG_HOME") or Path(env.get("HOME") or "~").expanduser() / ".config"
-    return Path(home) / "jobd"
 
 
 def config_path(env: Mapping[str, str]) -> Path:

@@ -18,8 +18,9 @@ from typing import Final
 from actors.errors import ConfigError, InvalidInput
 from actors.runtime.transport.curve import Curve, key_of_text, public_of
 from actors.runtime.transport.key_file import read_key_file
-from jobd.contexts import config_folder, logins_of
+from jobd.contexts import logins_of
 from jobd.discovery import local_nodes, node_in
+from jobd.user_folders import config_folder
 
 _LOCAL: Final = Path("keys") / "local.curve"
 

@@ -16,6 +16,7 @@ from typing import Final
 import msgspec
 
 from actors.folders.packing import Found
+from jobd.user_folders import cache_folder
 
 _SOURCES: Final = 64  # the cache files that are kept; the least recently used go first
 # A file may change again without getting a new time if its file system has a coarse clock.
@@ -29,8 +30,8 @@ class DigestFile:
     """The digests of the files of one source, by path."""
 
     def __init__(self, source: Path) -> None:
-        home = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")  # noqa: PTH111
-        self._file = Path(home, "jobd", "digests", hashlib.sha256(bytes(source)).hexdigest()[:32])
+        name = hashlib.sha256(bytes(source)).hexdigest()[:32]
+        self._file = cache_folder(os.environ) / "digests" / name
         self._known: _Known = {}
         self._current: _Known = {}
         self._settled_ns = time.time_ns() - _SETTLED_NS

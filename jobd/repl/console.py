@@ -18,7 +18,6 @@ import os
 import select
 import sys
 import types
-from pathlib import Path
 from typing import Any, Final
 
 from actors.errors import JobdError
@@ -26,6 +25,7 @@ from jobd import __version__
 from jobd.cli.base.shown import shown
 from jobd.client import AsyncClient, Client
 from jobd.repl.namespace import display, namespace
+from jobd.user_folders import state_folder
 
 _PROGRAM: Final = "<stdin>"
 _END_OF_INPUT: Final = "Ctrl-Z and Enter" if sys.platform == "win32" else "Ctrl-D"
@@ -129,8 +129,7 @@ def _prepare_terminal(names: dict[str, Any]) -> None:
     readline.set_completer_delims(DELIMITERS)
     is_libedit = "libedit" in (readline.__doc__ or "")  # as on macOS
     readline.parse_and_bind("bind ^I rl_complete" if is_libedit else "tab: complete")
-    state = os.environ.get("XDG_STATE_HOME") or Path.home() / ".local" / "state"
-    history = Path(state) / "jobd" / "repl_history"
+    history = state_folder(os.environ) / "repl_history"
     try:
         history.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
         history.touch(mode=0o600)

@@ -12,6 +12,7 @@ from msgspec.structs import replace
 from actors.errors import ConfigError
 from jobd import config as configuration
 from jobd.config import Config, NodeSection
+from jobd.user_folders import config_folder, state_folder
 
 UNIT: Final = "jobd.service"
 SYSTEM_USER: Final = "jobd"
@@ -58,12 +59,10 @@ def own_layout(environment: Mapping[str, str]) -> Layout:
 
 def user_layout(environment: Mapping[str, str]) -> Layout:
     """Return the layout of a user's service, by the XDG Base Directory Specification."""
-    home = Path(environment.get("HOME") or Path.home())
-    config = Path(environment.get("XDG_CONFIG_HOME") or home / ".config")
-    state = Path(environment.get("XDG_STATE_HOME") or home / ".local" / "state")
+    config = config_folder(environment)
     return Layout(
         is_system=False,
-        config=config / "jobd" / "node.yaml",
-        default_data=state / "jobd",
-        unit=config / "systemd" / "user" / UNIT,
+        config=config / "node.yaml",
+        default_data=state_folder(environment),
+        unit=config.parent / "systemd" / "user" / UNIT,
     )

@@ -18,6 +18,7 @@ from typing import Final
 from actors.errors import Unavailable
 from jobd.ui import STATIC, WEB
 from jobd.ui.npm import Npm
+from jobd.user_folders import cache_folder
 
 _SOURCES: Final = ("*.json", "*.mjs", ".npmrc", "src/**/*")  # as in pyproject.toml
 _STAMP: Final = "sources.sha256"
@@ -46,7 +47,7 @@ def export(web: Path = WEB, static: Path = STATIC) -> None:
     digest = _digest(web, sources)
     if _is_export_of(digest, static):
         return
-    cached = _cache() / digest
+    cached = cache_folder(os.environ) / "ui" / digest
     try:
         if _is_export_of(digest, cached):
             _replace(static, cached)
@@ -107,11 +108,6 @@ def _is_export_of(digest: str, directory: Path) -> bool:
         return (directory / _STAMP).read_bytes() == digest.encode()
     except OSError:
         return False
-
-
-def _cache() -> Path:
-    home = os.path.expanduser("~/.cache")  # noqa: PTH111 - Path's raises for a user without a home
-    return Path(os.environ.get("XDG_CACHE_HOME") or home, "jobd", "ui")
 
 
 def _keep(cached: Path, built: Path) -> None:
