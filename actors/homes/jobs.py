@@ -33,7 +33,7 @@ class JobHome(EvictingHome):
     kinds: ClassVar = ("job/", "task/", "attempt/", "idempotency/", "closed/")
     follows: ClassVar = (
         *("job", "task", "attempt", "idempotency", "closed"),
-        *("permit", "run", "broadcast", "session", "node"),
+        *("permit", "run", "broadcast", "session", "node", "pool"),
     )
 
     def __init__(self, view: View, peers: Peers) -> None:
@@ -68,7 +68,7 @@ class JobHome(EvictingHome):
         """Update what is derived from a changed key."""
         if change.key.startswith("permit/"):
             self._permit_changed(change.key.split("/")[1])
-        elif change.key.startswith(("session/", "node/")):
+        elif change.key.startswith(("session/", "node/", "pool/")):
             self._node_changed(keys.last(change.key))
         elif change.deleted and change.key.startswith(("run/", "broadcast/")):
             self._retention.release(change.key)
@@ -105,11 +105,14 @@ class JobHome(EvictingHome):
                 self.update(attempt)
 
     def _node_changed(self, node: str) -> None:
-        """Update the node's attempts, and those of lost nodes, whose jobs it may be able to run."""
+        """Update the node's attempts, and those of lost nodes, whose jobs it may be able to run.
+
+        Any node may be the one to adopt the attempts in a pool, so these are updated too.
+        """
         sessions = self.view.scan(keys.SESSIONS)
         nodes = {node, *(keys.last(key) for key, entry in sessions if entry.noun.state != "up")}
         for attempt, entry in self.view.scan(keys.ATTEMPTS):
-            if entry.noun.node in nodes:
+            if entry.noun.node in nodes or entry.noun.pool:
                 self.update(attempt)
 
     def _count(self, job_id: str, state: str | None) -> None:

@@ -31,6 +31,7 @@ from actors.model.login import Login
 from actors.model.module import Module
 from actors.model.node import NodeRecord
 from actors.model.pipeline import Definition, Pipeline
+from actors.model.pool import PoolLease
 from actors.model.receipt import Receipt
 from actors.model.registration import Registration
 from actors.model.run import Run, RunSlot, Step
@@ -79,7 +80,7 @@ def _schema_of_spec(spec: JobSpec) -> int:
 
 # Which schema a noun needs that has fields of a later one than the first, by its type.
 _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
-    Attempt: lambda attempt: 3 if attempt.gpus else 1,
+    Attempt: lambda attempt: 5 if attempt.pool else 3 if attempt.gpus else 1,
     Authority: lambda _: 5,
     Broadcast: lambda _: 3,
     Content: lambda _: 2,
@@ -98,6 +99,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Receipt: lambda _: 3,
     Registration: lambda _: 3,
     Pipeline: lambda pipeline: 3 if pipeline.source else 1,
+    PoolLease: lambda _: 5,
     Run: lambda run: 2 if run.inputs_digest or run.outputs_digest else 1,
     Topic: lambda _: 4,
     TriggerRecord: lambda trigger: 4 if trigger.stream else 1,
@@ -133,6 +135,7 @@ NOUNS: Final[dict[str, Any]] = {
     "payload": bytes,
     "permit": Permit,
     "pipeline": Pipeline,
+    "pool": PoolLease,
     "receipt": Receipt,
     "reference": bool,
     "registration": Registration,

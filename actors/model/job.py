@@ -75,7 +75,10 @@ class Job(Progress, frozen=True, array_like=True, kw_only=True):
 
 
 class Attempt(msgspec.Struct, frozen=True, array_like=True, gc=False):
-    """attempt/<job>/<task>/<n>: written once; its revision is the fence."""
+    """attempt/<job>/<task>/<n>: written once; its revision is the fence.
+
+    `node` has claimed it. In a `pool`, it belongs to whichever node holds that pool now.
+    """
 
     node: str
     slot: int
@@ -83,6 +86,7 @@ class Attempt(msgspec.Struct, frozen=True, array_like=True, gc=False):
     started_ms: int  # when it was claimed
     permits: tuple[str, ...] = ()
     gpus: tuple[GpuGrant, ...] = ()  # what it holds of the cards of its node
+    pool: str = ""
 
 
 class Permit(msgspec.Struct, frozen=True, array_like=True):

@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from actors.model.module import Module
     from actors.model.node import NodeRecord
     from actors.model.pipeline import Definition, Pipeline
+    from actors.model.pool import PoolLease
     from actors.model.receipt import Receipt
     from actors.model.registration import Registration
     from actors.model.run import Run, RunSlot, Step
@@ -80,6 +81,7 @@ JOBS: Final[Key[Job]] = "job/"
 JOIN_TOKENS: Final[Key[JoinToken]] = "jointoken/"
 NODES: Final[Key[NodeRecord]] = "node/"
 PIPELINES: Final[Key[Pipeline]] = "pipeline/"
+POOLS: Final[Key[PoolLease]] = "pool/"
 REGISTRATIONS: Final[Key[Registration]] = "registration/"
 RESULTS: Final[Key[JobResult]] = "result/"
 RUNS: Final[Key[Run]] = "run/"
@@ -280,6 +282,11 @@ def session(node_id: str) -> Key[Session]:
 def node(node_id: str) -> Key[NodeRecord]:
     """What a node says of itself that must survive (name, labels, cordon)."""
     return f"node/{node_id}"
+
+
+def pool(name: str) -> Key[PoolLease]:
+    """The lease of a pool; its revision is the holder's epoch."""
+    return f"pool/{name}"
 
 
 def idempotency(owner: str, key_hash: str) -> Key[IdempotencyKey]:

@@ -18,6 +18,7 @@ class NodeProfile(msgspec.Struct, frozen=True, array_like=True):
     own_slots: dict[str, int] = {}  # of the executors that don't share the node's slots
     cards: tuple[Card, ...] = ()
     wait_ms: int = 0  # `node.wait_when_away`
+    pools: dict[str, str] = {}  # the place of each pool in its configuration, held or not
 
 
 class NodeRecord(msgspec.Struct, frozen=True, array_like=True):

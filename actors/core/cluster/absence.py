@@ -5,17 +5,21 @@ A1  An attempt waits for its lost node for the node's `wait_ms` if the job could
     is up. Giving the attempt up would only throw its progress away.
 A2  A1 applies only to jobs with the default `node_lost`. It never shortens a wait.
 A3  A drain in mode `requeue` ends the wait. So does a restore, which deletes the nodes' records.
+A4  An attempt in a pool is not given up while another node is about to adopt it. Nor is it requeued
+    while no node could start it again: it is still running, and the holder may return.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
+from actors.core.cluster.pool_lease import lease_of, standbys, will_be_taken
 from actors.core.gpu.admission import card_rooms
 from actors.core.placement import NodeCapacity, NodeRoom, Offer, Reason, Slots, feasible
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.gpu import Card
+from actors.model.job import Attempt
 from actors.model.node import NodeProfile
 from actors.model.spec import JobSpec, NodeLost
 
@@ -26,6 +30,7 @@ def profile_of(
     cards: Iterable[Card],
     job_types: Iterable[str],
     wait_ms: int,
+    pools: Mapping[str, str] = {},
 ) -> NodeProfile:
     """Return a node's profile. It leaves out all measurements, so that it rarely changes."""
     return NodeProfile(
@@ -36,6 +41,7 @@ def profile_of(
         own_slots={name: offer.slots for name, offer in offers.items()},
         cards=tuple(map(_idle, cards)),
         wait_ms=wait_ms,
+        pools=dict(pools),
     )
 
 
@@ -95,3 +101,17 @@ def loss_wait_ms(view: View, node: str, spec: JobSpec) -> int:
         return own_ms
     up = (keys.last(key) for key, entry in view.scan(keys.SESSIONS) if entry.noun.state == "up")
     return own_ms if any(obstacles(view, other, spec) == [] for other in up) else away_ms
+
+
+def pool_wait_ms(view: View, attempt: Attempt, spec: JobSpec, *, is_stopping: bool) -> int | None:
+    """Return how long an attempt waits once its pool's holder is gone; None: without end (A4)."""
+    lease = lease_of(view, attempt).noun
+    if will_be_taken(view, attempt.pool, lease):
+        return None
+    if is_stopping:
+        return 0
+    holder = view.get(keys.node(lease.node))
+    may_return = holder is not None and holder.noun.drain != "requeue"
+    if not may_return or standbys(view, attempt.pool):
+        return spec.node_lost.wait_ms
+    return None if spec.node_lost.then == "requeue" else loss_wait_ms(view, lease.node, spec)

@@ -15,17 +15,22 @@ from actors.model.session import Session
 _BARE_ID: Final = re.compile(rf"(?<![\w/(]){ID_RE.pattern}\b")
 
 
+def name_of(view: View, node: str) -> str:
+    """Return a node's name, or its id if it has no known name."""
+    entry: Entry[NodeRecord | Session] | None
+    entry = view.get(keys.node(node)) or view.get(keys.session(node))
+    return (entry.noun.name if entry is not None else "") or node
+
+
 def with_node_names(view: View, text: str) -> str:
     """Return a text with each node's id replaced by its name. The first mention keeps the id."""
     mentioned: set[str] = set()
 
     def named(match: re.Match[str]) -> str:
         node = match[0]
-        entry: Entry[NodeRecord | Session] | None
-        entry = view.get(keys.node(node)) or view.get(keys.session(node))
-        if entry is None or not entry.noun.name:
-            return node
-        name = entry.noun.name if node in mentioned else f"{entry.noun.name} ({node})"
+        name = name_of(view, node)
+        if name != node and node not in mentioned:
+            name = f"{name} ({node})"
         mentioned.add(node)
         return name
 

@@ -16,6 +16,7 @@ from typing import Literal
 
 import msgspec
 
+from actors.core.cluster.pool_lease import node_of
 from actors.core.store.txn import Txn, absent, at
 from actors.core.store.view import View
 from actors.errors import NotFound
@@ -86,7 +87,7 @@ def drain_ends(view: View, node: str, now_ms: int) -> bool:
 
 def running_on(view: View, node: str) -> int:
     """Return how many attempts a node has in the store."""
-    return sum(1 for _, entry in view.scan(keys.ATTEMPTS) if entry.noun.node == node)
+    return sum(1 for _, entry in view.scan(keys.ATTEMPTS) if node_of(view, entry.noun) == node)
 
 
 def _change(view: View, node: str, now_ms: int, **changes: object) -> Txn | None:

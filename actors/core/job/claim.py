@@ -13,6 +13,7 @@ C6  A claim that takes the capacity of a finishing attempt checks that this atte
     two are written together, and the claim commits only if the finish commits first (I-k).
 C7  The transaction that creates a job may also claim it, unless other work may have to go first: a
     waiting job that could start, or a job created in the same transaction.
+C8  A claim for a pool checks `at(pool/<name>)`, so only the pool's holder starts attempts in it.
 """
 
 from __future__ import annotations
@@ -51,11 +52,14 @@ def claim(
     supervisor: str,
     gpus: tuple[GpuGrant, ...] = (),
     behind: Iterable[str] = (),
+    pool: str = "",
+    epoch: int = 0,
     now_ms: int,
 ) -> Txn | Wait:
     """Return the transaction that starts the next attempt, or why it has to wait.
 
     `behind` are the attempts whose room the claimant counts as free, as their finish is under way.
+    `epoch` is that under which the claimant holds the job's `pool`.
     """
     work = load(view, job_id, task_index)
     if work is None:
@@ -85,7 +89,9 @@ def claim(
     if work.spec.fanned_out:
         checks.append(at(keys.job(job_id), work.job_revision))
     checks += (absent(attempt), at(keys.session(node), session_revision))
-    held = Attempt(node, slot, supervisor, now_ms, tuple(taken), gpus)
+    if pool:
+        checks.append(at(keys.pool(pool), epoch))
+    held = Attempt(node, slot, supervisor, now_ms, tuple(taken), gpus, pool)
     ops = [put(work.key, record), put(attempt, held)]
     for permit, concurrency in zip(taken, work.spec.concurrency, strict=True):
         checks.append(absent(permit))

@@ -8,6 +8,8 @@ F3  `after_attempt` alone decides what follows a finish, retry or loss. Once a s
     nothing returns to `scheduled`, `waiting` or `pending` (I-f).
 F4  While a node's session is up, only that node ends its attempts (I-l). Any node can end a lost
     node's attempts. It checks `at(session/<node>, lost)`, so the node's return cancels the loss.
+F5  An attempt in a pool is its holder's. Its end checks `at(pool/<name>)`, so a takeover wins over
+    both the former holder's finish and the loss of that holder.
 """
 
 from __future__ import annotations
@@ -18,7 +20,9 @@ import msgspec
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.cluster.absence import loss_wait_ms
+from actors.core.cluster.absence import loss_wait_ms, pool_wait_ms
+from actors.core.cluster.node_names import name_of
+from actors.core.cluster.pool_lease import is_adopted, lease_of, node_of
 from actors.core.job import retry
 from actors.core.job.output import keep_output
 from actors.core.job.results import keep_result
@@ -27,7 +31,7 @@ from actors.core.job.work import Work, brief, load, part_of, put
 from actors.core.records.content import Change
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.txn import Check, Op, Txn, at
-from actors.core.store.view import View
+from actors.core.store.view import Entry, View
 from actors.model import keys
 from actors.model.event import EventDraft
 from actors.model.job import TERMINAL, Attempt, Job, Outcome, Output, Summary, Task
@@ -91,10 +95,13 @@ def lose(view: View, attempt_key: Key[Attempt], *, now_ms: int, rand: float) -> 
         return None
     attempt = view.get(attempt_key)
     assert attempt is not None, "what is due is in the view"
-    session_key = keys.session(attempt.noun.node)
+    node = node_of(view, attempt.noun)
+    session_key = keys.session(node)
     session = view.get(session_key)
-    assert session is not None, "what is due has a lost session"
-    ending = replace(LOST, detail=f"node {session.noun.name or attempt.noun.node} was lost")
+    if session is None:
+        ending = replace(LOST, detail=f"no node holds pool {attempt.noun.pool} any more")
+        return _end(view, attempt_key, ending, (), now_ms=now_ms, rand=rand)
+    ending = replace(LOST, detail=f"node {name_of(view, node)} was lost")
     lost_still = at(session_key, session.revision)
     return _end(view, attempt_key, ending, (lost_still,), now_ms=now_ms, rand=rand)
 
@@ -108,14 +115,21 @@ def loss_due_at(view: View, attempt_key: Key[Attempt]) -> int | None:
     attempt = view.get(attempt_key)
     if attempt is None:
         return None
-    session = view.get(keys.session(attempt.noun.node))
-    if session is None or session.noun.state == "up":
+    node = node_of(view, attempt.noun)
+    session = view.get(keys.session(node))
+    if session is not None and session.noun.state != "up":
+        since_ms = session.noun.since_ms
+    elif session is None and attempt.noun.pool:
+        since_ms = lease_of(view, attempt.noun).noun.since_ms  # nobody holds the pool
+    else:
         return None
     job_id, index, _ = keys.attempt_parts(attempt_key)
     work = load(view, job_id, index)
     assert work is not None, "an attempt has its job and spec (I-h)"
-    wait_ms = 0 if work.stopping else loss_wait_ms(view, attempt.noun.node, work.spec)
-    return session.noun.since_ms + wait_ms
+    if attempt.noun.pool:
+        wait_ms = pool_wait_ms(view, attempt.noun, work.spec, is_stopping=work.stopping)
+        return None if wait_ms is None else since_ms + wait_ms
+    return since_ms + (0 if work.stopping else loss_wait_ms(view, node, work.spec))
 
 
 def after_attempt(work: Work, summary: Summary, *, now_ms: int, rand: float) -> Job | Task:
@@ -175,7 +189,10 @@ def _end(
     assert work is not None, "an attempt has its job and spec (I-h)"
     assert work.record.state == "running" and work.record.n == n, "running is one attempt (I-h)"
     attempt = entry.noun
-    record = after_attempt(work, _summary(n, attempt, ending, now_ms), now_ms=now_ms, rand=rand)
+    summary = _summary(view, n, entry, ending, now_ms)
+    record = after_attempt(work, summary, now_ms=now_ms, rand=rand)
+    if attempt.pool:
+        extra = (*extra, at(keys.pool(attempt.pool), lease_of(view, attempt).revision))
     ops: list[Op] = [(attempt_key, None), *((permit, None) for permit in attempt.permits)]
     if JOB_TYPES[work.spec.type].calls_api:
         ops.append((keys.receipt(attempt_key), None))
@@ -184,7 +201,7 @@ def _end(
         ops.append(put(keys.output(job_id, index), ending.output))
         if part_of(work.job):
             held = keep_output(view, keys.output(job_id, index), ending.data)
-    kept = keep_result(view, work, attempt.node, ending.result, now_ms)
+    kept = keep_result(view, work, summary.node, ending.result, now_ms)
     is_quiet = work.spec.batch is not None and record.state == "succeeded"
     return Txn(
         checks=(
@@ -207,17 +224,27 @@ def _is_kept(output: Output | None, record: Job | Task) -> bool:
     return record.state == "failed" and output is not None and output.digest is not None
 
 
-def _summary(n: int, attempt: Attempt, ending: Ending, now_ms: int) -> Summary:
+def adoption_note(view: View, entry: Entry[Attempt]) -> str:
+    """Return the words by which an attempt's history shows a takeover, or ""."""
+    if not is_adopted(view, entry) or node_of(view, entry.noun) in ("", entry.noun.node):
+        return ""
+    return f"adopted from node {name_of(view, entry.noun.node)}"
+
+
+def _summary(view: View, n: int, entry: Entry[Attempt], ending: Ending, now_ms: int) -> Summary:
+    attempt, detail = entry.noun, ending.detail
+    if note := adoption_note(view, entry):
+        detail = f"{detail} ({note})" if detail else note
     return Summary(
         n=n,
         outcome=ending.outcome,
         reason=ending.reason,
-        node=attempt.node,
+        node=node_of(view, attempt) or attempt.node,
         started_ms=attempt.started_ms,
         ended_ms=now_ms,
         exit_code=ending.exit_code,
         signal=ending.signal,
-        detail=ending.detail,
+        detail=detail,
         cpu_ms=ending.cpu_ms,
         max_rss_bytes=ending.max_rss_bytes,
     )

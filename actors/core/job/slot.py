@@ -14,6 +14,11 @@ L4  The supervisor forgets an attempt only once its exit is recorded and the cha
 L5  When a drain requires it, a node kills its attempts just as it does for a stop.
 L6  An attempt whose GPU is lost or reclaimed ends as if its node were draining.
 L7  An isolated node starts nothing, and stops the attempts that have `on_isolation: stop`.
+L8  A node does nothing about an attempt in a pool that it no longer holds, until the attempt is
+    gone from the store. Above all, it doesn't acknowledge an exit that the new holder still needs.
+L9  An attempt in a pool outlives job supervisors. If this instance doesn't know one that another
+    may have handed over, it is told to adopt it, even before a kill, which has to reach the pool.
+L10 A drain doesn't stop the attempts of a pool that can be passed on.
 """
 
 from __future__ import annotations
@@ -23,6 +28,7 @@ from typing import Final, Literal
 import msgspec
 
 from actors.core.cluster.node_state import drain_ends
+from actors.core.cluster.pool_lease import heir, is_adopted, node_of
 from actors.core.job.finish import Ending
 from actors.core.job.work import load
 from actors.core.store.view import View
@@ -47,7 +53,9 @@ class HeldAttempt(msgspec.Struct, frozen=True):
 
 
 class SendStart(msgspec.Struct, frozen=True):
-    """Send `start`; it is idempotent by attempt."""
+    """Send `start`; it is idempotent by attempt. If it `adopts`, it starts nothing in the pool."""
+
+    adopts: bool = False
 
 
 class Leave(msgspec.Struct, frozen=True):
@@ -84,6 +92,7 @@ def slot_action(
     instance: str,
     *,
     now_ms: int,
+    node: str = "",
     is_cut_off: bool = False,
     gives_way: str = "",
 ) -> SlotAction:
@@ -91,17 +100,20 @@ def slot_action(
 
     `held` is the supervisor's word, None when it does not know the attempt: it includes the exit
     records that a dead instance left. `instance` is the supervisor that runs now. `gives_way` says
-    why it is to make room on its GPUs, if it is.
+    why it is to make room on its GPUs, if it is. Only attempts in a pool need this `node`'s id.
     """
     entry = view.get(attempt_key)
     if entry is None:
         if held is None:
             return Leave()
         return SendAck() if held.phase == "exited" else SendKill("superseded")
+    pool = entry.noun.pool
+    if pool and node_of(view, entry.noun) != node:
+        return Leave()
     if held is not None and held.ending is not None:
         return Finish(held.ending)
-    if held is None and entry.noun.supervisor != instance:
-        return ReportLost()
+    if held is None and (entry.noun.supervisor != instance or is_adopted(view, entry)):
+        return SendStart(adopts=True) if pool else ReportLost()
     job_id, index, _ = keys.attempt_parts(attempt_key)
     work = load(view, job_id, index)
     assert work is not None, "an attempt has its job and spec (I-h)"
@@ -110,8 +122,10 @@ def slot_action(
     if is_cut_off:
         stop = held is not None and work.spec.on_isolation == "stop"
         return SendKill(ISOLATED) if stop else Leave()
-    if drain_ends(view, entry.noun.node, now_ms):
+    if drain_ends(view, node or entry.noun.node, now_ms) and not (pool and heir(view, pool)):
         return SendKill(DRAINED)
     if gives_way:
         return SendKill(EVICTED + gives_way)
-    return SendStart() if held is None or held.phase == "left" else Leave()
+    if held is None or held.phase == "left":
+        return SendStart(adopts=is_adopted(view, entry))
+    return Leave()
