@@ -9,8 +9,10 @@ Invariants
 from __future__ import annotations
 
 from collections.abc import Collection
+from pathlib import Path
 
 from actors.backends.job_supervisor.log_chunks import LogChunks
+from actors.backends.job_supervisor.log_overlap import Overlap, overlaps_from
 from actors.core.security.redact import Redactor
 from actors.core.supervisor.log_record import PARTIAL, STDERR, STDOUT
 from actors.limits import LOG_ATTEMPT_BYTES, LOG_LINE_BYTES
@@ -32,12 +34,29 @@ class LogWriter:
         self._open_lines: dict[int, bytes] = {}  # what came behind the last newline, by stream
         self._redactors = {stream: Redactor(masked) for stream in (STDOUT, STDERR) if masked}
         self._masked = masked
+        self._overlaps: dict[int, Overlap] = {}
+
+    def expect_repetition(self, seq: int) -> None:
+        """Note that the output which the log has from a sequence number on will be fed again."""
+        self._overlaps = overlaps_from(Path(self.chunks.directory), seq)
+
+    def end_repetition(self) -> None:
+        """Take all further output as new."""
+        self._overlaps = {}
+
+    @property
+    def is_settled(self) -> bool:
+        """Whether the chunks have exactly what was fed, so that a new writer could continue."""
+        is_searching = any(redactor.is_searching for redactor in self._redactors.values())
+        return not (self._open_lines or is_searching or any(self._overlaps.values()))
 
     def feed(self, stream: int, data: bytes, now_ms: int) -> None:
         """Add output of a stream; whole lines are on disk when this returns."""
         self._feed(stream, self._redactors[stream].feed(data) if self._redactors else data, now_ms)
 
     def _feed(self, stream: int, data: bytes, now_ms: int) -> None:
+        if overlap := self._overlaps.get(stream):
+            data = overlap.new(data)
         if open_line := self._open_lines.pop(stream, b""):
             data = open_line + data
         if len(data) > self._line_bytes:

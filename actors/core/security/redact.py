@@ -49,6 +49,11 @@ class Redactor:
         """Whether there is something for `flush`."""
         return self._done < len(self._held)
 
+    @property
+    def is_searching(self) -> bool:
+        """Whether the stream so far ends with the beginning of a pattern."""
+        return bool(self._held)
+
     def finds(self, data: bytes) -> bool:
         """Return whether a pattern occurs in these bytes."""
         return any(pattern in data for pattern in self._patterns)

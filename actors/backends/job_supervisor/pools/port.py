@@ -1,0 +1,118 @@
+"""The port between the runner of pools and an engine, such as Ray or Kubernetes.
+
+The runner decides what is handed over, resumes logs and removes strays. An engine's `Pool` only
+carries out its requests, and reports to `Events` what the pool knows.
+
+Rules
+1. A pool keeps an attempt's whole log, result, output and artifacts until `forget`.
+2. Every request may be repeated. After each `connected`, the runner repeats `attach` and `kill` for
+   all unfinished attempts, so a `Pool` may drop requests while it has a problem.
+3. Every event may be repeated, and a log may be repeated from any earlier position.
+4. A pool that has seen a newer epoch does nothing for this holder, which reports `fenced`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection
+from typing import NamedTuple, Protocol
+
+from actors.core.supervisor.supervisor_protocol import Configure, ExitReason, Launch, PoolProblem
+
+
+class Handover(NamedTuple):
+    """An attempt to follow, and to start first if the pool doesn't know it yet.
+
+    Without `may_start`, the attempt may have run before. If the pool doesn't know such an attempt,
+    and can't prove that it never ran, the attempt ends as `lost`. Its launch may then be empty.
+    """
+
+    key: str
+    launch: Launch
+    directory: str  # in the spool; its file `output` receives $JOBD_OUTPUT
+    position: int  # the runner has the log up to here
+    may_start: bool
+    instance: str  # from the `connected` on which `may_start` is based
+
+
+class End(NamedTuple):
+    """How an attempt ended; the fields are those of an `ExitRecord`.
+
+    `reason` is `killed` only if a `kill` reached the attempt before it ended by itself. A pool that
+    keeps the reason of that kill returns it, because another supervisor may have sent it.
+    """
+
+    reason: ExitReason
+    detail: str = ""
+    code: int | None = None
+    signal: int | None = None
+    kill_reason: str = ""
+    cpu_ms: int = 0
+    max_rss_bytes: int = 0
+    obstacle: str = ""
+    image: str = ""
+    artifacts_error: str = ""
+
+
+class Events(Protocol):
+    """Receives a pool's reports, in order. Call it from any thread but the supervisor's own."""
+
+    def connected(self, version: str, instance: str = "") -> None:
+        """The pool can be used, for the first time or after a problem; older holders are fenced.
+
+        `instance` names the pool's memory, if attempts can only leave it through `forget`. An
+        attempt that was handed to the same instance, and is unknown there, has then never run.
+        """
+
+    def problem(self, problem: PoolProblem, detail: str) -> None:
+        """The pool can't be used until the next `connected`. `detail` has cause and remedy."""
+
+    def listed(self, keys: Collection[str]) -> None:
+        """The pool has something of these attempts, and the runner will `forget` the strays.
+
+        Report them before `connected`, so that a stray ends before its retry starts, and regularly.
+        """
+
+    def waiting(self, key: str, text: str) -> None:
+        """An attempt has not started yet, and `text` says what it waits for."""
+
+    def started(self, key: str, ran_ms: int = 0) -> None:
+        """An attempt started this long ago."""
+
+    def wrote(self, key: str, position: int, stream: int, data: bytes) -> None:
+        """An attempt's log has this piece after `position` bytes of both streams together.
+
+        A jump in the positions is marked as a gap. This call blocks while the supervisor is behind.
+        """
+
+    def noted(self, key: str, text: str) -> None:
+        """Add a sentence of JobD's own to an attempt's log."""
+
+    def ended(self, key: str, end: End) -> None:
+        """An attempt has ended. Its log has been reported, and its output and artifacts written."""
+
+
+class Pool(Protocol):
+    """One holder's connection to a pool. The supervisor's loop calls it, so no method may block."""
+
+    @property
+    def enforces_timeouts(self) -> bool:
+        """Whether the pool applies `timeout` and `idle_timeout` exactly, without the runner."""
+
+    def attach(self, handover: Handover) -> None:
+        """Start an attempt if that is allowed and necessary, and report all that becomes of it."""
+
+    def kill(self, key: str, reason: str, grace_s: float) -> None:
+        """End an attached attempt: its kill signal, the grace period, then SIGKILL."""
+
+    def signal(self, key: str, number: int) -> None:
+        """Send a signal to a running attempt."""
+
+    def forget(self, key: str) -> None:
+        """Remove all that the pool has of an attempt. It may be unknown, or still running."""
+
+    def close(self) -> None:
+        """Disconnect and end all threads, but change nothing at the pool."""
+
+
+# Returns at once. The pool connects in the background, and reconnects until it is closed.
+OpenPool = Callable[[Configure, Events], Pool]
