@@ -41,10 +41,16 @@ def links(text: str) -> Iterator[str]:
     yield from LINK.findall(prose)
 
 
+def headings(text: str) -> list[str]:
+    """Return a page's headings in order, without the comments of its code blocks."""
+    return HEADING.findall(FENCE.sub("", text))
+
+
 def anchors(text: str) -> set[str]:
     """Return the fragments that a page's headings make: lower case, words joined by dashes."""
-    headings = HEADING.findall(FENCE.sub("", text))
-    return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
+    return {
+        re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings(text)
+    }
 
 
 def table(page: str, title: str) -> list[list[str]]:

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import re
+from collections import Counter
 from pathlib import Path
 
 import pytest
 
-from tests.docs.pages import ROOT, anchors, links, pages
+from tests.docs.pages import ROOT, anchors, headings, links, pages
 
 REPOSITORY_PATH = re.compile(r"`((?:\.ci|actors|docs|jobd|scripts|tests)/[^`\s:]*)")
 
@@ -33,6 +34,25 @@ def test_links_resolve(page: Path) -> None:
         fragment = link.partition("#")[2]
         if fragment and path.suffix == ".md":
             assert fragment in anchors(path.read_text("utf-8")), f"{name(page)}: no {link}"
+
+
+def repeated_headings(text: str) -> list[str]:
+    return [heading for heading, count in Counter(headings(text)).items() if count > 1]
+
+
+def test_no_page_repeats_a_heading() -> None:
+    """A merge can double a section, and a link can reach only the first of two equal headings."""
+    repeated = {
+        name(page): repeated_headings(page.read_text("utf-8"))
+        for page in pages()
+        if page.name != "CHANGELOG.md"  # every version has the same headings
+    }
+    assert {page: found for page, found in repeated.items() if found} == {}
+
+
+def test_a_repeated_heading_is_found() -> None:
+    text = "# Files\n## Copies\n## Limits\n```bash\n# Limits\n```\n## Copies\n"
+    assert repeated_headings(text) == ["Copies"]
 
 
 def missing_paths(text: str) -> list[str]:
