@@ -329,6 +329,9 @@ IMAGE_KEEP_S: Final = 14 * 24 * 3600  # an image that JobD pulled is deleted if 
 POOLS: Final = 16  # in a node's configuration; more stop its start
 POOL_SLOTS: Final = 10_000  # attempts handed over to one pool; a larger setting stops the start
 POOL_TEXT_CHARS: Final = 1_000  # of a pool's problem, or of why an attempt waits; the rest is cut
+KUBERNETES_REQUESTS: Final = 16  # at once to a pool's API server; the rest wait
+KUBERNETES_TRANSFERS: Final = 16  # copies into or out of a pool's Pods at once; the rest wait
+KUBERNETES_LOG_STREAMS: Final = 128  # logs of a pool that are followed; the rest are polled
 
 # -- history
 HISTORY_BATCH_ROWS: Final = 5_000  # the rest goes with the next batch
