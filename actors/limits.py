@@ -1,6 +1,7 @@
-"""All of JobD's limits. Each name gives the unit, and each comment says what happens at the limit.
+"""All of JobD's limits. Each name gives the unit.
 
-`docs/reference/limits.md` is generated from this file, with one row for each constant.
+The comment above a limit says what is limited and what happens at the limit. Users read those
+comments in `docs/reference/limits.md`, which is generated from this file.
 """
 
 from __future__ import annotations
@@ -8,388 +9,717 @@ from __future__ import annotations
 from typing import Final
 
 # -- actors
-MAILBOX_MESSAGES: Final = 1_000  # an ask fails with MailboxFull, a tell becomes a dead letter
-MESSAGES_PER_TURN: Final = 64  # the actor then yields to other actors
-DEAD_LETTERS_KEPT: Final = 1_000  # the oldest is dropped; the counter keeps counting
-CRASHES_PER_MESSAGE: Final = 3  # then it becomes a dead letter and the actor restarts
-RESTARTS_IN_WINDOW: Final = 5  # then the supervisor escalates
-RESTART_WINDOW_S: Final = 30  # the window of RESTARTS_IN_WINDOW
-DEDUP_IDS_PER_PEER: Final = 10_000  # an older repeated request is rejected as expired
-ENVELOPE_BYTES: Final = 4 * 1024 * 1024  # a larger frame closes the link
-ENVELOPE_DEPTH: Final = 32  # a deeper value is rejected
-ASKS_PER_PEER: Final = 4_096  # further asks to another process fail with Busy
-OUTBOX_ENVELOPES: Final = 100_000  # unread by one process; it then counts as lost
-OUTBOX_BYTES: Final = 64 * 1024 * 1024  # unread by one process; relaying to it fails with Busy
-NODE_OUTBOX_BYTES: Final = 16 * 1024 * 1024  # unread by a node; further tells are dropped
-ENVELOPES_PER_FRAME: Final = 16_384  # a frame with more is rejected
-HELLO_BYTES: Final = 4 * 1024  # a larger frame before the handshake is rejected
-HELLO_S: Final = 5  # a connection that hasn't completed its handshake is closed
-UNGREETED_PER_ADDRESS: Final = 256  # connections in handshake; further ones are closed
-CONNECTIONS: Final = 4_096  # to the cluster port; further ones are closed
-CLIENTS: Final = 1_000  # connected processes; further ones are rejected with Busy
-DEDUP_ANSWER_BYTES: Final = 4 * 1024 * 1024  # cached per peer; older repeats are rejected
-BLOB_FROM_BYTES: Final = 64 * 1024  # larger bytes in a call travel in a frame of their own
-BLOB_BYTES: Final = 8 * 1024 * 1024  # of bytes in a call or response; rejected with TooLarge
-BLOBS_PER_MESSAGE: Final = 16  # more are rejected with TooLarge
-WATCHES_PER_PEER: Final = 10_000  # a further watch by another process is rejected with Busy
-STREAMS_PER_PEER: Final = 256  # further streams to another process fail with Busy
-NAMES: Final = 100_000  # of user actors; a further one is rejected with Busy
-NAMES_PER_PROCESS: Final = 10_000  # further user actor names are rejected with Busy
-STREAM_ITEMS: Final = 64  # items a producer may be ahead of its consumer; then it waits
-STREAM_BYTES: Final = 1024 * 1024  # unread; the producer waits, after one last item
-HEARTBEAT_S: Final = 1  # the interval between pings on a link between processes
-ENDED_ACTORS_KEPT: Final = 1_000  # for older actors, only the fact that they stopped is kept
-PEER_TIMEOUT_S: Final = 5  # a process silent for longer is lost
-TURN_WARN_MS: Final = 50  # an actor step that takes longer is logged with its stack
-ASK_TIMEOUT_S: Final = 30  # the caller gets AskTimeout
+# Messages in an actor's mailbox. A further ask fails with MailboxFull, and a further tell becomes a
+# dead letter.
+MAILBOX_MESSAGES: Final = 1_000
+# Messages that an actor handles before it yields to other actors.
+MESSAGES_PER_TURN: Final = 64
+# Undeliverable messages that are kept. The oldest is dropped, but still counted.
+DEAD_LETTERS_KEPT: Final = 1_000
+# How often a message may crash its actor before it becomes a dead letter.
+CRASHES_PER_MESSAGE: Final = 3
+# Restarts of an actor within RESTART_WINDOW_S. After that, its supervisor escalates.
+RESTARTS_IN_WINDOW: Final = 5
+# The period over which RESTARTS_IN_WINDOW is counted.
+RESTART_WINDOW_S: Final = 30
+# Requests of each process that are remembered. A repeat of an older request is rejected.
+DEDUP_IDS_PER_PEER: Final = 10_000
+# The size of a frame between processes. A larger frame closes the link.
+ENVELOPE_BYTES: Final = 4 * 1024 * 1024
+# The nesting depth of a value in a message. A deeper value is rejected.
+ENVELOPE_DEPTH: Final = 32
+# Pending requests to another process. Further requests fail with Busy.
+ASKS_PER_PEER: Final = 4_096
+# Messages that a process hasn't read yet. Beyond that, the process counts as lost.
+OUTBOX_ENVELOPES: Final = 100_000
+# Data that a process hasn't read yet. Beyond that, relaying to it fails with Busy.
+OUTBOX_BYTES: Final = 64 * 1024 * 1024
+# Data that another node hasn't read yet. Further tells to it are dropped.
+NODE_OUTBOX_BYTES: Final = 16 * 1024 * 1024
+# Messages in one frame. A frame with more is rejected.
+ENVELOPES_PER_FRAME: Final = 16_384
+# The size of a frame before the handshake. A larger frame is rejected.
+HELLO_BYTES: Final = 4 * 1024
+# The time to complete a handshake, after which the connection is closed.
+HELLO_S: Final = 5
+# Unfinished handshakes from one address. Further connections are closed.
+UNGREETED_PER_ADDRESS: Final = 256
+# Connections to the cluster port. Further connections are closed.
+CONNECTIONS: Final = 4_096
+# Client processes that are connected to a node. Further clients are rejected with Busy.
+CLIENTS: Final = 1_000
+# Responses that are cached for each process. A repeat of an older request is rejected.
+DEDUP_ANSWER_BYTES: Final = 4 * 1024 * 1024
+# A larger byte string in a call travels in a frame of its own.
+BLOB_FROM_BYTES: Final = 64 * 1024
+# The size of a byte string in a call or a response. A larger one is rejected with TooLarge.
+BLOB_BYTES: Final = 8 * 1024 * 1024
+# Large byte strings in one message. More are rejected with TooLarge.
+BLOBS_PER_MESSAGE: Final = 16
+# Actors that another process may watch. A further watch is rejected with Busy.
+WATCHES_PER_PEER: Final = 10_000
+# Open streams to another process. Further streams fail with Busy.
+STREAMS_PER_PEER: Final = 256
+# Named user actors. A further name is rejected with Busy.
+NAMES: Final = 100_000
+# Named user actors of one process. A further name is rejected with Busy.
+NAMES_PER_PROCESS: Final = 10_000
+# Items by which a stream's producer may be ahead of its reader before it waits.
+STREAM_ITEMS: Final = 64
+# Unread data in a stream. The producer may send one more item, and then waits.
+STREAM_BYTES: Final = 1024 * 1024
+# The interval between pings on a link between processes.
+HEARTBEAT_S: Final = 1
+# Stopped actors whose reason for stopping is kept. Older reasons are forgotten.
+ENDED_ACTORS_KEPT: Final = 1_000
+# A process that is silent for longer counts as lost.
+PEER_TIMEOUT_S: Final = 5
+# An actor step that takes longer is logged with its stack.
+TURN_WARN_MS: Final = 50
+# The default time to wait for a response, after which the caller gets AskTimeout.
+ASK_TIMEOUT_S: Final = 30
 
 # -- the store
-KEY_BYTES: Final = 512  # rejected with InvalidInput
-VALUE_BYTES: Final = 64 * 1024  # rejected with TooLarge
-SPEC_BYTES: Final = 48 * 1024  # a job spec without its input; rejected with TooLarge (413)
-CONTENT_BYTES: Final = 1024 * 1024  # a job's input; rejected with TooLarge (413)
-CONTENTS_BYTES: Final = 512 * 1024 * 1024  # all stored blobs; then Busy (429), and events wait
-CONTENTS_RESERVE_BYTES: Final = 128 * 1024 * 1024  # extra, for active runs; then they fail
-MODULES: Final = 1_000  # stored modules; further ones are rejected with Busy (429)
-CONTENT_CHUNK_BYTES: Final = 48 * 1024  # a larger blob is split over several keys
-TXN_OPS: Final = 512  # rejected with TooLarge
-TXN_BYTES: Final = 1024 * 1024  # rejected with TooLarge
-BATCH_BYTES: Final = 1024 * 1024  # the next transactions wait for the next batch
-PENDING_TXNS: Final = 16_384  # submits are rejected with Busy (429)
-RETAINED_BYTES: Final = (
-    64 * 1024 * 1024
-)  # of executed commands; a node that lags further gets a snapshot
-RETAINED_LIVE_BYTES: Final = 256 * 1024 * 1024  # the same, for a node that is responding
-SNAPSHOT_PAGE_BYTES: Final = 1024 * 1024  # of rows sent at once; the rest is in the next page
-SNAPSHOT_KEEP_S: Final = 60  # the sender drops a snapshot that is idle for this long
-BEHIND_S: Final = 2  # a node that lags by this plus a heartbeat is not ready
-FEED_COMMITS: Final = 65_536  # a slower subscriber rescans the state
-FEED_TAKE: Final = 4_096  # changes read from the change feed in one actor step
-LEVEL_WAIT_S: Final = 10  # to wait for a new cluster's schema version; then the write fails
-RULES_RETRIES: Final = 8  # retries after a conflict; then the request fails with Busy
+# The length of a key in the store. A longer key is rejected with InvalidInput.
+KEY_BYTES: Final = 512
+# The size of a value in the store. A larger value is rejected with TooLarge.
+VALUE_BYTES: Final = 64 * 1024
+# The size of a job spec without its input. A larger spec is rejected with TooLarge (413).
+SPEC_BYTES: Final = 48 * 1024
+# The size of a job's input. A larger input is rejected with TooLarge (413).
+CONTENT_BYTES: Final = 1024 * 1024
+# All large inputs and outputs in the store. Beyond that, requests get Busy (429) and events wait.
+CONTENTS_BYTES: Final = 512 * 1024 * 1024
+# The space beyond CONTENTS_BYTES that active pipeline runs may use before they fail.
+CONTENTS_RESERVE_BYTES: Final = 128 * 1024 * 1024
+# Stored JavaScript modules. A further module is rejected with Busy (429).
+MODULES: Final = 1_000
+# A larger input or output is split over several keys.
+CONTENT_CHUNK_BYTES: Final = 48 * 1024
+# Operations in one transaction. More are rejected with TooLarge.
+TXN_OPS: Final = 512
+# The size of a transaction. A larger transaction is rejected with TooLarge.
+TXN_BYTES: Final = 1024 * 1024
+# The size of a batch of transactions. Further transactions wait for the next batch.
+BATCH_BYTES: Final = 1024 * 1024
+# Writes that are waiting to be committed. Further writes are rejected with Busy (429).
+PENDING_TXNS: Final = 16_384
+# Executed commands that are kept for lagging nodes. A node that lags further gets a snapshot.
+RETAINED_BYTES: Final = 64 * 1024 * 1024
+# The same as RETAINED_BYTES, for a lagging node that is responding.
+RETAINED_LIVE_BYTES: Final = 256 * 1024 * 1024
+# The part of a snapshot that is sent at once.
+SNAPSHOT_PAGE_BYTES: Final = 1024 * 1024
+# The sender deletes a snapshot that no node has read for this long.
+SNAPSHOT_KEEP_S: Final = 60
+# A node that lags by this long, plus one heartbeat interval, is not ready.
+BEHIND_S: Final = 2
+# Commits in the change feed. An actor that falls further behind scans the state again.
+FEED_COMMITS: Final = 65_536
+# Changes that an actor reads from the change feed in one step.
+FEED_TAKE: Final = 4_096
+# How long a write waits for a new cluster to set its schema version before it fails.
+LEVEL_WAIT_S: Final = 10
+# How often a request is retried after a conflict before it fails with Busy.
+RULES_RETRIES: Final = 8
 
 # -- the log on disk
-SEGMENT_BYTES: Final = 16 * 1024 * 1024  # a new segment is started
-RECORD_BYTES: Final = 2 * TXN_BYTES + 64 * 1024  # rejected; no batch reaches it
-EVENT_LOG_BYTES: Final = (
-    1024 * 1024 * 1024
-)  # the oldest segment is deleted; a reader below it gets a gap
-EVENT_LOG_AGE_S: Final = 24 * 3600  # older segments are deleted
+# The size of a log segment, after which a new segment is started.
+SEGMENT_BYTES: Final = 16 * 1024 * 1024
+# The size of a log record. A larger record is rejected, but no batch gets that large.
+RECORD_BYTES: Final = 2 * TXN_BYTES + 64 * 1024
+# The size of the event log. The oldest segment is then deleted, and its readers get a gap.
+EVENT_LOG_BYTES: Final = 1024 * 1024 * 1024
+# Older segments of the event log are deleted.
+EVENT_LOG_AGE_S: Final = 24 * 3600
 
 # -- jobs
-LEFT_RUNNING_S: Final = 5  # a job's leftover background processes then get the kill signal
-PULL_SILENT_S: Final = 600  # an image pull that makes no progress for this long fails
-ABANDONED_S: Final = 600  # then jobs whose data directory was removed are stopped
-INLINE_OUTPUT_BYTES: Final = 48 * 1024  # a larger output becomes an artifact
-OUTPUT_BYTES: Final = 64 * 1024 * 1024  # the attempt fails with reason `output`
-OUTPUT_DEPTH: Final = 512  # levels of its JSON; the attempt fails with reason `output`
-SCHEMA_OUTPUT_BYTES: Final = 1024 * 1024  # a larger output fails its output_schema
-TASKS: Final = 10_000  # rejected with InvalidSpec
-MEMBERS_PER_TXN: Final = 256  # tasks that one transaction creates
-CRON_EXPRESSIONS: Final = 32  # of one schedule; rejected with InvalidSpec
-DETAIL_BYTES: Final = 512  # a longer `detail` is truncated
-ATTEMPT_SUMMARIES: Final = 8  # older summaries are in the events
-REQUEUES: Final = 3  # a further lost attempt counts as a failure
-TERMINAL_KEEP_S: Final = 3600  # a finished job is then evicted from the store
-TERMINAL_KEEP_JOBS: Final = 20_000  # the oldest finished jobs are evicted first
-CLOSED_HOURS_KEEP_S: Final = 30 * 24 * 3600  # the API rejects an older job id
-ARGV_BYTES: Final = 128 * 1024  # rejected with InvalidSpec
-ENV_BYTES: Final = 128 * 1024  # rejected with InvalidSpec
-BACKFILL_FIRES: Final = 1_000  # scheduled runs in one backfill; rejected with InvalidInput
-SCHEDULES: Final = 20_000  # a further one is rejected with Busy (429)
-SCHEDULE_BACKFILLS: Final = 8  # active per schedule; more are rejected with Busy (429)
-SCHEDULE_ON_TIME_S: Final = 60  # a later run is overdue, and `catchup` applies
-SCHEDULE_QUEUE: Final = 256  # waiting runs per schedule; further ones are skipped
-SCHEDULE_RECENT: Final = 16  # recent runs that a schedule lists; older ones are in the events
-SPEC_FILE_BYTES: Final = 2 * CONTENT_BYTES  # a spec file or body; rejected with TooLarge (413)
-SPEC_VALUES: Final = 128 * 1024  # in a spec with its input; rejected with TooLarge (413)
-SPEC_DEPTH: Final = 32  # rejected with InvalidSpec
-EVENT_PAGE_BYTES: Final = 4 * 1024 * 1024  # a page of events ends early and says where to continue
-EVENTS_RECENT_BYTES: Final = 32 * 1024 * 1024  # of events in memory; older ones come from the disk
-EVENT_DEPTH: Final = 32  # of an event's own data; rejected with InvalidInput
-SPEC_PROBLEMS: Final = 100  # validation stops after this many problems
-CHECK_STEPS: Final = 250_000  # to check a value, plus 1 per byte of a request; then InvalidSpec
-CHECKS_WAITING: Final = 64  # large requests queued for validation; more get Busy (429)
-DURATION_MS: Final = 10 * 365 * 24 * 3600 * 1000  # a longer one is rejected with InvalidSpec
-CATCHUP_RUNS: Final = 256  # overdue runs that a schedule starts; older ones are missed
-CAUSE_DEPTH: Final = 16  # causes behind a job or run; a longer chain is a loop, and rejected
-CAUSE_LINKS: Final = 100  # links that `why` follows back; earlier ones count as not kept
-TRIGGERS: Final = 1_000  # further ones are rejected with Busy (429)
-EVENT_STEPS: Final = 50_000  # to check an event as input; then its job or run is rejected
-EVENT_FILTERS: Final = 16  # paths of one filter; rejected with InvalidSpec
-EVENT_GAP_WAIT_S: Final = 600  # a trigger waits this long for missing events, then reports a gap
-CAUSE_REPEATS: Final = 3  # passes of a chain through one trigger or hook; more are a loop
-CONCURRENCY_KEYS: Final = 8  # of one job; rejected with InvalidSpec
-IDEMPOTENCY_KEYS_PER_TOKEN: Final = 100_000  # also for all specs together; more get Busy (429)
-SECRET_BYTES: Final = 16 * 1024  # rejected with TooLarge (413)
-JOIN_TOKENS: Final = 100  # at a time; further ones are rejected with Busy (429)
-INVITES: Final = 100  # unused invites for people; further ones are rejected with Busy (429)
-INVITE_ADDRESSES: Final = 3  # of nodes in one invite; further ones are left out
-INVITE_FILE_BYTES: Final = 64 * 1024  # of a file with an invite; the rest is not read
-INVITE_JOIN_S: Final = 15  # to reach a node that an invite names; then the new node exits
-CERTIFICATE_DAYS: Final = 90  # a node's certificate is renewed when a third of this time is left
-LOGINS_PER_TOKEN: Final = 100  # links and sessions; a new one replaces the next to expire
-LOGIN_LINK_S: Final = 900  # an older login link is rejected (401)
-LOGIN_BODY_BYTES: Final = 1024  # of a request to log in; rejected with TooLarge (413)
-SESSION_IDLE_S: Final = 7 * 86_400  # a browser session that is unused for this long expires
-CLIENT_KEYS: Final = 1_000  # further ones are rejected with Busy (429)
-SECRETS: Final = 1_000  # further names are rejected with Busy (429)
-SECRETS_WAIT_S: Final = 60.0  # to wait for the decryption key; then the attempt fails (`spawn`)
-KV_KEYS: Final = 100_000  # further keys are rejected with Busy (429)
-IDEMPOTENCY_TTL_S: Final = 24 * 3600  # then the key may be used again
-MINTED_KEY_TTL_S: Final = 60  # a server-generated key then expires, unless it created a job
+# How long background processes may outlive a job's first process before they get the kill signal.
+LEFT_RUNNING_S: Final = 5
+# An image pull that makes no progress for this long fails.
+PULL_SILENT_S: Final = 600
+# How long jobs keep running after their data directory has been removed.
+ABANDONED_S: Final = 600
+# A larger output is stored as an artifact.
+INLINE_OUTPUT_BYTES: Final = 48 * 1024
+# The size of a job's output. A larger output fails the attempt with the reason `output`.
+OUTPUT_BYTES: Final = 64 * 1024 * 1024
+# The nesting depth of an output. A deeper output fails the attempt with the reason `output`.
+OUTPUT_DEPTH: Final = 512
+# The size of an output that has an `output_schema`. A larger output fails the check.
+SCHEMA_OUTPUT_BYTES: Final = 1024 * 1024
+# Tasks in one job. More are rejected with InvalidSpec.
+TASKS: Final = 10_000
+# Tasks that one transaction creates. The next transaction creates more.
+MEMBERS_PER_TXN: Final = 256
+# Cron expressions in one schedule. More are rejected with InvalidSpec.
+CRON_EXPRESSIONS: Final = 32
+# A longer `detail` is truncated.
+DETAIL_BYTES: Final = 512
+# Attempts that a job or a task lists. Older attempts appear only in the events.
+ATTEMPT_SUMMARIES: Final = 8
+# How often a job is requeued after losing its node. A further loss counts as a failure.
+REQUEUES: Final = 3
+# How long a finished job stays in the store. After that, it is only in the history.
+TERMINAL_KEEP_S: Final = 3600
+# Finished jobs in the store. Beyond that, the oldest leave the store early.
+TERMINAL_KEEP_JOBS: Final = 20_000
+# The API rejects a new job whose id is older than this.
+CLOSED_HOURS_KEEP_S: Final = 30 * 24 * 3600
+# The total size of a command's arguments. More is rejected with InvalidSpec.
+ARGV_BYTES: Final = 128 * 1024
+# The total size of a job's environment. More is rejected with InvalidSpec.
+ENV_BYTES: Final = 128 * 1024
+# Scheduled runs in one backfill. More are rejected with InvalidInput.
+BACKFILL_FIRES: Final = 1_000
+# Schedules in a cluster. A further schedule is rejected with Busy (429).
+SCHEDULES: Final = 20_000
+# Active backfills of one schedule. More are rejected with Busy (429).
+SCHEDULE_BACKFILLS: Final = 8
+# A scheduled run that is later than this is overdue, and `catchup` applies to it.
+SCHEDULE_ON_TIME_S: Final = 60
+# Waiting runs of one schedule. Further runs are skipped.
+SCHEDULE_QUEUE: Final = 256
+# Recent runs that a schedule lists. Older runs appear only in the events.
+SCHEDULE_RECENT: Final = 16
+# The size of a spec as you send it. A larger spec is rejected with TooLarge (413).
+SPEC_FILE_BYTES: Final = 2 * CONTENT_BYTES
+# Values in a spec, including its input. More are rejected with TooLarge (413).
+SPEC_VALUES: Final = 128 * 1024
+# The nesting depth of a spec. A deeper spec is rejected with InvalidSpec.
+SPEC_DEPTH: Final = 32
+# The size of a page of events. A full page ends early and says where to continue.
+EVENT_PAGE_BYTES: Final = 4 * 1024 * 1024
+# Events that are kept in memory. Older events are read from the disk.
+EVENTS_RECENT_BYTES: Final = 32 * 1024 * 1024
+# The nesting depth of an event's data. Deeper data is rejected with InvalidInput.
+EVENT_DEPTH: Final = 32
+# The validation of a spec stops after this many problems.
+SPEC_PROBLEMS: Final = 100
+# Steps to check a value against its schema, plus one for each byte of the request. A longer check
+# fails with InvalidSpec.
+CHECK_STEPS: Final = 250_000
+# Large requests that are waiting to be validated. More get Busy (429).
+CHECKS_WAITING: Final = 64
+# The longest duration, ten years. A longer duration is rejected with InvalidSpec.
+DURATION_MS: Final = 10 * 365 * 24 * 3600 * 1000
+# Overdue runs that a schedule starts. Older runs are missed.
+CATCHUP_RUNS: Final = 256
+# Links in the chain of causes behind a job or a run. A longer chain is rejected as a loop.
+CAUSE_DEPTH: Final = 16
+# Links that `jobctl why` follows back. Earlier links are shown as no longer stored.
+CAUSE_LINKS: Final = 100
+# Triggers in a cluster. A further trigger is rejected with Busy (429).
+TRIGGERS: Final = 1_000
+# Steps to check an event against an input schema. After that, its job or run is rejected.
+EVENT_STEPS: Final = 50_000
+# Paths in one filter. More are rejected with InvalidSpec.
+EVENT_FILTERS: Final = 16
+# How long a trigger waits for missing events before it reports a gap.
+EVENT_GAP_WAIT_S: Final = 600
+# How often a chain of causes may pass through one trigger or hook before it counts as a loop.
+CAUSE_REPEATS: Final = 3
+# Concurrency keys of one job. More are rejected with InvalidSpec.
+CONCURRENCY_KEYS: Final = 8
+# Idempotency keys of one token, and those of all specs together. More get Busy (429).
+IDEMPOTENCY_KEYS_PER_TOKEN: Final = 100_000
+# The size of a secret. A larger secret is rejected with TooLarge (413).
+SECRET_BYTES: Final = 16 * 1024
+# Unused join tokens. A further token is rejected with Busy (429).
+JOIN_TOKENS: Final = 100
+# Unused invites for people. A further invite is rejected with Busy (429).
+INVITES: Final = 100
+# Node addresses in one invite. Further nodes are left out.
+INVITE_ADDRESSES: Final = 3
+# The size of a file that contains an invite. The rest of the file is not read.
+INVITE_FILE_BYTES: Final = 64 * 1024
+# How long a new node tries to reach the nodes in its invite before it exits.
+INVITE_JOIN_S: Final = 15
+# How long a node's certificate is valid. It is renewed when a third of this time is left.
+CERTIFICATE_DAYS: Final = 90
+# Login links and sessions of one token. A new link replaces whichever would expire first.
+LOGINS_PER_TOKEN: Final = 100
+# An older login link is rejected (401).
+LOGIN_LINK_S: Final = 900
+# The size of a request to log in. A larger request is rejected with TooLarge (413).
+LOGIN_BODY_BYTES: Final = 1024
+# A browser session that is unused for this long expires.
+SESSION_IDLE_S: Final = 7 * 86_400
+# Client keys in a cluster. A further key is rejected with Busy (429).
+CLIENT_KEYS: Final = 1_000
+# Secrets in a cluster. A further secret is rejected with Busy (429).
+SECRETS: Final = 1_000
+# How long an attempt waits for the key that decrypts its secrets before it fails with the reason
+# `spawn`.
+SECRETS_WAIT_S: Final = 60.0
+# Keys in the key-value store. A further key is rejected with Busy (429).
+KV_KEYS: Final = 100_000
+# How long an idempotency key is remembered. After that, you can use it again.
+IDEMPOTENCY_TTL_S: Final = 24 * 3600
+# How long an idempotency key that the node generated is remembered, unless it created a job.
+MINTED_KEY_TTL_S: Final = 60
 
 # -- Python jobs
-PYTHON_DEPENDENCIES: Final = 500  # of one job; rejected with InvalidSpec
-PYTHON_INSTALL_S: Final = 3600  # a longer installation fails its attempts with reason `install`
-PYTHON_ENVIRONMENT_KEEP_S: Final = 30 * 24 * 3600  # unused; the next installation deletes it
-FORK_SERVERS: Final = 8  # idle ones per job type and node; the least recently used is stopped
-FORK_SERVER_IDLE_S: Final = 300  # a fork server without attempts is then stopped
-FORK_SERVER_SILENT_S: Final = 120  # a fork server that attempts wait for this long is replaced
-MAP_GROUP_ITEMS: Final = 10_000  # of a function's `map` in one job; the rest go in other jobs
-MAP_GROUP_BYTES: Final = 200 * 1024  # of those items, but at least one; the rest go in other jobs
-MAP_JOBS: Final = 256  # unfinished jobs of one `map`; further items are not read yet
+# Dependencies of one job. More are rejected with InvalidSpec.
+PYTHON_DEPENDENCIES: Final = 500
+# A longer installation fails its attempts with the reason `install`.
+PYTHON_INSTALL_S: Final = 3600
+# The next installation deletes environments that have been unused for this long.
+PYTHON_ENVIRONMENT_KEEP_S: Final = 30 * 24 * 3600
+# Idle fork servers for each job type on a node. The least recently used is stopped.
+FORK_SERVERS: Final = 8
+# A fork server that has had no attempts for this long is stopped.
+FORK_SERVER_IDLE_S: Final = 300
+# A fork server that keeps attempts waiting for this long is replaced.
+FORK_SERVER_SILENT_S: Final = 120
+# Items of a function's `map` in one job. The rest go into other jobs.
+MAP_GROUP_ITEMS: Final = 10_000
+# The size of the items in one job of a `map`. A job always gets at least one item.
+MAP_GROUP_BYTES: Final = 200 * 1024
+# Unfinished jobs of one `map`. It reads further items as these jobs finish.
+MAP_JOBS: Final = 256
 
 # -- WebAssembly jobs
-WASM_MODULE_BYTES: Final = 256 * 2**20  # a larger module fails its attempt with reason `module`
-WASM_COMPILER_BYTES: Final = 4 * 2**30  # of memory for compiling a module; then the attempt aborts
-WASM_RUNTIME_BYTES: Final = 256 * 2**20  # of memory beside the guest's own; then the attempt fails
-WASM_TABLE_ELEMENTS: Final = 10_000_000  # of one table of a guest; it can't grow further
-WASM_CACHE_BYTES: Final = 2**30  # of a node's compiled modules; the least recently used is deleted
+# The size of a module. A larger module fails its attempt with the reason `module`.
+WASM_MODULE_BYTES: Final = 256 * 2**20
+# Memory for compiling a module. An attempt that needs more is aborted.
+WASM_COMPILER_BYTES: Final = 4 * 2**30
+# Memory that Wasmtime may use besides the program's own. An attempt that needs more fails.
+WASM_RUNTIME_BYTES: Final = 256 * 2**20
+# Elements in one table of a program. The table can't grow further.
+WASM_TABLE_ELEMENTS: Final = 10_000_000
+# Compiled modules on a node. The least recently used module is deleted.
+WASM_CACHE_BYTES: Final = 2**30
 
 # -- pipelines
-PIPELINES: Final = 10_000  # further ones are rejected with Busy (429)
-PIPELINE_STEPS: Final = 1_000  # of one pipeline, `finally` included; rejected with InvalidSpec
-PIPELINE_BYTES: Final = CONTENT_BYTES  # of a definition in its normal form; rejected with TooLarge
-EXPRESSION_BYTES: Final = 4 * 1024  # of `depends` and `if`; rejected with InvalidSpec
-EXPRESSION_DEPTH: Final = 32  # of `depends` and `if`; rejected with InvalidSpec
-MAP_ITEMS: Final = 10_000  # of the list of a `map`; the step fails with reason `map`
-RUNS: Final = 20_000  # including finished ones; a further run is rejected (429, `busy`)
-REUSED_RUNS: Final = 16  # earlier runs that a rerun can reuse; more fail with Conflict
-ADVANCE_OPS: Final = 400  # per transaction of a run; the rest goes in the next one
-ADVANCE_STEPS: Final = 10_000  # check steps per transaction of a run; one job may exceed it
-ADVANCE_BYTES: Final = 640 * 1024  # per transaction of a run; a single job may exceed it
-TERMINAL_KEEP_STEPS: Final = 50_000  # above this many steps, the oldest finished runs are evicted
-TERMINAL_KEEP_RUNS: Final = 5_000  # the oldest finished runs are evicted first, with their jobs
+# Pipelines in a cluster. A further pipeline is rejected with Busy (429).
+PIPELINES: Final = 10_000
+# Steps in one pipeline, including `finally`. More are rejected with InvalidSpec.
+PIPELINE_STEPS: Final = 1_000
+# The size of a pipeline's normalized definition. A larger one is rejected with TooLarge.
+PIPELINE_BYTES: Final = CONTENT_BYTES
+# The length of a `depends` or `if` condition. A longer one is rejected with InvalidSpec.
+EXPRESSION_BYTES: Final = 4 * 1024
+# The nesting depth of a `depends` or `if` condition. A deeper one is rejected with InvalidSpec.
+EXPRESSION_DEPTH: Final = 32
+# Items in a step's `map`. With more, the step fails with the reason `map`.
+MAP_ITEMS: Final = 10_000
+# Pipeline runs in the store, including finished runs. A further run is rejected with Busy (429).
+RUNS: Final = 20_000
+# Earlier runs whose steps a rerun can reuse. A rerun that needs more fails with Conflict.
+REUSED_RUNS: Final = 16
+# Operations in one transaction of a run. The rest go into the next transaction.
+ADVANCE_OPS: Final = 400
+# Steps of schema checks in one transaction of a run. A single job may exceed this.
+ADVANCE_STEPS: Final = 10_000
+# The size of one transaction of a run. A single job may exceed this.
+ADVANCE_BYTES: Final = 640 * 1024
+# Steps of finished runs in the store. Beyond that, the oldest runs leave the store early.
+TERMINAL_KEEP_STEPS: Final = 50_000
+# Finished runs in the store. Beyond that, the oldest leave the store early, with their jobs.
+TERMINAL_KEEP_RUNS: Final = 5_000
 
 # -- broadcasts
-BROADCASTS: Final = 1_000  # including finished ones; a further one is rejected with Busy (429)
-BROADCAST_NODES: Final = 256  # per broadcast; more get Conflict, and late joiners are left out
-BROADCAST_OPTIONS_BYTES: Final = 16 * 1024  # its targets and query; rejected with TooLarge (413)
-BROADCAST_RESULT_BYTES: Final = CONTENT_BYTES  # for all outputs, and for the result; then it fails
-BROADCAST_CONFLICTS: Final = 100  # paths that `merge` lists; further ones are left out
-BROADCAST_QUERY_S: Final = 10  # of a reducer's SQL; then the broadcast fails
-BROADCAST_REDUCE_S: Final = 300  # for a reducer, including its wait for a slot; then it fails
-TERMINAL_KEEP_BROADCASTS: Final = 500  # the oldest finished broadcasts are evicted first
+# Broadcasts, including finished ones. A further broadcast is rejected with Busy (429).
+BROADCASTS: Final = 1_000
+# Nodes in one broadcast. More are rejected with Conflict, or left out if they join later.
+BROADCAST_NODES: Final = 256
+# The size of a broadcast's targets and query. More is rejected with TooLarge (413).
+BROADCAST_OPTIONS_BYTES: Final = 16 * 1024
+# The size of all outputs together, and of the result. With more, the broadcast fails.
+BROADCAST_RESULT_BYTES: Final = CONTENT_BYTES
+# Conflicting paths that `merge` lists. Further paths are left out.
+BROADCAST_CONFLICTS: Final = 100
+# How long a SQL reducer may run before the broadcast fails.
+BROADCAST_QUERY_S: Final = 10
+# How long a reducer may take, including its wait for a slot, before the broadcast fails.
+BROADCAST_REDUCE_S: Final = 300
+# Finished broadcasts that are kept. The oldest are deleted first.
+TERMINAL_KEEP_BROADCASTS: Final = 500
 
 # -- hooks and webhooks
-HOOKS: Final = 200  # further ones are rejected with Busy (429)
-HOOK_BYTES: Final = 16 * 1024  # a hook as written, unless `js`; rejected with TooLarge (413)
-HOOK_HOLES: Final = 100  # templates in a webhook's body; rejected with InvalidSpec
-HOOK_EVENT_BYTES: Final = 16 * 1024  # larger event data is stored separately, compressed
-HOOK_PENDING: Final = 256  # pending deliveries and data chunks per hook; further events wait
-HOOK_DELIVERIES_KEPT: Final = 100  # finished deliveries per hook; the oldest are deleted
-HOOK_SENDS: Final = 32  # concurrent deliveries per node; further ones wait
-HOOK_SENDS_EACH: Final = 4  # concurrent deliveries per hook; further ones wait
-HOOK_TIMEOUT_MS: Final = 30_000  # a longer timeout is rejected with InvalidSpec
-HOOK_REDIRECTS: Final = 3  # of one delivery; a further one fails it
-HOOK_BODY_BYTES: Final = 4 * 1024 * 1024  # a delivery attempt with a larger body fails
-HOOK_ANSWER_BYTES: Final = 16 * 1024  # of a receiver's response; the rest is not read
-ATTEMPT_CALLS: Final = 32  # concurrent API calls per JavaScript job; further ones fail
-ATTEMPT_CALL_BYTES: Final = 2 * 1024 * 1024  # in a job's concurrent API calls; further ones fail
-SCRIPT_JOBS: Final = (
-    1_000  # unfinished jobs that JavaScript submitted, per token and node; more wait
-)
-SCRIPT_JOBS_PER_S: Final = 200  # submitted by JavaScript, per token and node; more wait
-SCRIPT_FILES: Final = 2_000  # modules among the files of a JavaScript job; more fail the attempt
-SCRIPT_FILES_BYTES: Final = 32 * 2**20  # of those modules together; more fail the attempt
-SCRIPT_LOANS: Final = 4  # slots that waiting jobs release, per worker; others keep theirs
-SCRIPT_NESTING: Final = 8  # extra child jobs that start while all others wait; more wait
-SCRIPT_REQUESTS: Final = 64  # concurrent HTTP requests from JavaScript per node; more wait
-SCRIPT_REDIRECTS: Final = 20  # per HTTP request from JavaScript; one more fails the request
-SCRIPT_ANSWER_BYTES: Final = 2 * 1024 * 1024  # of a response that isn't streamed; more is an error
-SCRIPT_LARGE_ANSWERS: Final = 256  # open streamed responses above that size, per node; more fail
-SCRIPT_COMPRESSIONS: Final = 256  # open compression streams per JavaScript job; more fail
-SCRIPT_REQUEST_MS: Final = 30_000  # the default timeout of `jobd.http.fetch`
-WEBHOOK_BYTES: Final = CONTENT_BYTES - 64 * 1024  # a larger body is rejected with TooLarge (413)
-WEBHOOK_WINDOW_S: Final = 300  # a timestamp that is further from now is rejected (401)
-WEBHOOK_HEADER_BYTES: Final = 4 * 1024  # of headers passed to the job; the rest is left out
-WEBHOOK_WAIT_MS: Final = 30_000  # a longer wait is rejected with InvalidSpec
+# Hooks in a cluster. A further hook is rejected with Busy (429).
+HOOKS: Final = 200
+# The size of a hook's spec, unless it has `js`. A larger spec is rejected with TooLarge (413).
+HOOK_BYTES: Final = 16 * 1024
+# Templates in a webhook's body. More are rejected with InvalidSpec.
+HOOK_HOLES: Final = 100
+# Larger event data is compressed, and stored separately from its delivery.
+HOOK_EVENT_BYTES: Final = 16 * 1024
+# Pending deliveries of one hook, counting the chunks of their data. Further events wait.
+HOOK_PENDING: Final = 256
+# Finished deliveries that are kept for each hook. The oldest are deleted.
+HOOK_DELIVERIES_KEPT: Final = 100
+# Deliveries that a node sends at once. Further deliveries wait.
+HOOK_SENDS: Final = 32
+# Deliveries of one hook that are sent at once. Further deliveries wait.
+HOOK_SENDS_EACH: Final = 4
+# The longest `timeout` of a webhook. A longer one is rejected with InvalidSpec.
+HOOK_TIMEOUT_MS: Final = 30_000
+# Redirects that one delivery follows. A further redirect fails the delivery.
+HOOK_REDIRECTS: Final = 3
+# The size of a delivery's body. A delivery attempt with a larger body fails.
+HOOK_BODY_BYTES: Final = 4 * 1024 * 1024
+# The part of a receiver's response that is read.
+HOOK_ANSWER_BYTES: Final = 16 * 1024
+# API calls that one JavaScript job has in progress. Further calls fail.
+ATTEMPT_CALLS: Final = 32
+# The total size of the API calls that a job has in progress. Further calls fail.
+ATTEMPT_CALL_BYTES: Final = 2 * 1024 * 1024
+# Unfinished jobs that JavaScript has submitted, for each token and node. Further submissions wait.
+SCRIPT_JOBS: Final = 1_000
+# Jobs that JavaScript submits per second, for each token and node. Further submissions wait.
+SCRIPT_JOBS_PER_S: Final = 200
+# Modules among the `files` of a JavaScript job. With more, the attempt fails.
+SCRIPT_FILES: Final = 2_000
+# The total size of the modules among a job's `files`. With more, the attempt fails.
+SCRIPT_FILES_BYTES: Final = 32 * 2**20
+# Waiting jobs that release their slot, for each JavaScript slot. Further jobs keep their slots.
+SCRIPT_LOANS: Final = 4
+# Additional child jobs that can start while all running jobs are waiting. Further children wait.
+SCRIPT_NESTING: Final = 8
+# HTTP requests that a node's JavaScript jobs have in progress. Further requests wait.
+SCRIPT_REQUESTS: Final = 64
+# Redirects that one HTTP request follows. A further redirect fails the request.
+SCRIPT_REDIRECTS: Final = 20
+# The size of a response that isn't streamed. A larger response is an error.
+SCRIPT_ANSWER_BYTES: Final = 2 * 1024 * 1024
+# Open streamed responses above SCRIPT_ANSWER_BYTES on a node. Further responses fail.
+SCRIPT_LARGE_ANSWERS: Final = 256
+# Open compression streams of one JavaScript job. Further streams fail.
+SCRIPT_COMPRESSIONS: Final = 256
+# The default timeout of `jobd.http.fetch`.
+SCRIPT_REQUEST_MS: Final = 30_000
+# The size of an incoming webhook's body. A larger body is rejected with TooLarge (413).
+WEBHOOK_BYTES: Final = CONTENT_BYTES - 64 * 1024
+# A webhook whose timestamp differs from the current time by more is rejected (401).
+WEBHOOK_WINDOW_S: Final = 300
+# The size of a webhook's headers that are passed to its job. The rest are left out.
+WEBHOOK_HEADER_BYTES: Final = 4 * 1024
+# The longest `wait` of a webhook trigger. A longer one is rejected with InvalidSpec.
+WEBHOOK_WAIT_MS: Final = 30_000
 
 # -- topics
-PARTITIONS: Final = 4_096  # of all topics; a topic beyond that is rejected with Busy (429)
-TOPIC_PARTITIONS: Final = 256  # of one topic; rejected with InvalidInput
-TOPIC_REQUESTS: Final = 16_384  # in progress at one node; further ones are rejected with Busy (429)
-PARTITION_PENDING_BYTES: Final = 8 * 1024 * 1024  # appended, not yet acknowledged; then Busy (429)
-TOPICS_PENDING_BYTES: Final = 32 * 1024 * 1024  # unacknowledged on one node; then Busy (429)
-PARTITION_WAITING_READS: Final = 4_096  # further ones are rejected with Busy (429)
-TOPIC_REPEATS: Final = 16  # repeats that wait for one batch; the oldest is retried
-TOPIC_IDS: Final = 16_384  # recent batches checked for repeats; older ones are appended again
-PARTITION_IDS: Final = 1_024  # the minimum share of TOPIC_IDS that each partition keeps
-TOPIC_CATCH_UPS: Final = 8  # partitions that one node catches up on at once; others wait
-PARTITION_DAMAGED_RANGES: Final = 64  # per replica; further ones are merged into the last
-TOPIC_UPKEEP_S: Final = 5  # the interval between checks for retention and compaction
-TOMBSTONE_KEEP_S: Final = 24 * 3600  # then compaction removes a record without a value
-TOPIC_COPIES: Final = 3  # replicas per partition; with fewer voters, each has one
-TOPIC_BATCH_BYTES: Final = 1024 * 1024  # of a batch of records as it is stored; TooLarge (413)
-TOPIC_REQUEST_S: Final = 15  # to wait for a partition's owner; then the request fails (503)
-TOPIC_WAIT_S: Final = 60  # a read that waits this long for a record returns empty
-TOPIC_DESCRIBE_S: Final = 1  # a partition that takes longer to respond shows as unavailable
-TOPIC_PAGE_RECORDS: Final = 2_000  # of a page of records as JSON; a larger `limit` is rejected
-TAILED_PARTITIONS: Final = 2_048  # followed by tails on one node; further tails get Busy (429)
-TOPICS_DISK_PERCENT: Final = 50  # of the data's file system for topics; then producing is rejected
+# Partitions of all topics together. A topic beyond that is rejected with Busy (429).
+PARTITIONS: Final = 4_096
+# Partitions of one topic. More are rejected with InvalidInput.
+TOPIC_PARTITIONS: Final = 256
+# Requests to topics that a node has in progress. More are rejected with Busy (429).
+TOPIC_REQUESTS: Final = 16_384
+# Records of one partition that are not yet acknowledged. More get Busy (429).
+PARTITION_PENDING_BYTES: Final = 8 * 1024 * 1024
+# Records on one node that are not yet acknowledged. More get Busy (429).
+TOPICS_PENDING_BYTES: Final = 32 * 1024 * 1024
+# Reads that are waiting at one partition. More are rejected with Busy (429).
+PARTITION_WAITING_READS: Final = 4_096
+# Repeated requests that wait for the same batch. Beyond that, the oldest is retried.
+TOPIC_REPEATS: Final = 16
+# Recent batches of a topic that are checked for repeats. A repeat of an older batch is stored
+# again.
+TOPIC_IDS: Final = 16_384
+# The minimum share of TOPIC_IDS that each partition keeps.
+PARTITION_IDS: Final = 1_024
+# Partitions on which one node catches up at once. Further partitions wait.
+TOPIC_CATCH_UPS: Final = 8
+# Damaged ranges that a replica lists. Further ranges are merged into the last.
+PARTITION_DAMAGED_RANGES: Final = 64
+# The interval between checks for retention and compaction.
+TOPIC_UPKEEP_S: Final = 5
+# How long compaction keeps a tombstone, which is a record without a value.
+TOMBSTONE_KEEP_S: Final = 24 * 3600
+# Replicas of each partition. With fewer voters, each voter has one replica.
+TOPIC_COPIES: Final = 3
+# The size of a batch of records as it is stored. A larger batch is rejected with TooLarge (413).
+TOPIC_BATCH_BYTES: Final = 1024 * 1024
+# How long a request waits for a partition's owner before it fails (503).
+TOPIC_REQUEST_S: Final = 15
+# The longest time for which a read waits for a record. It then returns no records.
+TOPIC_WAIT_S: Final = 60
+# A partition that takes longer to respond is shown as unavailable.
+TOPIC_DESCRIBE_S: Final = 1
+# Records in one page of JSON. A larger `limit` is rejected.
+TOPIC_PAGE_RECORDS: Final = 2_000
+# Partitions that the tails on one node follow. Further tails get Busy (429).
+TAILED_PARTITIONS: Final = 2_048
+# The share of the data directory's file system that topics may use. Further records are rejected.
+TOPICS_DISK_PERCENT: Final = 50
 
 # -- the logs of topics on disk
-TOPIC_BATCH_RECORDS: Final = 10_000  # in a batch; more are rejected with TooLarge (413)
-TOPIC_BATCH_HEADERS: Final = 50_000  # of all records of a batch; more are rejected with TooLarge
-TOPIC_UNPACKED_BYTES: Final = 4 * 1024 * 1024  # of a compressed batch's records; TooLarge (413)
-TOPIC_JOURNAL_BYTES: Final = 128 * 1024 * 1024  # of each of two journals; then the other is reused
-TOPIC_JOURNAL_SPARE_BYTES: Final = 1024 * 1024  # of a journal, for changes without records
-TOPIC_SEGMENT_BYTES: Final = 64 * 1024 * 1024  # a new segment is started
-TOPIC_SEGMENT_BATCHES: Final = 32_768  # in a segment; a new one is started
-TOPIC_SEGMENT_S: Final = 24 * 3600  # since a segment's first batch; a new one is started
-TOPIC_OPEN_FILES: Final = 128  # for writing, and for reading; the least recently used is closed
-TOPIC_COMPACTION_KEYS: Final = 250_000  # per compaction pass; the rest waits for the next pass
+# Records in one batch. More are rejected with TooLarge (413).
+TOPIC_BATCH_RECORDS: Final = 10_000
+# Headers of all records in one batch. More are rejected with TooLarge.
+TOPIC_BATCH_HEADERS: Final = 50_000
+# The size of a batch after decompression. A larger batch is rejected with TooLarge (413).
+TOPIC_UNPACKED_BYTES: Final = 4 * 1024 * 1024
+# The size of each of the journal's two files. When one is full, the other is reused.
+TOPIC_JOURNAL_BYTES: Final = 128 * 1024 * 1024
+# Space that the journal reserves for changes without records, such as retention.
+TOPIC_JOURNAL_SPARE_BYTES: Final = 1024 * 1024
+# The size of a segment, after which a new segment is started.
+TOPIC_SEGMENT_BYTES: Final = 64 * 1024 * 1024
+# Batches in a segment, after which a new segment is started.
+TOPIC_SEGMENT_BATCHES: Final = 32_768
+# The age of a segment's first batch, after which a new segment is started.
+TOPIC_SEGMENT_S: Final = 24 * 3600
+# Files that are open for writing, and as many for reading. The least recently used is closed.
+TOPIC_OPEN_FILES: Final = 128
+# Keys in one compaction pass. The rest wait for the next pass.
+TOPIC_COMPACTION_KEYS: Final = 250_000
 
 # -- consumer jobs
-CONSUMER_BATCH_RECORDS: Final = 10_000  # a larger `batch_size` is rejected with InvalidSpec
-CONSUMER_BATCH_BYTES: Final = 1024 * 1024  # per job, but at least one record; the rest waits
-CONSUMER_INPUT_BYTES: Final = 5 * 512 * 1024  # a batch as JSON; the attempt fails with `spawn`
-CONSUMER_CONCURRENCY: Final = 32  # jobs at a time for a partition; rejected with InvalidSpec
-CONSUMER_KEEP_S: Final = 300  # a batch's job is evicted this long after it succeeds
+# The largest `batch_size`. A larger one is rejected with InvalidSpec.
+CONSUMER_BATCH_RECORDS: Final = 10_000
+# The size of the records that one job gets. A job always gets at least one record.
+CONSUMER_BATCH_BYTES: Final = 1024 * 1024
+# The size of a job's records as JSON. With more, the attempt fails with the reason `spawn`.
+CONSUMER_INPUT_BYTES: Final = 5 * 512 * 1024
+# Jobs that run at once for one partition. A larger `concurrency` is rejected with InvalidSpec.
+CONSUMER_CONCURRENCY: Final = 32
+# How long the job of a batch stays in the store after it has succeeded.
+CONSUMER_KEEP_S: Final = 300
 
 # -- consumer groups
-GROUPS: Final = 10_000  # of all topics; a group beyond that is rejected with Busy (429)
-CURSORS: Final = 100_000  # one per group and partition; further groups get Busy
-GROUP_MEMBERS: Final = 256  # of one group; a further one is rejected with Conflict (409)
-GROUP_IDLE_S: Final = 30 * 24 * 3600  # a client group without members for this long is deleted
-MEMBER_TIMEOUT_S: Final = 600  # the longest lease that a member may ask for; InvalidInput
-GROUPS_IN_METRICS: Final = 1_000  # per node; the groups with the least lag are left out
-CONSUMER_PREFETCH_BYTES: Final = 8 * 1024 * 1024  # fetched but unread; fetching then pauses
+# Consumer groups of all topics together. A further group is rejected with Busy (429).
+GROUPS: Final = 10_000
+# Stored offsets, of which each group has one for each partition. Further groups get Busy (429).
+CURSORS: Final = 100_000
+# Members of one group. A further member is rejected with Conflict (409).
+GROUP_MEMBERS: Final = 256
+# A group of clients that has had no members for this long is deleted.
+GROUP_IDLE_S: Final = 30 * 24 * 3600
+# The longest lease that a member may ask for. A longer one is rejected with InvalidInput.
+MEMBER_TIMEOUT_S: Final = 600
+# Groups whose lag a node reports. The groups with the least lag are left out.
+GROUPS_IN_METRICS: Final = 1_000
+# Records that a consumer has fetched but not yet read. It then pauses fetching.
+CONSUMER_PREFETCH_BYTES: Final = 8 * 1024 * 1024
 
 # -- the listener for Kafka clients
-KAFKA_CONNECTIONS: Final = 2_000  # that have logged in; a further one is closed
-KAFKA_STRANGERS: Final = 128  # not logged in; a further one ends the oldest of the busiest address
-KAFKA_LOGIN_S: Final = 10  # to log in; then the connection is closed
-KAFKA_LOGIN_REQUESTS: Final = 8  # before the login; then the connection is closed
-KAFKA_LOGIN_BYTES: Final = 4_096  # of a request before the login; the connection is closed
-KAFKA_REQUEST_BYTES: Final = 16 * 1024 * 1024  # of a request; the connection is closed
-KAFKA_REQUEST_ITEMS: Final = 10_000  # in all arrays of a request; the connection is closed
-KAFKA_PENDING_BYTES: Final = 128 * 1024 * 1024  # of all requests in progress; further ones wait
-KAFKA_PIPELINE: Final = 32  # unanswered requests of a connection; further ones wait
-KAFKA_IDLE_S: Final = 600  # without a request; then the connection is closed
-KAFKA_FETCH_BYTES: Final = 8 * 1024 * 1024  # of a response; the rest follows in the next one
-KAFKA_WATCHED_PARTITIONS: Final = 8_192  # that fetches wait for; further ones are polled
-KAFKA_SUBSCRIBED_TOPICS: Final = 256  # of a group member; it can't join with more
-KAFKA_OFFSET_METADATA_BYTES: Final = 256  # committed with an offset; the commit is rejected
+# Connections that have logged in. A further connection is closed.
+KAFKA_CONNECTIONS: Final = 2_000
+# Connections that haven't logged in. Beyond that, the address with the most loses its oldest.
+KAFKA_STRANGERS: Final = 128
+# The time to log in, after which the connection is closed.
+KAFKA_LOGIN_S: Final = 10
+# Requests before the login. A further request closes the connection.
+KAFKA_LOGIN_REQUESTS: Final = 8
+# The size of a request before the login. A larger request closes the connection.
+KAFKA_LOGIN_BYTES: Final = 4_096
+# The size of a request. A larger request closes the connection.
+KAFKA_REQUEST_BYTES: Final = 16 * 1024 * 1024
+# Items in all arrays of a request. A request with more closes the connection.
+KAFKA_REQUEST_ITEMS: Final = 10_000
+# The total size of the requests in progress. Further requests wait.
+KAFKA_PENDING_BYTES: Final = 128 * 1024 * 1024
+# Requests that one connection has in progress. Further requests wait.
+KAFKA_PIPELINE: Final = 32
+# A connection that sends no request for this long is closed.
+KAFKA_IDLE_S: Final = 600
+# The size of the response to a fetch. The next fetch returns the rest.
+KAFKA_FETCH_BYTES: Final = 8 * 1024 * 1024
+# Partitions on which fetches wait for records. Further partitions are polled.
+KAFKA_WATCHED_PARTITIONS: Final = 8_192
+# Topics to which a group member subscribes. It can't join with more.
+KAFKA_SUBSCRIBED_TOPICS: Final = 256
+# The metadata that is committed with an offset. A commit with more is rejected.
+KAFKA_OFFSET_METADATA_BYTES: Final = 256
 
 # -- job logs
-LOG_LINE_BYTES: Final = 256 * 1024  # a longer line is cut into pieces, marked as such
-LOG_ATTEMPT_BYTES: Final = 256 * 1024 * 1024  # the middle is dropped; a marker says how much
-LOG_CHUNK_BYTES: Final = 256 * 1024  # a new chunk file is started
-LOG_PAGE_BYTES: Final = 1024 * 1024  # a page of a log ends early and says where to continue
-LOG_SEARCH_LINES: Final = 100_000  # searched by one request, which then says where to continue
-LOG_TAIL_LINES: Final = 5_000  # a larger `tail` is rejected
-LOG_KEEP_BYTES: Final = 4 * 1024 * 1024 * 1024  # the oldest job logs are deleted
-LOG_KEEP_S: Final = 7 * 24 * 3600  # older job logs are deleted
-ARTIFACT_KEEP_S: Final = LOG_KEEP_S  # then the artifact is deleted
-ARTIFACT_KEEP_BYTES: Final = (
-    4 * 1024 * 1024 * 1024
-)  # the oldest are deleted, but none within TERMINAL_KEEP_S
-UNCOPIED_RESULTS: Final = 100_000  # logs and outputs that wait for a voter; the oldest get no copy
-PARTIAL_COPY_KEEP_S: Final = 24 * 3600  # then a voter deletes a copy that was cut short
+# A longer line is split into pieces, which are marked as `partial`.
+LOG_LINE_BYTES: Final = 256 * 1024
+# The size of an attempt's log. The middle of a larger log is dropped, and a marker says how much.
+LOG_ATTEMPT_BYTES: Final = 256 * 1024 * 1024
+# The size of one file of a log, after which a new file is started.
+LOG_CHUNK_BYTES: Final = 256 * 1024
+# The size of a page of a log. A full page ends early and says where to continue.
+LOG_PAGE_BYTES: Final = 1024 * 1024
+# Lines that one request searches. The response then says where to continue.
+LOG_SEARCH_LINES: Final = 100_000
+# The largest `tail`. A larger one is rejected.
+LOG_TAIL_LINES: Final = 5_000
+# Job logs on a node. Beyond that, the oldest logs are deleted.
+LOG_KEEP_BYTES: Final = 4 * 1024 * 1024 * 1024
+# Older job logs are deleted.
+LOG_KEEP_S: Final = 7 * 24 * 3600
+# How long an output that is stored as an artifact is kept.
+ARTIFACT_KEEP_S: Final = LOG_KEEP_S
+# Outputs that a node stores as artifacts. The oldest are deleted, but none within TERMINAL_KEEP_S.
+ARTIFACT_KEEP_BYTES: Final = 4 * 1024 * 1024 * 1024
+# Logs and outputs that a worker has yet to copy to a voter. Beyond that, the oldest are skipped.
+UNCOPIED_RESULTS: Final = 100_000
+# How long a voter keeps an incomplete copy of a log or an output.
+PARTIAL_COPY_KEEP_S: Final = 24 * 3600
 
 # -- the files of jobs
-FILE_SOURCES: Final = 100  # entries in a job's `files`; rejected with InvalidSpec
-ARTIFACT_PATTERNS: Final = 64  # entries in a job's `artifacts`; rejected with InvalidSpec
-RESULTS: Final = 20_000  # jobs and tasks whose artifacts are kept; the oldest jobs lose theirs
-UNCOLLECTED_KEEP_S: Final = 24 * 3600  # then a directory with uncollected artifacts is deleted
-DOWNLOAD_REDIRECTS: Final = 10  # of a URL in `files`; then the attempt fails
+# Entries in a job's `files`. More are rejected with InvalidSpec.
+FILE_SOURCES: Final = 100
+# Entries in a job's `artifacts`. More are rejected with InvalidSpec.
+ARTIFACT_PATTERNS: Final = 64
+# Jobs and tasks whose artifacts are kept. Beyond that, the artifacts of the oldest jobs are
+# deleted.
+RESULTS: Final = 20_000
+# How long a working directory is kept if its artifacts could not be collected.
+UNCOLLECTED_KEEP_S: Final = 24 * 3600
+# Redirects that a URL in `files` may have. A further redirect fails the attempt.
+DOWNLOAD_REDIRECTS: Final = 10
 
 # -- file sets
-FILE_CHUNK_BYTES: Final = 1024 * 1024  # a larger file is split into several chunks
-FILE_PATH_BYTES: Final = 1024  # of a path or a link's target; rejected with InvalidInput
-FILE_SET_ENTRIES: Final = 100_000  # files, folders and links in a set; TooLarge (413)
-FILE_SET_BYTES: Final = 256 * 1024 * 1024 * 1024  # of the files in a set; TooLarge (413)
-FILE_LISTING_BYTES: Final = 16 * 1024 * 1024  # of a set's paths and digests; TooLarge (413)
-FILE_SETS: Final = 100_000  # in the cluster; further ones are rejected with Busy (429)
-FILE_SET_KEEP_S: Final = 24 * 3600  # a set that nothing refers to is then deleted
-FILE_UPLOAD_KEEP_S: Final = 3600  # an interrupted transfer can resume until its chunks are deleted
-FILE_PIN_S: Final = 600  # a set that was stored or fetched this recently isn't evicted
-FILE_PINS: Final = 10_000  # unfinished transfers on one node; further ones get Busy (429)
-FILE_ARCHIVES: Final = 4  # concurrent uploads of tar archives per node; more get Busy (429)
-FILE_MISSING: Final = 8_192  # missing chunks in one response; the next response has the rest
-FILE_SILENT_S: Final = 600  # a transfer between nodes that makes no progress for this long fails
-FILES_DISK_PERCENT: Final = 50  # of the data's file system for file sets; then sets are evicted
+# A larger file is split into several chunks.
+FILE_CHUNK_BYTES: Final = 1024 * 1024
+# The length of a path or of a link's target. A longer one is rejected with InvalidInput.
+FILE_PATH_BYTES: Final = 1024
+# Files, folders and links in one set. More are rejected with TooLarge (413).
+FILE_SET_ENTRIES: Final = 100_000
+# The total size of the files in one set. More is rejected with TooLarge (413).
+FILE_SET_BYTES: Final = 256 * 1024 * 1024 * 1024
+# The total size of a set's paths and digests. More is rejected with TooLarge (413).
+FILE_LISTING_BYTES: Final = 16 * 1024 * 1024
+# File sets in a cluster. A further set is rejected with Busy (429).
+FILE_SETS: Final = 100_000
+# How long a set is kept when nothing refers to it.
+FILE_SET_KEEP_S: Final = 24 * 3600
+# How long the chunks of an interrupted transfer are kept, so that it can resume.
+FILE_UPLOAD_KEEP_S: Final = 3600
+# A set that was stored or fetched this recently isn't deleted to make room.
+FILE_PIN_S: Final = 600
+# Unfinished transfers on one node. Further transfers get Busy (429).
+FILE_PINS: Final = 10_000
+# Tar archives that one node receives at once. Further uploads get Busy (429).
+FILE_ARCHIVES: Final = 4
+# Missing chunks that one response lists. The next response lists the rest.
+FILE_MISSING: Final = 8_192
+# A transfer between nodes that makes no progress for this long fails.
+FILE_SILENT_S: Final = 600
+# The share of the data directory's file system that file sets may use. Spare sets are then deleted.
+FILES_DISK_PERCENT: Final = 50
 
 # -- containers
-IMAGE_KEEP_S: Final = 14 * 24 * 3600  # an image that JobD pulled is deleted if unused this long
+# An image that JobD pulled is deleted if it is unused for this long.
+IMAGE_KEEP_S: Final = 14 * 24 * 3600
 
 # -- pools
-POOLS: Final = 16  # in a node's configuration; more stop its start
-POOL_SLOTS: Final = 10_000  # attempts handed over to one pool; a larger setting stops the start
-POOL_TEXT_CHARS: Final = 1_000  # of a pool's problem, or of why an attempt waits; the rest is cut
-KUBERNETES_REQUESTS: Final = 16  # at once to a pool's API server; the rest wait
-KUBERNETES_TRANSFERS: Final = 16  # copies into or out of a pool's Pods at once; the rest wait
-KUBERNETES_LOG_STREAMS: Final = 128  # logs of a pool that are followed; the rest are polled
+# Pools in a node's configuration. With more, the node doesn't start.
+POOLS: Final = 16
+# Attempts that are handed over to one pool. With a larger setting, the node doesn't start.
+POOL_SLOTS: Final = 10_000
+# The length of a pool's problem, or of the reason why an attempt waits. A longer text is truncated.
+POOL_TEXT_CHARS: Final = 1_000
+# Requests that are in progress at a pool's Kubernetes API server. Further requests wait.
+KUBERNETES_REQUESTS: Final = 16
+# Copies into or out of a pool's Pods that run at once. Further copies wait.
+KUBERNETES_TRANSFERS: Final = 16
+# Logs of a pool's Pods that are followed at once. Further logs are polled.
+KUBERNETES_LOG_STREAMS: Final = 128
 
 # -- history
-HISTORY_BATCH_ROWS: Final = 5_000  # the rest goes with the next batch
-HISTORY_BATCH_BYTES: Final = 1024 * 1024  # the rest goes with the next batch
-HISTORY_WAIT_JOBS: Final = (
-    60_000  # finished jobs kept while the history is down; more are not recorded
-)
-HISTORY_WAIT_RUNS: Final = 15_000  # the same, for finished runs
-HISTORY_WAIT_STEPS: Final = 150_000  # the same, for the steps of finished runs
-QUERY_ROWS: Final = 10_000  # per result; the rest is dropped and `truncated` is set
-QUERY_BYTES: Final = 1024 * 1024  # per result; the rest is dropped and `truncated` is set
-QUERY_S: Final = 60  # a longer timeout is rejected
-QUERY_SQL_BYTES: Final = 64 * 1024  # rejected with TooLarge
-QUERIES_WAITING: Final = 16  # further queries fail with MailboxFull
-HISTORY_MEMORY_MIB: Final = 128  # memory of the database; a query that needs more fails
-HISTORY_PROCESS_MIB: Final = 768  # memory of its process; a request that needs more fails
-HISTORY_SPILL_BYTES: Final = 1024 * 1024 * 1024  # of queries on disk; a query over it fails
-HISTORY_KEEP_BYTES: Final = 10 * 1024 * 1024 * 1024  # the oldest days are deleted
+# Rows that a node sends to its history at once. The rest go into the next batch.
+HISTORY_BATCH_ROWS: Final = 5_000
+# The size of a batch for the history. The rest goes into the next batch.
+HISTORY_BATCH_BYTES: Final = 1024 * 1024
+# Finished jobs that the store keeps while the history is down. Beyond that, the oldest are not
+# recorded.
+HISTORY_WAIT_JOBS: Final = 60_000
+# The same as HISTORY_WAIT_JOBS, for finished runs.
+HISTORY_WAIT_RUNS: Final = 15_000
+# The same as HISTORY_WAIT_JOBS, for the steps of finished runs.
+HISTORY_WAIT_STEPS: Final = 150_000
+# Rows in a query's result. The rest are dropped, and `truncated` is set.
+QUERY_ROWS: Final = 10_000
+# The size of a query's result. The rest is dropped, and `truncated` is set.
+QUERY_BYTES: Final = 1024 * 1024
+# The longest timeout of a query. A longer one is rejected.
+QUERY_S: Final = 60
+# The length of a query's SQL. A longer query is rejected with TooLarge.
+QUERY_SQL_BYTES: Final = 64 * 1024
+# Queries that are waiting to run. Further queries fail with MailboxFull.
+QUERIES_WAITING: Final = 16
+# The memory of the history's database. A query that needs more fails.
+HISTORY_MEMORY_MIB: Final = 128
+# The memory of the history process. A request that needs more fails.
+HISTORY_PROCESS_MIB: Final = 768
+# The temporary files of queries. A query that needs more fails.
+HISTORY_SPILL_BYTES: Final = 1024 * 1024 * 1024
+# The size of the history. Beyond that, the oldest days are deleted.
+HISTORY_KEEP_BYTES: Final = 10 * 1024 * 1024 * 1024
 
 # -- audit
-AUDIT_QUEUE: Final = 10_000  # records not yet written; further changes are rejected with Busy
-AUDIT_REFUSALS: Final = 60  # kinds of rejection recorded per ten minutes; others are combined
-AUDIT_FREQUENT: Final = 1_000  # the same, for counted actions such as producing to a topic
-AUDIT_SEGMENT_BYTES: Final = 4 * 1024 * 1024  # a new segment is started
-AUDIT_KEEP_BYTES: Final = 1024 * 1024 * 1024  # the oldest segment is deleted, which is recorded
-AUDIT_KEEP_S: Final = 365 * 24 * 3600  # older segments are deleted, which is recorded
+# Audit records that are not yet written. Further changes are rejected with Busy.
+AUDIT_QUEUE: Final = 10_000
+# Kinds of rejected request that are recorded in ten minutes. Further kinds are combined.
+AUDIT_REFUSALS: Final = 60
+# The same as AUDIT_REFUSALS, for summarized actions such as producing to a topic.
+AUDIT_FREQUENT: Final = 1_000
+# The size of one file of the audit trail, after which a new file is started.
+AUDIT_SEGMENT_BYTES: Final = 4 * 1024 * 1024
+# The size of the audit trail. The oldest file is then deleted, and the deletion is recorded.
+AUDIT_KEEP_BYTES: Final = 1024 * 1024 * 1024
+# Older files of the audit trail are deleted, and the deletion is recorded.
+AUDIT_KEEP_S: Final = 365 * 24 * 3600
 
-DISK_LOGS_PERCENT: Final = 85  # disk usage above which the oldest job logs are deleted
-DISK_PERCENT: Final = 95  # disk usage above which new work is rejected (ReadOnly)
+# The disk usage above which the oldest job logs are deleted.
+DISK_LOGS_PERCENT: Final = 85
+# The disk usage above which new work is rejected with ReadOnly.
+DISK_PERCENT: Final = 95
 
 # -- the API
-BODY_BYTES: Final = SPEC_FILE_BYTES  # a larger request body is rejected (413)
-BODIES_BYTES: Final = 256 * 1024 * 1024  # of all requests in progress; further ones get Busy (429)
-OPEN_FILES: Final = 16_384  # the node's own limit, if the hard limit allows; jobs are unaffected
-HTTP_CONNECTIONS: Final = 6_000  # at most 500 below the open-file limit; more get 503
-TLS_CONNECTIONS: Final = 1_000  # to `http.public`, or fewer if open files are scarce; more get 503
-TLS_HANDSHAKES: Final = 128  # at a time; a further one ends the oldest of the busiest address
-TLS_HANDSHAKE_S: Final = 10  # to complete a TLS handshake; then the connection is closed
-HEAD_TIMEOUT_S: Final = 10  # to send a request's headers; then the connection is closed
-LOG_REPEATS: Final = 60  # similar log lines per minute; more are suppressed and counted
-NODE_LOG_BYTES: Final = 2 * 1024 * 1024  # of a node's own log on disk; the older half is deleted
-NODE_LOG_LINE_BYTES: Final = 8 * 1024  # a longer message is cut there; stderr has all of it
-NODE_LOG_WAITING: Final = 1_000  # messages that wait for the disk; further ones go only to stderr
-NODE_LOG_LINES: Final = 1_000  # messages in one response; a larger `limit` is rejected
-DOCTOR_S: Final = 45  # for the checks of a node's doctor; then the request fails (503)
-BODY_TIMEOUT_S: Final = 30  # of a request's body; then Busy (429)
-STALLED_S: Final = 60  # a client that reads nothing for this long is disconnected
-REQUESTS_PER_S: Final = 5_000  # of a token, or of an address without one; then Busy (429)
-REQUESTS_BURST: Final = 10_000  # requests allowed at once after a pause
-REFUSED_PER_S: Final = 5  # invalid-token requests per address get 401; more get Busy (429)
-REFUSED_BURST: Final = 50  # invalid-token requests allowed at once after a pause
-STRANGER_CATCH_UP_MS: Final = 50  # between catch-ups for unknown tokens; the caller waits
-SPANS_WAITING: Final = 8_192  # for the OTLP endpoint; more are dropped and counted
-SSE_STREAMS: Final = 5_000  # a further stream is rejected with Busy (429)
-DOOR_REQUESTS: Final = 8_192  # concurrent client library requests; more are rejected with Busy
-CHANGED_ROWS: Final = 200  # jobs and runs per item of /changes, which flags any overflow
-SUMMARY_STEPS: Final = 1_000  # time steps in a job summary; more are rejected
-SERIES_KEEP_S: Final = 24 * 3600  # older samples of the load are dropped
-TAIL_EVENTS: Final = 256  # a slower listener continues from the event log
-LIST_ITEMS: Final = 500  # a larger `limit` is rejected
-WAIT_S: Final = 60  # a longer `wait` is rejected
+# The size of a request's body. A larger body is rejected (413).
+BODY_BYTES: Final = SPEC_FILE_BYTES
+# The total size of the bodies of all requests in progress. Further requests get Busy (429).
+BODIES_BYTES: Final = 256 * 1024 * 1024
+# The node raises its own limit on open files to this, if the hard limit allows. Jobs are not
+# affected.
+OPEN_FILES: Final = 16_384
+# HTTP connections, which also stay 500 below the limit on open files. More get 503.
+HTTP_CONNECTIONS: Final = 6_000
+# Connections to `http.public`, or fewer if the limit on open files is low. More get 503.
+TLS_CONNECTIONS: Final = 1_000
+# Unfinished TLS handshakes. Beyond that, the address with the most loses its oldest.
+TLS_HANDSHAKES: Final = 128
+# The time to complete a TLS handshake, after which the connection is closed.
+TLS_HANDSHAKE_S: Final = 10
+# The time to send a request's headers, after which the connection is closed.
+HEAD_TIMEOUT_S: Final = 10
+# Similar lines that a node logs per minute. Further lines are suppressed and counted.
+LOG_REPEATS: Final = 60
+# The size of a node's own log on disk. The older half is then deleted.
+NODE_LOG_BYTES: Final = 2 * 1024 * 1024
+# A longer message is truncated in the node's log on disk, but not on stderr.
+NODE_LOG_LINE_BYTES: Final = 8 * 1024
+# Messages that are waiting to be written to the log on disk. Further messages go only to stderr.
+NODE_LOG_WAITING: Final = 1_000
+# Messages of a node's log in one response. A larger `limit` is rejected.
+NODE_LOG_LINES: Final = 1_000
+# How long the checks of `jobctl node doctor` may take before the request fails (503).
+DOCTOR_S: Final = 45
+# The time to send a request's body, after which the request gets Busy (429).
+BODY_TIMEOUT_S: Final = 30
+# A client that reads nothing for this long is disconnected.
+STALLED_S: Final = 60
+# Requests per second from one token, or from one address without a token. More get Busy (429).
+REQUESTS_PER_S: Final = 5_000
+# Requests that are allowed at once after a pause.
+REQUESTS_BURST: Final = 10_000
+# Requests per second with an invalid token from one address. More get Busy (429) instead of 401.
+REFUSED_PER_S: Final = 5
+# Requests with an invalid token that are allowed at once after a pause.
+REFUSED_BURST: Final = 50
+# The minimum interval at which a node catches up to look for unknown tokens. Their requests wait.
+STRANGER_CATCH_UP_MS: Final = 50
+# Spans that are waiting for the OTLP endpoint. Further spans are dropped and counted.
+SPANS_WAITING: Final = 8_192
+# Open streams of server-sent events. A further stream is rejected with Busy (429).
+SSE_STREAMS: Final = 5_000
+# Requests from the client library that a node has in progress. More are rejected with Busy.
+DOOR_REQUESTS: Final = 8_192
+# Jobs and runs in one item of `/changes`. If more have changed, the item has `overflow` set.
+CHANGED_ROWS: Final = 200
+# Time steps in a job summary. A request for more is rejected.
+SUMMARY_STEPS: Final = 1_000
+# Older samples of the load are dropped.
+SERIES_KEEP_S: Final = 24 * 3600
+# Events that are buffered for one listener. A slower listener continues from the event log.
+TAIL_EVENTS: Final = 256
+# Items in one page of a list. A larger `limit` is rejected.
+LIST_ITEMS: Final = 500
+# The longest `wait` of a request. A longer one is rejected.
+WAIT_S: Final = 60

@@ -94,17 +94,21 @@ def quantity(name: str, value: int) -> str:
 
 
 def read_limits(source: str) -> Iterator[Limit]:
-    """Yield the limits of a source text. Raises ValueError at one without its behaviour."""
+    """Yield the limits of a source text. Raises ValueError if a limit has no comment."""
     tokens = tokenize.generate_tokens(io.StringIO(source).readline)
     comments = {t.start[0]: t.string for t in tokens if t.type == tokenize.COMMENT}
+    source_lines = source.split("\n")
     for node in ast.parse(source).body:
         if not isinstance(node, ast.AnnAssign):
             continue
         name = ast.unparse(node.target)
-        lines = range(node.lineno, (node.end_lineno or node.lineno) + 1)
+        first = node.lineno
+        while source_lines[first - 2].startswith("# ") and GROUP not in source_lines[first - 2]:
+            first -= 1
+        lines = range(first, (node.end_lineno or node.lineno) + 1)
         behaviour = " ".join(comments[line].lstrip("# ") for line in lines if line in comments)
         if not behaviour:
-            raise ValueError(f"{name}: a comment behind a limit says what happens at it")
+            raise ValueError(f"{name}: add a comment above it that says what happens at the limit")
         groups = [
             text for line, text in comments.items() if text.startswith(GROUP) and line < lines[0]
         ]

@@ -137,18 +137,18 @@ def judge(test: Test, end: Ended, log: str) -> str:
 
 INTRODUCTION: Final = """<!-- Written by `{command}`. -->
 
-# Conformance of scripts
+# JavaScript conformance
 
-Scripts of jobs pass nearly all of [Test262](https://github.com/tc39/test262), the conformance suite
-of ECMAScript. The table is of a random sample, without the tests of `Temporal`, which is absent,
-and without those that need other realms or agents.
+JavaScript jobs pass nearly all of [Test262](https://github.com/tc39/test262), the ECMAScript
+conformance suite. The table shows a random sample. It leaves out the tests of `Temporal`, which the
+engine lacks, and the tests that need other realms or agents.
 
 | tests | run | passed | share |
 |---|---:|---:|---:|
 """
 COMPARISON: Final = """
 Of the same {run:,} scripts, Boa (`{boa}`) passes {passed:,}, or {share:.1%}.
-This binding runs neither modules nor promise jobs, so the other rows can't be compared.
+Its Python binding runs neither modules nor promise jobs, so the other rows can't be compared.
 """
 Counts = Counter[tuple[str, str, bool]]  # by area, kind, and whether they pass
 ROWS: Final = {  # of the table: area and kind, empty for all
@@ -156,7 +156,7 @@ ROWS: Final = {  # of the table: area and kind, empty for all
     "`built-ins`": ("built-ins", ""),
     "`language`": ("language", ""),
     "scripts": ("", "sync"),
-    "scripts that wait": ("", "async"),
+    "asynchronous scripts": ("", "async"),
     "modules": ("", "module"),
 }
 
