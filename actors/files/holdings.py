@@ -1,4 +1,4 @@
-"""The sets that this node holds: keep its disk and the store in agreement, and make room.
+"""Keep the file sets on this node's disk in agreement with the store, and free disk space.
 
 The decisions and their rules are in `actors/core/files/holders.py`.
 """

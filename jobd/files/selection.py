@@ -1,4 +1,4 @@
-"""Find the files to send for a path that a user named, and refuse likely accidents."""
+"""Find the files to send for a path that a user named, and reject likely mistakes."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""Kafka's wire protocol in front of JobD's topics and consumer groups."""
+"""The listener that serves JobD's topics and consumer groups to Kafka clients."""

@@ -1,4 +1,4 @@
-"""The disk's side of copying ended logs and large outputs from a worker to a voter.
+"""Store the logs and large outputs that a worker copies to a voter, on both of their disks.
 
     <data>/copies/
         outbox.sqlite                        on a worker: the originals that no voter has yet

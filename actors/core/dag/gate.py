@@ -1,7 +1,8 @@
 """Approve or reject a gate.
 
-The transaction checks `at(step)`, so of two answers, or an answer and a timeout, only one counts. A
-gate can still be answered after its run was asked to stop, because it may be part of `finally`.
+The transaction checks `at(step)`, so only the first of two decisions, or of a decision and a
+timeout, counts. A gate can still be decided after its run was asked to stop, because it may be part
+of `finally`.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Decide what a GPU does about its owner: combine the detection, the policy and the cap."""
+"""Decide whether a GPU yields to other programs, from their use, the policy and past evictions."""
 
 from __future__ import annotations
 

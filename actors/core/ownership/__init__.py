@@ -1,1 +1,1 @@
-"""Which node decides for a record, and when another node takes over."""
+"""Choose the node that makes the decisions for a record, and when another node takes over."""

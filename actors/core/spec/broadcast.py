@@ -1,4 +1,4 @@
-"""The spec of a broadcast: that of a job, with the keys `broadcast` and `reduce`."""
+"""The spec of a broadcast: a job spec with the additional keys `broadcast` and `reduce`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Reads what a script passes to `jobd.register`."""
+"""Parse the options that a JavaScript job passes to `jobd.register`."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""Text formats: JSON, and suggestions for misspelt names."""
+"""Text formats: JSON, and suggestions for misspelled names."""

@@ -1,1 +1,1 @@
-"""Time as decisions see it: the cluster clock, ageing and due times."""
+"""Time for pure decisions: the cluster clock, the age of retained data, and due times."""

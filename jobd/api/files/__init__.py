@@ -1,1 +1,1 @@
-"""The API of file sets."""
+"""Routes for uploading file sets."""

@@ -1,4 +1,4 @@
-"""Define pipelines, start and stop runs, and answer gates for the API."""
+"""Define pipelines, start and stop runs, and approve or reject gates for the API."""
 
 from __future__ import annotations
 

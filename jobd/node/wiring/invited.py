@@ -1,4 +1,4 @@
-"""What joining with an invite adds to joining with a token: keys, addresses and a time limit."""
+"""Join a cluster with an invite, which adds keys, addresses and a time limit to a join token."""
 
 from __future__ import annotations
 
