@@ -73,20 +73,23 @@ _WAIT_S: Final = 60.0  # for another node that may have what is missing
 
 
 class Recorded(msgspec.Struct, frozen=True):
-    """To the homes: every job and run that ended below this revision is in history."""
+    """Tells the controllers that the history has everything that finished below this revision."""
 
     system_lane: ClassVar[bool] = True
     revision: int
 
 
 class GetRecorded(msgspec.Struct, frozen=True):
-    """From a home at its start: answered by a Recorded when that is known."""
+    """Sent by a controller when it starts. It gets a Recorded once the position is known."""
 
     system_lane: ClassVar[bool] = True
 
 
 class CatchUp(msgspec.Struct, frozen=True):
-    """From a door: answered once history has all that ended so far, or does not answer."""
+    """Sent by the API.
+
+    The response comes once the history is up to date, or is found to be down.
+    """
 
 
 class _Flush(msgspec.Struct, frozen=True):
@@ -104,19 +107,19 @@ class _Copied(msgspec.Struct, frozen=True):
 
 
 class _CaughtUp(msgspec.Struct, frozen=True):
-    """The tag of the barrier that a history waits for which is ahead of the state."""
+    """The tag of the barrier that is awaited when the history is ahead of the state."""
 
 
 class _Upto(msgspec.Struct, frozen=True):
-    """The tag of a look at the events: they are complete up to this revision (exclusive)."""
+    """The tag of a read of events, which are complete up to this revision (exclusive)."""
 
     revision: int
 
 
 class History(StoreActor):
-    """One per node. Without anything that ended, no history process is started.
+    """Feeds this node's history. The history process starts only once something has finished.
 
-    `donors()` are the other nodes that may have what this one lacks, best first.
+    `donors()` returns the other nodes that may have missing history, best first.
     """
 
     follows: ClassVar = ("job", "run", EVENTS)
@@ -154,11 +157,11 @@ class History(StoreActor):
 
     @property
     def recorded(self) -> int:
-        """Below this revision all is in history, as far as is known."""
+        """The revision below which the history is known to have everything."""
         return self._recorded
 
     def lag_s(self, now_ms: int) -> float:
-        """Return how long the oldest ended job or run has waited for history."""
+        """Return how long the oldest finished job or run has been waiting to be recorded."""
         while self._ended:
             entry = self.view.get(self._ended[0][1])
             if entry is not None:
@@ -167,7 +170,7 @@ class History(StoreActor):
         return 0.0
 
     def on_start(self) -> Iterator[Effect]:
-        """Find what ended, then follow the feed."""
+        """Find the finished records, then follow the change feed."""
         self._ageing = Ageing(self.clock)
         yield from super().on_start() or ()
         yield After(_SAMPLE_S, _Sample(), key="sample")
@@ -175,7 +178,10 @@ class History(StoreActor):
     # -- what ended
 
     def rescan(self) -> Effects:
-        """Find all that has ended; what history has already is passed over once it says so."""
+        """Find all finished records.
+
+        Those in the history are dropped once its position is known.
+        """
         self._scanned, self._dropped = self.view.revision, 0
         found = (row for prefix in _KINDS for row in self.view.scan(prefix))
         self._ended = deque(
@@ -186,7 +192,7 @@ class History(StoreActor):
         return None
 
     def changed(self, change: Change) -> Effects:
-        """Note a job or run that has ended."""
+        """Note a job or run that has finished."""
         fresh = change.revision > self._scanned
         if fresh and keys.is_under(change.key, _KINDS) and not change.deleted:
             entry = self.view.get(change.key)
@@ -204,7 +210,7 @@ class History(StoreActor):
     # -- when to write
 
     def decide(self) -> Iterator[Effect]:
-        """Write now when a batch is full, else in a moment."""
+        """Write immediately if a batch is full, and otherwise after a short delay."""
         if self._busy or (self._stored is None and not self._ended):
             return
         if self._stored is None or len(self._ended) >= _FLUSH_JOBS or self._awaited:
@@ -214,12 +220,15 @@ class History(StoreActor):
             yield After(_FLUSH_S, _Flush(), key="flush")
 
     def _next(self, stored: Position) -> int:
-        """Return the first revision that may not be in history: of some there is nothing to it."""
+        """Return the first revision that may be unrecorded.
+
+        Some revisions have nothing to record.
+        """
         return max(stored.revision, self._recorded)
 
     @handles(_Flush)
     def flush(self, message: _Flush, context: Context) -> Iterator[Effect]:
-        """Write what has gathered."""
+        """Write the records that have accumulated."""
         self._armed = False
         # One that was there before is asked again, though nothing has ended since: events have.
         exists = self._stored is not None or self._recorded > 0
@@ -228,7 +237,7 @@ class History(StoreActor):
 
     @handles(CatchUp)
     def catch_up(self, message: CatchUp, context: Context) -> Iterator[Effect]:
-        """Write at once, so that who asks finds what it has seen end."""
+        """Write immediately, so that the caller's query finds every job that it has seen finish."""
         self._awaited.append((self.view.revision + 1, context.reply))
         recorded = self._recorded if self._stored is not None else 0
         yield from self._answer(_NEVER if self._is_ahead else recorded)
@@ -236,7 +245,7 @@ class History(StoreActor):
             yield from self._flush()
 
     def _answer(self, recorded: int) -> Iterator[Effect]:
-        """Answer who waits for no more than is there."""
+        """Respond to the callers whose revisions have been recorded."""
         ready = [reply for revision, reply in self._awaited if revision <= recorded]
         self._awaited = [each for each in self._awaited if each[0] > recorded]
         for reply in ready:
@@ -255,7 +264,7 @@ class History(StoreActor):
 
     @handles(Answered)
     def answered(self, message: Answered, context: Context) -> Iterator[Effect]:
-        """Make a batch of the jobs and of the events that the bus has given, and send it."""
+        """Build a batch from the finished records and the events that were read, and send it."""
         if isinstance(message.tag, _CaughtUp):
             self._is_ahead = False
             self._port.send(Where(self.view.revision))
@@ -297,14 +306,14 @@ class History(StoreActor):
         yield from self.decide()
 
     def _waits_for_others(self) -> bool:
-        """Return whether another node may yet come that has what is missing here."""
+        """Return whether to keep waiting for another node that may have the missing history."""
         now_s = self.clock.monotonic_s()
         self._alone_since_s = self._alone_since_s or now_s
         others = self.view.count("node") > 1 and not self._empty_handed
         return others and now_s - self._alone_since_s < _WAIT_S
 
     def _take_copy(self, donor: str, batch: Batch) -> Iterator[Effect]:
-        """Store what another node has of what this one lacks; else go on without."""
+        """Store a batch of missing history from another node, or note that the node has none."""
         if batch.after != self._stored or batch.position <= batch.after:
             self._empty_handed.add(donor)
             yield from self._later()
@@ -316,19 +325,19 @@ class History(StoreActor):
 
     @handles(ReadRange)
     def read_range(self, message: ReadRange, context: Context) -> Effects:
-        """Give another node what it lacks."""
+        """Send another node the range of history that it lacks."""
         assert context.reply is not None, "ReadRange is an ask"
         self._port.read(message, context.reply.set, context.reply.fail)
         return None
 
     @handles(Failed)
     def failed(self, message: Failed, context: Context) -> Effects:
-        """The events could not be read, or the other node does not answer: again in a moment."""
+        """Retry soon, because the events couldn't be read or the other node didn't respond."""
         if isinstance(message.tag, _Copied):
             self._empty_handed.add(message.tag.node)
             _log.info("node %s can't send its history: %s", message.tag.node, message.error)
         else:
-            _log.warning("history could not read the events: %s", message.error)
+            _log.warning("can't read the events for the history: %s", message.error)
         return self._later()
 
     def _later(self) -> list[Effect]:
@@ -362,7 +371,7 @@ class History(StoreActor):
 
     @handles(HistoryLost)
     def lost(self, message: HistoryLost, context: Context) -> Iterator[Effect]:
-        """The process has ended or does not answer: ask the next one where it is."""
+        """Note that the history process is down, and ask its successor for its position."""
         if not self._is_down:  # said once, not every second
             _log.warning("history: %s", message.reason)
         self._is_down, self._stored = True, None
@@ -382,7 +391,7 @@ class History(StoreActor):
 
     @handles(GetRecorded)
     def get_recorded(self, message: GetRecorded, context: Context) -> Iterator[Effect]:
-        """Tell a home that has just started."""
+        """Report the position to a controller that has just started."""
         if self._stored is not None:
             yield from self._told(self._recorded)
 
@@ -390,7 +399,7 @@ class History(StoreActor):
 
     @handles(_Sample)
     def take_sample(self, message: _Sample, context: Context) -> Iterator[Effect]:
-        """Note how the node is doing, and what time it is; it goes with the next batch."""
+        """Sample the node's load and the time, to be sent with the next batch."""
         self._ageing_ms = self._ageing.now_ms()
         yield After(_SAMPLE_S, _Sample(), key="sample")
         if self._stored is not None:
@@ -399,5 +408,5 @@ class History(StoreActor):
 
 
 def _is_over(entry: Entry[Job | Run]) -> bool:
-    """Return whether a job or a run has ended."""
+    """Return whether a job or a run has finished."""
     return entry.noun.state in TERMINAL or entry.noun.state in RUN_TERMINAL

@@ -57,7 +57,7 @@ class _Retain(msgspec.Struct, frozen=True):
 
 
 def _answer(context: Context, work: Callable[[], Any]) -> Effect:
-    """Do what was asked; an error that is told apart goes back, anything else is a crash."""
+    """Run `work` and reply with its result. A JobdError is returned, and other errors crash."""
     try:
         return Reply(context.reply, work())
     except JobdError as error:
@@ -65,7 +65,7 @@ def _answer(context: Context, work: Callable[[], Any]) -> Effect:
 
 
 class HistoryWriter(ThreadActor):
-    """The one that changes the history."""
+    """The only actor that changes the history."""
 
     def __init__(self, store: HistoryWriting) -> None:
         super().__init__()
@@ -78,28 +78,28 @@ class HistoryWriter(ThreadActor):
 
     @handles(Where)
     def where(self, message: Where, context: Context) -> Effects:
-        """Report how far history is."""
+        """Report the history's position."""
         return [_answer(context, lambda: self._store.position(message.revision))]
 
     @handles(Write)
     def write(self, message: Write, context: Context) -> Effects:
-        """Store a batch, once; answered with the position then."""
+        """Store a batch unless it is a repeat, and respond with the new position."""
         self._now_ms = message.now_ms or self._now_ms
         return [_answer(context, lambda: self._store.write(message.batch))]
 
     @handles(DeleteJob)
     def delete(self, message: DeleteJob, context: Context) -> Effects:
-        """Forget a job; answered with whether it was there."""
+        """Delete a job, and respond with whether it existed."""
         return [_answer(context, lambda: self._store.delete(message.job_id))]
 
     @handles(CopyHistory)
     def copy(self, message: CopyHistory, context: Context) -> Effects:
-        """Copy what is stored now; nothing is stored meanwhile."""
+        """Copy the history. No batch is stored during the copy."""
         return [_answer(context, lambda: self._store.copy(Path(message.directory)))]
 
     @handles(_Retain)
     def retain(self, message: _Retain, context: Context) -> Effects:
-        """Move what is old to Parquet, drop what is too old, once the node has told a time."""
+        """Move old days to Parquet and delete expired days, once the node has sent the time."""
         try:
             if self._now_ms:
                 self._store.retain(self._now_ms)
@@ -113,7 +113,7 @@ class HistoryWriter(ThreadActor):
 
 
 class HistoryReader(ThreadActor):
-    """Looks up jobs, runs and events for the doors."""
+    """Looks up jobs, runs and events for the API."""
 
     def __init__(self, records: HistoryRecords) -> None:
         super().__init__()
@@ -121,47 +121,47 @@ class HistoryReader(ThreadActor):
 
     @handles(FindJob)
     def find(self, message: FindJob, context: Context) -> Effects:
-        """Answer with one job, or None."""
+        """Respond with one job, or None."""
         return [_answer(context, lambda: self._records.find(message))]
 
     @handles(ListJobs)
     def list(self, message: ListJobs, context: Context) -> Effects:
-        """Answer with a page of jobs, the newest first."""
+        """Respond with a page of jobs, newest first."""
         return [_answer(context, lambda: self._records.list(message))]
 
     @handles(GetReached)
     def reached(self, message: GetReached, context: Context) -> Effects:
-        """Answer with a revision."""
+        """Respond with the revision that the history has reached."""
         return [_answer(context, self._records.reached)]
 
     @handles(CountJobs)
     def count(self, message: CountJobs, context: Context) -> Effects:
-        """Answer with a Tally."""
+        """Respond with the counts of jobs, as a Tally."""
         return [_answer(context, lambda: self._records.count(message))]
 
     @handles(FindRun)
     def find_run(self, message: FindRun, context: Context) -> Effects:
-        """Answer with one run, or None."""
+        """Respond with one run, or None."""
         return [_answer(context, lambda: self._records.find_run(message))]
 
     @handles(ListRuns)
     def list_runs(self, message: ListRuns, context: Context) -> Effects:
-        """Answer with a page of runs, the newest first."""
+        """Respond with a page of runs, newest first."""
         return [_answer(context, lambda: self._records.list_runs(message))]
 
     @handles(ListEvents)
     def events(self, message: ListEvents, context: Context) -> Effects:
-        """Answer with a page of events, the oldest first."""
+        """Respond with a page of events, oldest first."""
         return [_answer(context, lambda: self._records.events(message))]
 
     @handles(ReadRange)
     def range(self, message: ReadRange, context: Context) -> Effects:
-        """Answer with what another node lacks."""
+        """Respond with a range of the history that another node lacks."""
         return [_answer(context, lambda: self._records.range(message))]
 
 
 class Queries(ThreadActor):
-    """Runs what users ask in SQL, one query at a time."""
+    """Runs users' SQL queries, one at a time."""
 
     mailbox_limit = limits.QUERIES_WAITING
 
@@ -171,12 +171,12 @@ class Queries(ThreadActor):
 
     @handles(RunQuery)
     def run(self, message: RunQuery, context: Context) -> Effects:
-        """Answer with a QueryResult."""
+        """Run a query, and respond with a QueryResult."""
         return [_answer(context, lambda: self._queries.run(message))]
 
     @handles(ReduceQuery)
     def reduce(self, message: ReduceQuery, context: Context) -> Effects:
-        """Answer with the result of a broadcast."""
+        """Run a broadcast's SQL reducer, and respond with its result."""
         return [_answer(context, lambda: self._queries.reduce(message))]
 
 

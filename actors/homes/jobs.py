@@ -28,7 +28,7 @@ _LINE: Final = 16  # how far a turn looks past jobs that wait for another key to
 
 
 class JobHome(EvictingHome):
-    """One per node; a node alone is the home of all jobs."""
+    """The controller for jobs. Every node has one, and a single node owns all jobs."""
 
     kinds: ClassVar = ("job/", "task/", "attempt/", "idempotency/", "closed/")
     follows: ClassVar = (
@@ -50,7 +50,7 @@ class JobHome(EvictingHome):
         return job.due_at(self.view, key)
 
     def due(self, key: str, now_ms: int) -> Txn | None:
-        """Return what is due for one of them now."""
+        """Return the transaction that is due for a record now, if any."""
         return job.due(self.view, key, now_ms=now_ms, rand=self.rng.random())
 
     # -- the feed
@@ -126,7 +126,7 @@ class JobHome(EvictingHome):
     # -- lines behind concurrency keys
 
     def _line_up(self, job_id: str, record: Job, spec: JobSpec) -> None:
-        """Keep a job in its lines while it waits; one that leaves makes room for the next."""
+        """Keep a waiting job in the queues of its keys. When it leaves, check the next job."""
         self._waiters.discard(job_id)
         self._insistent.discard(job_id)
         if record.state == "waiting":
@@ -138,13 +138,13 @@ class JobHome(EvictingHome):
             self._look_at_line(key_hash(concurrency.key))
 
     def _permit_changed(self, hashed: str) -> None:
-        """Look at the jobs that want a permit: it is free now, or taken."""
+        """Check the jobs that want a permit which has just been freed or taken."""
         self._look_at_line(hashed)
         for job_id in self._insistent.first(hashed, self.per_turn):
             self._turns.set(keys.job(job_id), job.due_at(self.view, keys.job(job_id)))
 
     def _look_at_line(self, hashed: str) -> None:
-        """Let the first job go on that can; one that waits for another key too is skipped."""
+        """Admit the first job in a key's queue that no other key blocks."""
         now_ms = self.clock.now_ms()
         for job_id in self._waiters.first(hashed, _LINE):
             due_ms = job.due_at(self.view, keys.job(job_id))
@@ -153,7 +153,7 @@ class JobHome(EvictingHome):
                 return
 
     def _line_moves(self, key: str) -> bool:
-        """Return whether another job in line with this one is about to go on."""
+        """Return whether another job in the same queue as this job is about to be admitted."""
         spec, now_ms = self.view.get(keys.spec(keys.last(key))), self.clock.now_ms()
         in_line = {
             keys.job(job_id)
@@ -179,7 +179,7 @@ class JobHome(EvictingHome):
         return entry is not None and entry.noun.state not in TERMINAL
 
     def excess(self, ageing_ms: int) -> tuple[list[str], int]:
-        """Return the jobs to evict, and how many may go without history."""
+        """Return the jobs to evict, and how many may be evicted before the history has them."""
         excess = self._retention.excess(ageing_ms, self.evicted_per_txn)
         return excess, len(self._retention) - limits.HISTORY_WAIT_JOBS
 
@@ -194,5 +194,5 @@ class JobHome(EvictingHome):
         return super().check(key, entry)
 
     def is_missed(self, key: str) -> bool:
-        """Return whether something is due that neither the index nor a line knows."""
+        """Return whether something is due that neither the due index nor a queue knows about."""
         return super().is_missed(key) and not self._line_moves(key)

@@ -14,13 +14,13 @@ from actors.runtime import Context, Effects, Tell, ThreadActor, handles
 
 
 class Append(msgspec.Struct, frozen=True):
-    """Write these records and make them durable; answered with Synced or NotSynced."""
+    """Write these records and make them durable. The response is Synced or NotSynced."""
 
     entries: tuple[LogEntry, ...]
 
 
 class Truncate(msgspec.Struct, frozen=True):
-    """Entries below this index are in a durable image; their segments may go."""
+    """The on-disk state has the entries below this index, so their segments can be deleted."""
 
     before: int
 
@@ -62,7 +62,7 @@ class LogWriter(ThreadActor):
 
     @handles(Truncate)
     def truncate(self, message: Truncate, context: Context) -> Effects:
-        """Drop the segments that the image has made unnecessary."""
+        """Delete the segments that the on-disk state has made unnecessary."""
         self._log.truncate_before(message.before)
         return None
 

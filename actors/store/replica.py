@@ -82,17 +82,18 @@ class _WriteImageNow(msgspec.Struct, frozen=True):
 
 
 class _Waiter(msgspec.Struct, frozen=True):
-    """Who waits for a ticket; `is_remote`: another node, which also gets the revision."""
+    """The caller that waits for a ticket. A remote caller also gets the revision."""
 
     reply: ReplyTo
     is_remote: bool = False
 
 
 class ConsensusReplica(LoopActor):
-    """Drives a group over the log and the state of one node.
+    """Drives the consensus group, with the log and the state of one node.
 
-    `is_linked(node)` says whether a message would reach a node now. `fetch_snapshot(donor, index)`
-    has the state brought from there. `on_epoch(epoch)` is told when one begins.
+    `is_linked(node)` returns whether a message would reach that node now. `fetch_snapshot(donor,
+    index)` starts fetching the state from another node. `on_epoch(epoch)` is called when an epoch
+    begins.
     """
 
     mailbox_limit = 65_536  # the group's own queue is the bound that answers Busy
@@ -133,19 +134,19 @@ class ConsensusReplica(LoopActor):
 
     @property
     def read_only(self) -> str | None:
-        """Why writes are refused: the disk refused the last one, or has too little room left."""
+        """Why writes are rejected, or None: the last write failed, or the disk is nearly full."""
         if self._full_since is not None:
             return "the disk is full"
         if self._has_room:
             return None
-        return f"{limits.DISK_PERCENT} % of the disk's space or more is in use"
+        return f"{limits.DISK_PERCENT}% or more of the disk's space is in use"
 
     def group_status(self) -> GroupStatus:
         """Return the state of consensus."""
         return self._group.status(self._now_ms())
 
     def on_start(self) -> Iterator[Effect]:
-        """Write what the replay of the log brought, if anything, and say hello to the others."""
+        """Save the changes from the log's replay, and announce this replica to the others."""
         yield from self._image_soon()
         yield from self._step(Tick())
 
@@ -211,7 +212,7 @@ class ConsensusReplica(LoopActor):
 
     @handles(Room)
     def room(self, message: Room, context: Context) -> Effects:
-        """Note whether there is room for something new."""
+        """Note whether the disk has space for new work."""
         self._has_room = message.there
         return None
 
@@ -237,7 +238,7 @@ class ConsensusReplica(LoopActor):
 
     @handles(Forward)
     def forward(self, message: Forward, context: Context) -> Iterator[Effect]:
-        """Order what a node without a vote submits, or vouch for its read."""
+        """Order a worker's transaction, or tell it the revision that its read must wait for."""
         assert context.reply is not None, "Forward is an ask"
         if message.txn is not None and (full := self._full(grows=False)):
             yield Fail(context.reply, full)
@@ -247,14 +248,14 @@ class ConsensusReplica(LoopActor):
 
     @handles(Answered)
     def judged(self, message: Answered, context: Context) -> Iterator[Effect]:
-        """Note how a voter has judged what was forwarded."""
+        """Note a voter's response to a forwarded transaction or read."""
         assert isinstance(message.tag, Forwarded), "only that is asked here"
         self._forwarding.judged(message.tag.ticket, message.value)
         yield from self._pass_on()
 
     @handles(Failed)
     def not_judged(self, message: Failed, context: Context) -> Effects:
-        """Try again in a moment: the voter was silent or refused."""
+        """Retry soon, because the voter didn't respond or rejected the request."""
         assert isinstance(message.tag, Forwarded), "only that is asked here"
         return [self._forwarding.later(message.tag.ticket)]
 
@@ -278,18 +279,21 @@ class ConsensusReplica(LoopActor):
 
     @handles(NotSynced)
     def not_synced(self, message: NotSynced, context: Context) -> Effects:
-        """Note that the disk is full: nothing was written, and the group refuses what waits."""
+        """Note that the disk is full.
+
+        Nothing was written, so the group fails the pending writes.
+        """
         self._full_since = self.clock.monotonic_s()
         return self._step(message)
 
     @handles(Alive, Imaged, Sending)
     def hint(self, message: Alive | Imaged | Sending, context: Context) -> Effects:
-        """Pass on to the group which nodes are alive, or how far an image is."""
+        """Tell the group which nodes are alive, or how far an on-disk state has got."""
         return self._step(message)
 
     @handles(Tick)
     def tick(self, message: Tick, context: Context) -> Effects:
-        """Let the group act on the time."""
+        """Let the group handle its timeouts."""
         self._tick_ms = 0
         return self._step(message)
 
@@ -364,7 +368,7 @@ class ConsensusReplica(LoopActor):
 
     @handles(Subscribe)
     def subscribe(self, message: Subscribe, context: Context) -> Effects:
-        """Add a follower; a restarted one subscribes again."""
+        """Add a subscriber to the change feed. A restarted actor subscribes again."""
         assert context.sender is not None, "a subscriber is an actor"
         self._subscribers.add(context.sender, message.kinds, self._state.revision)
         return [Tell(context.sender, Nudge())]
@@ -379,7 +383,7 @@ class ConsensusReplica(LoopActor):
 
     @handles(_WriteImageNow)
     def write_image(self, message: _WriteImageNow, context: Context) -> Iterator[Effect]:
-        """Hand the changed rows to the image writer; one hand-over at a time."""
+        """Pass the changed rows to the writer of the on-disk state, one batch at a time."""
         self._write_is_due = False
         if not self._backlog.is_writing:
             self._backlog.gather(self._state, self._group)
@@ -391,7 +395,7 @@ class ConsensusReplica(LoopActor):
 
     @handles(Settle)
     def settle(self, message: Settle, context: Context) -> Iterator[Effect]:
-        """Answer when nothing is left to write."""
+        """Respond once the on-disk state has every change."""
         assert context.reply is not None, "Settle is an ask"
         self._settling.append(context.reply)
         yield from self._step(Tick(is_last=True))
@@ -407,7 +411,7 @@ class ConsensusReplica(LoopActor):
 
     @handles(ImageWritten)
     def image_written(self, message: ImageWritten, context: Context) -> Iterator[Effect]:
-        """Continue with later changes; take the rows back if the disk was full."""
+        """Continue with later changes. If the disk was full, keep the rows for another try."""
         if message.error is None:
             self._backlog.written()
             yield from self._settled()

@@ -23,7 +23,10 @@ ANYTHING = ""
 
 
 class Watch(msgspec.Struct, frozen=True):
-    """Call `wake` (on the loop) whenever this job or run may have changed; ANYTHING: the state."""
+    """Call `wake` on the loop whenever this job or run may have changed.
+
+    With the id ANYTHING, it is called after every commit.
+    """
 
     job_id: str
     wake: Callable[[], None]
@@ -43,7 +46,7 @@ class Grown(msgspec.Struct, frozen=True):
 
 
 class Wakeups(StoreActor):
-    """One per node. It follows all commits only while somebody waits for any."""
+    """Wakes waiting requests. It follows all commits only while a request waits for ANYTHING."""
 
     mailbox_limit = 100_000
     follows: ClassVar = ("job", "task", "attempt", "output", "run", "step", "broadcast")
@@ -54,7 +57,7 @@ class Wakeups(StoreActor):
 
     @handles(Watch)
     def watch(self, message: Watch, context: Context) -> Effects:
-        """Register a waiter, and wake it once: it may have looked before it was registered."""
+        """Register a waiter, and wake it once in case it checked before it was registered."""
         self._waiters.setdefault(message.job_id, set()).add(message.wake)
         message.wake()
         return self._follow(message.job_id)
@@ -77,17 +80,17 @@ class Wakeups(StoreActor):
 
     @handles(Grown)
     def grown(self, message: Grown, context: Context) -> Effects:
-        """Wake those that follow the log of this attempt's job."""
+        """Wake the requests that follow the log of this attempt's job."""
         self._wake(message.attempt.split("/")[1])
         return None
 
     def rescan(self) -> None:
-        """Wake all: after a gap in the feed anything may have changed."""
+        """Wake all waiters, because anything may have changed during a gap in the feed."""
         for subject in list(self._waiters):
             self._wake(subject)
 
     def changed(self, change: Change) -> Effects:
-        """Wake those that wait for the job, the run or the broadcast of this key."""
+        """Wake the requests that wait for the job, run or broadcast of this key."""
         if not self._waiters:
             return None
         kind, _, rest = change.key.partition("/")
@@ -98,7 +101,7 @@ class Wakeups(StoreActor):
         return None
 
     def decide(self) -> Effects:
-        """Wake those that wait for any commit; nothing is decided here."""
+        """Wake the requests that wait for any commit. This actor makes no decisions."""
         self._wake(ANYTHING)
         return None
 

@@ -98,7 +98,7 @@ def _send_file(file: File) -> web.FileResponse:
 
 
 async def _send_pieces(request: web.Request, file: Pieces) -> web.StreamResponse:
-    """Send another node's file; what is wrong before its first piece is still a problem."""
+    """Stream a file. An error before its first piece still becomes a problem document."""
     async with aclosing(file.pieces) as pieces:
         first = await anext(pieces, b"")
         response = web.StreamResponse(headers=_file_headers(file))

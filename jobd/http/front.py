@@ -52,9 +52,9 @@ def front(
     trusted_proxies: Networks = (),
     record: Callable[[Span], None] | None = None,
 ) -> Middleware:
-    """Return the middleware; `refused` is told what a request was refused for.
+    """Return the middleware, which calls `refused` with each rejected request and the reason.
 
-    `record` takes the span of every request whose trace is sampled.
+    It passes the span of every request whose trace is sampled to `record`.
     """
     hosts = _LOOPBACK | {_without_port(name) for name in allowed_hosts}
 
@@ -82,7 +82,7 @@ def front(
 
 
 async def add_security_headers(request: web.Request, response: web.StreamResponse) -> None:
-    """Signal `on_response_prepare`: every response, streams too, says the same."""
+    """Add the security headers to every response, including streams (`on_response_prepare`)."""
     headers = response.headers
     for name, value in _SECURITY_HEADERS.items():
         headers.setdefault(name, value)
@@ -156,7 +156,7 @@ def _is_foreign(request: web.Request, host: str) -> bool:
 
 
 def _host_of(origin: str) -> str:
-    """Return the host and port of an origin, "" for what is none."""
+    """Return the host and port of an origin, or "" if the origin is invalid."""
     try:
         return urlsplit(origin).netloc.lower()
     except ValueError:  # half an IPv6 address

@@ -34,7 +34,10 @@ _log = logging.getLogger("jobd.http")
 
 
 class Guard:
-    """Decides from the route object that the router matched. `export` has the UI's pages."""
+    """Checks each request against the route that the router matched.
+
+    `export` is the directory of the UI's pages.
+    """
 
     def __init__(
         self,
@@ -56,9 +59,9 @@ class Guard:
         )
 
     async def add_headers(self, request: web.Request, response: web.StreamResponse) -> None:
-        """Signal `on_response_prepare`: add the rate and the revision for admitted callers.
+        """Add the rate limit and the revision to an admitted response (`on_response_prepare`).
 
-        Also how old that may be, where the node is cut off from the others.
+        A node that is cut off from the others also reports how stale its state may be.
         """
         exchange = request.get(EXCHANGE)
         if exchange is None or exchange.requests_left is None:
@@ -72,7 +75,7 @@ class Guard:
 
     @property
     def middleware(self) -> Middleware:
-        """The guard as aiohttp takes it."""
+        """The guard as an aiohttp middleware."""
 
         @web.middleware
         async def check(request: web.Request, handler: Handler) -> web.StreamResponse:
@@ -115,19 +118,19 @@ class Guard:
         return principal
 
     def _count_refusal(self, request: web.Request, route: Route | None) -> None:
-        """Slow down a sender that proves nothing, as one without a valid token."""
+        """Rate-limit a sender that fails a webhook's authentication, as for an invalid token."""
         REFUSED["proof"] += 1  # its handler has logged why
         self._deny(request, "proof", route)
         if self._refusals.take(request[EXCHANGE].origin.remote) is None:
             raise Busy("too many webhook requests from this address failed authentication")
 
     def refuse(self, request: web.Request, what: str) -> None:
-        """Record a refusal that came before the route was looked at."""
+        """Record a request that was rejected before its route was known."""
         log_refusal(request, what)
         self._deny(request, what, None)
 
     def _deny(self, request: web.Request, what: str, route: Route | None, who: str = "") -> None:
-        """Tell the audit trail of a refusal."""
+        """Record a rejected request in the audit trail."""
         origin = request[EXCHANGE].origin
         self._gateway.audit.deny(
             AuditDraft(
@@ -174,13 +177,13 @@ class Guard:
 
 
 class _UnsupportedMediaType(InvalidInput):
-    """HTTP's own: no other door has media types."""
+    """The body has the wrong media type. Only HTTP has media types."""
 
     code = "unsupported_media_type"
 
 
 def log_refusal(request: web.Request, what: str, who: str = "-") -> None:
-    """Count a refusal, and log it; never the credential itself."""
+    """Count and log a rejected request. The credential is never logged."""
     details: dict[str, Any] = {
         "remote": request[EXCHANGE].origin.remote,
         "method": request.method,

@@ -86,7 +86,7 @@ class TopicFiles:
         size = sum(len(write.batches) for write in writes)
         if size and self._share.is_disk_full:
             raise ReadOnly(
-                f"{limits.DISK_PERCENT} % of the disk's space or more is in use",
+                f"{limits.DISK_PERCENT}% or more of the disk's space is in use",
                 remedy="Free space, or lower a topic's retention; writes resume by themselves.",
             )
         with self._store.drafting() as draft:

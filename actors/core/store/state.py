@@ -32,7 +32,7 @@ _Record = TypeVar("_Record")
 
 
 class State:
-    """key → (revision, bytes), in memory; a View of what has been applied."""
+    """The applied state in memory, which maps each key to its revision and bytes. It is a View."""
 
     def __init__(self) -> None:
         self._values: dict[str, tuple[int, bytes]] = {}
@@ -57,8 +57,8 @@ class State:
     def get(self, key: str) -> Entry[object] | None:
         """Return a key's entry, or None.
 
-        A value of a newer schema is left alone: nobody here sees it, and who takes its key for a
-        free one is told by the store that it is not.
+        A value of a newer schema is invisible. A transaction that assumes that its key is free gets
+        a conflict, so the value is never overwritten by mistake.
         """
         entry = self._nouns.get(key)
         if entry is None:
@@ -112,7 +112,7 @@ class State:
                 yield key, self._nouns.get(key) or Entry(revision, decode(keys.kind(key), value))
 
     def count(self, prefix: str) -> int:
-        """Return how many keys have this kind, or this prefix when it goes on after the kind."""
+        """Return the number of keys with a prefix, which may be just a kind."""
         kind, _, rest = prefix.partition("/")
         order = self._order.get(kind)
         if order is None:
@@ -126,9 +126,9 @@ class State:
         return self._sizes[kind]
 
     def changes(self, after: int, limit: int, kinds: Iterable[str] = ()) -> list[Change] | None:
-        """Return the changes above a revision, or None when they have left the ring.
+        """Return the changes after a revision, or None if the feed no longer has them.
 
-        Nothing when none of them is of these kinds.
+        The list is empty if none of the changes has one of these kinds.
         """
         return self._feed.after(after, limit, kinds) if self._feed is not None else None
 
@@ -139,7 +139,7 @@ class State:
     # -- changing
 
     def apply(self, txn: Txn) -> Result:
-        """Judge a transaction and, when its checks hold, commit it at the next revision."""
+        """Evaluate a transaction's checks, and commit it at the next revision if they hold."""
         ref = txn.session
         if ref is not None and ref.number:
             answer = self.sessions.recall(ref, self._revision_of(keys.session(ref.node)))
@@ -221,7 +221,7 @@ class State:
 
     @contextmanager
     def unfollowed(self) -> Iterator[None]:
-        """Keep no changes within: a log is replayed, which nobody follows. Half the time."""
+        """Turn the change feed off while the log is replayed, which halves the replay's time."""
         self._feed = None
         try:
             yield
@@ -229,7 +229,7 @@ class State:
             self._feed = Feed(self.revision)
 
     def leap(self, revision: int) -> None:
-        """Have the next commit come behind a later revision: nothing is between."""
+        """Skip ahead to a revision, so that the next commit comes after it."""
         assert revision >= self.revision, "no revision is issued twice"
         self.revision = revision
         self._feed = Feed(revision)
@@ -239,7 +239,7 @@ class State:
     def restore(
         self, revision: int, rows: Iterable[tuple[str, int, bytes | None]], sessions: bytes
     ) -> None:
-        """Take the content of an image; only on an empty state."""
+        """Load the rows of the on-disk state. This state must still be empty."""
         assert self.revision == 0, "an image is loaded once, before anything is applied"
         by_kind: dict[str, list[Any]] = {}
         for key, row_revision, value in rows:

@@ -33,7 +33,7 @@ _BUCKET_PAUSE_S: Final = 0.5
 
 
 class _Identity(msgspec.Struct, frozen=True):
-    """What a submission is known by: the id to be, the key to answer with, the keys to keep."""
+    """Identifies a submission: the new job's id, the key in the response, and the keys to store."""
 
     job_id: str
     key: str
@@ -61,12 +61,13 @@ class Jobs:
         cause: Cause | None = None,
         may_start: bool = True,
     ) -> Submitted:
-        """Accept a job durably; unless it `may_start`, it is not claimed in the same commit.
+        """Accept a job durably. With `may_start`, it may be claimed in the same commit.
 
-        A key in the form of an id minted within ten minutes of now is the job's id to be and has
-        no record of its own; any other key is the client's, kept for IDEMPOTENCY_TTL_S.
-        Raises IdempotencyMismatch (same key, other body), Conflict (the first is in flight), Busy,
-        ReadOnly, OutcomeUnknown.
+        A key that has the form of an id, and was generated within ten minutes of now, becomes the
+        job's id and needs no record. Any other key is stored for IDEMPOTENCY_TTL_S.
+
+        Raises IdempotencyMismatch if the key was used with another body, Conflict if the first
+        request is still in progress, and Busy, ReadOnly or OutcomeUnknown.
         """
         now_ms = self._clock.now_ms()
         known_as = await self._identify(idempotency_key, principal, now_ms)
@@ -99,9 +100,9 @@ class Jobs:
         if_match: int | None = None,
         cause: Cause | None = None,
     ) -> Submitted:
-        """Run a terminal job again as a new job.
+        """Submit a finished job's spec as a new job.
 
-        Raises NotFound, PreconditionFailed, and Conflict while it is open.
+        Raises NotFound, PreconditionFailed, or Conflict if the job hasn't finished.
         """
         now_ms = self._clock.now_ms()
         known_as = await self._identify(idempotency_key, principal, now_ms)
@@ -141,7 +142,7 @@ class Jobs:
         *,
         may_start: bool = True,
     ) -> Submitted:
-        """Accept the job of a spec, or replay what one of its keys made before."""
+        """Accept a job, or return the job that one of its idempotency keys created earlier."""
 
         def decide() -> Txn | Submitted:
             replayed = self._replay(known_as, body_hash, now_ms)
@@ -160,9 +161,10 @@ class Jobs:
         return Submitted(known_as.job_id, False, known_as.key, done)
 
     async def _identify(self, key: str | None, principal: str, now_ms: int) -> _Identity:
-        """A minted key is the job's id and needs no record. Any other key is the client's own.
+        """Choose the job's id, and the idempotency keys that need a record.
 
-        An id is taken as minted while its job is here, however old it is; else its age is bounded.
+        A key that is a recent id, or the id of a job in the store, is used as the job's id and
+        needs no record. Any other key gets a record, and the job gets a new id.
         """
         if key is None:
             minted = self._new_id()
@@ -184,9 +186,9 @@ class Jobs:
         return _Identity(self._new_id(), key, [use])
 
     def _replay(self, known_as: _Identity, body_hash: str, now_ms: int) -> Submitted | None:
-        """Return what a key made before. Raises IdempotencyMismatch for another body.
+        """Return the job that a key created earlier. Raises IdempotencyMismatch for another body.
 
-        A spec's own key says that the work is the same, whatever else the spec says.
+        A key in the spec identifies the work itself, so the rest of the spec may differ.
         """
         entry = self._state.get(keys.job(known_as.job_id))
         if entry is not None:
@@ -201,9 +203,10 @@ class Jobs:
         return None
 
     async def cancel(self, job_id: str, reason: str, if_match: int | None) -> int:
-        """Cancel a job or ask its slots to; a terminal job stays as it is. Returns the revision.
+        """Cancel a job, or ask its slots to stop it, and return the revision.
 
-        Raises NotFound, PreconditionFailed (the job is not at revision `if_match`).
+        A finished job doesn't change. Raises NotFound, or PreconditionFailed if the job is not at
+        the revision `if_match`.
         """
 
         def decide() -> Txn | int:

@@ -55,7 +55,7 @@ _LOOK: Final = "check whether it was committed before you send it again"
 
 
 class Writer:
-    """Submits a door's transactions and waits until they are durable."""
+    """Submits the API's transactions and waits until they are durable."""
 
     def __init__(self, host: LoopHost, view: View, contact: Contact) -> None:
         self._host = host
@@ -73,16 +73,22 @@ class Writer:
         frees: bool = False,
         may_start: bool = False,
     ) -> int | T:
-        """Return the revision of what `decide` made of the view, or what else it returned.
+        """Submit the transaction that `decide` returns, and return its revision.
 
-        It makes a Txn, or a ChangeEpoch. A number is the revision at which nothing is to be done;
-        anything else, such as what an earlier request has made, stays true whatever came later.
-        `key` is the request's idempotency key and `owner` whose it is. Raises InFlight while an
-        earlier request with it has no answer; Busy after RULES_RETRIES conflicts; OutcomeUnknown,
-        naming `key` and `job_id`, when the answer did not come in time, which ends as soon as the
-        node is cut off; NoQuorum when it was so before, and nothing was submitted; ReadOnly while
-        the disk is full or, unless the write `frees` something, nearly so. `may_start`: it makes
-        a job, which the scheduler of a node alone may claim in the same transaction.
+        After a conflict, `decide` runs again. It returns a Txn or a ChangeEpoch, or else a value
+        that is returned unchanged. A number means that there is nothing to do at that revision, and
+        is confirmed after catching up. Any other value, such as the result of an earlier request,
+        must stay true whatever was committed later.
+
+        `key` is the request's idempotency key, and `owner` the token that it belongs to. `frees`
+        marks a write that frees space, which is allowed on a nearly full disk. `may_start` marks a
+        write that creates a job, which the scheduler of a single node may claim in the same
+        transaction.
+
+        Raises InFlight if an earlier request with the key is in progress, Busy after RULES_RETRIES
+        conflicts, and ReadOnly if the disk is full. Raises NoQuorum if the node was already cut
+        off, and nothing was submitted. Raises OutcomeUnknown, with `key` and `job_id`, if the write
+        times out or the node is cut off while it waits.
         """
         if not key:
             return await self._write(decide, key, job_id, frees, may_start)
@@ -147,7 +153,7 @@ class Writer:
         return ask(addresses.REPLICA, SubmitTxn(txn, grows=not frees), trace=trace)
 
     async def _level_rises(self, txn: Txn) -> bool:
-        """Wait while the level is about to rise; return whether it now allows a transaction."""
+        """Wait for an imminent rise of the schema version. Return whether it now allows `txn`."""
         for _ in range(round(limits.LEVEL_WAIT_S / _PAUSE_S)):
             if not is_about_to_rise(self._view, txn):
                 break
@@ -155,7 +161,7 @@ class Writer:
         return not_yet(self._view, txn) is None
 
     async def _decided(self, decide: Callable[[], T], catch_up: CatchUp) -> T:
-        """Return what is decided; what no transaction will put to the test, from a view of now."""
+        """Run `decide`. If it fails or writes nothing, catch up and run it again."""
         if not catch_up.is_done:
             with suppress(JobdError):
                 wanted = await _in_short(decide)
@@ -165,9 +171,9 @@ class Writer:
         return await _in_short(decide)
 
     async def catch_up(self) -> None:
-        """Have what is decided next rest on all that was acknowledged when the request came.
+        """Apply every write that any node had acknowledged when the request arrived.
 
-        For what no transaction can check, such as where "from now on" begins.
+        Use this for conditions that a transaction can't check, such as where "from now on" begins.
         """
         await catch_up_of_request().by(self.barrier)
 
@@ -195,7 +201,7 @@ def _check_caller(catch_up: CatchUp, conflict: Conflict) -> None:
 
 
 async def _in_short(decide: Callable[[], T]) -> T:
-    """Decide; what takes long to check of a request's values is checked beside the loop."""
+    """Run `decide`, moving any long schema check off the event loop."""
     while True:
         try:
             return in_short(decide)
@@ -206,7 +212,8 @@ async def _in_short(decide: Callable[[], T]) -> T:
 def check_match(revision: int, if_match: int | None) -> None:
     """Raise PreconditionFailed unless an object is at the revision that the caller named.
 
-    `revision` 0 is an object that is not there; `if_match` may be EXISTS: any revision will do.
+    A `revision` of 0 means that the object doesn't exist. An `if_match` of EXISTS matches any
+    existing object.
     """
     if if_match is None or revision == if_match or (if_match == EXISTS and revision):
         return
@@ -224,9 +231,10 @@ def check_match(revision: int, if_match: int | None) -> None:
 def check_place(
     view: View, key: Key[_Record], if_match: int | None, if_none_match: bool = False
 ) -> Entry[_Record] | None:
-    """Return what is at a key, None for nothing, if it may be put or deleted there.
+    """Check the preconditions for changing a key, and return its entry or None.
 
-    Raises PreconditionFailed as `check_match`, and for anything that is there `if_none_match`.
+    Raises PreconditionFailed as `check_match` does, or if the key exists and `if_none_match` is
+    set.
     """
     entry = view.get(key)
     revision = entry.revision if entry is not None else 0
@@ -239,7 +247,10 @@ def check_place(
 
 
 def deletion(view: View, key: str, shown: str, if_match: int | None, now_ms: int) -> Txn:
-    """Return what deletes an object, called `shown`. Raises NotFound, PreconditionFailed."""
+    """Return the transaction that deletes a key. Raises NotFound, PreconditionFailed.
+
+    `shown` names the object in the error message.
+    """
     entry = view.get(key)
     if entry is None:
         raise NotFound(f"there is no {shown}")

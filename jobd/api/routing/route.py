@@ -55,10 +55,11 @@ Handler = Callable[[Call[Any, Any]], Awaitable[Answer]]
 
 @dataclass(frozen=True)
 class Route:
-    """One operation. `body` is a struct, or bytes for a body that the handler reads itself.
+    """One operation of the API.
 
-    A route that `produces` SSE answers with a Stream of `returns`. `errors` are the codes that
-    don't follow from the rest: what a credential, a path, a body or a write may fail with does.
+    `body` is a struct type, or `bytes` if the handler parses the body itself. A route that
+    `produces` SSE responds with a Stream of `returns`. `errors` lists additional error codes; those
+    of authentication, paths, bodies and writes are added automatically.
     """
 
     method: str
@@ -68,7 +69,7 @@ class Route:
     summary: str
     query: type[NoQuery] = ChangeQuery
     body: Any = None
-    reads_body: bool = False  # it may be large: the handler gets its bytes, for `decode_body`
+    reads_body: bool = False  # the body may be large, so the handler calls `decode_body` itself
     streams_body: bool = False  # the handler gets its pieces as they arrive
     accepts: tuple[str, ...] = (JSON,)
     content: Callable[[], dict[str, Any]] | None = None  # JSON Schema of a body of bytes
@@ -76,19 +77,19 @@ class Route:
     returns: Any = None
     status: int = 200
     produces: str = JSON
-    repeatable: bool = False  # a repeat under one Idempotency-Key replays the first answer
-    confidential: bool = False  # its body or its answer holds a secret
-    counted: bool = False  # it comes many times a second: the audit trail counts its repeats
-    etag: bool = False  # its answer names the object's revision
+    repeatable: bool = False  # a repeat under one Idempotency-Key replays the first response
+    confidential: bool = False  # its body or its response holds a secret
+    counted: bool = False  # it is so frequent that the audit trail only counts its repeats
+    etag: bool = False  # its response has the object's revision
     conditional: bool = False  # takes If-Match
-    headers: tuple[str, ...] = ()  # of its answer, beside those of every answer
+    headers: tuple[str, ...] = ()  # response headers, besides those of every response
     errors: tuple[str, ...] = ()
     others: tuple[int, ...] = ()  # further statuses with the same body
-    body_limit: str = "BODY_BYTES"  # of limits.py; a larger body is refused before it is read
+    body_limit: str = "BODY_BYTES"  # a name in limits.py; a larger body is rejected unread
 
     @property
     def body_bytes(self) -> int:
-        """The size of the largest body that it takes; where it takes none, `{}` is as good."""
+        """The size limit of the body. A route without a body still accepts `{}`."""
         return _NOTHING_BYTES if self.body is None else int(getattr(limits, self.body_limit))
 
     @cached_property
@@ -113,22 +114,22 @@ class Route:
 
     @property
     def about(self) -> str:
-        """What the handler says of itself."""
+        """The handler's docstring, which describes the operation."""
         return inspect.getdoc(self.handler) or ""
 
     @cached_property
     def changes(self) -> bool:
-        """Whether it writes; a POST that only looks takes the query of a read."""
+        """Whether the route writes. A POST that only reads is marked by having a `ReadQuery`."""
         return self.method != "GET" and not issubclass(self.query, ReadQuery)
 
     @cached_property
     def is_for_senders(self) -> bool:
-        """Whether other programs send to it by rules of their own: JobD's don't hold for them."""
+        """Whether the route receives webhooks, whose senders don't follow JobD's conventions."""
         return issubclass(self.query, SenderQuery)
 
 
 class Request(msgspec.Struct, frozen=True):
-    """What came through a door for a route, before it has its types."""
+    """A request as its transport received it, before its query and body are decoded."""
 
     principal: Principal
     params: Mapping[str, str]
@@ -141,7 +142,7 @@ class Request(msgspec.Struct, frozen=True):
 
 
 async def perform(route: Route, gateway: Gateway, clock: Clock, request: Request) -> Answer:
-    """Have the handler of an admitted request answer it; a change is recorded with its outcome."""
+    """Run the handler of an admitted request, and record any change in the audit trail."""
     with (
         _naming_nodes(gateway),
         CatchUp(request.principal.credentials, request.script) as catch_up,
@@ -168,9 +169,10 @@ def _naming_nodes(gateway: Gateway) -> Iterator[None]:
 
 
 async def _read(route: Route, call: Call[Any, Any], catch_up: CatchUp) -> Answer:
-    """Have the handler answer, once more if what it doesn't find may have been made elsewhere.
+    """Run the handler of a read. If it finds nothing, catch up with the cluster and run it again.
 
-    A node that can't catch up, because it is cut off, reads on from what it has.
+    The object may have just been created at another node. A node that is cut off can't catch up,
+    and responds from the state that it has.
     """
     gateway, seen = call.gateway, call.gateway.view.revision
     try:
@@ -184,9 +186,10 @@ async def _read(route: Route, call: Call[Any, Any], catch_up: CatchUp) -> Answer
 
 
 async def _change(route: Route, call: Call[Any, Any], catch_up: CatchUp) -> Answer:
-    """Have the handler answer, once more if it refuses by what an old copy of the state says.
+    """Run the handler of a write. If it rejects the request, catch up and run it again.
 
-    So nothing is written before its first refusal: what the store has judged is not in doubt.
+    The rejection may be based on a stale state. A handler must therefore write nothing before it
+    rejects a request. A rejection by the store is final, and isn't retried.
     """
     gateway, seen = call.gateway, call.gateway.view.revision
     try:
@@ -217,9 +220,9 @@ async def _while_valid(items: Items, gateway: Gateway, clock: Clock, principal: 
 
 
 def audit_draft(route: Route, request: Request, now_ms: int) -> AuditDraft:
-    """Return what the audit trail says of a request.
+    """Return the audit record of a request.
 
-    What is confidential or counted has no digest there.
+    It has no digest of the body if the route is `confidential` or `counted`.
     """
     told = bool(request.body) and not (route.confidential or route.counted)
     return AuditDraft(
@@ -236,7 +239,7 @@ def audit_draft(route: Route, request: Request, now_ms: int) -> AuditDraft:
 
 
 async def _call(route: Route, gateway: Gateway, clock: Clock, request: Request) -> Call[Any, Any]:
-    """Give a request its types, and hold it back until this node is as far as it asks for."""
+    """Decode a request's query and body, and wait until the state is as recent as it demands."""
     asked = tuple(request.query)
     query = parse_query(asked, route.query)
     body = _bind(route, request.body)
@@ -281,9 +284,9 @@ async def _answer(route: Route, call: Call[Any, Any]) -> Answer:
 
 
 async def _matched(route: Route, call: Call[Any, Any]) -> Answer:
-    """Have the handler answer for one ETag of `If-Match` after the other, until one holds.
+    """Run the handler for each ETag in `If-Match`, until one of them matches.
 
-    An object has one revision at a time, and a refusal has changed nothing.
+    This is safe because an object has only one revision, and a mismatch changes nothing.
     """
     *others, last = revisions_to_match(call.headers.get("If-Match"))
     for revision in others:
@@ -310,7 +313,7 @@ def _bind(route: Route, raw: bytes) -> Any:
 
 
 def decode_body(body: Any, raw: bytes) -> Any:
-    """Return a body as the struct that its route names. Raises InvalidInput."""
+    """Decode a JSON body into the struct type `body`. Raises InvalidInput."""
     raw = raw.removeprefix(BOM_UTF8)  # some Windows tools write it, and RFC 8259 lets us skip it
     try:
         try:
@@ -337,7 +340,7 @@ def _decoder(body: Any) -> msgspec.json.Decoder[Any]:
 
 
 async def _catch_up(gateway: Gateway, query: ChangeQuery) -> None:
-    """Hold a request back until this node may answer it. Raises InvalidInput, Unavailable."""
+    """Wait until the state is as recent as a query demands. Raises InvalidInput, Unavailable."""
     revision = query.min_revision or 0
     if isinstance(query, ReadQuery):
         if query.consistency == "session" and query.min_revision is None:

@@ -53,7 +53,10 @@ _PIECE_BYTES: Final = 256 * 1024  # of a file, and of the items of a stream that
 
 
 class RequestOf(msgspec.Struct, frozen=True):
-    """A request that an actor of this node makes for somebody else. It never comes over a link."""
+    """A request that one of this node's actors makes on behalf of a caller.
+
+    It never arrives over a link.
+    """
 
     caller: Principal
     origin: Origin
@@ -62,7 +65,7 @@ class RequestOf(msgspec.Struct, frozen=True):
 
 
 class ApiDoor(LoopActor):
-    """One per node."""
+    """Serves the API to the client library and to other nodes."""
 
     def __init__(self, gateway: Gateway, clock: Clock) -> None:
         super().__init__()
@@ -73,12 +76,12 @@ class ApiDoor(LoopActor):
 
     @handles(ApiRequest)
     def request(self, message: ApiRequest, context: Context) -> Effects:
-        """Have a task answer."""
+        """Start a task that handles the request."""
         return self._begin(RequestOf(_caller(context), _origin(context), message), context.reply)
 
     @handles(RequestOf)
     def request_of(self, message: RequestOf, context: Context) -> Effects:
-        """Have a task answer, as if somebody else had asked."""
+        """Start a task that handles the request on behalf of its caller."""
         return self._begin(message, context.reply)
 
     def _begin(self, asked: RequestOf, reply: ReplyTo | None) -> Effects:
@@ -94,14 +97,14 @@ class ApiDoor(LoopActor):
 
     @handles(StreamClosed)
     def closed(self, message: StreamClosed, context: Context) -> Effects:
-        """Produce no more for a reader that is gone."""
+        """Stop the stream of a reader that has gone."""
         for task, reply in self._tasks.items():
             if reply is message.to:
                 task.cancel()
         return None
 
     def on_stop(self) -> None:
-        """Leave nothing behind that would outlive the node's other actors."""
+        """Fail the pending requests, so that no task outlives the node's actors."""
         for task, reply in list(self._tasks.items()):
             reply.fail(ActorUnavailable("the node is stopping", maybe_executed=True))
             task.cancel()
@@ -148,7 +151,7 @@ class ApiDoor(LoopActor):
             )
 
     def _admit(self, message: ApiRequest, caller: Principal, origin: Origin) -> Route:
-        """Return the route of a request from a caller who may use it."""
+        """Check that the caller may make a request, and return its route."""
         if not is_valid(self._gateway.view, caller, self._now_ms()):
             self._deny(message, caller, origin, "credential")
             raise Unauthenticated(
@@ -176,7 +179,7 @@ class ApiDoor(LoopActor):
         return route
 
     def _deny(self, message: ApiRequest, caller: Principal, origin: Origin, outcome: str) -> None:
-        """Tell the audit trail of a refusal."""
+        """Record a rejected request in the audit trail."""
         self._gateway.audit.deny(
             AuditDraft(
                 time_ms=self._now_ms(),
@@ -207,7 +210,7 @@ class ApiDoor(LoopActor):
         return ApiReply(problem.status, headers, msgspec.json.encode(problem))
 
     def _place(self, revision: int | None) -> dict[str, str]:
-        """Return the revision of an answer, and how old it may be on a node that is cut off."""
+        """Return the headers that give a response's revision, and how stale it may be."""
         shown = self._gateway.view.revision if revision is None else revision
         stale_ms = self._gateway.cluster.stale_ms
         stale = {"X-JobD-Stale": str(stale_ms)} if stale_ms else {}
@@ -215,18 +218,18 @@ class ApiDoor(LoopActor):
 
 
 def _caller(context: Context) -> Principal:
-    """Return who asks, in the API's terms; who is in this process may do anything."""
+    """Return the principal of a message. A sender in this process has every scope."""
     principal = context.principal
     return LOCAL if principal is None else Principal.of_claims(principal.name, principal.scopes)
 
 
 def _origin(context: Context) -> Origin:
-    """Return where a request came from: the process that a link belongs to."""
+    """Return the origin of a request: the process at the other end of its link."""
     return Origin("wire", node_of(context.sender or ""))
 
 
 async def _send_file(outlet: Outlet, file: File) -> None:
-    """Send a file's bytes, read off the loop."""
+    """Send a file's bytes, reading them in a thread."""
     position = 0
     while await outlet.room():
         piece = await asyncio.to_thread(_read, file.path, position)
@@ -252,7 +255,7 @@ async def _send_pieces(outlet: Outlet, file: Pieces) -> None:
 
 
 async def _send_items(outlet: Outlet, answer: Stream) -> None:
-    """Send a stream's items while somebody reads; the link's own pings show that it lives."""
+    """Send a stream's items until its reader leaves. The link's pings serve as heartbeats."""
     async with aclosing(answer.items) as batches:
         async for items in batches:
             for parcel in _parcels(items):
@@ -262,7 +265,7 @@ async def _send_items(outlet: Outlet, answer: Stream) -> None:
 
 
 def _parcels(items: list[Item]) -> list[list[ApiItem]]:
-    """Divide items into lists of bounded size: a page of log lines may be over an envelope's."""
+    """Split items into lists of bounded size, because a page of a log may exceed an envelope."""
     parcels: list[list[ApiItem]] = []
     room = 0
     for item in items:

@@ -144,7 +144,7 @@ def test_what_is_new_is_refused_while_there_is_little_room(host: SimHost, disk: 
     disk.others = TOTAL * limits.DISK_PERCENT // 100
     host.run_for(10.0)
     assert logs(disk) == [], "none of them is worth a full disk"
-    with pytest.raises(ReadOnly, match="95 % of the disk's space or more is in use"):
+    with pytest.raises(ReadOnly, match="95% or more of the disk's space is in use"):
         put(host, grows=True)
     assert isinstance(put(host, grows=False), Committed), "what runs may end"
     disk.others -= 1
