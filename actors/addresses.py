@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
+from actors.model.spec import pool_executor
+
 AGENT: Final = "/agent"
 API: Final = "/api"
 BROADCASTS: Final = "/broadcasts"
@@ -66,14 +68,19 @@ def pipeline_run(run_id: str) -> str:
     return f"/run/{run_id}"
 
 
+def pool(name: str) -> str:
+    """The link to the job supervisor of a pool."""
+    return supervisor(pool_executor(name))
+
+
 def slot(index: int) -> str:
     """The executor slot with this number."""
     return f"/slot/{index}"
 
 
-def supervisor(job_type: str) -> str:
-    """The link to the job supervisor that holds attempts of this type."""
-    return f"/supervisor/{job_type}"
+def supervisor(executor: str) -> str:
+    """The link to the job supervisor of an executor: a job type, or `pool/NAME`."""
+    return f"/supervisor/{executor}"
 
 
 def task_set(job_id: str) -> str:

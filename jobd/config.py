@@ -9,25 +9,33 @@ from __future__ import annotations
 import difflib
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Annotated, Any, Final, Literal, get_args, get_origin
+from types import NoneType
+from typing import Annotated, Any, Final, Literal, TypeVar, get_args, get_origin
 
 import msgspec
 
 from actors.core.security.url_policy import parse_networks
 from actors.core.spec.quantity import DURATION_PATTERN, SIZE_PATTERN, duration_ms, size
 from actors.core.supervisor.container_rules import ContainerRules, Injection
+from actors.core.supervisor.pools.settings import PoolSettings
 from actors.core.text.choices import with_choices
 from actors.errors import ConfigError, InvalidInput
 from actors.model.ids import NAME_RE
 from jobd.config_sections.cluster import ClusterSection
 from jobd.config_sections.http import HttpSection
 from jobd.config_sections.kafka import StreamsSection
+from jobd.config_sections.pools import check_pools
 from jobd.config_sections.s3 import S3Section
 
+_Section = TypeVar("_Section", bound=msgspec.Struct)
+_POOLS: Final = "execution.pools."
 _NO_PLACE: Final = "the configuration"
 _WANTED: Final[dict[Any, str]] = {
     bool: "give true or false",
     int: "give a whole number",
+    float: "give a number",
+    dict[str, Any]: "give a mapping",
+    dict[str, PoolSettings]: "give a mapping from each pool's name to its settings",
     dict[str, str]: "give a mapping of strings (in an environment variable: a=b,c=d)",
     tuple[str, ...]: "give a list of strings (in an environment variable: a,b)",
 }
@@ -201,11 +209,13 @@ class ExecutionSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     js: JsSection = JsSection()
     s3: S3Section = S3Section()
     download_networks: tuple[str, ...] = ()  # not public, but allowed for the URLs of `files`
+    pools: dict[str, PoolSettings] = {}
 
     def check(self) -> None:
         """Raise ConfigError for a value that can't be used."""
         _check_networks("execution.download_networks", self.download_networks)
         self.s3.check()
+        check_pools(self.pools)
 
 
 class Config(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -289,17 +299,28 @@ def _file(path: Path) -> dict[str, Any]:
     return {str(s): {str(k): v for k, v in keys.items()} for s, keys in document.items()}
 
 
-def _checked(merged: dict[str, Any], origin: dict[str, str]) -> Config:
-    _check_names(merged, Config, "", origin)
+def _converted(given: Any, kind: type[_Section], prefix: str, origin: dict[str, str]) -> _Section:
+    """Return the section whose keys start with `prefix`. Raises ConfigError."""
+    if isinstance(given, dict):
+        _check_names(given, kind, prefix, origin)
     try:
-        config = msgspec.convert(merged, Config, strict=True)
+        return msgspec.convert(given, kind, strict=True)
     except msgspec.ValidationError as error:
-        message, _, where = with_choices(error, Config).rpartition(" - at `$.")
+        message, _, where = with_choices(error, kind).partition("`$.")
+        message = message.removesuffix(" - at ").replace(" - at `key` in ", " as a key")
         if " matching regex " in message:
             message = "the value is not valid"
-        name = where.rstrip("`").partition("[")[0]
+        key = where.rstrip("`").partition("[")[0]
+        name = f"{prefix}{key}".rstrip(".")
         cause = f"{name} (from {_place(name, origin)}): {message}"
-        raise ConfigError(cause, remedy=_remedy(name)) from None
+        raise ConfigError(cause, remedy=_remedy(key, kind)) from None
+
+
+def _checked(merged: dict[str, Any], origin: dict[str, str]) -> Config:
+    pools = merged.get("execution", {}).get("pools")
+    for name, pool in pools.items() if isinstance(pools, dict) else ():
+        _converted(pool, PoolSettings, f"{_POOLS}{name}.", origin)  # so that errors name the pool
+    config = _converted(merged, Config, "", origin)
     cluster = config.cluster.settled(merged.get("cluster", {}))
     config = msgspec.structs.replace(config, cluster=cluster)
     config.cluster.check()
@@ -314,7 +335,7 @@ def _checked(merged: dict[str, Any], origin: dict[str, str]) -> Config:
 
 def _check_names(given: dict[str, Any], kind: Any, prefix: str, origin: dict[str, str]) -> None:
     """Refuse a name that is not of this section, or of one within it. Raises ConfigError."""
-    known = {field.name: field.type for field in msgspec.structs.fields(kind)}
+    known = _fields(kind)
     for name, value in given.items():
         key = f"{prefix}{name}"
         if name not in known:
@@ -324,6 +345,12 @@ def _check_names(given: dict[str, Any], kind: Any, prefix: str, origin: dict[str
             _check_names(value, known[name], f"{key}.", origin)
 
 
+def _fields(section: Any) -> dict[str, Any]:
+    """Return the type of each key of a section. An optional key has the type of its value."""
+    types = {field.name: field.type for field in msgspec.structs.fields(section)}
+    return {key: get_args(of)[0] if NoneType in get_args(of) else of for key, of in types.items()}
+
+
 def _is_section(kind: Any) -> bool:
     return isinstance(kind, type) and issubclass(kind, msgspec.Struct)
 
@@ -331,26 +358,25 @@ def _is_section(kind: Any) -> bool:
 def _place(key: str, origin: dict[str, str]) -> str:
     """Return where a key was set: by itself, with a key below it, or with the key that it is in."""
     below = (place for name, place in origin.items() if name.startswith(f"{key}."))
-    above = key.rpartition(".")[0]
-    return origin.get(key) or next(below, "") or origin.get(above, _NO_PLACE)
+    above = (place for name, place in origin.items() if key.startswith(f"{name}."))
+    return origin.get(key) or next(below, "") or next(above, _NO_PLACE)
 
 
-def _remedy(key: str) -> str:
-    wanted = _declared(key)
+def _remedy(key: str, section: Any) -> str:
+    wanted = _declared(key, section)
     if _is_section(wanted):
         return f"give a mapping with the keys {', '.join(wanted.__struct_fields__)}"
     if get_origin(wanted) is Literal:
         return f"give one of {', '.join(get_args(wanted))}"
     if get_origin(wanted) is Annotated and (form := get_args(wanted)[1].description):
         return f"give {form}"
-    return _WANTED.get(_types()[key], "give a text")
+    return _WANTED.get(_types(section)[key], "give a text")
 
 
-def _declared(key: str) -> Any:
-    """Return the type of a key or section, with its constraints."""
-    kind: Any = Config
-    for name in key.split("."):
-        kind = next(field.type for field in msgspec.structs.fields(kind) if field.name == name)
+def _declared(key: str, kind: Any) -> Any:
+    """Return the type of a key or section within a section, with its constraints."""
+    for name in filter(None, key.split(".")):
+        kind = _fields(kind)[name]
     return kind
 
 
@@ -363,6 +389,10 @@ def _unknown(name: str, known: list[str], noun: str, place: str) -> ConfigError:
 def _from_text(key: str, text: str) -> Any:
     """Give the text of an environment variable the type of its key; lists by comma."""
     wanted = _types().get(key)
+    if key.startswith(_POOLS):
+        wanted = _types(PoolSettings).get(key.removeprefix(_POOLS).partition(".")[2])
+    if wanted is float:
+        return float(text) if text.replace(".", "", 1).isdecimal() else text
     if wanted is bool:
         return {"true": True, "1": True, "false": False, "0": False}.get(text.lower(), text)
     if wanted is int:
@@ -378,8 +408,8 @@ def _from_text(key: str, text: str) -> Any:
 def _types(kind: Any = Config, prefix: str = "") -> dict[str, Any]:
     """The type of each key, without its bounds."""
     types: dict[str, Any] = {}
-    for field in msgspec.structs.fields(kind):
-        key, of = f"{prefix}{field.name}", field.type
+    for name, of in _fields(kind).items():
+        key = f"{prefix}{name}"
         if _is_section(of):
             types |= _types(of, f"{key}.")
         else:

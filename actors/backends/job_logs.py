@@ -27,6 +27,7 @@ from typing import Final
 
 from actors.backends.disk import refusing
 from actors.backends.job_log_archive import Archive, Archived
+from actors.backends.job_supervisor.endpoint import pool_directory
 from actors.backends.job_supervisor.spool import (
     chunk_name,
     chunks_behind,
@@ -46,11 +47,13 @@ _SHORT_BYTES: Final = 16 * 1024
 
 
 class JobLogs:
-    """The job logs of one data directory."""
+    """The job logs of one data directory, whose node has these `pools`."""
 
     @refusing("the job logs")
-    def __init__(self, data: Path) -> None:
-        self._spools = tuple([data / each.directory / "spool" for each in JOB_TYPES.values()])
+    def __init__(self, data: Path, pools: Iterable[str] = ()) -> None:
+        folders = [data / each.directory for each in JOB_TYPES.values()]
+        folders += [pool_directory(data, name) for name in pools]
+        self._spools = tuple([folder / "spool" for folder in folders])
         self._archive = Archive(data / "joblogs")
 
     @property

@@ -21,7 +21,7 @@ from actors.core.cluster.leadership import take_lead
 from actors.core.cluster.peers import Peers
 from actors.core.cluster.session import end_session, session_revision
 from actors.core.consensus.group import Alive
-from actors.core.placement import NodeCapacity, Offer
+from actors.core.placement import NodeCapacity, Offer, PoolRoom
 from actors.core.recurrence.zone_data import ZONE_DATA
 from actors.core.store.view import Change, View
 from actors.core.timing.cluster_clock import ClusterClock
@@ -54,6 +54,7 @@ class NodeReport(NamedTuple):
     gpus: tuple[Card, ...] = ()
     offers: dict[str, Offer] = {}
     conditions: tuple[str, ...] = ()
+    pools: dict[str, PoolRoom] = {}
 
 
 class Detector(StoreActor):
@@ -183,6 +184,7 @@ class Detector(StoreActor):
             gpus=report.gpus,
             script_slots=report.offers["js"].slots if "js" in report.offers else 0,
             offers=report.offers,
+            pools=report.pools,
             linked=tuple(sorted(self._linked() & self._peers.alive() - {self._node})),
         )
 

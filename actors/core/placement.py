@@ -12,6 +12,8 @@ P5  A job that has waited long for GPUs reserves capacity on the node that lacks
     twice as long as the last. So finishing jobs make room for it, but a job that never finishes
     can't keep a GPU idle forever.
 P6  Of the nodes that fit, those that hold a job's files rank first. A job never waits for them.
+P7  A job that names a pool fits only on the pool's holder. It takes a slot of the pool, and nothing
+    of the node. The pool's free resources are not known: the pool itself makes the job wait.
 """
 
 from __future__ import annotations
@@ -21,8 +23,10 @@ from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 
 import msgspec
+from msgspec.structs import replace
 
 from actors.core.gpu.admission import CardRoom, beside, choose, keep, lack
+from actors.core.supervisor.pools.settings import KINDS
 from actors.model.gpu import GpuGrant
 from actors.model.resources import Resources
 from actors.model.spec import JobSpec
@@ -45,7 +49,7 @@ class NodeCapacity(NamedTuple):
     cpu_milli_free: int
     memory_total: int
     memory_free: int
-    executors: frozenset[str]  # the job types that it can run
+    executors: frozenset[str]  # the job types that it can run, and the pools that it can feed
     labels: dict[str, str] = {}
     name: str = ""
     cordoned: bool = False
@@ -81,12 +85,69 @@ class Slots(msgspec.Struct, frozen=True):
     free: int
 
 
+class PoolRoom(msgspec.Struct, frozen=True, kw_only=True):
+    """A pool as its holder sees it. Of its `used` slots, `waiting` attempts have not started yet.
+
+    In `largest`, 0 is any amount. With a `problem`, the pool takes no attempts, and `detail` gives
+    the cause and the remedy. `version` is that of its engine.
+    """
+
+    kind: str
+    slots: int
+    ahead: int
+    largest: Resources = Resources()
+    largest_gpus: int | None = None
+    used: int = 0
+    waiting: int = 0
+    problem: str = ""
+    detail: str = ""
+    version: str = ""
+
+    @property
+    def free(self) -> int:
+        """How many more attempts may be handed over now."""
+        room = min(self.slots - self.used, self.ahead - self.waiting)
+        return 0 if self.problem else max(room, 0)
+
+    def never_runs(self, spec: JobSpec) -> list[Reason]:
+        """Return why a job would wait even if the pool were empty."""
+        if (kind := KINDS.get(self.kind)) is not None and spec.type not in kind.job_types:
+            return [Reason("type", f"the job has type {spec.type}, but {kind.description}", True)]
+        asked, most = spec.resources, self.largest
+        beyond = [
+            (f"{asked.text(each)} {each}", most.text(each))
+            for each in asked.beyond(most)
+            if each in most.kinds
+        ]
+        gpus = spec.gpu.count if spec.gpu is not None else 0
+        if self.largest_gpus is not None and gpus > self.largest_gpus:
+            beyond.append((f"{gpus} GPU{'s' if gpus > 1 else ''}", str(self.largest_gpus)))
+        text = "the job needs {}, but the pool's `largest` allows {}"
+        return [Reason("largest", text.format(*amounts), True) for amounts in beyond]
+
+    def obstacles(self, spec: JobSpec) -> list[Reason]:
+        """Return why a job can't be handed over now."""
+        reasons = self.never_runs(spec)
+        if self.problem:
+            reasons.append(Reason("problem", self.detail, False))
+        elif self.used >= self.slots:
+            reasons.append(Reason("slots", f"all {self.slots} slots are in use", False))
+        elif self.waiting >= self.ahead:
+            text = f"it already has as many waiting attempts as `ahead` allows ({self.ahead})"
+            reasons.append(Reason("ahead", text, False))
+        return reasons
+
+
 class NodeRoom(NamedTuple):
-    """What a node has free, its cards included. `own_slots` are by executor (P2)."""
+    """What a node has free, its cards included.
+
+    `own_slots` are by executor (P2), and the `pools` that it holds are by name (P7).
+    """
 
     capacity: NodeCapacity
     cards: tuple[CardRoom, ...] = ()
     own_slots: Mapping[str, Slots] = {}
+    pools: Mapping[str, PoolRoom] = {}
 
     @property
     def node(self) -> str:
@@ -102,15 +163,20 @@ class NodeRoom(NamedTuple):
     def open_slots(self) -> int:
         """How many attempts may start at most."""
         own = sum([max(slots.free, 0) for slots in self.own_slots.values()])
-        return max(self.capacity.slots_free, 0) + own
+        in_pools = sum([pool.free for pool in self.pools.values()])
+        return max(self.capacity.slots_free, 0) + own + in_pools
 
     def less(self, spec: JobSpec, gpus: Iterable[GpuGrant], slots: int = 1) -> NodeRoom:
         """Return what is left beside one more attempt."""
+        if (name := spec.placement.pool) is not None:
+            pool = self.pools[name]
+            pool = replace(pool, used=pool.used + slots, waiting=pool.waiting + slots)
+            return self._replace(pools={**self.pools, name: pool})
         now, own = self.capacity, self.own_slots
         if used := own.get(spec.type):
             own, slots = {**own, spec.type: Slots(used.total, used.free - slots)}, 0
         left = now.with_free(now.slots_free - slots, now.free - spec.resources)
-        return NodeRoom(left, beside(self.cards, gpus), own)
+        return NodeRoom(left, beside(self.cards, gpus), own, self.pools)
 
 
 class Reason(NamedTuple):
@@ -144,6 +210,10 @@ def feasible(spec: JobSpec, room: NodeRoom) -> list[Reason]:
     """Return why this node can't start the job now; empty: it can."""
     node = room.capacity
     reasons = _wrong_node(spec, node)
+    if (name := spec.placement.pool) is not None:
+        if (pool := room.pools.get(name)) is None:
+            return [Reason("executor", f"does not hold pool {name}", True)]
+        return pool.obstacles(spec) or reasons
     asked = spec.resources
     slots = room.slots_for(spec)
     if slots.free <= 0:
@@ -161,6 +231,8 @@ def feasible(spec: JobSpec, room: NodeRoom) -> list[Reason]:
 
 def fits(spec: JobSpec, room: NodeRoom) -> bool:
     """Return whether this node can start the job now: whether `feasible` has no reason."""
+    if spec.placement.pool is not None:
+        return not feasible(spec, room)
     node = room.capacity
     if (
         room.slots_for(spec).free <= 0
@@ -224,7 +296,7 @@ def place(
         if near := candidate.near:
             ranked.sort(key=lambda room: room.node not in near)
         best, asked = ranked[0], candidate.spec
-        gpus = (choose(asked.gpu, best.cards) if asked.gpu is not None else None) or ()
+        gpus = (choose(gpu, best.cards) if (gpu := asked.local_gpu) is not None else None) or ()
         free[best.node] = best.less(asked, gpus)
         open_slots -= 1
         names = tuple([room.node for room in ranked])
@@ -252,9 +324,10 @@ def _keep(spec: JobSpec, rooms: Iterable[NodeRoom]) -> NodeRoom | None:
 
 def _wrong_node(spec: JobSpec, node: NodeCapacity) -> list[Reason]:
     reasons = []
-    if spec.type not in node.executors:
+    has_executor = spec.executor in node.executors
+    if not has_executor and spec.placement.pool is None:
         reasons.append(Reason("executor", f"no executor for {spec.type} jobs", True))
-    if not node.ready:
+    if not node.ready or not (has_executor or reasons):
         reasons.append(Reason("not_ready", "the node is not ready to run jobs", False))
     if node.cordoned:
         reasons.append(Reason("cordoned", "cordoned: the node takes no new jobs", True))
@@ -271,7 +344,7 @@ def _wrong_node(spec: JobSpec, node: NodeCapacity) -> list[Reason]:
 def shape_of(spec: JobSpec) -> Shape:
     """Return all of a spec that `feasible` looks at."""
     labels = tuple(sorted(spec.placement.labels.items()))
-    return spec.type, spec.resources, spec.gpu, spec.placement.node, labels
+    return spec.type, spec.resources, spec.gpu, spec.placement.node, labels, spec.placement.pool
 
 
 def _rendezvous(tie: str, node: str) -> bytes:

@@ -38,7 +38,7 @@ from actors.model.target import Target
 from actors.model.trigger import TriggerRecord
 
 # Stored fingerprints lack these newer fields, and must stay equal while the fields are unset.
-_HASHED_IF_SET: Final = ("artifacts", "files", "batch", "stream", "overlap")
+_HASHED_IF_SET: Final = ("artifacts", "files", "batch", "stream", "overlap", "pool")
 
 
 def register(
@@ -123,7 +123,8 @@ def is_finished(view: View, name: str, now_ms: int) -> bool:
 def _fingerprint(template: JobSpec, wanted: RegistrationSpec, principal: str) -> str:
     """Return a hash of all that is registered (G3)."""
     trigger = _hashed(msgspec.structs.asdict(template.trigger))
-    spec = _hashed(msgspec.structs.asdict(template) | {"trigger": trigger})
+    placement = _hashed(msgspec.structs.asdict(template.placement))
+    spec = _hashed(msgspec.structs.asdict(template) | {"trigger": trigger, "placement": placement})
     options = wanted._asdict() | {"job": ""}
     del options["idempotent"], options["retry"]  # the template has these
     asked = _hashed(options)

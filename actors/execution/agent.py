@@ -31,12 +31,13 @@ from actors.core.store.txn import Committed, Conflict, Txn
 from actors.core.store.view import Change, View
 from actors.core.supervisor.supervisor_protocol import Ack, Held, Kill
 from actors.errors import JobdError
+from actors.execution.pool_link import Hold
 from actors.execution.run_log import Archive, Archived
 from actors.execution.slot import CutOff
 from actors.execution.supervisor_link import Connect, SupervisorReady, UnfollowedExit
 from actors.model import keys
 from actors.model.node import NodeProfile, NodeRecord
-from actors.model.spec import KILL_GRACE_MS
+from actors.model.spec import KILL_GRACE_MS, pool_executor
 from actors.runtime import (
     After,
     Answered,
@@ -59,9 +60,9 @@ _PROFILE_SCHEMA = 5
 
 
 class ClaimsAllowed(msgspec.Struct, frozen=True):
-    """To the scheduler: claim jobs of a type under this session, for this supervisor instance."""
+    """To the scheduler: claim an executor's jobs under this session, for this supervisor."""
 
-    job_type: str
+    executor: str
     session: int
     supervisor: str
 
@@ -106,14 +107,14 @@ class _EndSession(msgspec.Struct, frozen=True):
 
 class _KeepLog(msgspec.Struct, frozen=True):
     attempt: str
-    job_type: str
+    executor: str
 
 
 class _Late(msgspec.Struct, frozen=True):
     """The tag of a late result that is being recorded."""
 
     held: Held
-    job_type: str
+    executor: str
 
 
 class _Compared(NamedTuple):
@@ -140,6 +141,7 @@ class NodeAgent(StoreActor):
         describe: Callable[[], NodeRecord],
         next_incarnation: Callable[[], int],
         job_types: Collection[str],
+        pools: Collection[str] = (),
         profile: Callable[[Collection[str]], NodeProfile | None] = lambda _: None,
     ) -> None:
         super().__init__(view)
@@ -152,7 +154,8 @@ class NodeAgent(StoreActor):
         self._key = keys.session(node)
         self._session = 0
         self._job_types = job_types
-        self._compared: dict[str, _Compared] = {}  # by job type
+        self._pools = pools
+        self._compared: dict[str, _Compared] = {}  # by executor
         self._withholds_cards = False
         self._is_cut_off = False
         self._is_opening = False
@@ -199,8 +202,10 @@ class NodeAgent(StoreActor):
             case _OpenSession(), Committed(revision=revision):
                 self._is_opening = False
                 self._session = revision
-                for job_type in self._job_types:
-                    yield Tell(addresses.supervisor(job_type), Connect())
+                for executor in (*self._job_types, *map(pool_executor, self._pools)):
+                    yield Tell(addresses.supervisor(executor), Connect())
+                for pool in self._pools:
+                    yield Tell(addresses.pool(pool), Hold(revision))
                 yield from self._raise_level()
                 yield from self._renew()  # the feed may have shown its end already
             case _OpenSession(), Conflict():
@@ -210,12 +215,12 @@ class NodeAgent(StoreActor):
                 self._is_describing = False
             case _EndSession(), value:
                 yield from self._left(isinstance(value, Committed))
-            case _Late(held=held, job_type=job_type), Committed():
-                yield _kept(_KeepLog(held.attempt, job_type))
-            case _Late(held=held, job_type=job_type), _:
-                yield self._discard(held, job_type, tells=True)
-            case _KeepLog(attempt=attempt, job_type=job_type), Archived():
-                yield Tell(addresses.supervisor(job_type), Ack(attempt))
+            case _Late(held=held, executor=executor), Committed():
+                yield _kept(_KeepLog(held.attempt, executor))
+            case _Late(held=held, executor=executor), _:
+                yield self._discard(held, executor, tells=True)
+            case _KeepLog(attempt=attempt, executor=executor), Archived():
+                yield Tell(addresses.supervisor(executor), Ack(attempt))
 
     @handles(Failed)
     def failed(self, message: Failed, context: Context) -> Effects:
@@ -241,9 +246,9 @@ class NodeAgent(StoreActor):
         """Clear away the attempts that have neither a slot nor a record, then allow claims (R4)."""
         if not self._session:
             return  # it comes again on the link of the next session
-        job_type = message.job_type
-        is_first = job_type not in self._compared
-        compared = self._compared[job_type] = _Compared(message.welcome.instance, set())
+        executor = message.executor
+        is_first = executor not in self._compared
+        compared = self._compared[executor] = _Compared(message.welcome.instance, set())
         for held in message.unfollowed:
             key = held.attempt
             entry = self.view.get(key) if keys.is_under(key, keys.ATTEMPTS) else None
@@ -251,21 +256,21 @@ class NodeAgent(StoreActor):
                 continue  # its slot is about to follow it
             if held.exit is None:
                 compared.ending.add(held.attempt)
-                yield Tell(addresses.supervisor(job_type), self._kill(held.attempt))
+                yield Tell(addresses.supervisor(executor), self._kill(held.attempt))
             else:
-                yield self._discard(held, job_type, tells=is_first)
-        yield from self._allow_claims(job_type)
+                yield self._discard(held, executor, tells=is_first)
+        yield from self._allow_claims(executor)
 
     @handles(UnfollowedExit)
     def unfollowed_exit(self, message: UnfollowedExit, context: Context) -> Iterator[Effect]:
         """Discard an attempt that this actor has killed; allow claims after the last of them."""
-        compared = self._compared.get(message.job_type)
+        compared = self._compared.get(message.executor)
         if compared is not None and message.held.attempt in compared.ending:
             compared.ending.remove(message.held.attempt)
-            yield self._discard(message.held, message.job_type, tells=True)
-            yield from self._allow_claims(message.job_type)
+            yield self._discard(message.held, message.executor, tells=True)
+            yield from self._allow_claims(message.executor)
 
-    def _allow_claims(self, job_type: str) -> Iterator[Effect]:
+    def _allow_claims(self, executor: str) -> Iterator[Effect]:
         """Allow claims unless an attempt is still ending: no slot accounts for its resources.
 
         Jobs of other types may start meanwhile, but not on the GPUs.
@@ -274,14 +279,14 @@ class NodeAgent(StoreActor):
         if any(map(self._may_use_cards, ending)) != self._withholds_cards:
             self._withholds_cards = not self._withholds_cards
             yield Tell(addresses.SCHEDULER, CardsWithheld(self._withholds_cards))
-        compared = self._compared[job_type]
+        compared = self._compared[executor]
         if self._session and not compared.ending:
-            allowed = ClaimsAllowed(job_type, self._session, compared.instance)
+            allowed = ClaimsAllowed(executor, self._session, compared.instance)
             yield Tell(addresses.SCHEDULER, allowed)
 
     def _may_use_cards(self, attempt: str) -> bool:
         spec = self.view.get(keys.spec(keys.attempt_parts(attempt)[0]))
-        return spec is None or spec.noun.gpu is not None
+        return spec is None or spec.noun.local_gpu is not None
 
     def _kill(self, attempt: str) -> Kill:
         """Return a kill with the job's grace, or the default grace if the job was evicted."""
@@ -289,7 +294,7 @@ class NodeAgent(StoreActor):
         grace_ms = spec.noun.kill_grace_ms if spec is not None else KILL_GRACE_MS
         return Kill(attempt, "superseded", grace_ms)
 
-    def _discard(self, held: Held, job_type: str, *, tells: bool) -> Effect:
+    def _discard(self, held: Held, executor: str, *, tells: bool) -> Effect:
         """Archive the log of an ended attempt, then let the job supervisor forget the attempt.
 
         Its slot may not have got that far before the node stopped, or the other nodes have given
@@ -298,8 +303,8 @@ class NodeAgent(StoreActor):
         """
         txn = self._late_result(held) if tells else None
         if txn is None:
-            return _kept(_KeepLog(held.attempt, job_type))
-        return Ask(addresses.REPLICA, SubmitTxn(txn), _Late(held, job_type), timeout_s=None)
+            return _kept(_KeepLog(held.attempt, executor))
+        return Ask(addresses.REPLICA, SubmitTxn(txn), _Late(held, executor), timeout_s=None)
 
     def _late_result(self, held: Held) -> Txn | None:
         late, now_ms = late_ending(held.exit), self.clock.now_ms()
@@ -310,7 +315,7 @@ class NodeAgent(StoreActor):
     @handles(_Late)
     def tell_late_result(self, message: _Late, context: Context) -> Effects:
         """Try again."""
-        return [self._discard(message.held, message.job_type, tells=True)]
+        return [self._discard(message.held, message.executor, tells=True)]
 
     @handles(_KeepLog)
     def keep_log(self, message: _KeepLog, context: Context) -> Effects:
@@ -401,7 +406,8 @@ class NodeAgent(StoreActor):
         """Put the node's record if it has changed, most often by its addresses."""
         said, now_ms = self._describe(), self.clock.now_ms()
         if self._compared and level_of(self.view) >= _PROFILE_SCHEMA:
-            said = msgspec.structs.replace(said, profile=self._profile(self._compared))
+            job_types = [each for each in self._compared if each in self._job_types]
+            said = msgspec.structs.replace(said, profile=self._profile(job_types))
         txn = node_state.describe(self.view, self._node, said, now_ms=now_ms)
         if txn is not None and not self._is_describing:
             self._is_describing = True

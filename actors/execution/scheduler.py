@@ -16,9 +16,8 @@ unless a waiting job could start (C7).
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Container, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import partial
-from itertools import islice
 from typing import ClassVar, Final
 
 import msgspec
@@ -27,11 +26,9 @@ from actors import addresses
 from actors.core import job
 from actors.core.cluster.peers import Peers
 from actors.core.gpu.admission import beside, choose
-from actors.core.job.checkpoint import bound_to, is_kept, placed_there
-from actors.core.job.files import Holders, holders_for
-from actors.core.job.permits import first_full, holders, key_hash
+from actors.core.job.checkpoint import is_kept
+from actors.core.job.permits import holders
 from actors.core.placement import (
-    Candidate,
     NodeCapacity,
     NodeRoom,
     Offer,
@@ -39,21 +36,18 @@ from actors.core.placement import (
     Shape,
     Slots,
     fits,
-    keeps_until_ms,
     place,
 )
-from actors.core.scheduling.backlog import Backlog
-from actors.core.scheduling.blocked import Blocked
-from actors.core.scheduling.lending import is_child
 from actors.core.scheduling.pending import Pending
 from actors.core.scheduling.room import ClaimTurns, Room, Taken, cordoned, room_beside
 from actors.core.scheduling.slot_table import SlotTable
-from actors.core.scheduling.unfetchable import Unfetchable
+from actors.core.scheduling.waiting import WaitingWork, record_of, spec_of, work_of
 from actors.core.store.extension import ViewAfter
 from actors.core.store.txn import Committed, Result, Txn
 from actors.core.store.view import Change, View
 from actors.execution.agent import CardsWithheld, ClaimsAllowed, ClaimsForbidden, LookAtSlots
 from actors.execution.checkpoints import WhichAreKept
+from actors.execution.pool_link import PoolOffered, StartedInPool
 from actors.execution.slot import Begin, CutOff, Look, SlotFree
 from actors.execution.supervisor_link import Unreached
 from actors.model import keys
@@ -65,9 +59,7 @@ from actors.runtime import After, Context, Effect, Effects, PassOn, Reply, Tell,
 from actors.store.replica_messages import ExtendTxn, SubmitTxn
 from actors.store.store_actor import StoreActor
 
-_WINDOW: Final = 256  # candidates looked at for the slots that are free in one pass
 _WORK: Final[tuple[Key[Job | Task], ...]] = (keys.JOBS, keys.TASKS)
-_ANYWHERE: Final = Holders()
 _HOLDERS: Final = (keys.FILE_SETS, keys.NODES, keys.SESSIONS)  # say whether files can be fetched
 
 
@@ -88,8 +80,8 @@ class _Turn(msgspec.Struct, frozen=True):
 class Scheduler(StoreActor):
     """One per node. The node has `total`, and the slots that executors offer beside it.
 
-    `slots` is the number of slot actors. An executor has the name of the job type that it runs.
-    `cards` returns its cards as they were measured last.
+    There are `slots` slot actors, and `add_slot` starts another with the given number. `cards`
+    returns the node's cards as they were measured last.
     """
 
     mailbox_limit = 100_000  # more than the doors let wait: what a slot tells must not be dropped
@@ -104,7 +96,8 @@ class Scheduler(StoreActor):
         peers: Peers,
         *,
         total: NodeCapacity,
-        slots: int,
+        slots: int = 0,
+        add_slot: Callable[[int], object] = int,
         offers: Mapping[str, Offer] = {},
         cards: Callable[[], Iterable[Card]] = tuple,
     ) -> None:
@@ -113,17 +106,14 @@ class Scheduler(StoreActor):
         self._room = Room(view, peers)
         self._turns = ClaimTurns(node)
         self._total = total
-        self._children: dict[str, Pending] = {}  # those that may take a lent slot, the newest last
         self._cards = cards
         self._are_cards_withheld = False
         self._claim_as: dict[str, ClaimsAllowed] = {}  # by executor
         self._conditions: dict[str, str] = {}  # by executor: why it can start nothing
         self._is_cut_off = False
-        self._pending = Backlog()
-        self._blocked = Blocked()
-        self._bound: dict[Key[Job | Task], int] = {}  # until when each waits for its checkpoint
-        self._unfetchable = Unfetchable()
-        self._held = SlotTable(slots, total.slots_total, offers)
+        self._epochs: dict[str, int] = {}  # by pool
+        self._held = SlotTable(slots, total.slots_total, offers, add_slot)
+        self._waiting = self._no_work()
         self._has_new_room = False  # an attempt has freed its room early since the last decision
 
     # -- status
@@ -131,7 +121,12 @@ class Scheduler(StoreActor):
     @property
     def queue_depth(self) -> int:
         """The number of attempts that wait for a slot."""
-        return len(self._pending) + len(self._blocked) + len(self._unfetchable)
+        return len(self._waiting)
+
+    @property
+    def queued(self) -> Iterator[tuple[JobSpec, int]]:
+        """A spec of each shape of request that waits for capacity, with its number of attempts."""
+        return self._waiting.backlog.shapes()
 
     @property
     def room(self) -> NodeRoom:
@@ -141,7 +136,8 @@ class Scheduler(StoreActor):
             cordoned=cordoned(self.view, self._node),
             ready=self._may_claim,
         )
-        room = room_beside(total, self._cards(), self._held.taken.values(), self._held.offers)
+        held = self._held
+        room = room_beside(total, self._cards(), held.taken.values(), held.offers, held.pools)
         if not self._are_cards_withheld:
             return room
         whole = [GpuGrant(each.card.uuid, 0, exclusive=True) for each in room.cards]
@@ -170,15 +166,11 @@ class Scheduler(StoreActor):
 
     def rescan(self) -> Iterator[Effect]:
         """Read the pending work and the attempts of this node from the state."""
-        self._pending = Backlog()
-        self._blocked = Blocked()
-        self._bound.clear()
-        self._unfetchable = Unfetchable()
-        self._children.clear()
+        self._waiting = self._no_work()
         self._room.clear()
         for prefix in _WORK:
             for work, _ in self.view.scan(prefix):
-                self._place(work)
+                self._waiting.update(work)
         for key, entry in self.view.scan(keys.ATTEMPTS):
             yield from self._hold(key, entry.revision, entry.noun)
         yield from self._look_at_all() or ()
@@ -187,7 +179,7 @@ class Scheduler(StoreActor):
         """Apply one change of the feed."""
         key = change.key
         if keys.is_under(key, keys.JOBS):
-            self._place(key)
+            self._waiting.update(key)
             yield from self._look_at_slots(keys.last(key))
         elif keys.is_under(key, keys.ATTEMPTS):
             entry = self.view.get(key)
@@ -198,49 +190,30 @@ class Scheduler(StoreActor):
             else:
                 self._room.free(key)
         elif keys.is_under(key, keys.TASKS):
-            self._place(key)  # a slot acts on its attempt and its job only, so none needs to look
+            self._waiting.update(
+                key
+            )  # a slot acts on its attempt and its job only, so none needs to look
         elif change.deleted and key.startswith("permit/"):
-            self._unblock(key.split("/")[1])
+            self._waiting.unblock(key.split("/")[1])
         elif key.startswith(_HOLDERS):
-            for job_id, index in self._unfetchable.fetchable(self.view):
-                self._place(self._record(job_id, index))
+            self._waiting.holders_changed()
 
-    def _place(self, key: Key[Job | Task]) -> None:
-        """Keep a record in the pending set exactly while it is pending and not being claimed."""
-        job_id, index = _work_of(key)
-        self._blocked.discard(job_id, index)
-        self._bound.pop(key, None)
-        self._unfetchable.discard(job_id, index)
-        self._children.pop(key, None)
-        entry = self.view.get(key)
-        if entry is None or entry.noun.state != "pending" or key in self._held:
-            self._pending.discard(job_id, index)
-            if key not in self._held:
-                self._pass_on(job_id, index)
-            return
-        job_entry = self.view.get(keys.job(job_id))
-        assert job_entry is not None, "a task has its job"
-        of_job = job_entry.noun
-        if of_job.tasks > 1 and keys.kind(key) == "job":
-            return  # its tasks wait, not it
-        waits = Pending(job_id, index, of_job.priority, entry.noun.eligible_ms, of_job.submitted_ms)
-        spec = self._spec(job_id)
-        bound = bound_to(entry.noun, spec)
-        if bound is not None and bound.until_ms > self.clock.now_ms():
-            self._bound[key] = bound.until_ms
-        self._pending.add(waits, self._wanted(job_id, index))
-        if is_child(of_job) and spec.type in self._held.offers:
-            self._children[key] = waits
+    def _no_work(self) -> WaitingWork:
+        held = self._held
+        return WaitingWork(self.view, self._now_ms, claiming=held, lending=held.offers)
+
+    def _now_ms(self) -> int:
+        return self.clock.now_ms()
 
     def ahead_of(self, job_id: str, task_index: int) -> int | None:
         """Return how many wait before this one; None when it does not wait here."""
-        return self._pending.ahead_of(job_id, task_index, self.clock.now_ms())
+        return self._waiting.backlog.ahead_of(job_id, task_index, self.clock.now_ms())
 
     def before_new(self, spec: JobSpec) -> int:
         """Return how many would wait for GPUs before a job that is submitted now."""
         now_ms = self.clock.now_ms()
         entry = Pending("", 0, spec.priority, now_ms, now_ms)
-        return self._pending.before_new(entry, now_ms) if spec.gpu is not None else 0
+        return self._waiting.backlog.before_new(entry, now_ms) if spec.local_gpu else 0
 
     # -- slots
 
@@ -249,16 +222,20 @@ class Scheduler(StoreActor):
         job_id, index, _ = keys.attempt_parts(attempt)
         taken = _taken(self._spec(job_id), noun.gpus)
         if noun.node != self._node:
-            self._room.take(attempt, noun.node, taken)
+            if taken.pool is None:
+                self._room.take(attempt, noun.node, taken)
             self._turns.heard(noun.node)
         elif attempt in self._held:
             self._held.reserve(attempt, taken)  # it may have freed its GPUs
         if noun.node != self._node or attempt in self._held:
             return
-        self._held.free(self._record(job_id, index))
-        self._blocked.end_turn(job_id, index)
-        self._held.take(noun.slot, attempt, taken, job_id)
-        yield Tell(addresses.slot(noun.slot), Begin(attempt, fence))
+        self._held.free(record_of(self.view, job_id, index))
+        self._waiting.blocked.end_turn(job_id, index)
+        slot = self._held.slot_for(noun.slot)
+        self._held.take(slot, attempt, taken, job_id)
+        if self._is_cut_off:  # a slot actor that was added since has not been told
+            yield Tell(addresses.slot(slot), CutOff(is_cut_off=True))
+        yield Tell(addresses.slot(slot), Begin(attempt, fence))
 
     @handles(SlotFree)
     def slot_free(self, message: SlotFree, context: Context) -> Effects:
@@ -296,8 +273,8 @@ class Scheduler(StoreActor):
     @handles(ClaimsAllowed)
     def claims_allowed(self, message: ClaimsAllowed, context: Context) -> Effects:
         """Claim from now on: the session is open and the job supervisor compared with the store."""
-        self._claim_as[message.job_type] = message
-        self._conditions.pop(message.job_type, None)
+        self._claim_as[message.executor] = message
+        self._conditions.pop(message.executor, None)
         return self.decide()
 
     @handles(ClaimsForbidden)
@@ -309,10 +286,24 @@ class Scheduler(StoreActor):
     @handles(Unreached)
     def unreached(self, message: Unreached, context: Context) -> Effects:
         """Claim nothing that could not be started: it would be lost."""
-        self._claim_as.pop(message.job_type, None)
+        self._claim_as.pop(message.executor, None)
         if message.condition:
-            self._conditions[message.job_type] = message.condition
+            self._conditions[message.executor] = message.condition
         return None
+
+    @handles(PoolOffered)
+    def pool_offered(self, message: PoolOffered, context: Context) -> Effects:
+        """Note a pool's limits and state."""
+        self._held.offer_pool(message.pool, message.room)
+        self._epochs[message.pool] = message.epoch
+        return self.decide()
+
+    @handles(StartedInPool)
+    def started_in_pool(self, message: StartedInPool, context: Context) -> Effects:
+        """Hand over more attempts, since fewer wait in their pool."""
+        for attempt in message.attempts:
+            self._held.started(attempt)
+        return None if self.next_is(StartedInPool) else self.decide()
 
     @handles(CardsChanged)
     def cards_changed(self, message: CardsChanged, context: Context) -> Effects:
@@ -333,46 +324,39 @@ class Scheduler(StoreActor):
         kept = [each for each in message.checkpoints if is_kept(self.view, self._node, *each)]
         return [Reply(context.reply, frozenset(kept))]
 
-    def _unbind(self) -> Iterator[Effect]:
-        """Let what has waited long enough for the node of its checkpoint start anywhere."""
-        now_ms = self.clock.now_ms()
-        for key in [key for key, until_ms in self._bound.items() if until_ms <= now_ms]:
-            self._place(key)
-        if self._bound:
-            yield After((min(self._bound.values()) - now_ms) / 1000, _Turn(), key="bound")
-
     def decide(self) -> Iterator[Effect]:
         """Claim the next work of this node for each free slot."""
-        if self._bound:
-            yield from self._unbind()
-        if not self._may_claim or not len(self._pending) or cordoned(self.view, self._node):
+        if (bound_ms := self._waiting.unbind()) is not None:
+            yield After(bound_ms / 1000, _Turn(), key="bound")
+        backlog = self._waiting.backlog
+        if not self._may_claim or not len(backlog) or cordoned(self.view, self._node):
             return
         if self._held.waiting:
             yield from self._lend()
-        if not (free := self._held.free_for(self._pending.executors)):
+        if not (free := self._held.free_for(backlog.executors)):
             return
         now_ms = int(self.clock.monotonic_s() * 1000)
         others = self._turns.speaking(self._room.takers(), now_ms)
         next_ms, waiting, keeping = None, -1, list[int]()
-        while free and len(self._pending) != waiting:
-            waiting = len(self._pending)
+        while free and len(backlog) != waiting:
+            waiting = len(backlog)
             nodes = [self.room, *others]
             looked: dict[tuple[str, int], Pending] = {}
             full: list[Pending] = []
             limit = free + sum(room.open_slots for room in others)
             hopeless = set[Shape]()
-            candidates = self._candidates(nodes, looked, full, hopeless)
+            candidates = self._waiting.candidates(nodes, looked, full, hopeless)
             placed = place(candidates, nodes, limit, hopeless)
             for entry in full:
-                self._set_aside(entry)
+                self._waiting.set_aside(entry)
             mine, next_ms = self._turns.of(self._within_permits(placed), now_ms)
             gpus = {(e.job_id, e.task_index): e.gpus for e in placed if e.nodes[0] == self._node}
             for work in mine:
                 # What was taken over may have the room that was meant for one behind it.
-                if not others or fits(self._wanted(*work), self.room):
+                if not others or fits(self._waiting.wanted(*work), self.room):
                     yield from self._claim(looked[work], gpus.get(work, ()))
-            keeping = [left for entry in looked.values() if (left := self._keeps_for_ms(entry))]
-            free = self._held.free_for(self._pending.executors)
+            keeping = list(filter(None, map(self._waiting.keeps_for_ms, looked.values())))
+            free = self._held.free_for(backlog.executors)
         if next_ms is not None:
             yield After((next_ms - now_ms) / 1000, _Turn(), key="turn")
         if keeping:
@@ -386,11 +370,13 @@ class Scheduler(StoreActor):
 
     def _lend(self) -> Iterator[Effect]:
         """Claim the newest child jobs for lent slots (`actors/core/scheduling/lending.py`)."""
-        for entry in list(islice(reversed(self._children.values()), _WINDOW)):
+        for entry in self._waiting.newest_children():
             if not (lenders := self._held.lenders):
                 return
             work = entry.job_id, entry.task_index
-            if work in self._pending and (spec := self._wanted(*work)).type in lenders:
+            if work not in self._waiting.backlog:
+                continue
+            if (spec := self._waiting.wanted(*work)).type in lenders:
                 with_loan = self.room._replace(own_slots={spec.type: Slots(1, 1)})
                 if fits(spec, with_loan):
                     yield from self._claim(entry, ())
@@ -399,40 +385,6 @@ class Scheduler(StoreActor):
     def turn(self, message: _Turn, context: Context) -> Effects:
         """Decide again: this node may now claim what other nodes have not."""
         return self.decide()
-
-    def _candidates(
-        self,
-        nodes: list[NodeRoom],
-        looked: dict[tuple[str, int], Pending],
-        full: list[Pending],
-        hopeless: Container[Shape],
-    ) -> Iterator[Candidate]:
-        """Yield the best work that fits some node now; fill `looked`, and `full` with what waits.
-
-        The first of a shape may leave no room for the others of that shape: then it is `hopeless`.
-        """
-        fitting = self._pending.fitting(
-            lambda spec: any(fits(spec, node) for node in nodes), self.clock.now_ms(), hopeless
-        )
-        for entry in islice(fitting, _WINDOW):
-            spec = self._wanted(entry.job_id, entry.task_index)
-            if first_full(self.view, spec) is not None:
-                full.append(entry)
-                continue
-            where = holders_for(self.view, spec) if spec.files else _ANYWHERE
-            if where.away:
-                full.append(entry)
-                continue
-            looked[entry.job_id, entry.task_index] = entry
-            keeps_room = spec.gpu is not None and self._keeps_for_ms(entry) > 0
-            yield Candidate(entry.job_id, entry.task_index, spec, keeps_room, where.best)
-
-    def _keeps_for_ms(self, entry: Pending) -> int:
-        """Return how much longer an entry keeps room that it waits for; 0: it doesn't."""
-        if self._spec(entry.job_id).gpu is None:
-            return 0
-        waited_ms = self.clock.now_ms() - entry.eligible_ms
-        return (keeps_until_ms(waited_ms) or waited_ms) - waited_ms
 
     def _within_permits(self, placed: list[Placed]) -> list[Placed]:
         """Leave out work whose permit goes to a claim under way, or to work placed before it.
@@ -443,7 +395,7 @@ class Scheduler(StoreActor):
             return placed
         within = []
         records = (holder for holder in self._held if keys.kind(holder) != "attempt")
-        claims = (_work_of(key)[0] for key in records if self.view.get(key))  # or made with it
+        claims = (work_of(key)[0] for key in records if self.view.get(key))  # or made with it
         taken = Counter(each.key for job_id in claims for each in self._spec(job_id).concurrency)
         for found in placed:
             wanted = self._spec(found.job_id).concurrency
@@ -460,19 +412,19 @@ class Scheduler(StoreActor):
         """
         spec = self._spec(entry.job_id)
         gpus: tuple[GpuGrant, ...] | None = ()
-        if spec.gpu is not None:
+        if (asked := spec.local_gpu) is not None:
             on = {grant.uuid for grant in placed}
-            gpus = choose(spec.gpu, [c for c in self.room.cards if not on or c.card.uuid in on])
+            gpus = choose(asked, [c for c in self.room.cards if not on or c.card.uuid in on])
         if gpus is None:
             return  # what this node took over has them
         txn = self._claim_in(self.view, entry.job_id, entry.task_index, spec, gpus)
-        self._pending.discard(entry.job_id, entry.task_index)
+        self._waiting.backlog.discard(entry.job_id, entry.task_index)
         if isinstance(txn, job.Wait):
             if txn.reason == "concurrency":
-                self._block(entry)
-            self._pass_on(entry.job_id, entry.task_index)
+                self._waiting.block(entry)
+            self._waiting.pass_on(entry.job_id, entry.task_index)
             return  # anything else never starts again from this state: its end is asked for
-        record = self._record(entry.job_id, entry.task_index)
+        record = record_of(self.view, entry.job_id, entry.task_index)
         self._held.take(self._held.next_slot, record, _taken(spec, gpus))
         yield from self.submit(record, txn)
 
@@ -480,7 +432,7 @@ class Scheduler(StoreActor):
         self, view: View, job_id: str, index: int, spec: JobSpec, gpus: tuple[GpuGrant, ...] = ()
     ) -> Txn | job.Wait:
         """Return the claim for the first slot actor that is free."""
-        claim_as = self._claim_as[spec.type]
+        claim_as = self._claim_as[spec.executor]
         return job.claim(
             view,
             job_id,
@@ -519,11 +471,13 @@ class Scheduler(StoreActor):
         if not job_id or self.undecided(record) or self.view.get(record) is not None:
             return None
         after = ViewAfter(self.view, txn)
-        spec = _spec_in(after, job_id)
-        if spec.fanned_out or spec.concurrency or spec.gpu or not self._held.free_for([spec.type]):
+        spec = spec_of(after, job_id)
+        if spec.fanned_out or spec.concurrency or spec.gpu or spec.placement.pool:
+            return None
+        if not self._held.free_for([spec.type]):
             return None
         room = self.room
-        if not fits(spec, room) or (len(self._pending) and self._has_work_that_fits(room)):
+        if not fits(spec, room) or (len(self._waiting.backlog) and self._has_work_that_fits(room)):
             return None
         claim = self._claim_in(after, job_id, 0, spec)
         both = None if isinstance(claim, job.Wait) else after.extend(claim)
@@ -534,37 +488,8 @@ class Scheduler(StoreActor):
 
     def _has_work_that_fits(self, room: NodeRoom) -> bool:
         """Return whether something that waits could start here now, or may keep room."""
-        fitting = self._pending.fitting(partial(fits, room=room), self.clock.now_ms())
+        fitting = self._waiting.backlog.fitting(partial(fits, room=room), self.clock.now_ms())
         return next(fitting, None) is not None
-
-    # -- behind concurrency keys
-
-    def _set_aside(self, entry: Pending) -> None:
-        """Take an entry out of the queue until a permit is free, or a holder of its files is up."""
-        self._pending.discard(entry.job_id, entry.task_index)
-        if first_full(self.view, self._spec(entry.job_id)) is not None:
-            self._block(entry)
-        else:
-            self._unfetchable.add(entry.job_id, entry.task_index)
-        self._pass_on(entry.job_id, entry.task_index)
-
-    def _block(self, entry: Pending) -> None:
-        """Let an entry wait until a permit of its full key is free."""
-        full = first_full(self.view, self._spec(entry.job_id))
-        assert full is not None, "the claim found that key full in this very view"
-        self._blocked.add(entry, key_hash(full.key))
-
-    def _unblock(self, hashed: str) -> None:
-        """Let the best entry that waits for a permit try: one is free."""
-        best = self._blocked.let_through(hashed, self.clock.now_ms())
-        if best is not None:
-            self._pending.add(best, self._wanted(best.job_id, best.task_index))
-
-    def _pass_on(self, job_id: str, task_index: int) -> None:
-        """Let the next entry try if this one was let through and does not take the permit."""
-        hashed = self._blocked.end_turn(job_id, task_index)
-        if hashed is not None:
-            self._unblock(hashed)
 
     # -- results of claims
 
@@ -587,37 +512,11 @@ class Scheduler(StoreActor):
         self._held.take_back(self.view.get)
         self._held.free(entity)
         assert keys.is_under(entity, _WORK), "it submits only claims"
-        self._place(entity)
-
-    # -- names
+        self._waiting.update(entity)
 
     def _spec(self, job_id: str) -> JobSpec:
-        return _spec_in(self.view, job_id)
-
-    def _wanted(self, job_id: str, index: int) -> JobSpec:
-        """Return the spec as it is to be placed now: near its checkpoint, if it has one."""
-        spec = self._spec(job_id)
-        if spec.checkpoint is None:
-            return spec
-        entry = self.view.get(self._record(job_id, index))
-        assert entry is not None, "what is placed is in the view"
-        return placed_there(spec, bound_to(entry.noun, spec), self.clock.now_ms())
-
-    def _record(self, job_id: str, index: int) -> Key[Job | Task]:
-        return keys.task(job_id, index) if self._spec(job_id).fanned_out else keys.job(job_id)
-
-
-def _spec_in(view: View, job_id: str) -> JobSpec:
-    entry = view.get(keys.spec(job_id))
-    assert entry is not None, "a job has its spec"
-    return entry.noun
+        return spec_of(self.view, job_id)
 
 
 def _taken(spec: JobSpec, gpus: tuple[GpuGrant, ...]) -> Taken:
-    return Taken(spec.resources, gpus, spec.type)
-
-
-def _work_of(key: str) -> tuple[str, int]:
-    """Return (job id, task index) of a job's or a task's key."""
-    parts = key.split("/")
-    return parts[1], int(parts[2]) if parts[0] == "task" else 0
+    return Taken(spec.resources, gpus, spec.executor, spec.placement.pool)

@@ -25,7 +25,14 @@ from actors.core.consumer.input import BatchInput
 from actors.core.gpu.cards import cuda_indexes
 from actors.core.gpu.eviction import gives_way
 from actors.core.job.artifacts import release_gpus
-from actors.core.job.launch import ending, late_ending, launch, output_to_file, with_checkpoint
+from actors.core.job.launch import (
+    ending,
+    in_pool,
+    late_ending,
+    launch,
+    output_to_file,
+    with_checkpoint,
+)
 from actors.core.schedule.moment import nominal_time
 from actors.core.security.job_token import job_token
 from actors.core.security.secret_forms import masked
@@ -153,7 +160,7 @@ class ExecutorSlot(LoopActor):
         self._fence = 0
         self._began_s = 0.0
         self._spec: JobSpec | None = None
-        self._supervisor = ""  # the link to the one of its job's type
+        self._supervisor = ""  # the link to that of its job's executor
         self._input: BatchInput | None = None  # of a batch, until it is sent
         self._held: Held | None = None
         self._instance = ""  # of the supervisor; empty until its mirror is complete
@@ -184,7 +191,7 @@ class ExecutorSlot(LoopActor):
         if self._spec.files or self._spec.artifacts is not None:
             assert self._workspaces is not None, "a node that runs jobs with files has a disk"
             self._files = AttemptFiles(self._workspaces, self._view, self.attempt, self._spec)
-        self._supervisor = addresses.supervisor(entry.noun.type)
+        self._supervisor = addresses.supervisor(entry.noun.executor)
         return [Tell(self._supervisor, Follow(message.attempt))]
 
     @handles(HeldNow)
@@ -230,8 +237,8 @@ class ExecutorSlot(LoopActor):
             gives_way=gives_way(gpus, self._cards()) if gpus else "",
         )
         match action:
-            case job.SendStart():
-                yield from self._start()
+            case job.SendStart(adopts=adopts):
+                yield from self._start(adopts=adopts)
             case job.SendKill(reason=reason):
                 yield from self._kill(reason)
             case job.Finish(ending=ending):
@@ -279,7 +286,7 @@ class ExecutorSlot(LoopActor):
                 values.append(self._open_secret(name))
         return msgspec.structs.replace(end, detail=masked(end.detail, values))
 
-    def _start(self) -> Iterator[Effect]:
+    def _start(self, *, adopts: bool) -> Iterator[Effect]:
         """Send the attempt to the supervisor, once for each link: it would ignore a repeat."""
         if self._sent == "start":
             return
@@ -302,6 +309,8 @@ class ExecutorSlot(LoopActor):
         except Exception as error:  # after a crash, the slot would be given the same attempt
             self.report_failure(self.attempt, error)
             what = Launch(argv=("",), refusal=_NOT_PREPARED)
+        if self._spec.placement.pool is not None:
+            what = in_pool(what, self._view, self.attempt, self.clock.now_ms(), is_adopted=adopts)
         self._sent, self._input = "start", None
         self._held = Held(self.attempt, self._fence, "registered")  # if not, a new link tells
         yield Tell(self._supervisor, Start(self.attempt, self._fence, what))

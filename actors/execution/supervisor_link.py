@@ -59,9 +59,9 @@ class Reach(msgspec.Struct, frozen=True):
 
 
 class Unreached(msgspec.Struct, frozen=True):
-    """To the scheduler: nothing of a type can be started, until claims of it are allowed again."""
+    """To the scheduler: an executor can start nothing, until its claims are allowed again."""
 
-    job_type: str
+    executor: str
     condition: str = ""  # for the node's heartbeats, if the cause is outside the node
 
 
@@ -71,7 +71,7 @@ class SupervisorReady(msgspec.Struct, frozen=True):
     `unfollowed` are the supervisor's attempts that no slot follows.
     """
 
-    job_type: str
+    executor: str
     welcome: Welcome
     unfollowed: tuple[Held, ...]
 
@@ -79,7 +79,7 @@ class SupervisorReady(msgspec.Struct, frozen=True):
 class UnfollowedExit(msgspec.Struct, frozen=True):
     """To the agent: one of the `unfollowed` attempts has ended."""
 
-    job_type: str
+    executor: str
     held: Held
 
 
@@ -110,16 +110,16 @@ class HeldNow(msgspec.Struct, frozen=True):
 
 
 class SupervisorLink(LoopActor):
-    """One per node."""
+    """One for each executor of a node."""
 
     # More frames than a supervisor queues for a node that doesn't read: past that it hangs up,
     # and the next link begins with a Listing. A frame that was dropped here would be missed.
     mailbox_limit = 400_000
     is_urgent = True
 
-    def __init__(self, port: SupervisorPort, job_type: str) -> None:
+    def __init__(self, port: SupervisorPort, executor: str) -> None:
         super().__init__()
-        self._job_type = job_type
+        self._executor = executor
         self._port = port
         self._welcome: Welcome | None = None
         self._ready = False
@@ -157,7 +157,7 @@ class SupervisorLink(LoopActor):
         self._ready = False
         self._held.clear()
         self._port.open()
-        return [Tell(addresses.SCHEDULER, Unreached(self._job_type))]
+        return [Tell(addresses.SCHEDULER, Unreached(self._executor))]
 
     @handles(Welcome)
     def welcome(self, message: Welcome, context: Context) -> Effects:
@@ -187,13 +187,13 @@ class SupervisorLink(LoopActor):
     def reach(self, message: Reach, context: Context) -> Effects:
         """Have nothing claimed that could not be started."""
         if not message.is_reached:
-            return [Tell(addresses.SCHEDULER, Unreached(self._job_type, ENGINE_AWAY))]
+            return [Tell(addresses.SCHEDULER, Unreached(self._executor, ENGINE_AWAY))]
         return [self._tell_agent(self._welcome)] if self._welcome and self._ready else None
 
     def _tell_agent(self, welcome: Welcome) -> Effect:
         unfollowed = tuple(held for key, held in self._held.items() if key not in self._followers)
         self._unfollowed = {held.attempt for held in unfollowed if held.exit is None}
-        return Tell(addresses.AGENT, SupervisorReady(self._job_type, welcome, unfollowed))
+        return Tell(addresses.AGENT, SupervisorReady(self._executor, welcome, unfollowed))
 
     # -- frames of one attempt
 
@@ -214,7 +214,7 @@ class SupervisorLink(LoopActor):
             yield Tell(self._followers[message.attempt], self._now(message.attempt))
         if message.attempt in self._unfollowed:
             self._unfollowed.remove(message.attempt)
-            yield Tell(addresses.AGENT, UnfollowedExit(self._job_type, self._held[message.attempt]))
+            yield Tell(addresses.AGENT, UnfollowedExit(self._executor, self._held[message.attempt]))
 
     @handles(Output)
     def output(self, message: Output, context: Context) -> Effects:

@@ -115,7 +115,7 @@ class Workspaces:
             await files.fetch(digest)
             parts.append((replace(source, set=digest), await files.entries(digest)))
         await files.threads.run_long(partial(self._write, attempt, spec, parts, files))
-        if not _in_container(spec):  # a container's supervisor has yet to read the chunks
+        if not _runs_apart(spec):  # else its supervisor has yet to read the chunks
             self._in_use.pop(attempt).close()
 
     def _write(
@@ -130,7 +130,7 @@ class Workspaces:
                     worker.call(files.fetch(source.set))
                 return files.store.read(chunk)
 
-        if not _in_container(spec):
+        if not _runs_apart(spec):
             self.store.fill(attempt, lay_out(parts), spec.user, read)
             return
         entries = lay_out(parts, CONTAINER_WORK if _has_volume(spec) else "")
@@ -141,7 +141,7 @@ class Workspaces:
     def given_to(self, launch: Launch, attempt: str, spec: JobSpec) -> Launch:
         """Return a launch that starts among the attempt's files."""
         directory = self.store.path(attempt)
-        if not _in_container(spec):
+        if not _runs_apart(spec):
             return replace(launch, cwd=launch.cwd or str(directory / FILES))
         first = CONTAINER_WORK if _has_volume(spec) else spec.files[0].target.strip("/")
         work = Work(
@@ -159,11 +159,11 @@ class Workspaces:
         """Store the artifacts of an attempt that has exited, and make them durable here."""
         assert spec.artifacts is not None, "only a job with artifacts has them collected"
         stay = f"for a day, they stay on its node in {self.store.path(attempt)}"
-        if spec.cwd and not _in_container(spec):
+        if spec.cwd and not _runs_apart(spec):
             stay = f"they are in {spec.cwd}"
         try:
             stage = await files.threads.run(self.store.stage, attempt)
-            if stage == "new" or (_in_container(spec) and not self.store.has_archive(attempt)):
+            if stage == "new" or (_runs_apart(spec) and not self.store.has_archive(attempt)):
                 return Collected()
             if stage == "restarted":
                 cause = "the machine was restarted, so its artifacts may be incomplete"
@@ -186,7 +186,7 @@ class Workspaces:
     def _packer(
         self, attempt: str, spec: JobSpec, artifacts: Artifacts
     ) -> Callable[[Store], Packed]:
-        if _in_container(spec):
+        if _runs_apart(spec):
             return partial(self.store.pack_archive, attempt)
         return partial(self.store.pack_directory, attempt, spec.cwd, Patterns(artifacts.paths))
 
@@ -213,8 +213,9 @@ def _final_cause(error: Exception) -> str:
     return error.message
 
 
-def _in_container(spec: JobSpec) -> bool:
-    return JOB_TYPES[spec.type].files == "container"
+def _runs_apart(spec: JobSpec) -> bool:
+    """Return whether a job can't see the node's disk, so that its supervisor copies its files."""
+    return JOB_TYPES[spec.type].files == "container" or spec.placement.pool is not None
 
 
 def _has_volume(spec: JobSpec) -> bool:

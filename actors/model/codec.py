@@ -70,7 +70,7 @@ _LATER_FIELDS: Final = [
 def _schema_of_spec(spec: JobSpec) -> int:
     if spec.type in TYPES_OF_SCHEMA_5:
         return 5
-    if spec.has_container_options:
+    if spec.has_container_options or spec.placement.pool is not None:
         return 5
     for schema, read, defaults in _LATER_FIELDS:
         if read(spec) != defaults:

@@ -30,6 +30,7 @@ __all__ = [
     "Resources",
     "Retry",
     "Trigger",
+    "pool_executor",
 ]
 
 KILL_GRACE_MS: Final = 10_000
@@ -70,6 +71,12 @@ class Placement(msgspec.Struct, frozen=True, array_like=True, gc=False):
     labels: dict[str, str] = {}
     node: str | None = None
     spread: bool = False
+    pool: str | None = None
+
+
+def pool_executor(pool: str) -> str:
+    """Return the name of a pool's executor."""
+    return f"pool/{pool}"
 
 
 class Concurrency(msgspec.Struct, frozen=True, array_like=True, gc=False):
@@ -181,6 +188,17 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
     batch: Batch | None = None  # of a stream trigger's job: the records that are its input
     files: tuple[FileSource, ...] = ()
     artifacts: Artifacts | None = None
+
+    @property
+    def executor(self) -> str:
+        """The name of the executor that runs it: that of its pool, or else its type."""
+        pool = self.placement.pool
+        return self.type if pool is None else pool_executor(pool)
+
+    @property
+    def local_gpu(self) -> GpuRequest | None:
+        """What it needs of its node's GPUs. A job in a pool gets the pool's GPUs instead."""
+        return self.gpu if self.placement.pool is None else None
 
     @property
     def fanned_out(self) -> bool:

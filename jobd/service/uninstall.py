@@ -78,7 +78,8 @@ def _requeue_jobs(data: Path, say: Callable[[str], None]) -> None:
 
 def kill_job_supervisors(data: Path) -> None:
     """Kill the processes that hold the supervisors' locks, and everything that they started."""
-    folders = (data.resolve() / job_type.directory for job_type in JOB_TYPES.values())
+    folders = [data.resolve() / job_type.directory for job_type in JOB_TYPES.values()]
+    folders += data.resolve().glob("pools/*")
     locks = {str(folder / "run" / "jobs.lock") for folder in folders}
     pids = [int(entry.name) for entry in Path("/proc").glob("[0-9]*")]
     deadline = time.monotonic() + _KILL_S

@@ -25,6 +25,7 @@ def test_every_actor_has_a_row() -> None:
     entities = {
         addresses.slot(0).replace("0", "<i>"),
         addresses.supervisor("<type>"),
+        addresses.pool("<name>"),
         addresses.task_set("<job>"),
         addresses.pipeline_run("<id>"),
         addresses.partition("<id>"),

@@ -137,7 +137,8 @@ class Attempt:
             self.timeout_at = now + (self.launch.timeout_ms - ran_ms) / 1000
         self._start_by = self._give_up_at = NEVER
         self._heard_at = now
-        self._check_at = now + _OUTPUT_CHECK_S
+        if self.launch.pool is None:  # in a pool, the output only arrives with the end
+            self._check_at = now + _OUTPUT_CHECK_S
         self._listener.started(self, spawned, self._started_ms)
 
     def failed(self, why: str) -> None:

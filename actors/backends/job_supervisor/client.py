@@ -71,7 +71,8 @@ class SupervisorClient(asyncio.Protocol):
     `on_lost` is called once when a connection that was open ends without `close`; the client may
     then connect again (the jobs go on, or a new instance reports them). `open_files` is the soft
     limit for jobs, None this process's own. `arguments` say what a new supervisor runs, `engine`
-    which container engine it is to use, if any.
+    which container engine it is to use, if any. It gets only the basic variables of this process's
+    environment, unless it `inherits_environment`.
     """
 
     def __init__(
@@ -85,6 +86,7 @@ class SupervisorClient(asyncio.Protocol):
         open_files: int | None = None,
         arguments: Sequence[str] = (),
         engine: str = "",
+        inherits_environment: bool = False,
     ) -> None:
         self._data = data
         self._hello = Hello(VERSION, node_id, incarnation, answers=True)
@@ -93,6 +95,7 @@ class SupervisorClient(asyncio.Protocol):
         self._open_files = open_files
         self._arguments = arguments
         self._engine = engine
+        self._inherits_environment = inherits_environment
         self._transport: asyncio.Transport | None = None
         self._reader = FrameReader(SupervisorFrame)
         self._welcome: asyncio.Future[Welcome] | None = None
@@ -235,7 +238,7 @@ class SupervisorClient(asyncio.Protocol):
         return os.posix_spawn(
             sys.executable,
             (sys.executable, *command),
-            base_environment(os.environ),
+            os.environ if self._inherits_environment else base_environment(os.environ),
             setpgroup=0,  # a Ctrl-C before it has forked must reach the node only
             setsigmask=(),
             setsigdef=(signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGPIPE),

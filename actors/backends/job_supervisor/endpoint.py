@@ -12,6 +12,11 @@ RUN_MODE: Final = 0o700
 _SOCKET: Final = "jobs.sock"
 
 
+def pool_directory(data: Path, pool: str) -> Path:
+    """Return the directory of a pool's job supervisor, inside its node's data directory."""
+    return data / "pools" / pool
+
+
 def run_directory(data: Path) -> Path:
     """Return the directory of sockets and locks; only the node's user may enter it."""
     return data / "run"

@@ -10,7 +10,7 @@ from typing import Final
 
 import msgspec
 
-from actors.core.placement import NodeCapacity, Offer
+from actors.core.placement import NodeCapacity, Offer, PoolRoom
 from actors.model.gpu import Card
 
 # Conditions: what keeps a node from all that it could do.
@@ -28,7 +28,8 @@ class Heartbeat(msgspec.Struct, frozen=True, kw_only=True):
     door: `http`, `cluster`. `zone_data` is the release of its time zones.
     `gpus` are its cards, of which `Attempt.gpus` says what is held. `offers` are by executor.
     Release 0.1.0 sends and reads only `script_slots`, the offer of the executor `js`.
-    `linked` lists the nodes to which the sender can forward requests.
+    `linked` lists the nodes to which the sender can forward requests, and `pools` the pools that it
+    holds.
     """
 
     node: str
@@ -48,6 +49,7 @@ class Heartbeat(msgspec.Struct, frozen=True, kw_only=True):
     script_slots: int = 0
     offers: dict[str, Offer] = {}
     linked: tuple[str, ...] = ()
+    pools: dict[str, PoolRoom] = {}
 
     @property
     def all_offers(self) -> dict[str, Offer]:

@@ -63,7 +63,9 @@ def define(spec: PipelineSpec) -> tuple[str, tuple[Op, ...]]:
 
 
 def _is_newer(step: StepSpec) -> bool:
-    return step.job.get("type") in TYPES_OF_SCHEMA_5 or bool(step.gate and step.gate.description)
+    if step.job.get("type") in TYPES_OF_SCHEMA_5 or "pool" in (step.job.get("placement") or ()):
+        return True
+    return bool(step.gate and step.gate.description)
 
 
 def _encoded(spec: PipelineSpec) -> bytes:

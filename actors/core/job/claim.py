@@ -71,7 +71,7 @@ def claim(
     taken = permits.take(view, work.spec)
     if isinstance(taken, Concurrency):
         return Wait("concurrency", f"key {taken.key}: all {taken.max} permits are in use")
-    if work.spec.gpu is not None and not gpus:
+    if work.spec.local_gpu is not None and not gpus:
         return Wait("gpu", "nothing was granted to it")
     n = work.record.n + 1
     attempt = keys.attempt(job_id, work.task_index, n)
@@ -110,7 +110,7 @@ def frees_room_early(spec: JobSpec, ending: Ending) -> bool:
     """Return whether a claim may take an attempt's room while its finish is under way (C6).
 
     Not if the finish may make work ready that is to come first: the same job again, or one that
-    waits for its permit. GPUs and containers are released later.
+    waits for its permit. GPUs, containers and pools are released later.
     """
     is_plain = JOB_TYPES[spec.type].frees_room_early and not spec.concurrency and not spec.gpu
-    return is_plain and ending.outcome in ("succeeded", "failed")
+    return is_plain and not spec.placement.pool and ending.outcome in ("succeeded", "failed")

@@ -14,11 +14,21 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.job.finish import LOST, Ending
 from actors.core.job.slot import DRAINED, EVICTED, ISOLATED
+from actors.core.job.work import load
 from actors.core.spec.job_types import JOB_TYPES, JobType
 from actors.core.spec.job_types.job_type import LaunchContext
 from actors.core.spec.output import read_output
-from actors.core.supervisor.supervisor_protocol import ExitRecord, Launch, SecretValues, Volume
+from actors.core.store.view import View
+from actors.core.supervisor.supervisor_protocol import (
+    NOT_STARTED_IN_TIME,
+    ExitRecord,
+    InPool,
+    Launch,
+    SecretValues,
+    Volume,
+)
 from actors.errors import Conflict, JobdError, TooLarge, Unavailable
+from actors.model import keys
 from actors.model.job import Output
 from actors.model.spec import Checkpoint, JobSpec
 from actors.model.trace import SpanContext
@@ -86,8 +96,8 @@ def launch(
             gpus=tuple(gpus),
             gpu_indexes=gpu_indexes,
         )
-        keys = job_type.keys_of(spec)
-        context = LaunchContext(spec, keys, job_type.rules, open_secret, job_id, n, node)
+        own = job_type.keys_of(spec)
+        context = LaunchContext(spec, own, job_type.rules, open_secret, job_id, n, node)
         return job_type.launch(common, context)
     except JobdError as error:
         if may_wait and isinstance(error, Unavailable):
@@ -123,6 +133,19 @@ def with_checkpoint(launched: Launch, checkpoint: Checkpoint, directory: str) ->
         )
     environment = launched.environment | {"JOBD_CHECKPOINT": path}
     return replace(launched, environment=environment, container=container, checkpoint=directory)
+
+
+def in_pool(launched: Launch, view: View, attempt: str, now_ms: int, *, is_adopted: bool) -> Launch:
+    """Return a launch for a pool, in which it may wait for the rest of its `schedule_timeout`."""
+    work = load(view, *keys.attempt_parts(attempt)[:2])
+    assert work is not None, "an attempt has its job and spec (I-h)"
+    gpu, timeout_ms = work.spec.gpu, work.spec.schedule_timeout_ms
+    pool = InPool(
+        gpus=gpu.count if gpu is not None else 0,
+        start_within_ms=max(work.record.eligible_ms + timeout_ms - now_ms, 1) if timeout_ms else 0,
+        is_adopted=is_adopted,
+    )
+    return replace(launched, pool=pool)
 
 
 def _given(**variables: str) -> dict[str, str]:
@@ -214,6 +237,10 @@ def ending(exit_: ExitRecord, spec: JobSpec, filed: FiledOutput | None) -> Endin
     )
     if exit_.reason == "lost":
         return replace(LOST, detail=exit_.detail)
+    if exit_.kill_reason == NOT_STARTED_IN_TIME and spec.placement.pool is not None:
+        detail = f"it did not start in pool {spec.placement.pool} in time"
+        detail += f": {exit_.detail}" if exit_.detail not in ("", "killed") else ""
+        return Ending("failed", NOT_STARTED_IN_TIME, detail=detail)
     if exit_.reason == "killed":
         return _killed(failed, exit_.kill_reason)
     return _with_output(failed, exit_, spec, filed) if _is_success(exit_) else failed

@@ -49,7 +49,7 @@ class Backlog:
         shape = shape_of(spec)
         if shape not in self._queues:
             self._queues[shape] = (spec, PendingQueue())
-            self.executors[spec.type] += 1
+            self.executors[spec.executor] += 1
         self._queues[shape][1].add(entry)
         self._shapes[entry.job_id, entry.task_index] = shape
 
@@ -61,9 +61,9 @@ class Backlog:
             queue.discard(job_id, task_index)
             if not len(queue):
                 del self._queues[shape]
-                self.executors[spec.type] -= 1
-                if not self.executors[spec.type]:
-                    del self.executors[spec.type]
+                self.executors[spec.executor] -= 1
+                if not self.executors[spec.executor]:
+                    del self.executors[spec.executor]
 
     def fitting(
         self, fits: Callable[[JobSpec], bool], now_ms: int, hopeless: Container[Shape] = ()
@@ -77,16 +77,20 @@ class Backlog:
         for shape, (spec, queue) in self._queues.items():
             if fits(spec):
                 queues.append(_until(hopeless, shape, queue.best_first(now_ms)))
-            elif spec.gpu is not None:
+            elif spec.local_gpu is not None:
                 queues.append(islice(queue.best_first(now_ms), 1))
         if len(queues) == 1:
             return queues[0]
         return heapq.merge(*queues, key=lambda entry: order_at(entry, now_ms))
 
+    def shapes(self) -> Iterator[tuple[JobSpec, int]]:
+        """Yield a spec of each shape, with the number of its entries."""
+        return ((spec, len(queue)) for spec, queue in self._queues.values())
+
     def before_new(self, entry: Pending, now_ms: int) -> int:
         """Return how many that wait for GPUs are better than one that isn't here."""
         now_ms = self._now_ms = max(self._now_ms, now_ms)
-        queues = [queue for spec, queue in self._queues.values() if spec.gpu is not None]
+        queues = [queue for spec, queue in self._queues.values() if spec.local_gpu]
         return sum([queue.better_than(entry, now_ms) for queue in queues])
 
     def ahead_of(self, job_id: str, task_index: int, now_ms: int) -> int | None:

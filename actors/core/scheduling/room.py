@@ -7,6 +7,8 @@ M1  A heartbeat gives a node's total capacity and other programs' use of its GPU
 M2  If a job ranks other nodes first, this node waits `CLAIM_RANK_MS` for each of them. A node that
     misses its turn is ignored until it claims again, for at most `SILENT_MS`. So a frozen node
     delays only one job.
+M3  Only its holder claims for a pool, so other nodes take a pool's state from the heartbeats, and
+    only to explain it.
 """
 
 from __future__ import annotations
@@ -18,7 +20,7 @@ import msgspec
 
 from actors.core.cluster.peers import Peers
 from actors.core.gpu.admission import card_rooms
-from actors.core.placement import NodeCapacity, NodeRoom, Offer, Placed, Slots
+from actors.core.placement import NodeCapacity, NodeRoom, Offer, Placed, PoolRoom, Slots
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.gpu import Card, GpuGrant
@@ -40,6 +42,7 @@ class Taken(msgspec.Struct, frozen=True):
     resources: Resources
     gpus: tuple[GpuGrant, ...] = ()
     executor: str = ""
+    pool: str | None = None  # then it takes a slot of that pool, and nothing of the node
 
 
 def room_beside(
@@ -47,6 +50,7 @@ def room_beside(
     cards: Iterable[Card],
     held: Collection[Taken],
     offers: Mapping[str, Offer] = {},
+    pools: Mapping[str, PoolRoom] = {},
 ) -> NodeRoom:
     """Return what a node has free beside what is held of it."""
     free = total.total - Resources.sum([taken.resources for taken in held])
@@ -55,7 +59,7 @@ def room_beside(
     for name, offer in offers.items():
         shared += (used := executors.count(name))
         own[name] = Slots(offer.slots, offer.slots - used)
-    return NodeRoom(total.with_free(shared, free), card_rooms(cards, grants), own)
+    return NodeRoom(total.with_free(shared, free), card_rooms(cards, grants), own, pools)
 
 
 class Room:
@@ -92,8 +96,9 @@ class Room:
         ]
 
     def takers(self) -> list[NodeRoom]:
-        """Return those of them that could start something now."""
-        rooms = [(room.capacity, room) for room in self.others() if room.open_slots]
+        """Return those of them that could start something now, without their pools (M3)."""
+        others = [room._replace(pools={}) if room.pools else room for room in self.others()]
+        rooms = [(room.capacity, room) for room in others if room.open_slots]
         return [room for e, room in rooms if e.ready and not e.cordoned]
 
     def _is_up(self, node: str) -> bool:
@@ -105,7 +110,7 @@ class Room:
         assert heartbeat is not None, "it brought the capacity"
         held = self._held.get(node, {}).values()
         total = said._replace(cordoned=cordoned(self._view, node))
-        return room_beside(total, heartbeat.gpus, held, heartbeat.all_offers)
+        return room_beside(total, heartbeat.gpus, held, heartbeat.all_offers, heartbeat.pools)
 
 
 class ClaimTurns:

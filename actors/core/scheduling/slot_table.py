@@ -4,33 +4,53 @@ Rules:
 1. A slot actor has one holder at a time (I-k): an attempt, or a job or task that is being claimed.
 2. An executor that offers slots of its own uses only those. All other executors share the node's.
 3. An attempt's capacity counts as free while its finish is committing (C6 in `job/claim.py`), but
-   the attempt keeps its slot actor. So the node has a spare actor for each of its shared slots.
+   the attempt keeps its slot actor. At most as many attempts are in this state as the node has
+   shared slots.
+4. An attempt in a pool takes a slot of that pool, and counts against its `ahead` until it starts.
+   No question about the node's own capacity takes longer because of these attempts.
+5. Slot actors are added when all have a holder, and are then kept.
 """
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping
 
-from actors.core.placement import Offer
+from msgspec.structs import replace
+
+from actors.core.placement import Offer, PoolRoom
 from actors.core.scheduling.lending import OwnSlots
 from actors.core.scheduling.room import Taken
+from actors.model.spec import pool_executor
 
 
 class SlotTable:
-    """The holders of `actors` slot actors, on a node with `shared` slots and these `offers`."""
+    """The holders of the slot actors, on a node with `shared` slots and these `offers`.
 
-    def __init__(self, actors: int, shared: int, offers: Mapping[str, Offer]) -> None:
+    There are `actors` slot actors at first. `add_actor` starts the one with the given number.
+    """
+
+    def __init__(
+        self,
+        actors: int,
+        shared: int,
+        offers: Mapping[str, Offer],
+        add_actor: Callable[[int], object] = int,
+    ) -> None:
         self.holders: list[str | None] = [None] * actors
         self.ending: set[str] = set()  # attempts whose room counts as free
         self.waiting: frozenset[str] = frozenset()  # attempts that lend their slots
         self._shared = shared
         self._offers = offers
         self._held: dict[str, tuple[int, Taken, str]] = {}  # slot, reservation, an attempt's job
+        self._add_actor = add_actor
+        self._local: dict[str, Taken] = {}  # the reservations of the holders that are in no pool
+        self._pools: dict[str, PoolRoom] = {}  # as they were offered, without their attempts
+        self._unstarted: defaultdict[str, set[str]] = defaultdict(set)  # holders, by pool
         self._of_job: dict[str, dict[str, int]] = {}
-        self._used = Counter[str]()  # by executor with own slots; "": the shared slots
+        self._used = Counter[str]()  # by pool's or offer's executor; "": the shared slots
 
-    def __contains__(self, holder: str) -> bool:
+    def __contains__(self, holder: object) -> bool:
         return holder in self._held
 
     def __iter__(self) -> Iterator[str]:
@@ -41,8 +61,15 @@ class SlotTable:
 
     @property
     def next_slot(self) -> int:
-        """The first slot actor without a holder."""
-        return self.holders.index(None)
+        """The first slot actor without a holder, which may have to be added."""
+        return (
+            len(self.holders) if len(self._held) == len(self.holders) else self.holders.index(None)
+        )
+
+    def slot_for(self, wanted: int) -> int:
+        """Return the slot actor that an attempt's record names, or another if that one is taken."""
+        is_taken = wanted < len(self.holders) and self.holders[wanted] is not None
+        return self.next_slot if is_taken else wanted
 
     def slot_of(self, holder: str) -> int:
         """Return the slot actor of a holder."""
@@ -54,8 +81,30 @@ class SlotTable:
 
     @property
     def taken(self) -> dict[str, Taken]:
-        """The reservations that use up room, by holder."""
-        return {key: held[1] for key, held in self._held.items() if key not in self.ending}
+        """The reservations that use up the node's room, by holder."""
+        return {key: taken for key, taken in self._local.items() if key not in self.ending}
+
+    @property
+    def pools(self) -> dict[str, PoolRoom]:
+        """The pools that the node holds, with their attempts counted."""
+        return {
+            name: replace(
+                pool, used=self._used[pool_executor(name)], waiting=len(self._unstarted[name])
+            )
+            for name, pool in self._pools.items()
+        }
+
+    def offer_pool(self, name: str, pool: PoolRoom | None) -> None:
+        """Note a pool's limits and state, or with None that the node doesn't hold the pool."""
+        if pool is None:
+            self._pools.pop(name, None)
+        else:
+            self._pools[name] = pool
+
+    def started(self, attempt: str) -> None:
+        """Note that an attempt no longer waits in its pool."""
+        if attempt in self._held and (pool := self._held[attempt][1].pool) is not None:
+            self._unstarted[pool].discard(attempt)
 
     @property
     def offers(self) -> Mapping[str, Offer]:
@@ -67,7 +116,11 @@ class SlotTable:
     def free_for(self, executors: Iterable[str]) -> int:
         """Return how many attempts of these executors may start now."""
         offers, free = self.offers, 0
-        for name in {name if name in offers else "" for name in executors}:
+        in_pools = {pool_executor(name): pool.free for name, pool in self.pools.items()}
+        for name in {name if name in offers or name in in_pools else "" for name in executors}:
+            if name in in_pools:
+                free += in_pools[name]
+                continue
             free += max((offers[name].slots if name else self._shared) - self._used[name], 0)
         return free
 
@@ -78,10 +131,17 @@ class SlotTable:
 
     def take(self, slot: int, holder: str, taken: Taken, job_id: str = "") -> None:
         """Give a slot actor to a claim, or to an attempt of the job `job_id`."""
+        while len(self.holders) <= slot:
+            self._add_actor(len(self.holders))
+            self.holders.append(None)
         assert self.holders[slot] is None, "a slot holds one attempt (I-k)"
         self.holders[slot] = holder
         self._held[holder] = (slot, taken, job_id)
         self._count(holder, 1)
+        if taken.pool is None:
+            self._local[holder] = taken
+        else:
+            self._unstarted[taken.pool].add(holder)
         if job_id:
             self._of_job.setdefault(job_id, {})[holder] = slot
 
@@ -89,6 +149,8 @@ class SlotTable:
         """Replace what a holder reserves beside its slot."""
         slot, _, job_id = self._held[holder]
         self._held[holder] = (slot, taken, job_id)
+        if taken.pool is None:
+            self._local[holder] = taken
 
     def free(self, holder: str) -> None:
         """Free the slot actor and the room of a holder, if it has them."""
@@ -97,6 +159,8 @@ class SlotTable:
         if holder not in self.ending:
             self._count(holder, -1)
         self.ending.discard(holder)
+        self.started(holder)
+        self._local.pop(holder, None)
         slot, _, job_id = self._held.pop(holder)
         self.holders[slot] = None
         if job_id:
@@ -105,7 +169,7 @@ class SlotTable:
                 del self._of_job[job_id]
 
     def free_early(self, attempt: str) -> bool:
-        """Count the room of an attempt as free if a spare actor is left; return whether it was."""
+        """Count the room of an attempt as free if rule 3 allows it; return whether it was."""
         if attempt not in self._held or attempt in self.ending or len(self.ending) >= self._shared:
             return False
         self.ending.add(attempt)
@@ -119,8 +183,9 @@ class SlotTable:
             self._count(attempt, 1)
 
     def _count(self, holder: str, change: int) -> None:
-        executor = self._held[holder][1].executor
-        self._used[executor if executor in self._offers else ""] += change
+        taken = self._held[holder][1]
+        is_own = taken.pool is not None or taken.executor in self._offers
+        self._used[taken.executor if is_own else ""] += change
 
     def _own(self, executor: str) -> OwnSlots:
         lending = (self.waiting & self._held.keys()) - self.ending

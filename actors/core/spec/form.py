@@ -169,6 +169,7 @@ _PLACEMENT: Final = {
     "spread": Field(
         "spread", BOOLEAN, "prefer nodes that are running fewer of the job's tasks", "false"
     ),
+    "pool": Field("pool", _NAME, "run in this pool, on Ray or Kubernetes, instead of on a node"),
 }
 
 
@@ -249,7 +250,9 @@ COMMON: Final[dict[str, Field]] = {
         "total_timeout", "total_timeout_ms", "time limit of the whole job, across all attempts"
     ),
     **durations(
-        "schedule_timeout", "schedule_timeout_ms", "how long an attempt may wait for a slot"
+        "schedule_timeout",
+        "schedule_timeout_ms",
+        "how long an attempt may wait for a slot, or in its pool",
     ),
     **durations(
         "idle_timeout", "idle_timeout_ms", "how long an attempt may run without writing any output"

@@ -30,6 +30,7 @@ from actors.core.spec.job_types import JOB_TYPES, JobType
 from actors.core.spec.job_types.job_type import Values
 from actors.core.spec.json_schema import schema_problems, value_problems
 from actors.core.spec.kinds import read_fields
+from actors.core.spec.pools import check_pool
 from actors.core.spec.problems import (
     Path,
     Place,
@@ -151,6 +152,7 @@ def read_job(
     if type_:
         _take_own(obj, values, JOB_TYPES[type_], problems)
         check_files(values, JOB_TYPES[type_], problems)
+        check_pool(obj, type_, problems)
     if not is_stored:
         _check_delays(obj, values, problems)
         _check_schemas(values, problems)

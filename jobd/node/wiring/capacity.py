@@ -1,4 +1,4 @@
-"""Compute the initial capacity and the number of slots for a node's scheduler."""
+"""Compute the initial capacity for a node's scheduler."""
 
 from __future__ import annotations
 
@@ -6,8 +6,6 @@ import os
 from collections.abc import Mapping
 
 from actors.core.placement import NodeCapacity
-from actors.core.store.view import View
-from actors.model import keys
 
 
 def own_capacity(node: str, name: str, slots: int, labels: Mapping[str, str]) -> NodeCapacity:
@@ -26,12 +24,3 @@ def own_capacity(node: str, name: str, slots: int, labels: Mapping[str, str]) ->
         labels=dict(labels),
         name=name,
     )
-
-
-def slots_to_start(view: View, node: str, slots: int) -> int:
-    """Return how many actors there are to hold attempts.
-
-    Those of before keep theirs, and leave enough for new ones, however many slots there were.
-    """
-    held = [e.noun.slot for _, e in view.scan(keys.ATTEMPTS) if e.noun.node == node]
-    return max([slots + len(held), *(slot + 1 for slot in held)])

@@ -14,37 +14,40 @@ from actors import addresses
 from actors.backends.checkpoints import CheckpointDirectories
 from actors.backends.container_engine import engine_sockets
 from actors.backends.job_supervisor.client import SupervisorClient
+from actors.backends.job_supervisor.endpoint import pool_directory
 from actors.backends.sleep_lock import LogindLock
 from actors.core.cluster.absence import profile_of
 from actors.core.cluster.peers import Peers
 from actors.core.gpu.measurement import GpuProbe
 from actors.core.placement import NodeCapacity, Offer
-from actors.core.scheduling.lending import most_attempts
 from actors.core.security.sealing import Vault
 from actors.core.spec.job_types import JOB_TYPES, JobType
 from actors.core.store.state import State
+from actors.core.supervisor.pools.settings import PoolSettings
 from actors.execution.agent import NodeAgent
 from actors.execution.checkpoints import Checkpoints
 from actors.execution.keep_awake import KeepAwake
 from actors.execution.parent import Execution
+from actors.execution.pool_link import PoolLink
 from actors.execution.scheduler import Scheduler
 from actors.execution.slot import ExecutorSlot
 from actors.execution.supervisor_link import LinkLost, Reach, SupervisorLink
 from actors.model.gpu import Card
 from actors.model.node import NodeRecord
+from actors.model.spec import pool_executor
 from actors.runtime import LoopHost
 from jobd.config import ExecutionSection, NodeSection
 from jobd.node.data.data_directory import NodeDirectory
 from jobd.node.open_files import GIVEN
 from jobd.node.processes.supervisor_port import Client, OnFrame, OnLost, ReconnectingPort
 from jobd.node.wiring.actors import PinnedActors
-from jobd.node.wiring.capacity import slots_to_start
 from jobd.node.wiring.containers import ContainerClient
 from jobd.node.wiring.extras import ExtraClient
 from jobd.node.wiring.gpus import start_gpus
 from jobd.node.wiring.workspaces import start_workspaces
 
 _log: Final = logging.getLogger(__name__)
+_POOL_RUNNER: Final = "actors.backends.job_supervisor.pools.runner:Pools"
 
 
 def start_execution(
@@ -60,17 +63,17 @@ def start_execution(
     vault: Vault,
     describe: Callable[[], NodeRecord],
     probe: GpuProbe,
+    cluster: Callable[[], str],
 ) -> None:
-    """Spawn the actors that run attempts, under one parent. `ports` are by type of job."""
+    """Spawn the actors that run attempts, under one parent. `ports` are by executor."""
     parent, node = addresses.EXECUTION, directory.node_id
     start_gpus(actors, state, node, probe, settings.gpu)
-    _start_links(actors, ports)
+    pool_link = partial(PoolLink, view=state, cluster=cluster, open_secret=vault.open)
+    _start_links(actors, ports, settings.pools, pool_link)
     checkpoints = directory.path / "checkpoints"
     actors.spawn(addresses.CHECKPOINTS, lambda: Checkpoints(CheckpointDirectories(checkpoints)))
     job_types, cores = _configured(settings), len(os.sched_getaffinity(0))
     offers = {t.name: Offer(t.slots or cores) for t in job_types.values() if t.slots is not None}
-    own_slots = sum(most_attempts(offer.slots) for offer in offers.values())
-    slots = slots_to_start(state, node, 2 * capacity.slots_total + own_slots)
     cards = partial(_cards, actors)
     slot = partial(
         ExecutorSlot,
@@ -84,12 +87,9 @@ def start_execution(
         checkpoints=str(checkpoints),
         workspaces=start_workspaces(actors, state, peers, directory.path, settings, vault),
     )
-    for index in range(slots):
-        actors.spawn(addresses.slot(index), partial(slot, index=index), parent)
+    scheduler = partial(Scheduler, state, peers, total=capacity, offers=offers, cards=cards)
     actors.spawn(
-        addresses.SCHEDULER,
-        lambda: Scheduler(state, peers, total=capacity, slots=slots, offers=offers, cards=cards),
-        parent,
+        addresses.SCHEDULER, partial(scheduler, add_slot=partial(_add_slot, actors, slot)), parent
     )
     actors.spawn(
         addresses.AGENT,
@@ -98,7 +98,8 @@ def start_execution(
             peers=peers,
             describe=describe,
             next_incarnation=directory.next_incarnation,
-            job_types=ports,
+            job_types=job_types,
+            pools=settings.pools,
             profile=lambda types: profile_of(capacity, offers, cards(), types, own.away_wait_ms),
         ),
         parent,
@@ -106,21 +107,35 @@ def start_execution(
     _keep_awake(actors, ports, LogindLock() if own.keep_awake else None)
 
 
-def _start_links(actors: PinnedActors, ports: Mapping[str, ReconnectingPort]) -> None:
+def _add_slot(actors: PinnedActors, slot: Callable[..., ExecutorSlot], index: int) -> None:
+    """Spawn a slot actor, unless an earlier instance of the scheduler has asked for it."""
+    if (address := addresses.slot(index)) not in actors.present:
+        actors.spawn(address, partial(slot, index=index), addresses.EXECUTION)
+
+
+def _start_links(
+    actors: PinnedActors,
+    ports: Mapping[str, ReconnectingPort],
+    pools: Mapping[str, PoolSettings],
+    pool_link: Callable[..., PoolLink],
+) -> None:
     """Spawn the parent of the actors that run attempts, and its links to the job supervisors."""
     actors.spawn(addresses.EXECUTION, Execution)
-    for job_type, port in ports.items():
-        link = partial(SupervisorLink, port, job_type)
+    for job_type in JOB_TYPES:
+        link = partial(SupervisorLink, ports[job_type], job_type)
         actors.spawn(addresses.supervisor(job_type), link, addresses.EXECUTION)
+    for name, settings in pools.items():
+        of_pool = partial(pool_link, ports[pool_executor(name)], name=name, settings=settings)
+        actors.spawn(addresses.pool(name), of_pool, addresses.EXECUTION)
 
 
 def _cards(actors: PinnedActors) -> Iterable[Card]:
     return actors[addresses.GPUS].cards  # type: ignore[no-any-return]
 
 
-def _keep_awake(actors: PinnedActors, job_types: Iterable[str], lock: LogindLock | None) -> None:
+def _keep_awake(actors: PinnedActors, executors: Iterable[str], lock: LogindLock | None) -> None:
     def has_jobs() -> bool:
-        links = (actors[addresses.supervisor(job_type)] for job_type in job_types)
+        links = (actors[addresses.supervisor(executor)] for executor in executors)
         return actors[addresses.SCHEDULER].has_attempts or any(link.is_running for link in links)
 
     actors.spawn(addresses.KEEP_AWAKE, lambda: KeepAwake(lock, has_jobs))
@@ -136,11 +151,31 @@ def _configured(settings: ExecutionSection) -> dict[str, JobType[Any, Any]]:
 
 
 def supervisor_ports(
-    host: LoopHost, directory: NodeDirectory, docker_host: str
+    host: LoopHost, directory: NodeDirectory, settings: ExecutionSection
 ) -> dict[str, ReconnectingPort]:
-    """Return the ports to the job supervisors of a data directory, by their type of job."""
-    sockets = engine_sockets(docker_host, os.environ)
-    return {name: _port(host, directory, each, sockets) for name, each in JOB_TYPES.items()}
+    """Return the ports to the job supervisors of a data directory, by executor."""
+    sockets = engine_sockets(settings.container.docker_host, os.environ)
+    ports = {name: _port(host, directory, each, sockets) for name, each in JOB_TYPES.items()}
+    return ports | {
+        pool_executor(name): _pool_port(host, directory, name) for name in settings.pools
+    }
+
+
+def _pool_port(host: LoopHost, directory: NodeDirectory, name: str) -> ReconnectingPort:
+    """Return the port of a pool. Its supervisor may open as many files as the node."""
+
+    def client(on_frame: OnFrame, on_lost: OnLost) -> SupervisorClient:
+        return SupervisorClient(
+            pool_directory(directory.path, name),
+            directory.node_id,
+            directory.incarnation,
+            on_frame,
+            on_lost,
+            arguments=["--runner", _POOL_RUNNER],
+            inherits_environment=True,  # for the credential plugins of a kubeconfig
+        )
+
+    return _reconnecting(host, pool_executor(name), client)
 
 
 def _port(
@@ -174,10 +209,17 @@ def _port(
             lambda is_reached: host.tell(link, Reach(is_reached=is_reached)),
         )
 
+    return _reconnecting(host, job_type.name, when_possible)
+
+
+def _reconnecting(
+    host: LoopHost, executor: str, connect_as: Callable[[OnFrame, OnLost], Client]
+) -> ReconnectingPort:
+    link = addresses.supervisor(executor)
     return ReconnectingPort(
-        when_possible,
+        connect_as,
         beside=host.beside,
         on_frame=lambda frame: host.tell(link, frame),
         on_lost=lambda: host.tell(link, LinkLost()),
-        on_trouble=lambda text: _log.warning("no %s job supervisor yet: %s", job_type.name, text),
+        on_trouble=lambda text: _log.warning("no %s job supervisor yet: %s", executor, text),
     )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from functools import partial
 from pathlib import Path
 
@@ -18,12 +19,17 @@ from jobd.node.wiring.actors import PinnedActors
 
 
 def start_job_logs(
-    actors: PinnedActors, view: View, peers: Peers, data: Path, outputs: Artifacts
+    actors: PinnedActors,
+    view: View,
+    peers: Peers,
+    data: Path,
+    outputs: Artifacts,
+    pools: Collection[str] = (),
 ) -> None:
     """Spawn the actor that owns the logs and outputs in `data`, and the one that sends them."""
 
     def run_log() -> RunLog:
-        logs = JobLogs(data)
+        logs = JobLogs(data, pools)
         outbox = DiskOutbox(data, logs.archived, outputs)
         inbox = DiskInbox(data, logs.archived, outputs, partial(disk_usage, data))
         return RunLog(logs, outputs, Copies(outbox, inbox))

@@ -164,7 +164,7 @@ class Node:
         self.audit = NodeAudit(self.host, self.state, self._audit_log, clock=self.host.clock)
         self._tails, self._fetch = EventTails(), open_fetch(config)
         self._artifacts = Artifacts(directory.path / "artifacts")
-        self._ports = supervisor_ports(self.host, directory, config.execution.container.docker_host)
+        self._ports = supervisor_ports(self.host, directory, config.execution)
         self._probe = gpu_probe(self.host)
         self._chunks = open_chunks(directory.path)
         copied_bytes = config.node.copied_artifacts_bytes
@@ -213,7 +213,9 @@ class Node:
         parts = (self._disk, self._config, self._directory, self._group, self.links, callbacks)
         start_replica(actors, self.host, *parts)
         actors.spawn(addresses.WAKEUPS, lambda: Wakeups(state))
-        start_job_logs(actors, state, self.peers, data, self._artifacts)
+        start_job_logs(
+            actors, state, self.peers, data, self._artifacts, self._config.execution.pools
+        )
         actors.spawn(addresses.PEER_DOOR, lambda: PeerDoor(self.gateway.past.forget))
         actors.spawn(addresses.DISK_WATCH, lambda: DiskWatch(self._disk_usage, self._is_gone))
         self.host.entities(
@@ -244,6 +246,7 @@ class Node:
             vault=self._vault,
             describe=self._describe,
             probe=self._probe,
+            cluster=lambda: self._group.epoch.cluster,
         )
         start_broadcasts(actors, self.host, state, self.peers, self._history)
         self._expose()
@@ -319,6 +322,7 @@ class Node:
             gpus=tuple([each.card for each in room.cards]),
             offers={name: Offer(slots.total) for name, slots in room.own_slots.items()},
             conditions=self._inspector.scheduler.conditions,
+            pools=dict(room.pools),
         )
 
     def _describe(self) -> NodeRecord:

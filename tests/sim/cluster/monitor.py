@@ -275,7 +275,7 @@ class Monitor:
                 fanned = kind == "job/" and entry.noun.tasks > 1
                 if entry.noun.state == "pending" and not fanned and work and not work.stopping:
                     wanted.add(_work_of(key))
-        queued = set(scheduler._pending) | set(scheduler._blocked)
+        queued = set(scheduler._waiting.backlog) | set(scheduler._waiting.blocked)
         queued -= {each for each in queued if (work := load(state, *each)) and work.stopping}
         claiming = {_work_of(h) for h in scheduler._held if not h.startswith("attempt/")}
         need(queued <= wanted <= queued | claiming, "C-j", f"{queued} waits, not {wanted}")

@@ -244,7 +244,7 @@ class Monitor:
                 work = load(node.state, *_work_of(key))
                 if entry.noun.state == "pending" and not fanned and work and not work.stopping:
                     wanted.add(_work_of(key))
-        queued = set(scheduler._pending) | set(scheduler._blocked)
+        queued = set(scheduler._waiting.backlog) | set(scheduler._waiting.blocked)
         queued -= {each for each in queued if (work := load(node.state, *each)) and work.stopping}
         claiming = {
             _work_of(holder) for holder in scheduler._held if not holder.startswith("attempt/")

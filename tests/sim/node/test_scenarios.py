@@ -132,7 +132,7 @@ def test_a_free_permit_passes_by_who_was_cancelled_meanwhile() -> None:
     first = submit(sim, with_(concurrency=(one,), tasks=2))
     second = submit(sim, with_(concurrency=(one,), tasks=2))
     scheduler = sim.node.actor(addresses.SCHEDULER)
-    sim.run_until(lambda: len(scheduler._blocked) == 4, 0.5)
+    sim.run_until(lambda: len(scheduler._waiting.blocked) == 4, 0.5)
     for _ in range(2):  # take both slots for a while, the holder's when it ends
         submit(sim, with_(argv=("3000:0",), priority=99))
     sim.run_until(lambda: not sim.node.state.count("permit"), 10.0)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Literal
+from typing import Final, Literal, NamedTuple
 
 from actors.core.supervisor.pools.credential import Credential
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
@@ -12,6 +12,24 @@ from actors.core.supervisor.pools.section import Section
 from actors.limits import POOL_SLOTS
 
 PoolKind = Literal["ray", "kubernetes"]
+
+
+class Kind(NamedTuple):
+    """An engine that can be a pool, and the types of job that it runs."""
+
+    title: str
+    job_types: tuple[str, ...]
+
+    @property
+    def description(self) -> str:
+        """A clause that says what it runs."""
+        return f"{self.title} pools run {' and '.join(self.job_types)} jobs"
+
+
+KINDS: Final[dict[str, Kind]] = {
+    "ray": Kind("Ray", ("command", "python")),
+    "kubernetes": Kind("Kubernetes", ("container",)),
+}
 
 
 class Largest(Section, frozen=True, kw_only=True):

@@ -1,0 +1,199 @@
+"""All the work that waits to be claimed, sorted by what it waits for.
+
+A pending job or task is in the `backlog` if it waits for capacity, `blocked` if it waits for a
+permit, or set aside until a node that has its files is up. It is nowhere while it is being claimed.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Container, Iterator
+from itertools import islice
+from typing import Final
+
+from actors.core.job.checkpoint import bound_to, placed_there
+from actors.core.job.files import Holders, holders_for
+from actors.core.job.permits import first_full, key_hash
+from actors.core.placement import Candidate, NodeRoom, Shape, fits, keeps_until_ms
+from actors.core.scheduling.backlog import Backlog
+from actors.core.scheduling.blocked import Blocked
+from actors.core.scheduling.lending import is_child
+from actors.core.scheduling.pending import Pending
+from actors.core.scheduling.unfetchable import Unfetchable
+from actors.core.store.view import View
+from actors.model import keys
+from actors.model.job import Job, Task
+from actors.model.keys import Key
+from actors.model.spec import JobSpec
+
+_WINDOW: Final = 256  # entries looked at in one pass
+_ANYWHERE: Final = Holders()
+
+
+class WaitingWork:
+    """Derived from a view. `claiming` has the records whose claim is under way.
+
+    `lending` are the executors that lend slots to child jobs.
+    """
+
+    def __init__(
+        self,
+        view: View,
+        now_ms: Callable[[], int],
+        *,
+        claiming: Container[str],
+        lending: Container[str],
+    ) -> None:
+        self.backlog = Backlog()
+        self.blocked = Blocked()
+        self._view = view
+        self._now_ms = now_ms
+        self._claiming = claiming
+        self._lending = lending
+        self._unfetchable = Unfetchable()
+        self._bound: dict[Key[Job | Task], int] = {}  # until when each waits for its checkpoint
+        self._children: dict[str, Pending] = {}  # those that may take a lent slot, the newest last
+
+    def __len__(self) -> int:
+        return len(self.backlog) + len(self.blocked) + len(self._unfetchable)
+
+    # -- changes
+
+    def update(self, key: Key[Job | Task]) -> None:
+        """Keep a record waiting exactly while it is pending and not being claimed."""
+        job_id, index = work_of(key)
+        self.blocked.discard(job_id, index)
+        self._bound.pop(key, None)
+        self._unfetchable.discard(job_id, index)
+        self._children.pop(key, None)
+        entry = self._view.get(key)
+        if entry is None or entry.noun.state != "pending" or key in self._claiming:
+            self.backlog.discard(job_id, index)
+            if key not in self._claiming:
+                self.pass_on(job_id, index)
+            return
+        job_entry = self._view.get(keys.job(job_id))
+        assert job_entry is not None, "a task has its job"
+        of_job = job_entry.noun
+        if of_job.tasks > 1 and keys.kind(key) == "job":
+            return  # its tasks wait, not it
+        waits = Pending(job_id, index, of_job.priority, entry.noun.eligible_ms, of_job.submitted_ms)
+        spec = spec_of(self._view, job_id)
+        bound = bound_to(entry.noun, spec)
+        if bound is not None and bound.until_ms > self._now_ms():
+            self._bound[key] = bound.until_ms
+        self.backlog.add(waits, self.wanted(job_id, index))
+        if is_child(of_job) and spec.executor in self._lending:
+            self._children[key] = waits
+
+    def holders_changed(self) -> None:
+        """Queue the work whose files can be fetched again."""
+        for job_id, index in self._unfetchable.fetchable(self._view):
+            self.update(record_of(self._view, job_id, index))
+
+    def unbind(self) -> int | None:
+        """Let work that has waited long enough for the node of its checkpoint start anywhere.
+
+        Return the milliseconds until the next such wait is over, or None.
+        """
+        if not self._bound:
+            return None
+        now_ms = self._now_ms()
+        for key in [key for key, until_ms in self._bound.items() if until_ms <= now_ms]:
+            self.update(key)
+        return min(self._bound.values()) - now_ms if self._bound else None
+
+    # -- choosing
+
+    def wanted(self, job_id: str, index: int) -> JobSpec:
+        """Return the spec as it is to be placed now: near its checkpoint, if it has one."""
+        spec = spec_of(self._view, job_id)
+        if spec.checkpoint is None:
+            return spec
+        entry = self._view.get(record_of(self._view, job_id, index))
+        assert entry is not None, "what is placed is in the view"
+        return placed_there(spec, bound_to(entry.noun, spec), self._now_ms())
+
+    def newest_children(self) -> list[Pending]:
+        """Return the child jobs that may take a lent slot, the newest first."""
+        return list(islice(reversed(self._children.values()), _WINDOW))
+
+    def candidates(
+        self,
+        nodes: list[NodeRoom],
+        looked: dict[tuple[str, int], Pending],
+        full: list[Pending],
+        hopeless: Container[Shape],
+    ) -> Iterator[Candidate]:
+        """Yield the best work that fits some node now; fill `looked`, and `full` with what waits.
+
+        The first of a shape may leave no room for the others of that shape: then it is `hopeless`.
+        """
+        fitting = self.backlog.fitting(
+            lambda spec: any(fits(spec, node) for node in nodes), self._now_ms(), hopeless
+        )
+        for entry in islice(fitting, _WINDOW):
+            spec = self.wanted(entry.job_id, entry.task_index)
+            if first_full(self._view, spec) is not None:
+                full.append(entry)
+                continue
+            where = holders_for(self._view, spec) if spec.files else _ANYWHERE
+            if where.away:
+                full.append(entry)
+                continue
+            looked[entry.job_id, entry.task_index] = entry
+            keeps_room = spec.local_gpu is not None and self.keeps_for_ms(entry) > 0
+            yield Candidate(entry.job_id, entry.task_index, spec, keeps_room, where.best)
+
+    def keeps_for_ms(self, entry: Pending) -> int:
+        """Return how much longer an entry keeps room that it waits for; 0: it doesn't."""
+        if spec_of(self._view, entry.job_id).local_gpu is None:
+            return 0
+        waited_ms = self._now_ms() - entry.eligible_ms
+        return (keeps_until_ms(waited_ms) or waited_ms) - waited_ms
+
+    # -- behind concurrency keys
+
+    def set_aside(self, entry: Pending) -> None:
+        """Take an entry out of the queue until a permit is free, or a holder of its files is up."""
+        self.backlog.discard(entry.job_id, entry.task_index)
+        if first_full(self._view, spec_of(self._view, entry.job_id)) is not None:
+            self.block(entry)
+        else:
+            self._unfetchable.add(entry.job_id, entry.task_index)
+        self.pass_on(entry.job_id, entry.task_index)
+
+    def block(self, entry: Pending) -> None:
+        """Let an entry wait until a permit of its full key is free."""
+        full = first_full(self._view, spec_of(self._view, entry.job_id))
+        assert full is not None, "the claim found that key full in this very view"
+        self.blocked.add(entry, key_hash(full.key))
+
+    def unblock(self, hashed: str) -> None:
+        """Let the best entry that waits for a permit try: one is free."""
+        best = self.blocked.let_through(hashed, self._now_ms())
+        if best is not None:
+            self.backlog.add(best, self.wanted(best.job_id, best.task_index))
+
+    def pass_on(self, job_id: str, task_index: int) -> None:
+        """Let the next entry try if this one was let through and does not take the permit."""
+        hashed = self.blocked.end_turn(job_id, task_index)
+        if hashed is not None:
+            self.unblock(hashed)
+
+
+def spec_of(view: View, job_id: str) -> JobSpec:
+    """Return the spec of a job that is in the view."""
+    entry = view.get(keys.spec(job_id))
+    assert entry is not None, "a job has its spec"
+    return entry.noun
+
+
+def record_of(view: View, job_id: str, index: int) -> Key[Job | Task]:
+    """Return the key of a job, or of its task if the job is a fan-out."""
+    return keys.task(job_id, index) if spec_of(view, job_id).fanned_out else keys.job(job_id)
+
+
+def work_of(key: str) -> tuple[str, int]:
+    """Return (job id, task index) of a job's or a task's key."""
+    parts = key.split("/")
+    return parts[1], int(parts[2]) if parts[0] == "task" else 0

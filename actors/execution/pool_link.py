@@ -1,0 +1,241 @@
+"""The link to the job supervisor of a pool. It offers the pool to the scheduler.
+
+Rules:
+1. The supervisor gets `Configure` or `LetGo` before any other frame of a link, and `Configure`
+   again whenever the epoch or a credential has changed.
+2. The pool is offered only while this node holds it. With a problem it is still offered, so that
+   users see the problem, but it gets no new attempts. Its running attempts are kept.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+
+import msgspec
+from msgspec.structs import replace
+
+from actors import addresses
+from actors.core.placement import PoolRoom
+from actors.core.scheduling.waiting import spec_of
+from actors.core.spec.quantity import size
+from actors.core.storage.ports import SupervisorPort
+from actors.core.store.view import View
+from actors.core.supervisor.pools.settings import PoolSettings
+from actors.core.supervisor.supervisor_protocol import (
+    Configure,
+    LetGo,
+    ListHeld,
+    Listing,
+    PoolStatus,
+    SecretValues,
+    Started,
+    Waiting,
+    Welcome,
+)
+from actors.errors import JobdError
+from actors.execution.supervisor_link import Connect, Follow, LinkLost, SupervisorLink, Unreached
+from actors.model import keys
+from actors.model.resources import Resources
+from actors.model.spec import pool_executor
+from actors.runtime import Context, Effect, Effects, Tell, handles
+from actors.store.replica_messages import Nudge, Subscribe
+
+
+class Hold(msgspec.Struct, frozen=True):
+    """Hold the pool under this epoch; 0: let go of it. A repeated message changes nothing."""
+
+    epoch: int
+
+
+class PoolOffered(msgspec.Struct, frozen=True):
+    """To the scheduler: the pool's limits and state, or None if this node doesn't hold it."""
+
+    pool: str
+    room: PoolRoom | None
+    epoch: int = 0
+
+
+class StartedInPool(msgspec.Struct, frozen=True):
+    """To the scheduler: these attempts no longer wait in their pool."""
+
+    attempts: tuple[str, ...]
+
+
+class PoolLink(SupervisorLink):
+    """One for each pool in the node's configuration. `cluster` returns the cluster's id."""
+
+    def __init__(
+        self,
+        port: SupervisorPort,
+        view: View,
+        *,
+        name: str,
+        settings: PoolSettings,
+        cluster: Callable[[], str],
+        open_secret: Callable[[str], str],
+    ) -> None:
+        super().__init__(port, pool_executor(name))
+        self._view = view
+        self._name = name
+        self._settings = settings
+        self._cluster = cluster
+        self._open_secret = open_secret
+        self._epoch: int | None = None  # until the node knows whether it holds the pool
+        self._may_connect = False
+        self._is_linked = False
+        self._configured: tuple[int, SecretValues] | None = None  # as sent on this link
+        self._secret_problem = ""
+        self._status: PoolStatus | None = None
+        self._offered: PoolOffered | None = None
+
+    @property
+    def problem(self) -> str:
+        """The code of the problem that keeps the pool from taking attempts, or an empty text."""
+        return self._room().problem
+
+    def waits_for(self, attempt: str) -> str | None:
+        """Return what an attempt waits for in the pool, or None if it has started."""
+        held = self._held.get(attempt)
+        if held is None:
+            return ""
+        return held.waiting if held.state == "registered" else None
+
+    # -- holding the pool
+
+    def on_start(self) -> Effects:
+        """Follow the secrets, since a credential may be stored or replaced at any time."""
+        kinds = ("secret", "sealkey")
+        return [Tell(addresses.REPLICA, Subscribe(kinds))] if self._settings.secrets else None
+
+    @handles(Connect)
+    def connect(self, message: Connect, context: Context) -> Effects:
+        """Open the link, once the node also knows whether it holds the pool."""
+        self._may_connect = True
+        if self._epoch is not None:
+            self._port.open()
+        return None
+
+    @handles(Hold)
+    def hold(self, message: Hold, context: Context) -> Iterator[Effect]:
+        """Take the pool or let go of it, then compare the supervisor with the store again."""
+        if message.epoch == self._epoch:
+            return
+        is_first, self._epoch, self._status = self._epoch is None, message.epoch, None
+        yield Tell(addresses.SCHEDULER, Unreached(self._executor))
+        if self._is_linked:
+            self._instruct()
+            self._port.send(ListHeld())
+        elif is_first and self._may_connect:
+            self._port.open()
+        yield from self._offer()
+
+    @handles(Welcome)
+    def welcome(self, message: Welcome, context: Context) -> Iterator[Effect]:
+        """Tell the supervisor whether it holds the pool, then ask for its attempts."""
+        self._is_linked, self._configured, self._status = True, None, None
+        if self._epoch is not None:
+            self._instruct()
+            yield from super().welcome(message, context) or ()
+            yield from self._offer()
+
+    @handles(LinkLost)
+    def link_lost(self, message: LinkLost, context: Context) -> Iterator[Effect]:
+        """Forget the pool's status with the mirror."""
+        self._is_linked, self._status = False, None
+        yield from super().link_lost(message, context) or ()
+        yield from self._offer()
+
+    @handles(Nudge)
+    def secrets_changed(self, message: Nudge, context: Context) -> Iterator[Effect]:
+        """Give the supervisor the credentials if they are not the ones that it has."""
+        if self._is_linked and self._epoch:
+            self._instruct()
+            yield from self._offer()
+
+    def _instruct(self) -> None:
+        if not self._epoch:
+            self._configured = None
+            self._port.send(LetGo())
+            return
+        try:
+            values = {name: self._open_secret(name) for name in self._settings.secrets}
+        except JobdError as error:
+            remedy = f"; remedy: {error.remedy}" if error.remedy else ""
+            self._secret_problem = f"its credential can't be read: {error.message}{remedy}"
+            return
+        self._secret_problem = ""
+        if self._configured != (wanted := (self._epoch, SecretValues(values))):
+            self._configured = wanted
+            configure = Configure(
+                cluster=self._cluster(),
+                pool=self._name,
+                settings=self._settings,
+                credentials=wanted[1],
+                epoch=self._epoch,
+                attempts=tuple(self._stored_attempts()),
+            )
+            self._port.send(configure)
+
+    def _stored_attempts(self) -> Iterator[str]:
+        for key, _ in self._view.scan(keys.ATTEMPTS):
+            if spec_of(self._view, keys.attempt_parts(key)[0]).placement.pool == self._name:
+                yield key
+
+    # -- the offer
+
+    @handles(PoolStatus)
+    def status(self, message: PoolStatus, context: Context) -> Effects:
+        """Note whether the pool can be used."""
+        self._status = message
+        return self._offer()
+
+    def _offer(self) -> Iterator[Effect]:
+        offered = PoolOffered(self._name, self._room() if self._epoch else None, self._epoch or 0)
+        if offered != self._offered:
+            self._offered = offered
+            yield Tell(addresses.SCHEDULER, offered)
+
+    def _room(self) -> PoolRoom:
+        settings, largest, status = self._settings, self._settings.largest, self._status
+        room = PoolRoom(
+            kind=settings.kind,
+            slots=settings.slots,
+            ahead=settings.ahead,
+            largest=Resources(round((largest.cpu or 0) * 1000), size(largest.memory or "") or 0),
+            largest_gpus=largest.gpu,
+        )
+        if self._secret_problem:
+            return replace(room, problem="secret", detail=self._secret_problem)
+        if status is None:
+            return replace(room, problem="connecting", detail="its holder is connecting to it")
+        return replace(room, problem=status.problem, detail=status.detail, version=status.version)
+
+    # -- attempts that wait
+
+    @handles(Waiting)
+    def waiting(self, message: Waiting, context: Context) -> Effects:
+        """Note what an attempt waits for."""
+        self._change(message.attempt, waiting=message.text)
+        return None
+
+    @handles(Started)
+    def started(self, message: Started, context: Context) -> Effects:
+        """Note that an attempt runs, which makes room for another to wait."""
+        super().started(message, context)
+        return self._tell_started([message.attempt])
+
+    @handles(Listing)
+    def listing(self, message: Listing, context: Context) -> Iterator[Effect]:
+        """Complete the mirror, and tell the scheduler which attempts have started."""
+        yield from super().listing(message, context)
+        yield from self._tell_started(self._followers)
+
+    @handles(Follow)
+    def follow(self, message: Follow, context: Context) -> Iterator[Effect]:
+        """Tell a slot about this attempt from now on, and the scheduler if it has started."""
+        yield from super().follow(message, context) or ()
+        yield from self._tell_started([message.attempt])
+
+    def _tell_started(self, attempts: Iterable[str]) -> Iterator[Effect]:
+        if started := tuple([each for each in attempts if self.waits_for(each) is None]):
+            yield Tell(addresses.SCHEDULER, StartedInPool(started))
