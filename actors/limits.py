@@ -138,6 +138,9 @@ EVENT_LOG_AGE_S: Final = 24 * 3600
 LEFT_RUNNING_S: Final = 5
 # An image pull that makes no progress for this long fails.
 PULL_SILENT_S: Final = 600
+CRI_PULL_S: Final = 2 * 3600  # containerd reports no progress, so a pull that takes this long fails
+CRI_UNREAD_BYTES: Final = 256 * 1024 * 1024  # of a log of containerd; older lines are skipped
+CRI_FILE_MOUNTS: Final = 256  # entries directly in absolute targets of `files`; then the job fails
 # How long jobs keep running after their data directory has been removed.
 ABANDONED_S: Final = 600
 # A larger output is stored as an artifact.
