@@ -613,6 +613,15 @@ KUBERNETES_REQUESTS: Final = 16
 KUBERNETES_TRANSFERS: Final = 16
 # Logs of a pool's Pods that are followed at once. Further logs are polled.
 KUBERNETES_LOG_STREAMS: Final = 128
+# Free disk space that the gateway leaves on a Ray head. It then drops parts of logs, and fails
+# attempts whose files or results it can't keep.
+RAY_GATEWAY_FREE_BYTES: Final = 1024 * 1024 * 1024
+# The time after which a gateway on Ray exits, if it has no attempts and no node is connected.
+RAY_GATEWAY_IDLE_S: Final = 600
+# The time after which such a gateway exits even though no node has collected its results.
+RAY_GATEWAY_KEEP_S: Final = 7 * 24 * 3600
+# The silence after which a connection to a gateway on Ray counts as broken.
+RAY_SILENT_S: Final = 30
 
 # -- history
 # Rows that a node sends to its history at once. The rest go into the next batch.
