@@ -88,6 +88,15 @@ def new_private_key() -> bytes:
     return key.private_bytes(serialization.Encoding.PEM, _PKCS8, _PLAIN)
 
 
+def new_self_signed(common_name: str) -> tuple[str, str]:
+    """Return a certificate for a server whose clients pin it, and its private key, both in PEM."""
+    key, name = ec.generate_private_key(ec.SECP256R1()), _name(common_name)
+    builder = _builder(name, key.public_key(), *_ALWAYS, is_authority=False).issuer_name(name)
+    certificate = builder.sign(key, SHA256()).public_bytes(serialization.Encoding.PEM)
+    private = key.private_bytes(serialization.Encoding.PEM, _PKCS8, _PLAIN)
+    return certificate.decode(), private.decode()
+
+
 def public_key_of(private_key: bytes) -> bytes:
     """Return the public key in DER of a private key in PEM. Raises ValueError, TypeError."""
     public = serialization.load_pem_private_key(private_key, None).public_key()

@@ -4,17 +4,15 @@ The encodings are base64 (RFC 4648, both alphabets, at any position in the encod
 encoding (RFC 3986, also with `+` for a space) and JSON. This does not stop a job that wants to leak
 its secret, which it can always write backwards.
 
-This module imports only what the job supervisor loads anyway, because every job is forked from that
-process.
+This module imports only the standard library, because Python jobs use it on the workers of a pool.
 """
 
 from __future__ import annotations
 
 import binascii
+import json
 from collections.abc import Iterable, Iterator
 from typing import Final
-
-import msgspec
 
 from actors.core.security.redact import Redactor
 
@@ -77,14 +75,7 @@ def _percent(raw: bytes) -> Iterator[bytes]:
 
 def _json(core: str) -> Iterator[bytes]:
     """Yield the value within a JSON text: in UTF-8, and in ASCII as Python writes it."""
-    text = msgspec.json.encode(core)[1:-1]
+    text = json.dumps(core, ensure_ascii=False)[1:-1].encode()
     yield text
     yield text.replace(b"/", b"\\/")
-    yield b"".join([_ascii(char) for char in text.decode()])
-
-
-def _ascii(char: str) -> bytes:
-    if " " <= char <= "~":
-        return char.encode()
-    units = char.encode("utf-16-be")
-    return b"".join([b"\\u" + units[i : i + 2].hex().encode() for i in range(0, len(units), 2)])
+    yield json.dumps(core)[1:-1].encode()

@@ -16,14 +16,12 @@ import pwd
 import sys
 from functools import lru_cache
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
 from actors.backends.job_supervisor.attempt import Attempt
 from actors.backends.job_supervisor.commands.spawn import Plan
 from actors.backends.job_supervisor.spool import PASSABLE
-from actors.backends.python import READY
-
-_PASSED: Final = ("PATH", "HOME", "LANG", "SSL_CERT_FILE", "SSL_CERT_DIR")
+from actors.backends.python import READY, installer_variables
 
 
 class Environment(NamedTuple):
@@ -63,11 +61,7 @@ def environment_of(attempt: Attempt, plan: Plan) -> Environment | None:
     is_own = not wanted.versions or _is_own_version(wanted.versions)
     if is_own and not wanted.dependencies:
         return None
-    variables = {
-        name: value
-        for name, value in plan.environment.items()
-        if name in _PASSED or name.startswith("UV_") or name.upper().endswith("_PROXY")
-    }
+    variables = installer_variables(plan.environment)
     python, packages = sys.executable if is_own else wanted.versions, sorted(wanted.dependencies)
     settings = sorted(item for item in variables.items() if item[0].startswith("UV_"))
     identity = (sys.version, __file__, python, packages, settings)

@@ -3,9 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Final
+from urllib.parse import urlsplit
 
 from actors.core.supervisor.pools.credential import Credential
 from actors.core.supervisor.pools.section import Section
+
+_GATEWAY_PORT: Final = 7810
 
 
 class RaySettings(Section, frozen=True, kw_only=True):
@@ -15,7 +19,25 @@ class RaySettings(Section, frozen=True, kw_only=True):
     token: Credential | None = None
     gateway: str = ""
 
+    @property
+    def gateway_address(self) -> tuple[str, int]:
+        """The gateway's host and port. By default, the host is that of the dashboard."""
+        given = urlsplit(f"//{self.gateway}")
+        return given.hostname or urlsplit(self.address).hostname or "", given.port or _GATEWAY_PORT
+
     def problems(self) -> Iterator[tuple[str, str]]:
         """Yield (key, remedy) for each value that can't be used."""
-        if not self.address.startswith(("http://", "https://")):
-            yield "address", "give the URL of Ray's dashboard, such as https://head:8265"
+        if not self.address.startswith(("http://", "https://")) or not _is_plain(self.address):
+            yield "address", "give the URL of Ray's dashboard, such as http://head:8265"
+        if self.gateway and ("/" in self.gateway or not _is_plain(f"//{self.gateway}")):
+            yield "gateway", f"give the head's host and a free port, such as head:{_GATEWAY_PORT}"
+
+
+def _is_plain(url: str) -> bool:
+    """Return whether a URL has a host and a valid port, and neither a user nor a query."""
+    try:
+        parts = urlsplit(url)
+        is_valid = bool((parts.hostname or "").encode("idna")) and parts.port != 0
+    except ValueError:
+        return False
+    return is_valid and url.isprintable() and not set(url) & set(" @?#")

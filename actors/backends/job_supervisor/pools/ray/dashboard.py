@@ -1,0 +1,139 @@
+"""Call Ray's Jobs API, which its dashboard serves. The calls block."""
+
+from __future__ import annotations
+
+import http.client
+import ssl
+from contextlib import closing
+from typing import Final
+from urllib.parse import urlsplit
+
+import msgspec
+
+from actors.core.supervisor.supervisor_protocol import PoolProblem
+from actors.limits import RAY_SILENT_S
+
+_ANSWER_BYTES: Final = 1024 * 1024
+_ENDED: Final = ("STOPPED", "SUCCEEDED", "FAILED")
+
+
+class Problem(Exception):
+    """The pool can't be used. `detail` has the cause and the remedy."""
+
+    def __init__(self, problem: PoolProblem, detail: str) -> None:
+        super().__init__(detail)
+        self.problem: PoolProblem = problem
+        self.detail = detail
+
+
+class RayJob(msgspec.Struct, frozen=True):
+    """The fields of Ray's description of a job that JobD reads."""
+
+    status: str
+    message: str | None = None
+    metadata: dict[str, str] | None = None
+
+    @property
+    def has_ended(self) -> bool:
+        """Whether it will never run again."""
+        return self.status in _ENDED
+
+
+class Dashboard:
+    """The dashboard at a URL. `secret` is the name of the token's secret. Methods raise Problem."""
+
+    def __init__(self, address: str, token: str, secret: str) -> None:
+        self._address = address
+        self._url = urlsplit(address)
+        self._token = token.strip()
+        self._secret = secret
+
+    def job(self, name: str) -> RayJob | None:
+        """Return the job with a submission id, or None if there is none."""
+        status, body = self._request("GET", f"/api/jobs/{name}")
+        if status == 404 and name.encode() in body:
+            return None
+        self._check(status, body)
+        try:
+            return msgspec.json.decode(body, type=RayJob)
+        except ValueError:
+            raise self._not_ray("something that isn't a job") from None
+
+    def submit(self, name: str, command: str, package: bytes, metadata: dict[str, str]) -> None:
+        """Submit a job that runs in an uploaded zip archive, unless its name is taken."""
+        file = f"_ray_pkg_{metadata['instance']}.zip"
+        self._check(*self._request("PUT", f"/api/packages/gcs/{file}", package))
+        job = {
+            "submission_id": name,
+            "entrypoint": command,
+            "runtime_env": {"working_dir": f"gcs://{file}"},
+            "metadata": metadata,
+        }
+        status, body = self._request("POST", "/api/jobs/", msgspec.json.encode(job))
+        if status != 200 and self.job(name) is None:  # Ray has no status of its own for a conflict
+            self._check(status, body)
+
+    def delete(self, name: str) -> None:
+        """Remove the record of an ended job. Ray refuses that for a job that has replaced it."""
+        status, body = self._request("DELETE", f"/api/jobs/{name}")
+        if status != 200 and (job := self.job(name)) is not None and job.has_ended:
+            self._check(status, body)
+
+    def _request(self, method: str, path: str, body: bytes | None = None) -> tuple[int, bytes]:
+        if not (self._token.isascii() and self._token.isprintable()):
+            raise self._wrong_token("is not one line of ASCII text")
+        is_secure = self._url.scheme == "https"
+        kind = http.client.HTTPSConnection if is_secure else http.client.HTTPConnection
+        headers = {"Authorization": f"Bearer {self._token}"} if self._token else {}
+        try:
+            with closing(kind(self._url.netloc, timeout=RAY_SILENT_S)) as connection:
+                connection.request(method, self._url.path.rstrip("/") + path, body, headers)
+                answer = connection.getresponse()
+                return answer.status, answer.read(_ANSWER_BYTES)
+        except ssl.SSLCertVerificationError as error:
+            raise Problem(
+                "unusable",
+                f"the certificate of {self._address} isn't trusted ({error.verify_message}); "
+                "add its authority to this machine's trusted certificates",
+            ) from None
+        except OSError as error:
+            raise Problem(
+                "unreachable",
+                f"Ray's dashboard at {self._address} can't be reached ({error.strerror or error}); "
+                "check `ray.address`, and that Ray was started with `--dashboard-host 0.0.0.0`",
+            ) from None
+        except (http.client.HTTPException, UnicodeError):
+            raise self._not_ray("something that isn't HTTP") from None
+
+    def _check(self, status: int, body: bytes) -> None:
+        if status in (401, 403) and self._secret:
+            raise self._wrong_token("was refused")
+        if status in (401, 403):
+            raise Problem(
+                "credential",
+                f"Ray at {self._address} requires a token; store it with `jobctl secret put ray`, "
+                "and add `token: {secret: ray}` to the pool's `ray` settings",
+            )
+        if status >= 500 or status == 400:
+            said = body.decode(errors="replace").strip().rpartition("\n")[2][:300]
+            raise Problem(
+                "unreachable",
+                f"Ray's dashboard at {self._address} answered {status} ({said}); "
+                "check the cluster with `ray status`",
+            )
+        if status != 200:
+            raise self._not_ray(f"status {status}")
+
+    def _wrong_token(self, how: str) -> Problem:
+        return Problem(
+            "credential",
+            f"the token for Ray at {self._address} {how}; "
+            f"store the right one with `jobctl secret put {self._secret}`",
+        )
+
+    def _not_ray(self, answer: str) -> Problem:
+        return Problem(
+            "unusable",
+            f"{self._address} answered with {answer}; "
+            "set `ray.address` to the URL of Ray's dashboard, whose usual port is 8265",
+        )

@@ -1,0 +1,72 @@
+"""Translate a launch, and the files that belong to it, into the forms that the gateway takes."""
+
+from __future__ import annotations
+
+import hashlib
+import signal
+from collections.abc import Iterator
+from typing import Final, cast
+
+import msgspec
+from msgspec.structs import replace
+
+from actors.backends.job_supervisor.environment import JOB_DEFAULTS
+from actors.backends.job_supervisor.pools.files import archive_of, entries_of
+from actors.backends.ray_gateway import wire
+from actors.core.files.layout import CONTAINER_WORK
+from actors.core.files.listing import FileEntry
+from actors.core.supervisor.supervisor_protocol import Launch, Work
+from actors.limits import LOG_ATTEMPT_BYTES, OUTPUT_BYTES
+
+_WORK: Final = f"{CONTAINER_WORK}/"
+
+
+def launch_for_gateway(key: str, launch: Launch) -> wire.Launch:
+    """Return what the attempt's task is to run. Raises OSError if its files can't be listed."""
+    rlimits = {"NOFILE": launch.nofile, "FSIZE": launch.fsize_bytes, "NPROC": launch.nproc}
+    entries = _entries(launch.work) if launch.work is not None else []
+    secrets = launch.secrets.by_variable
+    python = msgspec.structs.asdict(launch.python) if launch.python is not None else None
+    return {
+        "argv": list(launch.argv),
+        "python": cast("wire.Python | None", python),
+        "environment": JOB_DEFAULTS | secrets | launch.environment | {"JOBD_ATTEMPT_KEY": key},
+        "secrets": list(secrets),
+        "cwd": launch.cwd,
+        "umask": launch.umask,
+        "rlimits": {name: value for name, value in rlimits.items() if value is not None},
+        "has_input": launch.input_json is not None,
+        "stdin_input": launch.stdin_input,
+        "kill_signal": signal.Signals["SIG" + launch.kill_signal.upper().removeprefix("SIG")],
+        "kill_grace_s": launch.kill_grace_ms / 1000,
+        "timeout_s": launch.timeout_ms / 1000,
+        "idle_timeout_s": launch.idle_timeout_ms / 1000,
+        "cpus": launch.cpu_milli / 1000,
+        "gpus": launch.pool.gpus if launch.pool else 0,
+        "memory_bytes": launch.memory_bytes,
+        "log_bytes": launch.log_bytes or LOG_ATTEMPT_BYTES,
+        "output_bytes": launch.output_bytes or OUTPUT_BYTES,
+        "files": hashlib.sha256(msgspec.msgpack.encode(entries)).hexdigest() if entries else "",
+        "artifacts": list(launch.work.artifacts) if launch.work is not None else [],
+    }
+
+
+def files_of(work: Work) -> Iterator[bytes]:
+    """Yield the archive of a working directory in pieces of similar size.
+
+    Raises OSError and JobdError.
+    """
+    piece = bytearray()
+    for part in archive_of(work, _entries(work)):
+        piece += part
+        while len(piece) >= wire.PIECE_BYTES:
+            yield bytes(piece[: wire.PIECE_BYTES])
+            del piece[: wire.PIECE_BYTES]
+    if piece:
+        yield bytes(piece)
+
+
+def _entries(work: Work) -> list[FileEntry]:
+    """Return the files with paths relative to the working directory."""
+    inside = (entry for entry in entries_of(work) if entry.path.startswith(_WORK))
+    return [replace(entry, path=entry.path.removeprefix(_WORK)) for entry in inside]

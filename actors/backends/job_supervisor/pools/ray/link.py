@@ -1,0 +1,189 @@
+"""One connection of a holder to a gateway, with the transfers of files that belong to it.
+
+Large files travel over connections of their own, so they never delay a kill or a log. If a download
+breaks, the whole link is opened again, and the gateway repeats what is still needed.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+from collections.abc import Callable, Coroutine
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, Final
+
+import msgspec
+
+from actors.backends.job_supervisor.journal import write_whole
+from actors.backends.job_supervisor.pools.port import End, Events, Handover
+from actors.backends.job_supervisor.pools.ray.launches import files_of, launch_for_gateway
+from actors.backends.ray_gateway.wire import NOT_A_FILE, Channel, Message, Watchdog
+from actors.core.files.work_port import ARCHIVE
+from actors.core.supervisor.supervisor_protocol import Work
+from actors.errors import JobdError
+from actors.limits import OUTPUT_BYTES
+
+_TRANSFERS: Final = 8  # at once in each direction; further ones wait
+_UPLOAD_AGAIN_S: Final = 0.1
+
+# Opens a further connection to the same gateway, and sends its first message.
+Dial = Callable[..., Coroutine[Any, Any, Channel]]
+
+
+class _NodeFileError(Exception):
+    """A file of this node can't be written. That is no reason to connect again."""
+
+
+class Link:
+    """Carries requests to the gateway, and its reports to `events`."""
+
+    def __init__(self, channel: Channel, instance: str, dial: Dial, events: Events) -> None:
+        self.channel = channel
+        self._instance = instance
+        self._dial = dial
+        self._events = events
+        self._attached: dict[str, Handover] = {}
+        self._transfers: dict[str, asyncio.Task[None]] = {}  # by attempt, or by digest of files
+        self._uploads = asyncio.Semaphore(_TRANSFERS)
+        self._downloads = asyncio.Semaphore(_TRANSFERS)
+
+    def attach(self, handover: Handover) -> None:
+        """Ask the gateway to follow an attempt, and to start it if that is allowed."""
+        key, launch, given = handover.key, None, b""
+        if handover.may_start and handover.instance == self._instance:
+            try:
+                launch = launch_for_gateway(key, handover.launch)
+                given = handover.launch.input_json or b""
+            except OSError as error:
+                why = f"its files can't be read: {error.strerror}"
+                self._events.ended(key, End("spawn", why, obstacle="files"))
+                return
+        self._attached[key] = handover
+        self.channel.post("attach", given, key=key, position=handover.position, launch=launch)
+
+    def forget(self, key: str) -> None:
+        """Ask the gateway to remove an attempt."""
+        self._attached.pop(key, None)
+        self.channel.post("forget", key=key)
+
+    async def run(self) -> None:
+        """Pass on reports until the connection ends. Raises OSError."""
+        watchdog = Watchdog(self.channel)
+        watching = asyncio.create_task(watchdog.run())
+        try:
+            while True:
+                message, data = await self.channel.receive()
+                watchdog.heard()
+                if message["op"] == "listed":
+                    self._events.listed(message["keys"])
+                elif (handover := self._attached.get(message.get("key", ""))) is not None:
+                    self._report(handover, message, data)
+        finally:
+            for task in (watching, *self._transfers.values()):
+                task.cancel()
+
+    def _report(self, handover: Handover, message: Message, data: bytes) -> None:
+        key, work = handover.key, handover.launch.work
+        match message["op"]:
+            case "waiting":
+                self._events.waiting(key, message["text"])
+            case "started":
+                self._events.started(key, message["ran_ms"])
+            case "wrote":
+                self._events.wrote(key, message["position"], message["stream"], data)
+            case "want" if work is not None and message["digest"] not in self._transfers:
+                self._transfer(message["digest"], self._upload(message["digest"], work))
+            case "ended":
+                del self._attached[key]
+                self._transfer(key, self._collect(handover, message, data))
+
+    def _transfer(self, name: str, transfer: Coroutine[Any, Any, None]) -> None:
+        def done(task: asyncio.Task[None]) -> None:
+            if self._transfers.get(name) is task:
+                del self._transfers[name]
+            if not task.cancelled() and task.exception() is not None:
+                self.channel.abort()
+
+        self._transfers[name] = asyncio.create_task(transfer)
+        self._transfers[name].add_done_callback(done)
+
+    async def _upload(self, digest: str, work: Work) -> None:
+        async with self._uploads:
+            channel = await self._dial("put", digest=digest)
+            try:
+                with suppress(OSError):  # the gateway hangs up if it has no room or no more need
+                    await _send_files(channel, work)
+                    await channel.receive()
+            finally:
+                channel.abort()
+        await asyncio.sleep(_UPLOAD_AGAIN_S)
+        self.channel.post("wants")  # it answers if an attempt still lacks its files
+
+    async def _collect(self, handover: Handover, message: Message, inline: bytes) -> None:
+        """Store an ended attempt's output and artifacts, and then report its end."""
+        known = {name: message["end"][name] for name in End._fields if name in message["end"]}
+        end, work = End(**known), handover.launch.work
+        try:
+            await self._store_output(handover, message["output_bytes"], inline)
+        except _NodeFileError as error:
+            if (end.reason, end.code) == ("exit", 0):
+                why = f"its output can't be stored on the node: {error}"
+                end = end._replace(reason="spawn", obstacle="output", detail=why)
+        if message["has_artifacts"] and work is not None:
+            try:
+                await self._download(handover.key, "artifacts", Path(work.directory, ARCHIVE))
+            except _NodeFileError as error:
+                why = f"its artifacts can't be stored on the node: {error}"
+                end = end._replace(artifacts_error=why)
+        self._events.ended(handover.key, msgspec.convert(end, End))
+
+    async def _store_output(self, handover: Handover, size: int, inline: bytes) -> None:
+        """Write the output. One that is too large, or no file, stays recognisable as that."""
+        path, most = (
+            Path(handover.directory, "output"),
+            handover.launch.output_bytes or OUTPUT_BYTES,
+        )
+        if size == NOT_A_FILE:
+            _on_node(path.mkdir, exist_ok=True)
+        elif size > most:
+            _on_node(path.touch)
+            _on_node(os.truncate, path, most + 1)
+        elif size > len(inline):
+            await self._download(handover.key, "output", path)
+        elif size:
+            _on_node(path.write_bytes, inline)
+
+    async def _download(self, key: str, part: str, path: Path) -> None:
+        partial = path.with_suffix(".part")
+        async with self._downloads:
+            channel = await self._dial("get", key=key, part=part)
+            try:
+                with _on_node(partial.open, "wb", buffering=0) as file:
+                    async for piece in channel.pieces():
+                        _on_node(write_whole, file.fileno(), piece)
+                _on_node(partial.replace, path)
+            finally:
+                channel.abort()
+                partial.unlink(missing_ok=True)
+
+
+async def _send_files(channel: Channel, work: Work) -> None:
+    pieces = files_of(work)
+    while True:
+        try:
+            piece = await asyncio.to_thread(next, pieces, b"")
+        except (OSError, JobdError) as error:
+            channel.post("failed", detail=f"its files can't be read: {error}")
+            return
+        if not piece:
+            channel.post("done")
+            return
+        await channel.send("piece", piece)
+
+
+def _on_node(operation: Callable[..., Any], *arguments: Any, **options: Any) -> Any:
+    try:
+        return operation(*arguments, **options)
+    except OSError as error:
+        raise _NodeFileError(error.strerror) from None

@@ -1,0 +1,118 @@
+"""Find a pool's gateway among Ray's jobs, and submit one if there is none.
+
+The gateway's Ray job has the same name for all nodes of a cluster. Its metadata has what a node
+needs to connect: the certificate to pin, and a random value from which the password is derived with
+the cluster's id. So any node can take the pool over, but Ray's list of jobs alone gives no access.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import hmac
+import os
+import ssl
+from typing import Final, NamedTuple
+
+from actors.backends.certificates import new_self_signed
+from actors.backends.job_supervisor.pools.ray.dashboard import Dashboard, Problem, RayJob
+from actors.backends.job_supervisor.pools.ray.upload import packed, release
+from actors.backends.ray_gateway import CERTIFICATE, PASSWORD_DIGEST, PRIVATE_KEY
+from actors.backends.ray_gateway.wire import pinning
+from actors.core.supervisor.pools.ray import RaySettings
+from actors.core.supervisor.supervisor_protocol import Configure
+
+_COMMAND: Final = 'exec "$(command -v python || command -v python3)" -m actors.backends.ray_gateway'
+
+
+class Found(NamedTuple):
+    """A gateway that runs or is starting. `instance` is new with each gateway."""
+
+    instance: str
+    tls: ssl.SSLContext
+    password: str
+    is_current: bool  # it has this release's code and the configured port
+    port: int
+
+
+def new_identity(cluster: str, salt: str) -> dict[str, str]:
+    """Return the files with which a new gateway proves who it is, and checks its holders."""
+    certificate, private_key = new_self_signed("JobD gateway")
+    digest = hashlib.sha256(password_of(cluster, salt).encode()).hexdigest()
+    return {CERTIFICATE: certificate, PRIVATE_KEY: private_key, PASSWORD_DIGEST: digest}
+
+
+def password_of(cluster: str, salt: str) -> str:
+    """Return the password with which the nodes of a cluster connect to one gateway."""
+    return hmac.new(cluster.encode(), salt.encode(), "sha256").hexdigest()
+
+
+class Locator:
+    """Its methods block, and raise Problem."""
+
+    def __init__(self, frame: Configure, settings: RaySettings) -> None:
+        secret = settings.token.secret if settings.token else ""
+        token = frame.credentials.by_variable.get(secret, "")
+        self._dashboard = Dashboard(settings.address, token, secret)
+        self._cluster = frame.cluster
+        self.name = f"jobd-{frame.pool}-{hashlib.sha256(frame.cluster.encode()).hexdigest()[:12]}"
+        self.host, self._port = settings.gateway_address
+        self._submitted = ""  # the instance that this locator has started and not yet reached
+
+    def find(self) -> Found:
+        """Return the pool's gateway."""
+        job = self._dashboard.job(self.name)
+        if job is not None and job.has_ended:
+            submitted, self._submitted = self._submitted, ""
+            if submitted and submitted == (job.metadata or {}).get("instance"):
+                raise self._did_not_start(job)
+            self._dashboard.delete(self.name)
+        if job is None or job.has_ended:
+            self._submit()
+            job = self._dashboard.job(self.name)
+        return self._found((job and job.metadata) or {})
+
+    def reached(self) -> None:
+        """Note that the gateway has started."""
+        self._submitted = ""
+
+    def is_starting(self, found: Found) -> bool:
+        """Return whether this locator has submitted a gateway that it hasn't reached yet."""
+        return found.instance == self._submitted
+
+    def _submit(self) -> None:
+        self._submitted, salt = os.urandom(8).hex(), os.urandom(16).hex()
+        identity = new_identity(self._cluster, salt)
+        metadata = {
+            "instance": self._submitted,
+            "release": release(),
+            "port": str(self._port),
+            "salt": salt,
+            "certificate": identity[CERTIFICATE],
+        }
+        self._dashboard.submit(self.name, f"{_COMMAND} {self._port}", packed(identity), metadata)
+
+    def _found(self, metadata: dict[str, str]) -> Found:
+        try:
+            port = int(metadata["port"])
+            return Found(
+                metadata["instance"],
+                pinning(metadata["certificate"]),
+                password_of(self._cluster, metadata["salt"]),
+                (metadata["release"], port) == (release(), self._port),
+                port,
+            )
+        except (KeyError, ValueError, ssl.SSLError):
+            raise self.foreign("is not a gateway of JobD") from None
+
+    def foreign(self, what: str) -> Problem:
+        """Return the problem that the job with the gateway's name can't be used."""
+        detail = f"the Ray job {self.name} {what}; end it with `ray job stop {self.name}`"
+        return Problem("unusable", detail)
+
+    def _did_not_start(self, job: RayJob) -> Problem:
+        said = (job.message or job.status).strip().rpartition("\n")[2][:300]
+        return Problem(
+            "unusable",
+            f"JobD's gateway failed to start on the Ray head ({said}); `ray.gateway` must name a "
+            f"port that is free there, and `ray job logs {self.name}` shows the details",
+        )

@@ -1,0 +1,49 @@
+"""Run one attempt of a Python job in this process, and exit."""
+
+from __future__ import annotations
+
+import atexit
+import gc
+import os
+import sys
+from typing import Any, NoReturn
+
+from actors.backends.python.calls import call_function
+from actors.backends.python.job_module import JobModule
+from actors.backends.python.tracebacks import fail
+
+
+def run(module: JobModule, call: Any) -> NoReturn:
+    """Run a module. `call` is its function or None, its arguments, and its secrets' names."""
+    function, args, secrets = call
+    sys.argv = [module.path, *args]
+    _reseed()
+    if function is None:
+        try:
+            module.run_as_script()
+        except Exception as error:
+            sys.exit(fail(error))
+        sys.exit()
+    code = call_function(module, function, secrets)
+    _clean_up(module)
+    os._exit(code)
+
+
+def _reseed() -> None:
+    """Give this child its own random numbers. The module `random` does so by itself."""
+    if numpy_random := sys.modules.get("numpy.random"):
+        numpy_random.seed()
+    if torch := sys.modules.get("torch"):
+        torch.default_generator.seed()
+
+
+def _clean_up(module: JobModule) -> None:
+    """Do the parts of Python's exit that jobs rely on. A full exit outlasts a short job."""
+    if threading := sys.modules.get("threading"):
+        threading._shutdown()
+    atexit._run_exitfuncs()
+    module.release()
+    gc.collect()
+    for stream in (sys.stdout, sys.stderr):
+        if stream is not None and not getattr(stream, "closed", False):
+            stream.flush()

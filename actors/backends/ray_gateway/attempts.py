@@ -1,0 +1,118 @@
+"""The gateway's attempts: each waits for its files, gets a Ray task, and is kept afterwards."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Callable, Sequence
+from typing import Final
+from weakref import WeakValueDictionary
+
+from actors.backends.ray_gateway.cluster import Cluster, Resources, demand_of, why_waiting
+from actors.backends.ray_gateway.record import Archive, Record
+from actors.backends.ray_gateway.wire import Launch
+from actors.limits import POOL_SLOTS, RAY_SILENT_S
+
+_TASKS: Final = 3  # for one attempt, if Ray loses them before they have claimed it
+_RECORDS: Final = 2 * POOL_SLOTS  # ended attempts stay for a moment after their slots are free
+_EXPLAIN_S: Final = 0.5  # most attempts start sooner, and need no explanation
+_NODES_S: Final = 5.0  # between two looks at the cluster's nodes
+_UNKNOWN: Final = (
+    "the Ray pool doesn't know the attempt: "
+    "its gateway has ended, or the attempt's node failed before handing it over"
+)
+
+
+class Attempts:
+    """`changed` is called for each record that has something new for the holder.
+
+    The jobs of an earlier gateway may run on until their keepers notice its end. So an unknown
+    attempt is reported as lost, and retried, only when this gateway is `settle_s` old.
+    """
+
+    def __init__(
+        self,
+        cluster: Cluster,
+        changed: Callable[[Record], None],
+        settle_s: float = RAY_SILENT_S + 10,
+    ) -> None:
+        self.records: dict[str, Record] = {}
+        self.archives: WeakValueDictionary[str, Archive] = WeakValueDictionary()  # by digest
+        self._cluster = cluster
+        self._changed = changed
+        self._settled_at = time.monotonic() + settle_s
+        self._queued: dict[str, tuple[Record, Resources]] = {}  # in Ray, and not yet claimed
+        self._lives: set[asyncio.Task[None]] = set()  # the event loop doesn't keep them alive
+
+    def attach(self, key: str, launch: Launch | None, given: bytes) -> Record:
+        """Return an attempt's record. A new attempt starts if it has a launch, else it is lost."""
+        if (record := self.records.get(key)) is not None:
+            return record
+        record = Record(key, launch["log_bytes"] if launch else 0, self._changed_if_kept)
+        if len(self.records) >= _RECORDS:
+            record.finish(reason="lost", detail=f"the Ray pool already holds {_RECORDS} attempts")
+            return record
+        self.records[key] = record
+        record.launch, record.input = launch, given
+        if launch is not None and launch["files"]:
+            record.archive = self.archives.setdefault(launch["files"], Archive())
+        record.life = asyncio.create_task(
+            self._run(record, demand_of(launch)) if launch else self._lose(record)
+        )
+        self._lives.add(record.life)
+        record.life.add_done_callback(self._lives.discard)
+        return record
+
+    def forget(self, key: str) -> None:
+        """Remove an attempt, and kill it if it still runs."""
+        if (record := self.records.pop(key, None)) is not None and record.end is None:
+            record.abandon(reason="killed")
+
+    def _changed_if_kept(self, record: Record) -> None:
+        if self.records.get(record.key) is record:
+            self._changed(record)
+
+    async def _lose(self, record: Record) -> None:
+        await asyncio.sleep(self._settled_at - time.monotonic())
+        record.finish(reason="lost", detail=_UNKNOWN)
+
+    async def _run(self, record: Record, demand: Resources) -> None:
+        if error := await self._files_error(record):
+            record.finish(reason="spawn", obstacle="files", detail=error)
+            return
+        self._queued[record.key] = record, demand
+        try:
+            for _ in range(_TASKS):
+                end = await self._cluster.run(record.key, record.ticket, demand)
+                if record.launch is None or end["reason"] == "spawn":
+                    break
+        finally:
+            self._queued.pop(record.key, None)
+        if record.end is None:
+            record.abandon(**end)
+
+    async def _files_error(self, record: Record) -> str:
+        """Wait for an attempt's files, so that its task won't hold a GPU while they travel."""
+        if (archive := record.archive) is None:
+            return ""
+        if not archive.is_settled.is_set():
+            record.wait_for("its files are being sent to the Ray cluster")
+            await archive.is_settled.wait()
+        return archive.error
+
+    async def explain_waits(self) -> None:
+        """Keep saying what the attempts in Ray's queue wait for."""
+        nodes: Sequence[Resources] = ()
+        look_at = 0.0
+        while True:
+            earlier = set(self._queued)
+            await asyncio.sleep(_EXPLAIN_S)
+            for key in earlier:
+                record, demand = self._queued.get(key, (None, {}))
+                if record is None or record.launch is None:
+                    self._queued.pop(key, None)
+                    continue
+                if time.monotonic() >= look_at:
+                    nodes, look_at = await self._cluster.nodes(), time.monotonic() + _NODES_S
+                if record.launch is not None:
+                    record.wait_for(why_waiting(demand, nodes))

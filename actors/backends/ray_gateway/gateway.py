@@ -1,0 +1,205 @@
+"""The gateway's server: it authenticates each connection, and serves it according to its purpose.
+
+Invariants
+1. A holder needs the password, and a keeper needs the ticket of its attempt.
+2. Only the newest connection with the highest epoch can start, kill or forget an attempt.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import hashlib
+import hmac
+import ssl
+import time
+from contextlib import suppress
+from pathlib import Path
+from typing import Final
+
+from actors.backends.ray_gateway import CERTIFICATE, PASSWORD_DIGEST, PRIVATE_KEY
+from actors.backends.ray_gateway.attempts import Attempts
+from actors.backends.ray_gateway.cluster import Cluster
+from actors.backends.ray_gateway.record import Record
+from actors.backends.ray_gateway.reporter import Reporter
+from actors.backends.ray_gateway.storage import Blob
+from actors.backends.ray_gateway.wire import PROTOCOL, Channel, Failed, Message, Watchdog, in_time
+from actors.limits import RAY_GATEWAY_IDLE_S, RAY_GATEWAY_KEEP_S
+
+_FIRST_BYTES: Final = 4096  # of the message that precedes authentication
+_STRANGERS: Final = 1024  # connections that haven't authenticated yet; more are closed
+_LOOK_S: Final = 30.0  # between two lists of its attempts, and two checks whether it is unused
+
+
+class Gateway:
+    """`identity` is the folder with its certificate, its key and the digest of its password."""
+
+    def __init__(
+        self, cluster: Cluster, identity: Path, idle_s: float = RAY_GATEWAY_IDLE_S
+    ) -> None:
+        self.attempts = Attempts(cluster, self._changed)
+        self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        self.tls.minimum_version = ssl.TLSVersion.TLSv1_3
+        self.tls.num_tickets = 0
+        self.tls.load_cert_chain(identity / CERTIFICATE, identity / PRIVATE_KEY)
+        self._password_digest = (identity / PASSWORD_DIGEST).read_text()
+        self._version = cluster.version
+        self._idle_s = idle_s
+        self._epoch = 0
+        self._holder: Reporter | None = None
+        self._held_at = time.monotonic()
+        self._strangers = 0
+        self._is_retired = False
+        self._wakeup = asyncio.Event()
+
+    async def run(self) -> str:
+        """Return why the gateway should exit, when that time has come."""
+        explaining = asyncio.create_task(self.attempts.explain_waits())
+        try:
+            while not (why := self._why_over()):
+                with suppress(asyncio.TimeoutError):
+                    await asyncio.wait_for(self._wakeup.wait(), min(_LOOK_S, self._idle_s))
+                if self._holder is not None:
+                    self._holder.channel.post("listed", keys=list(self.attempts.records))
+        finally:
+            explaining.cancel()
+        self._is_retired = True
+        return why
+
+    def _why_over(self) -> str:
+        if self._is_retired:
+            return "a gateway of another release of JobD replaces it"
+        records, alone_s = self.attempts.records.values(), time.monotonic() - self._held_at
+        if self._holder is not None or any(record.keeper and not record.end for record in records):
+            return ""
+        is_over = alone_s >= (RAY_GATEWAY_KEEP_S if records else self._idle_s)
+        return f"no JobD node has used it for {alone_s:.0f} s" if is_over else ""
+
+    def _changed(self, record: Record) -> None:
+        if self._holder is not None:
+            self._holder.changed(record)
+
+    async def serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        """Serve one connection. A peer that breaks the protocol is disconnected."""
+        try:
+            channel = Channel(reader, writer)
+            if self._strangers < _STRANGERS:
+                await self._serve(channel, await self._first_message(channel))
+        except (OSError, KeyError, TypeError, ValueError):
+            writer.transport.abort()
+        finally:
+            writer.close()
+
+    async def _first_message(self, channel: Channel) -> Message:
+        self._strangers += 1
+        try:
+            return (await in_time(channel.receive(_FIRST_BYTES)))[0]
+        finally:
+            self._strangers -= 1
+
+    async def _serve(self, channel: Channel, first: Message) -> None:
+        if first["op"] == "claim":
+            await self._serve_keeper(channel, self.attempts.records[first["key"]], first["ticket"])
+            return
+        digest = hashlib.sha256(str(first["password"]).encode()).hexdigest()
+        if not hmac.compare_digest(digest, self._password_digest):
+            channel.post("refused", problem="credential")
+        elif first["epoch"] < self._epoch:
+            channel.post("refused", problem="fenced")
+        elif first["op"] == "hold" and not self._is_retired:
+            await self._serve_holder(channel, first["epoch"])
+        elif first["op"] == "put":
+            await self._receive_files(channel, first["digest"])
+        elif first["op"] == "get":
+            record = self.attempts.records[first["key"]]
+            await _send(channel, record.output if first["part"] == "output" else record.artifacts)
+
+    # -- the holder
+
+    async def _serve_holder(self, channel: Channel, epoch: int) -> None:
+        if self._holder is not None:
+            self._holder.channel.abort()
+        holder, watchdog = Reporter(channel), Watchdog(channel)
+        self._holder, self._epoch = holder, epoch
+        keys = list(self.attempts.records)
+        channel.post("welcome", protocol=PROTOCOL, version=self._version, keys=keys)
+        helpers = asyncio.gather(holder.run(), watchdog.run(), return_exceptions=True)
+        try:
+            while True:
+                message, data = await channel.receive()
+                if self._holder is not holder or self._is_retired:
+                    return
+                watchdog.heard()
+                self._obey(holder, message, data)
+        finally:
+            helpers.cancel()
+            if self._holder is holder:
+                self._holder, self._held_at = None, time.monotonic()
+
+    def _obey(self, holder: Reporter, message: Message, data: bytes) -> None:
+        record = self.attempts.records.get(message.get("key", ""))
+        match message["op"]:
+            case "attach":
+                record = self.attempts.attach(message["key"], message["launch"], data)
+                holder.follow(record, message["position"])
+                _ask_for_files(holder.channel, record)
+            case "wants":
+                for each in self.attempts.records.values():
+                    _ask_for_files(holder.channel, each)
+            case "kill" if record is not None and record.end is None:
+                record.kill(message["reason"], message["grace_s"])
+            case "signal" if record is not None and record.keeper and record.started_at:
+                record.keeper.post("signal", number=message["number"])
+            case "forget":
+                holder.forget(message["key"])
+                self.attempts.forget(message["key"])
+            case "retire" if not self.attempts.records:
+                self._is_retired = True
+                self._wakeup.set()
+
+    async def _receive_files(self, channel: Channel, digest: str) -> None:
+        blob, error = Blob(), ""
+        try:
+            async for piece in channel.pieces():
+                blob.append(piece)
+                if blob.error or digest not in self.attempts.archives:  # or nobody needs them
+                    error = f"its files can't be kept: {blob.error}"
+                    break
+        except Failed as failure:
+            error = str(failure)
+        archive = self.attempts.archives.get(digest)
+        if archive is not None and not archive.is_settled.is_set():
+            archive.blob, archive.error = blob, error
+            archive.is_settled.set()
+            if error:  # a later attempt may have more luck
+                del self.attempts.archives[digest]
+        channel.post("done")
+
+    # -- keepers
+
+    async def _serve_keeper(self, channel: Channel, record: Record, ticket: str) -> None:
+        if not hmac.compare_digest(ticket, record.ticket) or not (claimed := record.claim(channel)):
+            return
+        launch, given = claimed
+        channel.post("launch", given, launch=launch)
+        if record.archive is not None:
+            record.is_receiving_files = True
+            record.wait_for("its files are being sent to its Ray worker")
+            await _send(channel, record.archive.blob)
+            record.is_receiving_files, record.archive = False, None
+        if launch["python"] and launch["python"]["dependencies"]:
+            record.wait_for("its dependencies are being installed on its Ray worker")
+        del launch, given, claimed  # the gateway has no further use for the secrets
+        while record.end is None:
+            record.take(*await channel.receive())
+            await asyncio.sleep(0)
+
+
+def _ask_for_files(channel: Channel, record: Record) -> None:
+    if record.launch and record.archive and not record.archive.is_settled.is_set():
+        channel.post("want", key=record.key, digest=record.launch["files"])
+
+
+async def _send(channel: Channel, blob: Blob) -> None:
+    for piece in blob.pieces():
+        await channel.send("piece", piece)
+    channel.post("done")

@@ -1,0 +1,60 @@
+"""The gateway's use of Ray. No other module of JobD imports Ray."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+
+import ray  # type: ignore[import-not-found]
+
+from actors.backends.ray_gateway.cluster import Resources
+from actors.backends.ray_gateway.wire import Message
+from actors.backends.ray_gateway.worker.task import run_attempt
+
+
+class RayCluster:
+    """Implements `Cluster` as the driver of a Ray job. Tasks find the gateway at `port`."""
+
+    def __init__(self, port: int) -> None:
+        ray.init(address="auto", log_to_driver=False)
+        self.version: str = ray.__version__
+        self._address = (ray.util.get_node_ip_address(), port)
+        # Retries are JobD's. Ray would replace its worker process after each task that had a GPU.
+        self._task = ray.remote(max_retries=0, max_calls=0)(run_attempt)
+
+    async def run(self, key: str, ticket: str, demand: Resources) -> Message:
+        """Run one task, whose arguments contain nothing of the job."""
+        errors = ray.exceptions
+        try:
+            result = self._task.options(
+                name=key,
+                num_cpus=demand["CPU"],
+                num_gpus=demand.get("GPU"),
+                memory=demand.get("memory"),
+            ).remote(*self._address, key, ticket)
+        except ValueError as error:
+            return {"reason": "spawn", "detail": f"Ray refuses its resources: {error}"}
+        try:
+            return {"reason": "lost", "detail": await result}
+        except asyncio.CancelledError:
+            ray.cancel(result)
+            raise
+        except errors.OutOfMemoryError:
+            return {"reason": "oom", "detail": "Ray killed it because its node ran out of memory"}
+        except (errors.TaskUnschedulableError, errors.RuntimeEnvSetupError) as error:
+            return {"reason": "spawn", "detail": f"Ray can't start its task: {_summary(error)}"}
+        except errors.NodeDiedError:
+            return {"reason": "lost", "detail": "its Ray node was lost"}
+        except errors.WorkerCrashedError:
+            return {"reason": "lost", "detail": "its Ray worker died"}
+        except errors.RayError as error:
+            return {"reason": "lost", "detail": f"its Ray task failed: {_summary(error)}"}
+
+    async def nodes(self) -> Sequence[Resources]:
+        """Return the total resources of each living node."""
+        return [node["Resources"] for node in await asyncio.to_thread(ray.nodes) if node["Alive"]]
+
+
+def _summary(error: Exception) -> str:
+    """Return the last line of an error, which follows Ray's traceback."""
+    return str(error).strip().rpartition("\n")[2][:500] or type(error).__name__

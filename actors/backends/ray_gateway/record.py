@@ -1,0 +1,113 @@
+"""All that the gateway knows of one attempt, from its handover until the holder forgets it.
+
+Invariants
+1. The launch is given out at most once, so an attempt runs once whatever Ray repeats.
+2. The first end is final.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import secrets
+import time
+from collections.abc import Callable
+
+from actors.backends.ray_gateway.storage import Blob, KeptLog
+from actors.backends.ray_gateway.wire import Channel, Launch, Message
+
+
+class Archive:
+    """The files of attempts, which all attempts with the same files share."""
+
+    def __init__(self) -> None:
+        self.blob = Blob()
+        self.error = ""
+        self.is_settled = asyncio.Event()  # it has arrived, or has an error
+
+
+class Record:
+    """`changed` is called whenever there is something new for the holder."""
+
+    def __init__(self, key: str, log_bytes: int, changed: Callable[[Record], None]) -> None:
+        self.key = key
+        self.ticket = secrets.token_hex(16)  # with which its task claims it
+        self.launch: Launch | None = None  # until it is claimed
+        self.input = b""
+        self.archive: Archive | None = None
+        self.waits_for = ""
+        self.keeper: Channel | None = None  # from its claim on
+        self.is_receiving_files = False
+        self.started_at: float | None = None
+        self.log = KeptLog(log_bytes)
+        self.output = Blob()
+        self.artifacts = Blob()
+        self.end: Message | None = None  # the fields of the port's `End`
+        self.output_bytes = 0
+        self.life: asyncio.Task[None] | None = None  # waits for its Ray task
+        self._changed = changed
+
+    def wait_for(self, text: str) -> None:
+        """Note what it waits for."""
+        if text != self.waits_for:
+            self.waits_for = text
+            self._changed(self)
+
+    def claim(self, keeper: Channel) -> tuple[Launch, bytes] | None:
+        """Return the launch and the input, the first time only."""
+        launch, given = self.launch, self.input
+        if launch is None:
+            return None
+        self.launch, self.input, self.keeper = None, b"", keeper
+        return launch, given
+
+    def take(self, message: Message, data: bytes) -> None:
+        """Add a report of its keeper."""
+        if self.end is not None:
+            return
+        match message["op"]:
+            case "started":
+                self.started_at = time.monotonic()
+            case "wrote":
+                self.log.append(message["stream"], data)
+            case "output":
+                self.output.append(data)
+            case "artifacts":
+                self.artifacts.append(data)
+            case "ended":
+                self.output_bytes = message["output_bytes"]
+                self.finish(**self._with_errors(message["end"]))
+        self._changed(self)
+
+    def _with_errors(self, end: Message) -> Message:
+        if self.artifacts.error:
+            end["artifacts_error"] = f"its artifacts can't be kept: {self.artifacts.error}"
+        if end.get("artifacts_error"):
+            self.artifacts = Blob()
+        if self.output.error:
+            self.output_bytes = 0
+            why = f"its output can't be kept: {self.output.error}"
+            if end["reason"] == "exit" and end["code"] == 0:
+                end |= {"reason": "spawn", "obstacle": "output", "detail": why}
+        return end
+
+    def kill(self, reason: str, grace_s: float) -> None:
+        """End it with a grace period, or at once if nothing of it runs yet."""
+        if self.keeper is None or self.is_receiving_files:
+            self.abandon(reason="killed", kill_reason=reason)
+        else:
+            self.keeper.post("kill", reason=reason, grace_s=grace_s)
+
+    def abandon(self, **end: object) -> None:
+        """End it without a word from its keeper, which kills the job when its connection ends."""
+        if self.end is None:
+            self.output, self.artifacts = Blob(), Blob()
+            self.finish(**end)
+        if self.keeper is not None:
+            self.keeper.abort()
+        elif self.life is not None:
+            self.life.cancel()
+
+    def finish(self, **end: object) -> None:
+        """Record its end."""
+        self.end, self.launch, self.input, self.archive = end, None, b"", None
+        self._changed(self)

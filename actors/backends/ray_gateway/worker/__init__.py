@@ -1,0 +1,11 @@
+"""The code that runs on a Ray worker: the task, and the keeper that runs attempts for it."""
+
+from __future__ import annotations
+
+from actors.backends.ray_gateway import ROOT
+
+
+def python_command(interpreter: str, module: str) -> list[str]:
+    """Return the command that runs a module of the upload, whatever the working directory has."""
+    run = f"import runpy; runpy.run_module({module!r}, run_name='__main__')"
+    return [interpreter, "-u", "-c", f"import sys; sys.path[:1] = [{str(ROOT)!r}]; {run}"]

@@ -1,0 +1,83 @@
+"""Unpack a job's files from its connection, and pack its artifacts into that connection.
+
+`tarfile` blocks, so it runs in a thread, which calls back into the event loop for each piece.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import io
+import os
+import tarfile
+from collections.abc import Coroutine, Iterator, Sequence
+from pathlib import Path
+from typing import Any, TypeVar
+
+from actors.backends.ray_gateway.wire import PIECE_BYTES, Channel
+from actors.core.files.patterns import Patterns
+
+T = TypeVar("T")
+
+
+class _Stream(io.RawIOBase):
+    """A connection as a file, for another thread."""
+
+    def __init__(self, channel: Channel) -> None:
+        self._channel = channel
+        self._loop = asyncio.get_running_loop()
+        self._pieces = channel.pieces()
+        self._piece = io.BytesIO()
+
+    def _wait(self, step: Coroutine[Any, Any, T]) -> T:
+        return asyncio.run_coroutine_threadsafe(step, self._loop).result()
+
+    async def _next_piece(self) -> bytes:
+        return await anext(self._pieces, b"")
+
+    def read(self, size: int = -1, /) -> bytes:
+        if not (data := self._piece.read(size)):
+            self._piece = io.BytesIO(self._wait(self._next_piece()))
+        return data or self._piece.read(size)
+
+    def write(self, data: Any, /) -> int:
+        self._wait(self._channel.send("artifacts", bytes(data)))
+        return len(data)
+
+
+async def unpack_files(channel: Channel, top: Path) -> None:
+    """Write the files that the gateway sends. Raises OSError and TarError."""
+    await asyncio.to_thread(_unpack, _Stream(channel), top)
+
+
+def _unpack(stream: _Stream, top: Path) -> None:
+    with tarfile.open(fileobj=stream, mode="r|") as archive:
+        # The node has checked that every path and link of a file set stays inside it.
+        archive.extraction_filter = lambda member, _: member
+        for member in archive:
+            archive.extract(member, top, set_attrs=False)
+            if member.isreg():
+                (top / member.name).chmod(member.mode)
+    while stream.read():  # the padding, and the message that ends the transfer
+        pass
+
+
+async def pack_artifacts(channel: Channel, top: Path, patterns: Sequence[str]) -> None:
+    """Send the files that match a job's patterns. Raises OSError and TarError."""
+    await asyncio.to_thread(_pack, _Stream(channel), top, Patterns(patterns))
+
+
+def _pack(stream: _Stream, top: Path, patterns: Patterns) -> None:
+    with tarfile.open(fileobj=stream, mode="w|", bufsize=PIECE_BYTES) as archive:
+        if top.is_dir() and not top.is_symlink():  # else the job has removed its own directory
+            for path in _matches(top, "", patterns):
+                archive.add(top / path, path, recursive=False)
+
+
+def _matches(top: Path, prefix: str, patterns: Patterns) -> Iterator[str]:
+    with os.scandir(top / prefix) as entries:
+        found = sorted((prefix + each.name, each.is_dir(follow_symlinks=False)) for each in entries)
+    for path, is_folder in found:
+        if patterns.covers(path):
+            yield path
+        if is_folder and patterns.may_cover_inside(path):
+            yield from _matches(top, f"{path}/", patterns)

@@ -1,0 +1,284 @@
+"""One attempt on a Ray worker: prepare its directory, run it within its limits, send its results.
+
+The keeper enforces the timeouts itself, because JobD may be away. The first cause of an end wins,
+and no cause applies once the job's first process has exited.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import os
+import shutil
+import signal
+import stat
+import subprocess
+import sys
+import tarfile
+import time
+from contextlib import suppress
+from pathlib import Path
+from typing import Final
+
+from actors.backends.fork_server.failure import take_failure
+from actors.backends.ray_gateway.wire import (
+    NOT_A_FILE,
+    PIECE_BYTES,
+    Broken,
+    Channel,
+    Launch,
+    Message,
+    Python,
+)
+from actors.backends.ray_gateway.worker import python_command
+from actors.backends.ray_gateway.worker.archives import pack_artifacts, unpack_files
+from actors.backends.ray_gateway.worker.process import Process
+from actors.backends.ray_gateway.worker.python_environment import NO_UV, environment_of, has_uv
+from actors.limits import PYTHON_INSTALL_S
+
+_INHERITED: Final = ("PATH", "HOME", "LANG", "TZ", "LD_LIBRARY_PATH")
+_PYTHON_JOB: Final = "actors.backends.ray_gateway.worker.python_job"
+_OUTPUT_CHECK_S: Final = 1.0
+_STDERR: Final = 2
+
+
+class _CannotStart(Exception):
+    """Its arguments are a sentence with cause and remedy, and the reason that users see."""
+
+
+class Attempt:
+    """`home` is a new directory for its files, and `devices` are the variables for its GPUs."""
+
+    def __init__(
+        self, channel: Channel, launch: Launch, home: Path, devices: dict[str, str]
+    ) -> None:
+        self._channel = channel
+        self._launch = launch
+        self._home = home
+        self._output = home / "output"
+        self._work = Path(launch["cwd"] or home / "work")
+        self._environment = {
+            **{name: os.environ[name] for name in _INHERITED if name in os.environ},
+            **launch["environment"],
+            **devices,
+            "JOBD_OUTPUT": str(self._output),
+        }
+        self._process: Process | None = None
+        self._cause: Message = {}
+        self._heard_at = 0.0
+        self._last_output = b""
+
+    async def run(self, given: bytes) -> None:
+        """Run it and report to the gateway. Raises OSError if the connection breaks."""
+        try:
+            try:
+                await self._prepare(given)
+            except _CannotStart as error:
+                self._report_end(_not_started(error))
+                async for _ in self._channel.pieces():  # the gateway reads only after its files
+                    pass
+            else:
+                await self._run_while_connected()
+            with suppress(Broken):  # the gateway closes the connection once it has the end
+                while True:
+                    await self._channel.receive()
+        finally:
+            _remove(self._home)
+
+    async def _prepare(self, given: bytes) -> None:
+        try:
+            self._home.mkdir(0o700)
+            (self._home / "work").mkdir(0o700)
+            if self._launch["has_input"]:
+                self._environment["JOBD_INPUT"] = str(self._home / "input.json")
+                (self._home / "input.json").write_bytes(given)
+            if self._launch["files"]:
+                await unpack_files(self._channel, self._home / "work")
+        except Broken:
+            raise
+        except (OSError, tarfile.TarError) as error:
+            why = f"its files can't be written on the Ray worker ({error}); free some disk space"
+            raise _CannotStart(why, "files") from None
+
+    async def _run_while_connected(self) -> None:
+        running, obeying = asyncio.create_task(self._run()), asyncio.create_task(self._obey())
+        try:
+            await asyncio.wait((running, obeying), return_when=asyncio.FIRST_COMPLETED)
+            (running if running.done() else obeying).result()
+        finally:
+            running.cancel()
+            obeying.cancel()
+            await asyncio.gather(running, obeying, return_exceptions=True)
+
+    async def _obey(self) -> None:
+        while True:
+            message, _ = await self._channel.receive()
+            if message["op"] == "kill":
+                self._stop(message["grace_s"], reason="killed", kill_reason=message["reason"])
+            elif message["op"] == "signal" and self._process is not None:
+                self._process.signal(message["number"])
+
+    def _stop(self, grace_s: float, **cause: str) -> None:
+        if self._process is None or not self._process.has_exited:
+            self._cause = self._cause or cause
+        if self._process is not None:
+            self._process.stop(grace_s)
+
+    async def _run(self) -> None:
+        launch = self._launch
+        try:
+            argv = await self._python(launch["python"]) if launch["python"] else launch["argv"]
+            stdin = self._environment.get("JOBD_INPUT") if launch["stdin_input"] else None
+            process = self._spawn(argv, self._environment, stdin or os.devnull)
+        except _CannotStart as error:
+            self._report_end(self._cause or _not_started(error))
+            return
+        self._channel.post("started")
+        limits = asyncio.create_task(self._enforce_limits())
+        try:
+            await process.wait(self._wrote)
+        finally:
+            limits.cancel()
+        end = self._end_of(process)
+        output_bytes = await self._send_output()
+        self._report_end(end | {"artifacts_error": await self._send_artifacts()}, output_bytes)
+
+    def _report_end(self, end: Message, output_bytes: int = 0) -> None:
+        self._channel.post("ended", end=end, output_bytes=output_bytes)
+
+    # -- before it starts
+
+    def _spawn(self, argv: list[str], environment: dict[str, str], stdin: str) -> Process:
+        if self._cause:
+            raise _CannotStart("", "")
+        try:
+            self._process = Process(argv, environment, str(self._work), stdin, self._launch)
+        except subprocess.SubprocessError:
+            why = "its `limits` can't be set on the Ray worker; lower them, or remove them"
+        except (OSError, ValueError) as error:
+            cause = getattr(error, "strerror", error)
+            if getattr(error, "filename", None) == str(self._work):
+                why = f"the Ray worker can't enter {self._work} ({cause}); create it or fix `cwd`"
+            else:
+                why = (
+                    f"{argv[0]!r} can't be executed on the Ray worker ({cause}); "
+                    "install it on the workers, or send it with `files`"
+                )
+        else:
+            return self._process
+        raise _CannotStart(why, "")
+
+    async def _python(self, wanted: Python) -> list[str]:
+        """Return the command of a Python job, once its environment is installed."""
+        try:
+            (self._home / "job.json").write_text(json.dumps([wanted, self._launch["secrets"]]))
+            environment = environment_of(wanted, self._environment)
+            is_ready = environment is None or environment.use()
+            if environment is not None:
+                environment.path.parent.mkdir(0o700, parents=True, exist_ok=True)
+        except OSError as error:
+            why = f"the job's environment can't be created on the Ray worker: {error}"
+            raise _CannotStart(why, "install") from None
+        if environment is not None and not is_ready:
+            await self._install(environment.installer, environment.variables)
+        interpreter = f"{environment.path}/bin/python" if environment else sys.executable
+        return [*python_command(interpreter, _PYTHON_JOB), str(self._home / "job.json")]
+
+    async def _install(self, installer: list[str], variables: dict[str, str]) -> None:
+        if not has_uv():
+            raise _CannotStart(NO_UV, "install")
+        process = self._spawn(installer, variables, os.devnull)
+        deadline = asyncio.get_running_loop().call_later(PYTHON_INSTALL_S, process.stop, 0)
+        try:
+            await process.wait(lambda _, data: self._wrote(_STDERR, data))
+        finally:
+            deadline.cancel()
+            self._process = None
+        if process.code == -signal.SIGKILL:
+            why = f"the installation was killed, or took more than {PYTHON_INSTALL_S} s"
+            raise _CannotStart(why, "install")
+        if process.code:
+            last_line = self._last_output.decode(errors="replace").strip().rpartition("\n")[2]
+            raise _CannotStart(last_line, "install")
+
+    # -- while it runs
+
+    async def _wrote(self, stream: int, data: bytes) -> None:
+        self._heard_at, self._last_output = time.monotonic(), (self._last_output + data)[-4096:]
+        await self._channel.send("wrote", data, stream=stream)
+
+    async def _enforce_limits(self) -> None:
+        launch, never = self._launch, float("inf")
+        self._heard_at = time.monotonic()
+        timeout_at = self._heard_at + (launch["timeout_s"] or never)
+        while True:
+            now, idle_at = time.monotonic(), self._heard_at + (launch["idle_timeout_s"] or never)
+            if now >= min(timeout_at, idle_at):
+                cause = {"reason": "timeout" if now >= timeout_at else "idle_timeout"}
+                break
+            if self._output_bytes() > launch["output_bytes"]:
+                cause = {"reason": "killed", "kill_reason": "output"}
+                break
+            await asyncio.sleep(min(timeout_at - now, idle_at - now, _OUTPUT_CHECK_S))
+        self._stop(launch["kill_grace_s"], **cause)
+
+    def _output_bytes(self) -> int:
+        try:
+            status = self._output.lstat()
+        except OSError:
+            return 0
+        return status.st_size if stat.S_ISREG(status.st_mode) else NOT_A_FILE
+
+    # -- after it has ended
+
+    def _end_of(self, process: Process) -> Message:
+        assert process.code is not None, "it has ended"
+        end: Message = {"cpu_ms": process.cpu_ms, "max_rss_bytes": process.max_rss_bytes}
+        if process.code < 0:
+            names = {each.value: each.name for each in signal.Signals}
+            detail = f"ended by {names.get(-process.code, f'signal {-process.code}')}"
+            end |= {"reason": "signal", "signal": -process.code, "detail": detail}
+        else:
+            end |= {"reason": "exit", "code": process.code}
+        if process.code > 0 and self._launch["python"]:
+            end["detail"], end["obstacle"] = take_failure(str(self._output))
+        return end | self._cause
+
+    async def _send_output(self) -> int:
+        """Return the output's size. An output that is too large isn't sent."""
+        size = self._output_bytes()
+        if not 0 < size <= self._launch["output_bytes"]:
+            return size
+        try:
+            file = self._output.open("rb")
+        except OSError:
+            return NOT_A_FILE
+        with file:
+            while piece := file.read(PIECE_BYTES):
+                await self._channel.send("output", piece)
+        return size
+
+    async def _send_artifacts(self) -> str:
+        """Return why the artifacts can't be collected, or an empty text."""
+        if not self._launch["artifacts"]:
+            return ""
+        top = self._work.resolve() if self._launch["cwd"] else self._work
+        try:
+            await pack_artifacts(self._channel, top, self._launch["artifacts"])
+        except (OSError, tarfile.TarError, RecursionError) as error:
+            return f"its artifacts can't be read on the Ray worker: {error}"
+        return ""
+
+
+def _not_started(error: _CannotStart) -> Message:
+    detail, obstacle = error.args
+    return {"reason": "spawn", "detail": detail, "obstacle": obstacle}
+
+
+def _remove(home: Path) -> None:
+    """Delete an attempt's directory, including folders that the job has made read-only."""
+    shutil.rmtree(home, ignore_errors=True)
+    if home.exists():
+        command = ("chmod", "-R", "u+rwX", str(home))
+        subprocess.run(command, check=False, capture_output=True)  # noqa: S603
+        shutil.rmtree(home, ignore_errors=True)

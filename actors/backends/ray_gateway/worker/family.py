@@ -1,0 +1,31 @@
+"""Find and signal the processes of a keeper's session, and everything that descends from them."""
+
+from __future__ import annotations
+
+import os
+from collections import defaultdict
+from collections.abc import Collection
+from contextlib import suppress
+from pathlib import Path
+
+
+def signal_family(session: int, number: int, spared: Collection[int] = ()) -> bool:
+    """Signal a session's processes and their descendants. Return whether there were any."""
+    children: dict[int, list[int]] = defaultdict(list)
+    found: list[int] = []
+    for path in Path("/proc").iterdir():
+        with suppress(OSError, ValueError):  # it is no process, or has just ended
+            pid = int(path.name)
+            state, parent, _, its_session = (
+                (path / "stat").read_bytes().rsplit(b")")[-1].split()[:4]
+            )
+            if state != b"Z":
+                (found if int(its_session) == session else children[int(parent)]).append(pid)
+    for pid in found:  # the list grows meanwhile
+        found += children[pid]
+    is_any = False
+    for pid in set(found).difference(spared):
+        with suppress(OSError):
+            os.kill(pid, number)
+            is_any = True
+    return is_any

@@ -1,0 +1,76 @@
+"""The keeper: a process beside a Ray worker process, which runs that worker's attempts in turn.
+
+Invariants
+1. A job's processes end when the Ray worker process ends, or when the gateway's connection does.
+2. The keeper answers its task only when no process and no file of the attempt is left.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import ctypes
+import json
+import os
+import resource
+import ssl
+import sys
+from contextlib import suppress
+from pathlib import Path
+from typing import Final
+
+from actors.backends.ray_gateway import CERTIFICATE, ROOT
+from actors.backends.ray_gateway.wire import connect, pinning
+from actors.backends.ray_gateway.worker.attempt import Attempt
+from actors.backends.ray_gateway.worker.process import pipe_reader
+
+_PR_SET_CHILD_SUBREAPER: Final = 36
+_PR_SET_NO_NEW_PRIVS: Final = 38
+
+
+async def _run(tls: ssl.SSLContext, request: bytes) -> str:
+    """Run one attempt. Return why it was lost, or an empty text."""
+    host, port, key, ticket, home, devices = json.loads(request)
+    try:
+        channel = await connect(host, port, tls)
+    except OSError as error:
+        return (
+            f"its Ray worker can't reach the gateway at {host}:{port} ({error}); "
+            "open that port of the head for the workers"
+        )
+    try:
+        channel.limit_unacknowledged_time()
+        channel.post("claim", key=key, ticket=ticket)
+        message, given = await channel.receive()
+        await Attempt(channel, message["launch"], Path(home), devices).run(given)
+    except OSError as error:
+        return f"the connection between its Ray worker and the gateway broke ({error})"
+    finally:
+        channel.abort()
+    return ""
+
+
+async def _serve() -> None:
+    tls = pinning((ROOT / CERTIFICATE).read_text())
+    requests = await pipe_reader(sys.stdin.buffer)
+    request = await requests.readline()
+    while request:
+        running = asyncio.create_task(_run(tls, request))
+        following = asyncio.create_task(requests.readline())  # before the answer, only its end
+        await asyncio.wait((running, following), return_when=asyncio.FIRST_COMPLETED)
+        running.cancel()
+        with suppress(asyncio.CancelledError, BrokenPipeError):
+            os.write(sys.stdout.fileno(), f"{await running}\n".encode(errors="replace"))
+        request = await following
+
+
+def main() -> None:
+    """Serve until the Ray worker process closes the pipe."""
+    os.chdir("/")
+    resource.setrlimit(resource.RLIMIT_CORE, (0, 0))  # a core file would contain secrets
+    for option in (_PR_SET_CHILD_SUBREAPER, _PR_SET_NO_NEW_PRIVS):
+        ctypes.CDLL(None).prctl(option, 1, 0, 0, 0)
+    asyncio.run(_serve())
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,146 @@
+"""A process that a keeper has started, together with everything that this process starts.
+
+The keeper is a subreaper and runs one process at a time, so all of its children belong to it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import resource
+import signal
+import subprocess
+import time
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from contextlib import suppress
+from functools import partial
+from typing import IO, Final
+
+from actors.backends.ray_gateway.wire import PIECE_BYTES, Launch
+from actors.backends.ray_gateway.worker.family import signal_family
+
+_KILL_AGAIN_S: Final = 0.05
+_STREAMS: Final = (1, 2)
+
+Wrote = Callable[[int, bytes], Awaitable[None]]
+
+
+async def pipe_reader(pipe: IO[bytes]) -> asyncio.StreamReader:
+    """Return a reader for a pipe."""
+    reader = asyncio.StreamReader()
+    protocol = partial(asyncio.StreamReaderProtocol, reader)
+    await asyncio.get_running_loop().connect_read_pipe(protocol, pipe)
+    return reader
+
+
+def _prepare(launch: Launch) -> None:
+    """Runs between fork and exec."""
+    os.setpgid(0, 0)
+    os.umask(launch["umask"])
+    signal.pthread_sigmask(signal.SIG_SETMASK, ())
+    for number in (signal.SIGHUP, signal.SIGINT, signal.SIGQUIT, signal.SIGTERM):
+        signal.signal(number, signal.SIG_DFL)
+    for name, value in launch["rlimits"].items():
+        resource.setrlimit(getattr(resource, f"RLIMIT_{name}"), (value, value))
+
+
+class Process:
+    """Starts at once. Raises OSError, ValueError or SubprocessError if it can't."""
+
+    def __init__(
+        self,
+        argv: Sequence[str],
+        environment: Mapping[str, str],
+        cwd: str,
+        stdin: str,
+        launch: Launch,
+    ) -> None:
+        self.code: int | None = None  # negative for a signal
+        self.cpu_ms = 0
+        self.max_rss_bytes = 0
+        self._launch = launch
+        self._kill_at: float | None = None
+        self._changed = asyncio.Event()
+        asyncio.get_running_loop().add_signal_handler(signal.SIGCHLD, self._changed.set)
+        with open(stdin, "rb") as source:  # noqa: PTH123
+            self._leader = subprocess.Popen(  # noqa: S603
+                argv,
+                env=environment,
+                cwd=cwd,
+                stdin=source,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.PIPE,
+                preexec_fn=partial(_prepare, launch),  # safe, because other threads are idle
+            )
+
+    @property
+    def has_exited(self) -> bool:
+        """Whether its first process has ended."""
+        self._reap()
+        return self.code is not None
+
+    def signal(self, number: int) -> None:
+        """Send a signal to its process group."""
+        with suppress(OSError):
+            os.killpg(self._leader.pid, number)
+
+    def stop(self, grace_s: float) -> None:
+        """Send the job's kill signal to all its processes, and SIGKILL after the grace period."""
+        kill_at = time.monotonic() + grace_s
+        if self._kill_at is None and grace_s > 0:
+            _signal_all(self._launch["kill_signal"])
+            _signal_all(signal.SIGCONT)  # a stopped process couldn't act on it
+        self._kill_at = min(kill_at, self._kill_at or kill_at)
+        self._changed.set()
+
+    async def wait(self, wrote: Wrote) -> None:
+        """Pass on its output until none of its processes is left. They don't outlive an error."""
+        pipes = zip(_STREAMS, (self._leader.stdout, self._leader.stderr), strict=True)
+        copies = asyncio.gather(*(_copy(*pipe, wrote) for pipe in pipes))
+        try:
+            await self._wait_for_all()
+            await copies
+        finally:
+            copies.cancel()
+            self.stop(0)
+            await self._wait_for_all()
+
+    async def _wait_for_all(self) -> None:
+        while self._reap():
+            if self.code is not None and self._kill_at is None:
+                self.stop(self._launch["kill_grace_s"])
+            wait_s = None if self._kill_at is None else self._kill_at - time.monotonic()
+            if wait_s is not None and wait_s <= 0:
+                _signal_all(signal.SIGKILL)
+                wait_s = _KILL_AGAIN_S
+            self._changed.clear()
+            with suppress(asyncio.TimeoutError):
+                await asyncio.wait_for(self._changed.wait(), wait_s)
+
+    def _reap(self) -> bool:
+        """Collect the processes that have ended, and return whether any is left."""
+        while True:
+            try:
+                pid, status, usage = os.wait4(-1, os.WNOHANG)
+            except ChildProcessError:
+                return False
+            if not pid:
+                return True
+            self.cpu_ms += round((usage.ru_utime + usage.ru_stime) * 1000)
+            if pid == self._leader.pid:
+                self.code = self._leader.returncode = os.waitstatus_to_exitcode(status)
+                # A child's peak starts at the size of the process that has forked it.
+                if usage.ru_maxrss > resource.getrusage(resource.RUSAGE_SELF).ru_maxrss:
+                    self.max_rss_bytes = usage.ru_maxrss * 1024
+
+
+def _signal_all(number: int) -> None:
+    session = os.getsid(0)
+    signal_family(session, number, spared=(os.getpid(), session))
+
+
+async def _copy(stream: int, pipe: IO[bytes] | None, wrote: Wrote) -> None:
+    assert pipe is not None, "both streams are pipes"
+    reader = await pipe_reader(pipe)
+    while data := await reader.read(PIECE_BYTES):
+        await wrote(stream, data)
