@@ -74,9 +74,9 @@ __all__ = [
 
 
 class Problem(NamedTuple):
-    """One thing wrong with an input: where (`$.retry.max_attempts`) and what.
+    """One mistake in an input, with its path (`$.retry.max_attempts`) and a message.
 
-    Line and column count from 1; 0 is unknown.
+    `line` and `column` start at 1, and are 0 if they are unknown.
     """
 
     path: str
@@ -86,7 +86,7 @@ class Problem(NamedTuple):
 
 
 class JobdError(Exception):
-    """Base of every error that JobD raises on purpose."""
+    """The base class of every error that JobD raises on purpose."""
 
     code: ClassVar[str] = "internal"
     retryable: ClassVar[bool] = False
@@ -213,7 +213,7 @@ class NodeUnreachable(Unavailable):
 
     @classmethod
     def at(cls, node: str, what: str, why: str = "") -> NodeUnreachable:
-        """Return the error of something that only this node has; `why` is what was met."""
+        """Return the error for data that only `node` has. `why` is the cause of the failure."""
         error = cls(
             f"{what} is on node {node}, which can't be reached from here{why and f': {why}'}",
             remedy="try again when that node is back, or send the request directly to it",
@@ -268,11 +268,11 @@ class ActorDied(JobdError):
 
 
 class TaskError(JobdError):
-    """A method of an actor raised.
+    """An actor's method raised an exception.
 
-    `exception` is the qualified name of its type, `values` its arguments where they are plain,
-    `remote_traceback` the text of its traceback. What a caller gets is also of the exception's own
-    type, if its process has that type loaded (actors/runtime/remote/task_error.py).
+    `exception` is the qualified name of its type, `values` holds its arguments if they are plain
+    values, and `remote_traceback` is its traceback. If the exception's class is loaded in the
+    caller's process, the error is also an instance of that class.
     """
 
     code = "task_failed"
@@ -308,7 +308,7 @@ class SealingKeyLost(JobdError):
 
 
 class StorageFailed(JobdError):
-    """A write or an fsync failed irrecoverably, so the owner of the log must stop."""
+    """A write or an fsync failed irrecoverably, so the node must stop."""
 
     code = "storage_failed"
 

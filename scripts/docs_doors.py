@@ -30,10 +30,10 @@ to `<data>/admin.token`.
 
 | scope | allows you to |
 |---|---|
-| `read` | see everything except secrets |
+| `read` | see jobs, logs, events and other data, but not secrets |
 | `run` | submit, cancel and retry jobs |
 | `write` | change anything else; objects that start jobs or send secrets also need `run` |
-| `admin` | do all of the above, and create tokens |
+| `admin` | do all of the above, manage tokens and secrets, and query the history |
 
 The `Host` header of every request must be 127.0.0.1, localhost, [::1] or one of
 `http.allowed_hosts`. Cross-site requests and requests with a foreign `Origin` get 403. CORS is not
@@ -115,7 +115,7 @@ submissions, retries, batches, custom events and new tokens, JobD stores the key
 | a repeat while the first is in progress | 409 `in_flight` with `Retry-After` |
 | the same key with a different body | 422 |
 
-A batch has a single record, which is that of its first job. A replayed token comes without its
+A batch counts as a repeat if its first job does. A replayed token comes without its
 text, which JobD doesn't store: revoke the token by its id and create another. Other writes (put,
 delete, cancel and revoke) need no stored key, because repeating them changes nothing. A repeat may
 get 404 or 412 where the first request got 204.

@@ -41,7 +41,7 @@ OnLimit = Literal["queue", "cancel_running", "cancel_new", "fail"]
 
 
 class Retry(msgspec.Struct, frozen=True, array_like=True, gc=False):
-    """How failures are tried again; `max_attempts` counts the first one."""
+    """The retry policy. `max_attempts` includes the first attempt."""
 
     max_attempts: int = 1
     backoff: Backoff = "exponential"
@@ -80,7 +80,7 @@ def pool_executor(pool: str) -> str:
 
 
 class Concurrency(msgspec.Struct, frozen=True, array_like=True, gc=False):
-    """At most `max` attempts of a key (its templates filled in) at a time, in the whole cluster."""
+    """At most `max` attempts with this key run at once in the cluster. Templates are filled in."""
 
     key: str
     max: int
@@ -88,7 +88,7 @@ class Concurrency(msgspec.Struct, frozen=True, array_like=True, gc=False):
 
 
 class Limits(msgspec.Struct, frozen=True, array_like=True, gc=False):
-    """Resource limits of the process (setrlimit); None leaves the node's own."""
+    """Resource limits of the process (setrlimit). None keeps the node's own limit."""
 
     nofile: int | None = None
     fsize_bytes: int | None = None
@@ -96,10 +96,10 @@ class Limits(msgspec.Struct, frozen=True, array_like=True, gc=False):
 
 
 class Trigger(msgspec.Struct, frozen=True, array_like=True, gc=False):
-    """When a job becomes due: at a moment or after a delay; neither means now.
+    """When a job becomes due: at a time, after a delay, or by default immediately.
 
-    With a recurrence, events, a webhook or a stream the spec is not a job, but what a schedule's
-    or a trigger's jobs are made of.
+    With a recurrence, events, a webhook or a stream, the spec is not a job. It is the template for
+    the jobs of a schedule or a trigger.
     """
 
     at_ms: int | None = None
@@ -116,12 +116,12 @@ class Trigger(msgspec.Struct, frozen=True, array_like=True, gc=False):
 
     @property
     def is_given_input(self) -> bool:
-        """Whether what starts its jobs gives each of them an input of its own."""
+        """Whether each job gets its own input, from an event or a webhook."""
         return self.events is not None or self.webhook is not None
 
 
 class Checkpoint(msgspec.Struct, frozen=True, array_like=True):
-    """A directory on the node for what the next attempt goes on from.
+    """A directory on the node in which an attempt saves its progress for the next attempt.
 
     `path` is where a container sees it. The next attempt waits `wait_ms` for the node that has it.
     """
@@ -202,12 +202,12 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
 
     @property
     def fanned_out(self) -> bool:
-        """Whether the job has members of its own (`tasks` above one)."""
+        """Whether the job has more than one task."""
         return self.tasks > 1
 
     @property
     def registry_secret(self) -> str:
-        """The name of the secret that a container's registry asks for; empty without one."""
+        """The name of the secret with the login for a container's registry, or ""."""
         return str(self.backend.get("registry_auth", "")).removeprefix("secret/")
 
     @property

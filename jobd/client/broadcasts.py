@@ -49,7 +49,7 @@ class Broadcasts(Section[C]):
 
     @listing
     def list(self, *, name: str | None = None, state: Sequence[str] = ()) -> Items[BroadcastView]:
-        """Yield broadcasts, the newest first."""
+        """Yield broadcasts, newest first."""
         return pages("list_broadcasts", BroadcastPage, query={"name": name, "state": state})
 
     @verb

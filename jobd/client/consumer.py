@@ -27,7 +27,7 @@ _TURN_S: Final = 0.005  # that a caller who never awaits may keep the loop from 
 
 
 class _Consumer(Generic[C]):
-    """What both consumers have."""
+    """The state that both consumers share."""
 
     def __init__(
         self,
@@ -53,12 +53,12 @@ class _Consumer(Generic[C]):
 
     @property
     def id(self) -> str:
-        """Its id in the group."""
+        """The consumer's id in its group."""
         return self._membership.id
 
     @property
     def partitions(self) -> list[int]:
-        """The partitions that it reads now."""
+        """The partitions that the consumer currently reads."""
         return self._membership.partitions
 
 
@@ -155,7 +155,7 @@ class Consumer(_Consumer["Client"]):
         return records
 
     def _run(self, work: Callable[[], Coroutine[Any, Any, T]]) -> T | None:
-        """Return what a coroutine does on the consumer's loop; None once that is closed."""
+        """Run a coroutine on the consumer's loop. Return None if that loop is closed."""
         with self._lock:
             if self._is_closed:
                 return None
@@ -167,7 +167,10 @@ class Consumer(_Consumer["Client"]):
 
 
 class AsyncConsumer(_Consumer["AsyncClient"]):
-    """As `Consumer`, on the caller's loop, which must not be blocked. It joins at `async with`."""
+    """The asyncio version of `Consumer`, which joins its group in `async with`.
+
+    It sends heartbeats on your event loop, so don't block the loop.
+    """
 
     def _client_of(self, client: AsyncClient) -> AsyncClient:
         return client

@@ -12,7 +12,7 @@ from jobd.client.operation import Operation
 
 
 class Gap(msgspec.Struct, frozen=True):
-    """A part of a stream is missing: `what` says which.
+    """Marks a missing part of a stream. `what` describes that part.
 
     It was no longer kept, or its `node` can't be reached; what runs there is told once it can.
     """

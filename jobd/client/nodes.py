@@ -155,12 +155,12 @@ class NodeVerbs(Verbs[C]):
 
     @verb
     def cordon(self, node: str) -> Operation[NodeView]:
-        """Stop giving new work to a node; its running jobs continue. Raises NotFound."""
+        """Keep new jobs off a node. Its running jobs continue. Raises NotFound."""
         return operation("cordon_node", reads_as(NodeView), params={"id": node})
 
     @verb
     def uncordon(self, node: str) -> Operation[NodeView]:
-        """Give new work to a node again; this also ends a drain. Raises NotFound."""
+        """Let a cordoned or drained node take new jobs again. Raises NotFound."""
         return operation("uncordon_node", reads_as(NodeView), params={"id": node})
 
     @verb

@@ -101,7 +101,7 @@ class Runs(Section[C]):
 
     @listing
     def list(self, *, pipeline: str | None = None, state: Sequence[str] = ()) -> Items[RunView]:
-        """Yield runs, the newest first."""
+        """Yield runs, newest first."""
         return pages("list_runs", RunPage, query={"pipeline": pipeline, "state": state})
 
     @verb
@@ -156,7 +156,7 @@ class Runs(Section[C]):
 
     @verb
     def graph_svg(self, run: JobLike | RunBegun) -> Operation[bytes]:
-        """Draw a run as an SVG picture."""
+        """Draw a run as an SVG image."""
         return read("draw_run", body_of, params=_id(run))
 
 

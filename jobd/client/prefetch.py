@@ -24,7 +24,7 @@ _AHEAD: Final = 2  # fetches of one partition that wait to be taken
 
 
 class Consumed(msgspec.Struct, frozen=True, gc=False):
-    """A record with its place in the topic."""
+    """A record with its partition and offset."""
 
     partition: int
     offset: int

@@ -25,7 +25,7 @@ _SENDERS: Final = 8  # threads of a blocking producer, each with one batch in fl
 
 
 class _Producer(Generic[C]):
-    """What both producers decide; the blocking one holds its lock meanwhile."""
+    """The logic that both producers share. The blocking producer calls it under its lock."""
 
     def __init__(
         self,
@@ -75,7 +75,7 @@ class _Producer(Generic[C]):
         return self._batches is not None and self._batches.origin.is_inherited
 
     def _check(self) -> None:
-        """Raise the error of a failed batch, once; RuntimeError when the producer is closed."""
+        """Raise a failed batch's error once, or RuntimeError if the producer is closed."""
         self._raise_error()
         if self._is_closed:
             raise RuntimeError("the producer is closed")
@@ -179,7 +179,7 @@ class Producer(_Producer[Client]):
                 self._work.notify_all()
 
     def _wake(self, batches: Batches) -> None:
-        """Have a sender look at the batches, if one of them could go."""
+        """Wake a sender if a batch is ready to be sent."""
         batches.has_news = False
         if batches.due_s() is None:
             return
@@ -203,7 +203,7 @@ class Producer(_Producer[Client]):
                 self._room.notify_all()
 
     def _take(self, batches: Batches) -> tuple[Batch, Operation[PlacedBatch]] | None:
-        """Wait for a batch to send; return None when the producer is closed and there is none."""
+        """Wait for a batch to send. Return None once the producer is closed and has none left."""
         with self._lock:
             while (taken := batches.take()) is None:
                 due_s = batches.due_s()
@@ -218,7 +218,7 @@ class Producer(_Producer[Client]):
 
 
 class AsyncProducer(_Producer[AsyncClient]):
-    """As `Producer`, with awaits. Use it as an async context manager, or `await close()`."""
+    """The asyncio version of `Producer`. Use it in `async with`, or call `await close()`."""
 
     def _prepare(self) -> None:
         self._room = asyncio.Event()
@@ -283,7 +283,7 @@ class AsyncProducer(_Producer[AsyncClient]):
             await self.flush()
 
     def _pump(self, batches: Batches) -> None:
-        """Send the batches that are due, and come back for the next."""
+        """Send the batches that are due, and schedule the next round."""
         while (taken := batches.take()) is not None:
             task = asyncio.ensure_future(self._run(batches, *taken))
             self._tasks.add(task)

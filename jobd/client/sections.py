@@ -32,7 +32,7 @@ C = TypeVar("C")
 
 
 class Stored(NamedTuple):
-    """A value of the key-value store; `revision` is what a conditional change names."""
+    """A value in the key-value store. Pass its `revision` as `if_match` to change it safely."""
 
     value: bytes
     revision: int
@@ -145,13 +145,13 @@ class Tokens(Section[C]):
     def create(
         self, name: str, scopes: Sequence[str], *, ttl: str | None = None
     ) -> Operation[Minted]:
-        """Create a token. Scopes are read, run, write and admin. Its text is returned only here."""
+        """Create a token. The scopes are read, run, write and admin. You get it only once."""
         body = msgspec.json.encode({"name": name, "scopes": list(scopes), "ttl": ttl})
         return operation("create_token", reads_as(Minted), body=body, key=mint_key())
 
     @verb
     def invite(self, name: str, scopes: Sequence[str], *, ttl: str = "24h") -> Operation[NewInvite]:
-        """Create an invite for `jobctl login`. Its text is returned only here. Raises Conflict."""
+        """Create an invite for `jobctl login`. You get it only once. Raises Conflict."""
         body = msgspec.json.encode({"name": name, "scopes": list(scopes), "ttl": ttl})
         return operation("create_invite", reads_as(NewInvite), body=body, key=mint_key())
 
@@ -177,13 +177,13 @@ class Members(Section[C]):
 
     @verb
     def create_token(self, *, ttl: str = "1h") -> Operation[Minted]:
-        """Create a token that lets one empty node join. Its text is returned only here."""
+        """Create a token that lets one empty node join. You get it only once."""
         body = msgspec.json.encode({"ttl": ttl})
         return operation("create_join_token", reads_as(Minted), body=body, key=mint_key())
 
     @verb
     def invite_node(self, *, ttl: str = "24h") -> Operation[NewInvite]:
-        """Create an invite with which one node joins. Its text is returned only here."""
+        """Create an invite with which one node joins. You get it only once."""
         body = msgspec.json.encode({"ttl": ttl})
         return operation("create_node_invite", reads_as(NewInvite), body=body, key=mint_key())
 
@@ -199,7 +199,7 @@ class Members(Section[C]):
 
     @verb
     def list_keys(self) -> Operation[list[ClientKeyView]]:
-        """Return the client keys that all nodes admit."""
+        """Return the client keys that every node accepts."""
         return read("list_client_keys", reads_items(ClientKeyPage))
 
     @verb

@@ -48,7 +48,7 @@ class Call(Generic[R]):
         return result
 
     def cancel(self) -> None:
-        """Cancel the job. Raises Conflict if it has already finished."""
+        """Cancel the job. This has no effect if it has already finished."""
         self._client.cancel(self.id)
 
 

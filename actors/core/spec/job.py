@@ -72,10 +72,10 @@ _AT_ONCE: Final = Trigger()
 def parse_job(
     source: bytes, *, now_ms: int, filename: str = "", warnings: list[Problem] | None = None
 ) -> JobSpec:
-    """Read a job spec from YAML or JSON text; a `.json` filename means JSON.
+    """Read a job spec from YAML or JSON text. A filename that ends in `.json` means JSON.
 
-    `warnings` gets what is valid and hardly meant.
-    Raises InvalidSpec with all problems, each with line and column, and TooLarge.
+    Settings that are valid but probably mistakes are appended to `warnings`. Raises InvalidSpec
+    with all problems and their positions, or TooLarge.
     """
     document = read_document(source, filename, AS_WRITTEN)
     reading = document.reading
@@ -93,8 +93,8 @@ def parse_job(
 def job_from_mapping(obj: dict[str, Any], *, now_ms: int, is_stored: bool = False) -> JobSpec:
     """Read a job spec from a mapping, such as a decoded JSON body.
 
-    `is_stored`: it was accepted, maybe by a version that knew no contradiction of two keys.
-    Raises InvalidSpec with all problems (line and column 0), and TooLarge.
+    With `is_stored`, the spec has been accepted before, so checks that older versions lacked are
+    skipped. Raises InvalidSpec with all problems (at line and column 0), or TooLarge.
     """
     return _accept(obj, Problems(), lambda path: (0, 0), now_ms, is_stored=is_stored)
 
@@ -130,7 +130,7 @@ def check_size(spec: JobSpec) -> None:
 
 
 def job_warnings(obj: Values) -> Iterator[tuple[Path, str]]:
-    """Yield what is valid and probably a mistake, such as a `retry` that retries nothing."""
+    """Yield settings that are valid but probably mistakes, such as `retry` without attempts."""
     for key in ("retry", "on_failure"):
         if isinstance(obj.get(key), dict) and obj[key].get("max_attempts") is None:
             yield (key,), "the job won't be retried unless you set max_attempts"
@@ -140,7 +140,7 @@ def job_warnings(obj: Values) -> Iterator[tuple[Path, str]]:
 def read_job(
     obj: Values, problems: Problems, now_ms: int, *, is_stored: bool = False
 ) -> JobSpec | None:
-    """Read a mapping; adds its problems and returns None when there are any."""
+    """Read a spec from a mapping. If it is invalid, add to `problems` and return None."""
     type_ = obj.get("type")
     type_ = ALSO.get(type_, type_) if type(type_) is str else ""
     if type_ not in JOB_TYPES:
@@ -168,7 +168,7 @@ def read_job(
 
 
 def _check_delays(obj: Values, values: Values, problems: Problems) -> None:
-    """Refuse two delays that no second attempt could keep; one alone has the other give way."""
+    """Reject a `delay` above `max_delay`. If only one is given, the other's default adapts."""
     retry = values.get("retry")
     if retry is not None and retry.delay_ms > retry.max_delay_ms:
         given = [key for key, item in obj["retry"].items() if "delay" in key and item is not None]
@@ -186,7 +186,7 @@ def _take_own(obj: Values, values: Values, job_type: JobType[Any, Any], problems
 
 
 def _take_environment(values: Values, problems: Problems) -> None:
-    """Part the variables that are secrets from the others, and hold these to their limit."""
+    """Separate the secrets from the plain variables, and check the environment's size."""
     if "environment" not in values or not problems.clean("environment"):
         return
     given = values["environment"]
@@ -201,7 +201,7 @@ def _take_environment(values: Values, problems: Problems) -> None:
 
 
 def _take_resources(values: Values, problems: Problems) -> None:
-    """Part the GPUs from the rest, which all nodes have."""
+    """Move the GPU request out of `resources` into its own field."""
     given = values.get("resources")
     if given is None:
         return
@@ -228,7 +228,7 @@ def _check_schemas(values: Values, problems: Problems) -> None:
 
 
 def _take_input(obj: Values, values: Values, problems: Problems) -> None:
-    """Check the input by its schema."""
+    """Check the input against its schema."""
     values["has_input"] = "input" in obj
     if values.get("trigger", _AT_ONCE).is_given_input:
         return  # each input is checked when it comes
@@ -240,7 +240,7 @@ def _take_input(obj: Values, values: Values, problems: Problems) -> None:
 
 
 def _add_found(found: list[tuple[Path, str]], key: str, problems: Problems) -> None:
-    """Add what a schema says below a key; a path may have several faults."""
+    """Add a schema's complaints below `key`, joining those that have the same path."""
     messages: dict[Path, str] = {}
     for path, message in dict.fromkeys(found):
         messages[path] = f"{messages[path]}; {message}" if path in messages else message
@@ -249,9 +249,9 @@ def _add_found(found: list[tuple[Path, str]], key: str, problems: Problems) -> N
 
 
 def _take_keys(values: Values, problems: Problems) -> None:
-    """Resolve the keys of concurrency and idempotency by the input.
+    """Fill in the templates of the concurrency and idempotency keys from the input.
 
-    What a trigger starts again and again resolves them each time, by the input of that time.
+    A schedule or a trigger keeps the templates, and fills them in for each job that it starts.
     """
     if not problems.clean("input"):
         return
@@ -283,7 +283,7 @@ def _take_keys(values: Values, problems: Problems) -> None:
 
 
 def _leave_keys(values: Values) -> None:
-    """Keep the keys as they are: the input that fills them comes with each event or request."""
+    """Keep the templates in the keys, because each event or request brings its own input."""
     entries = [entry for entry in values.get("concurrency", ()) if entry is not None]
     values["concurrency"] = tuple([Concurrency(**entry) for entry in entries])
     if idempotency := values.pop("idempotency", None):
@@ -293,7 +293,7 @@ def _leave_keys(values: Values) -> None:
 
 
 def _take_fan_out(values: Values, problems: Problems) -> None:
-    """Resolve `80%` to a count, rounded up, and hold it against `tasks`."""
+    """Convert `80%` to a count, rounded up, and check that it doesn't exceed `tasks`."""
     needed = values.get("min_success")
     if needed is None or not problems.clean("tasks", "min_success"):
         return
@@ -315,7 +315,7 @@ def _check_trigger(values: Values, problems: Problems, now_ms: int) -> None:
 
 
 def _take_stream(obj: Values, values: Values, problems: Problems) -> None:
-    """Give the jobs of a stream trigger their defaults, and refuse what they can't have."""
+    """Apply the defaults for a stream trigger's jobs, and reject the keys that they can't have."""
     trigger = values.get("trigger", _AT_ONCE)
     if trigger.stream is None or not problems.clean("trigger", "name"):
         return

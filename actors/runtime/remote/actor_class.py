@@ -16,9 +16,9 @@ T = TypeVar("T")
 
 
 class ActorClass(Generic[T]):
-    """A class whose instances are actors of the process that makes them.
+    """A class whose instances are actors in the process that creates them.
 
-    `wrapped` is the class itself, for its own tests; deriving from either is the same.
+    `wrapped` is the undecorated class, for use in tests. You can derive from either class.
     """
 
     def __init__(self, wrapped: type[T], options: Options) -> None:
@@ -32,9 +32,9 @@ class ActorClass(Generic[T]):
         self.__name__ = wrapped.__name__
 
     def options(self, **changes: Any) -> ActorClass[T]:
-        """Return the class with other options (`Options` lists them).
+        """Return the class with changed options, which `Options` lists.
 
-        Raises TypeError for an unknown one, InvalidInput for a value that can't be.
+        Raises TypeError for an unknown option, and InvalidInput for an invalid value.
         """
         changed = object.__new__(type(self))
         changed.__dict__.update(self.__dict__)
@@ -42,10 +42,11 @@ class ActorClass(Generic[T]):
         return changed
 
     def remote(self, *args: Any, **kwargs: Any) -> ActorHandle:
-        """Make an actor in this process with these arguments for its constructor.
+        """Create an actor in this process, passing these arguments to its constructor.
 
-        It comes back at once: a constructor that raises is the ActorDied of the first call. Raises
-        TypeError for arguments that the constructor doesn't have, Conflict for a taken name.
+        This returns immediately. If the constructor raises an exception, calls fail with ActorDied.
+        Raises TypeError if the constructor doesn't accept the arguments, and Conflict if the name
+        is taken.
         """
         self._signature.bind(*args, **kwargs)
         plan = Blueprint(
@@ -59,8 +60,8 @@ class ActorClass(Generic[T]):
         return ActorHandle(home, address, self.__name__, self._methods)
 
     def __call__(self, *args: Any, **kwargs: Any) -> T:
-        """Refuse: an instance made so would be no actor."""
-        raise TypeError(f"make an actor with {self.__name__}.remote(…)")
+        """Raise an error that explains that an actor must be created with `.remote()`."""
+        raise TypeError(f"create an actor with {self.__name__}.remote(…)")
 
     def __mro_entries__(self, bases: tuple[object, ...]) -> tuple[type, ...]:
         return (self.wrapped,)
@@ -78,9 +79,10 @@ def remote(**options: Any) -> Callable[[type[T]], ActorClass[T]]: ...
 
 
 def remote(wrapped: type[T] | None = None, /, **options: Any) -> Any:
-    """Make actors of a class: `@remote`, or `@remote(max_restarts=3)` with options.
+    """Turn a class into an actor class: `@remote`, or `@remote(max_restarts=3)` with options.
 
-    Raises TypeError if it is not a class (submit a function as a job) or an option is unknown.
+    Raises TypeError for an unknown option, or for anything other than a class. To run a function
+    elsewhere, submit it as a job.
     """
     if wrapped is None:
         chosen = Options().with_changes(options)

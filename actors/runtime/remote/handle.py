@@ -15,7 +15,7 @@ from actors.runtime.remote.results import Results
 
 
 class Caller(Protocol):
-    """This process, as a handle needs it."""
+    """The operations of this process that a handle uses."""
 
     def call(
         self,
@@ -25,7 +25,7 @@ class Caller(Protocol):
         kwargs: dict[str, Any],
         timeout_s: float | None,
     ) -> Ref[Any]:
-        """Call a method of an actor anywhere; with a timeout the call itself ends then."""
+        """Call a method of an actor in any process. A timeout is the call's own deadline."""
 
     def stream(
         self, address: str, method: str, args: tuple[Any, ...], kwargs: dict[str, Any]
@@ -34,7 +34,7 @@ class Caller(Protocol):
 
 
 class ActorHandle:
-    """The methods of one actor, as attributes. It stays good over restarts of the actor."""
+    """A handle whose attributes are an actor's methods. It stays valid when the actor restarts."""
 
     def __init__(
         self, caller: Caller, address: str, class_name: str, methods: dict[str, Method]
@@ -81,10 +81,10 @@ class RemoteMethod:
         self._timeout_s = timeout_s
 
     def remote(self, *args: Any, **kwargs: Any) -> Any:
-        """Call it; return the Ref of its answer, or the Results that it yields.
+        """Call the method, and return a Ref, or Results if the method is a generator.
 
-        Arguments for an actor of another process are plain values: None, booleans, numbers, texts,
-        bytes, lists and dicts of them. A Ref among them is replaced by its value first.
+        For an actor in another process, the arguments must be None, booleans, numbers, strings,
+        bytes, or lists and dicts of these. A Ref among them is first replaced by its value.
         """
         method = self._method
         if method.streams:
@@ -106,7 +106,7 @@ class RemoteMethod:
         return self._caller.stream(self._address, self._method.name, args, kwargs)
 
     def __call__(self, *args: Any, **kwargs: Any) -> Any:
-        """Refuse: it would run here."""
+        """Raise an error that explains that the method must be called with `.remote()`."""
         raise TypeError(
             f"an actor's method can't be called directly: use {self._method.name}.remote(…)"
         )

@@ -19,7 +19,7 @@ _F = TypeVar("_F", bound=Callable[..., Any])
 
 
 class Method(msgspec.Struct, array_like=True, frozen=True):
-    """One method: the scope that a caller from another process needs, and if it streams items."""
+    """One method: the scope that a remote caller needs, and whether the method streams items."""
 
     name: str
     scope: str = DEFAULT_SCOPE
@@ -27,9 +27,9 @@ class Method(msgspec.Struct, array_like=True, frozen=True):
 
 
 def method(*, scope: str) -> Callable[[_F], _F]:
-    """Set the scope that a caller's token needs for a method; without it that is `run`.
+    """Set the scope that a caller's token needs for a method. The default is `run`.
 
-    Raises ValueError for a scope that there is not.
+    Raises ValueError for an unknown scope.
     """
     if scope not in _SCOPES:
         raise ValueError(f"unknown scope {scope!r}; the scopes are {', '.join(_SCOPES)}")

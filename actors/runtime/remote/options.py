@@ -15,13 +15,14 @@ NAMESPACE = "default"
 
 
 class Options(msgspec.Struct, frozen=True):
-    """How an actor is made.
+    """The options of an actor.
 
-    `name`, `namespace`: under which `get_actor` finds it; "" for an actor without a name.
-    `get_if_exists`: take the actor that has the name already instead of making one.
-    `max_concurrency`: calls at once. `max_pending`: calls that may wait; more get MailboxFull.
-    `max_restarts`: how often it is recreated after a crash; -1 for always.
-    `max_task_retries`: how often a call that a crash interrupted is run again; -1 for always.
+    `get_actor` finds the actor by its `name` and `namespace`, and the name "" means that it has
+    none. With `get_if_exists`, an existing actor of that name is returned instead of a new one.
+
+    `max_concurrency` calls can run at once, and `max_pending` calls can wait before further calls
+    get MailboxFull. `max_restarts` is how often the actor is recreated after a crash, and
+    `max_task_retries` is how often an interrupted call is run again. For both, -1 means no limit.
     """
 
     name: str = ""
@@ -33,7 +34,7 @@ class Options(msgspec.Struct, frozen=True):
     max_pending: int = limits.MAILBOX_MESSAGES
 
     def with_changes(self, changes: dict[str, Any]) -> Options:
-        """Return other options. Raises TypeError for an unknown one, InvalidInput for a value."""
+        """Return changed options. Raises TypeError if one is unknown, or InvalidInput."""
         for key, value in changes.items():
             if key not in self.__struct_fields__:
                 near = did_you_mean(key, self.__struct_fields__)

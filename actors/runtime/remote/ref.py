@@ -26,7 +26,7 @@ _INTERESTED: Final[set[_Gate]] = set()  # who wants to know at once when a ref f
 
 
 class Ref(LoopFuture[T]):
-    """The answer of one call: a value, or the error that came instead."""
+    """The future result of one call: a value or an error."""
 
     __slots__ = ("address", "call")
 
@@ -48,16 +48,17 @@ class Ref(LoopFuture[T]):
         return f"<Ref {self.call} of {self.address}: {state}>"
 
     def fail(self, error: BaseException) -> None:
-        """Take an error for an answer."""
+        """Complete the ref with an error."""
         super().fail(error)
         for gate in tuple(_INTERESTED):
             gate.open()
 
     def get(self, *, timeout: float | None = None) -> T:
-        """Wait and return the value.
+        """Wait for the call and return its value.
 
-        Raises AskTimeout when it isn't there in time (seconds; the call goes on), TaskError when
-        the method raised, ActorDied, ActorUnavailable, MailboxFull or Cancelled.
+        Raises AskTimeout after `timeout` seconds, in which case the call continues. Raises
+        TaskError if the method raised an exception, and otherwise ActorDied, ActorUnavailable,
+        MailboxFull or Cancelled.
         """
         if not self.done:
             gate = _Gate(timeout)
@@ -70,11 +71,11 @@ class Ref(LoopFuture[T]):
         return self._result()
 
     def failure(self) -> BaseException | None:
-        """Return the error that it ended with, None when it has a value or isn't done."""
+        """Return the call's error, or None if it succeeded or isn't done."""
         return self._error
 
     def value(self) -> T | None:
-        """Return the value that it ended with, None when it failed or isn't done."""
+        """Return the call's value, or None if it failed or isn't done."""
         return self._value  # type: ignore[no-any-return]
 
     def _result(self) -> T:
@@ -97,7 +98,7 @@ def for_caller(error: BaseException, address: str) -> BaseException:
 
 
 class _Gate:
-    """One waiting thread. Opened once too often it only looks once too often."""
+    """Wakes one waiting thread. A spurious wake-up only costs the thread another check."""
 
     def __init__(self, timeout_s: float | None) -> None:
         refuse_on_the_loop("waiting for a ref")
@@ -107,7 +108,7 @@ class _Gate:
         self._lock.acquire()
 
     def open(self) -> None:
-        """Let the thread look again."""
+        """Wake the thread, so that it checks again."""
         with contextlib.suppress(RuntimeError):  # it is open already
             self._lock.release()
 
@@ -121,9 +122,10 @@ class _Gate:
 
 
 def wait_for_all(refs: Sequence[Ref[Any]], timeout_s: float | None) -> None:
-    """Wait until all are done, or one has failed. Raises AskTimeout.
+    """Wait until all refs are done, or one has failed. Raises AskTimeout.
 
-    Answers mostly come in the order of the calls, so one waits for the last: a call costs nothing.
+    Results mostly arrive in the order of the calls, so waiting for the last ref avoids a wake-up
+    for each call.
     """
     gate = _Gate(timeout_s)
     awaited: Ref[Any] | None = None
@@ -143,7 +145,7 @@ def wait_for_all(refs: Sequence[Ref[Any]], timeout_s: float | None) -> None:
 
 
 def wait_for_some(refs: Sequence[Ref[Any]], needed: int, timeout_s: float | None) -> None:
-    """Wait until so many are done. Raises AskTimeout."""
+    """Wait until a given number of refs are done. Raises AskTimeout."""
     gate = _Gate(timeout_s)
     pending = [ref for ref in refs if not ref.done]
     missing = needed - (len(refs) - len(pending))

@@ -26,10 +26,11 @@ def get(refs: Iterable[Ref[T]], *, timeout: float | None = None) -> list[T]: ...
 
 
 def get(refs: Ref[T] | Iterable[Ref[T]], *, timeout: float | None = None) -> T | list[T]:
-    """Wait for a ref and return its value, or for several and return their values in order.
+    """Wait for a ref and return its value, or for several refs and return their values in order.
 
-    Raises what a ref failed with, as soon as one of them has; AskTimeout after `timeout` seconds
-    (the calls go on). Blocks: in a coroutine await the refs instead.
+    Raises the error of a failed call as soon as there is one, and AskTimeout after `timeout`
+    seconds. The calls continue after a timeout. This function blocks, so in a coroutine, await the
+    refs instead.
     """
     if isinstance(refs, Ref):
         return refs.get(timeout=timeout)
@@ -45,9 +46,10 @@ def get(refs: Ref[T] | Iterable[Ref[T]], *, timeout: float | None = None) -> T |
 def wait(
     refs: Iterable[Ref[T]], *, num_returns: int = 1, timeout: float | None = None
 ) -> tuple[list[Ref[T]], list[Ref[T]]]:
-    """Wait until so many refs are done, or `timeout` seconds; return (done, pending), in order.
+    """Wait until `num_returns` refs are done or `timeout` has passed, and return (done, pending).
 
-    A failed ref is done. Raises InvalidInput when `num_returns` isn't from 1 to the number of refs.
+    Both lists keep the order of the refs, and a failed ref counts as done. Raises InvalidInput
+    unless `num_returns` is between 1 and the number of refs.
     """
     several = _checked(refs)
     if not 1 <= num_returns <= len(several):
@@ -62,10 +64,10 @@ def wait(
 
 
 def cancel(ref: Ref[Any], *, timeout: float | None = None) -> bool:
-    """Cancel a call; say whether its ref will fail with Cancelled.
+    """Cancel a call, and return whether its ref will fail with Cancelled.
 
-    A call that waits is dropped, a coroutine is cancelled where it awaits. A plain method that
-    runs already can't be stopped: then, and when the call has ended, this is False.
+    A queued call is dropped, and a coroutine is cancelled where it awaits. The result is False if
+    the call has finished, or if it is a regular method that is already running.
     """
     if ref.done:
         return False
@@ -74,10 +76,10 @@ def cancel(ref: Ref[Any], *, timeout: float | None = None) -> bool:
 
 
 def kill(handle: ActorHandle, *, no_restart: bool = True, timeout: float | None = None) -> None:
-    """End an actor now; with `no_restart=False` only its present incarnation.
+    """Stop an actor now. With `no_restart=False`, stop only its current instance.
 
-    Its calls fail with ActorDied. What a plain method is doing goes on until it returns, without
-    effect on anyone who waits. Killing an actor that has ended does nothing.
+    Its calls fail with ActorDied. A regular method that is running continues until it returns, but
+    its result is dropped. Killing an actor that has already stopped does nothing.
     """
     try:
         process().ask(handle._address, Kill(no_restart)).get(timeout=timeout)
@@ -92,14 +94,15 @@ def connect(
     timeout: float = 10.0,
     key_file: str | None = None,
 ) -> None:
-    """Link this process to a node, whose other processes can then call its named actors.
+    """Connect this process to a node, so that other processes can call its named actors.
 
-    `address`: the node's, "tcp://127.0.0.1:7800", or "tcp://KEY@…" of one that has keys; then
-    `key_file` has this process's own, by default JOBD_KEY_FILE. `token`: by default JOBD_TOKEN.
-    Raises ActorUnavailable when no node answers within `timeout` seconds, Unauthenticated or
-    Forbidden when it does not let this process in, ConfigError without a key where one is wanted,
-    Conflict when a name is taken or there is a link already.
-    A link that breaks is recreated by itself.
+    `address` is the node's address, such as "tcp://127.0.0.1:7800". If the node has keys, use
+    "tcp://KEY@HOST:PORT", and pass this process's own key as `key_file`, which defaults to
+    JOBD_KEY_FILE. `token` defaults to JOBD_TOKEN. A broken connection is restored automatically.
+
+    Raises ActorUnavailable if no node responds within `timeout` seconds, Unauthenticated or
+    Forbidden if the node rejects this process, ConfigError if a required key is missing, and
+    Conflict if an actor's name is taken or this process is already connected.
     """
     secret = os.environ.get("JOBD_TOKEN", "") if token is None else token
     file = os.environ.get("JOBD_KEY_FILE", "") if key_file is None else key_file
@@ -107,12 +110,12 @@ def connect(
 
 
 def disconnect() -> None:
-    """Part from the node; the actors of this process go on for itself."""
+    """Disconnect from the node. This process can still use its own actors."""
     process().disconnect()
 
 
 def get_actor(name: str, *, namespace: str = NAMESPACE) -> ActorHandle:
-    """Return the actor that has a name. Raises NotFound."""
+    """Return a handle to the actor with this name. Raises NotFound."""
     return process().names.find((namespace, name))
 
 

@@ -33,7 +33,7 @@ class ApiRequest(msgspec.Struct, frozen=True):
 
 
 class ApiReply(NamedTuple):
-    """One answer; the body is JSON unless `Content-Type` says otherwise."""
+    """One response. The body is JSON unless `Content-Type` says otherwise."""
 
     status: int
     headers: dict[str, str]
