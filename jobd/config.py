@@ -51,6 +51,10 @@ _NAME: Final = _form(
 )
 _DAYS: Final = _form("[1-9][0-9]{0,4}d", "a number of days such as 90d")
 _SOCKET: Final = _form("(unix:///.+)?", "a Unix socket such as unix:///var/run/docker.sock")
+_ENGINE: Final = _form(
+    r"((cri\+)?unix:///.+)?",
+    "a socket such as unix:///var/run/docker.sock or cri+unix:///run/containerd/containerd.sock",
+)
 _SIZE: Final = _form(SIZE_PATTERN, "a size such as 256MiB")
 _DURATION: Final = _form(DURATION_PATTERN, "a duration such as 10m")
 
@@ -142,6 +146,21 @@ class ContainerSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     engine_socket: tuple[str, ...] = ()
     host_network: tuple[str, ...] = ()
     new_privileges: tuple[str, ...] = ()
+    engine: Annotated[str, _ENGINE] = ""
+
+    def check(self) -> None:
+        """Raise ConfigError if two engines are named."""
+        if self.engine and self.docker_host and self.engine != self.docker_host:
+            raise ConfigError(
+                "execution.container.engine and execution.container.docker_host name different "
+                "engines",
+                remedy="Remove one of the two keys.",
+            )
+
+    @property
+    def address(self) -> str:
+        """The engine that is configured, or an empty text."""
+        return self.engine or self.docker_host
 
     @property
     def rules(self) -> ContainerRules:
@@ -214,6 +233,7 @@ class ExecutionSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     def check(self) -> None:
         """Raise ConfigError for a value that can't be used."""
         _check_networks("execution.download_networks", self.download_networks)
+        self.container.check()
         self.s3.check()
         check_pools(self.pools)
 
