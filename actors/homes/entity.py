@@ -38,7 +38,7 @@ _Part = TypeVar("_Part")
 
 
 class Advance(msgspec.Struct, Generic[_Part], frozen=True):
-    """The record, or these parts of it, have changed, or its time has come."""
+    """The record or these parts of it have changed, or work on it is due."""
 
     parts: tuple[Key[_Part], ...] = ()
 
@@ -48,7 +48,7 @@ class _Decide(msgspec.Struct, frozen=True):
 
 
 class Entity(LoopActor, Generic[_Part]):
-    """One per open record and node; `parts` begins the keys of its parts."""
+    """Advances one unfinished record on one node. `parts` is the prefix of its parts' keys."""
 
     grows: ClassVar[bool] = False  # its transactions take on something new
 
@@ -63,13 +63,14 @@ class Entity(LoopActor, Generic[_Part]):
     # -- for subclasses
 
     def update(self, key: str, entry: Entry[_Part]) -> None:
-        """Update what is kept of a part; the same state of it may come more than once."""
+        """Update the cached state of a part. The same state may arrive more than once."""
         raise NotImplementedError
 
     def next(self, now_ms: int) -> Txn | None:
-        """Return the next transaction, None while there is nothing to do.
+        """Return the next transaction, or None if there is nothing to do.
 
-        The parts may be older than the view, never newer: what rests on an old one conflicts.
+        The cached parts may be older than the view, but never newer. A transaction that is based on
+        an outdated part gets a conflict.
         """
         raise NotImplementedError
 
@@ -87,7 +88,7 @@ class Entity(LoopActor, Generic[_Part]):
 
     @handles(Advance)
     def advance(self, message: Advance[_Part], context: Context) -> Effects:
-        """Read the changed parts and decide, unless a decision is under way."""
+        """Read the changed parts and decide, unless a decision is already pending."""
         self._refresh(message.parts)
         return self.in_turn()
 
@@ -98,7 +99,10 @@ class Entity(LoopActor, Generic[_Part]):
                 self.update(key, entry)
 
     def in_turn(self) -> Effects:
-        """Decide at once as the home, else after a pause; each change restarts it."""
+        """Decide now on the owner node.
+
+        Otherwise wait the takeover delay, which a change resets.
+        """
         wait_ms = self._homes.wait_ms(self._key)
         if wait_ms is None:
             return None
@@ -106,11 +110,11 @@ class Entity(LoopActor, Generic[_Part]):
 
     @handles(_Decide)
     def take_turn(self, message: _Decide, context: Context) -> Effects:
-        """Decide: the nodes before this one have not."""
+        """Decide, because the nodes that rank before this one have not."""
         return self.decide()
 
     def decide(self) -> Iterator[Effect]:
-        """Submit what is next, one transaction at a time."""
+        """Submit the next transaction, unless one is pending."""
         txn = self.next(self.clock.now_ms()) if self._submitted is None else None
         if txn is not None:
             self._note_submitted(txn)
@@ -120,15 +124,16 @@ class Entity(LoopActor, Generic[_Part]):
         self._submitted = tuple([key for key, _ in txn.checks if keys.is_under(key, self._parts)])
 
     def submit(self, txn: Txn) -> Effect:
-        """Return what has a transaction ordered."""
+        """Return the effect that submits a transaction."""
         return Ask(addresses.REPLICA, SubmitTxn(txn, grows=self.grows), None, timeout_s=None)
 
     @handles(Answered)
     def answered(self, message: Answered, context: Context) -> Effects:
         """Decide from the new state, whether the transaction committed or conflicted.
 
-        The feed may not have shown that state yet, so the parts are read here, else a conflict
-        would repeat. After a conflict another node is at work: this one waits for its turn.
+        The feed may not have shown that state yet, so the parts are read here. Otherwise a conflict
+        would repeat. A conflict means that another node is at work, so this node waits for its
+        takeover delay.
         """
         self._refresh(self._submitted or ())
         self._submitted = None
@@ -136,6 +141,6 @@ class Entity(LoopActor, Generic[_Part]):
 
     @handles(Failed)
     def failed(self, message: Failed, context: Context) -> Effects:
-        """Try again in a moment: the transaction was refused (the disk is full)."""
+        """Retry soon, because the transaction was rejected (the disk is full)."""
         self._submitted = None
         return [After(_RETRY_S, Advance(), key="again")]

@@ -42,7 +42,7 @@ class _Reconcile(msgspec.Struct, frozen=True):
 
 
 class Home(StoreActor):
-    """One per node and subject; a node alone is the home of everything."""
+    """A controller. Each node has one for each subject, and a single node owns every record."""
 
     kinds: ClassVar[tuple[str, ...]]  # the prefixes of its entities' keys
     per_turn: ClassVar[int] = 256  # how many entities it decides for in one turn of the loop
@@ -59,11 +59,11 @@ class Home(StoreActor):
     # -- for subclasses
 
     def due_at(self, key: str) -> int | None:
-        """Return when something is due for an entity (Unix milliseconds), None when nothing is."""
+        """Return when work is next due for a record, in Unix milliseconds, or None."""
         raise NotImplementedError
 
     def due(self, key: str, now_ms: int) -> Txn | None:
-        """Return the transaction that does what is due for an entity, None when nothing is now."""
+        """Return the transaction for the work that is due for a record now, or None."""
         raise NotImplementedError
 
     def update(self, key: str) -> None:
@@ -71,7 +71,7 @@ class Home(StoreActor):
         self._turns.changed(key, self.due_at(key))
 
     def act(self, key: str, now_ms: int) -> Effects:
-        """Submit what is due for an entity; its next time comes with the feed."""
+        """Submit the work that is due for a record. The change feed brings its next due time."""
         if self.undecided(key):
             return None
         txn = self.due(key, now_ms)
@@ -81,14 +81,14 @@ class Home(StoreActor):
         return self.submit(key, txn)
 
     def next_ms(self) -> int | None:
-        """Return when there is something to do next, None when nothing is ahead."""
+        """Return the next time at which any work is due, or None."""
         return self._turns.next_ms
 
     def moved(self) -> None:
-        """Note that homes have moved: a node was lost or is back."""
+        """Note that ownership has changed, because a node was lost or has returned."""
 
     def is_missed(self, key: str) -> bool:
-        """Return whether something is due for an entity that is not in the index."""
+        """Return whether work is due for a record that is missing from the due index."""
         is_known = self.undecided(key) or key in self._turns
         return not is_known and self.due_at(key) is not None
 
@@ -100,7 +100,7 @@ class Home(StoreActor):
         return None
 
     def end_pass(self) -> Effects:
-        """Do what follows a reconcile pass."""
+        """Do any work that follows a reconcile pass."""
         return None
 
     # -- the feed
@@ -153,22 +153,23 @@ class Home(StoreActor):
         return self.decide()
 
     def decided(self, entity: str, result: Result) -> Effects:
-        """Derive the entity's time again: what came due meanwhile was passed over.
+        """Derive the record's due time again, because work that fell due meanwhile was skipped.
 
-        The feed may show a commit before its answer comes, and a conflict may be another entity's.
+        The feed may show a commit before its response arrives, and a conflict may be caused by
+        another record.
         """
         self._turns.set(entity, self.due_at(entity))
         return None
 
     def refused(self, entity: str) -> None:
-        """Keep the entity due: its transaction was not ordered (the disk is full)."""
+        """Keep the record due, because its transaction was not ordered (the disk is full)."""
         self._turns.set(entity, self.due_at(entity))
 
     # -- reconcile
 
     @handles(_Reconcile)
     def reconcile(self, message: _Reconcile, context: Context) -> Iterator[Effect]:
-        """Check the records, some of them a turn."""
+        """Check the next few records of the reconcile pass."""
         yield from self.read_feed()  # else what has just changed counts as a repair
         kind, after = self._pass_at
         records = list(islice(self.view.scan(self.kinds[kind], after), _RECONCILED_PER_TURN))

@@ -25,7 +25,7 @@ class Targets(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Policy(msgspec.Struct, frozen=True, array_like=True):
-    """Where and when the jobs start, and when enough of them have ended."""
+    """Where and when a broadcast's jobs start, and how many of them must succeed."""
 
     targets: Targets = Targets()
     include_joiners: bool = False
@@ -44,7 +44,7 @@ class Reduce(msgspec.Struct, frozen=True, array_like=True):
 
 
 class BroadcastSpec(msgspec.Struct, frozen=True):
-    """A request in its normal form; `reducer` is the job of the strategy `js`."""
+    """A normalized broadcast request. `reducer` is the job for the strategy `js`."""
 
     job: JobSpec
     policy: Policy

@@ -22,13 +22,14 @@ CauseKind = Literal[
 
 
 class Cause(msgspec.Struct, frozen=True, array_like=True):
-    """What started something.
+    """The direct cause of a job, a run or an event.
 
-    `id`: of a schedule or backfill `<schedule>@<nominal time, RFC 3339>`, of an event
-    `<revision>-<k>`, of a webhook `<path>/<delivery id>`, of a run, a broadcast, a retried job,
-    or a job within which it was submitted or emitted, its id. Of a stream it is
-    `<topic>/<partition>/<first offset>-<last offset>`, and then `/<job>` if a job produced them.
-    `depth` counts the links before it that JobD made by itself, not what jobs submitted.
+    `id` is `<schedule>@<nominal time>` for a schedule or a backfill, `<revision>-<k>` for an event,
+    and `<path>/<delivery id>` for a webhook. For a stream it is `<topic>/<partition>/<first
+    offset>-<last offset>`, followed by `/<job>` if a job produced the records. Otherwise it is the
+    id of the run, broadcast or job.
+
+    `depth` counts the earlier links that JobD started by itself, and not those that jobs submitted.
     """
 
     kind: CauseKind
@@ -38,7 +39,7 @@ class Cause(msgspec.Struct, frozen=True, array_like=True):
 
 
 def retried(id_: str, behind: Cause | None) -> Cause:
-    """Return the cause of what runs a job or run again: it is where that was in its chain."""
+    """Return the cause of a retry or a rerun, which takes the original's place in its chain."""
     return Cause("retry", id_, behind.depth, behind.via) if behind else Cause("retry", id_)
 
 
@@ -52,7 +53,7 @@ class _CauseObject(msgspec.Struct, frozen=True):
 
 
 def read_cause(told: Any) -> Cause | None:
-    """Return the cause that an object of its fields says, None for anything else."""
+    """Convert an object to a Cause. Return None if it doesn't have a cause's fields."""
     try:
         read = msgspec.convert(told, _CauseObject)
     except msgspec.ValidationError:

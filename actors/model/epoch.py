@@ -11,7 +11,7 @@ import msgspec
 
 
 class Member(msgspec.Struct, frozen=True, array_like=True):
-    """A voter: its node id, where others reach it (HOST:PORT, "" if it only dials out), its key."""
+    """A voter: its node id, its key, and its HOST:PORT, or "" if it only connects outward."""
 
     node: str
     address: str = ""

@@ -18,7 +18,7 @@ Where = tuple[tuple[str, Any], ...]
 
 
 class EventDraft(msgspec.Struct, frozen=True, array_like=True):
-    """What a transaction emits; revision and time come with the commit."""
+    """An event that a transaction emits. It gets its revision and time from the commit."""
 
     type: str
     subject: str
@@ -41,7 +41,7 @@ class Event(msgspec.Struct, frozen=True, array_like=True, gc=False):
 
     @property
     def place(self) -> Place:
-        """Its place in the total order."""
+        """The event's position in the total order."""
         return self.revision, self.k
 
     @property
@@ -62,7 +62,7 @@ def parse_event_id(text: str) -> tuple[int, int]:
 
 
 def shown_event(event: Event) -> dict[str, Any]:
-    """Return an event as it looks outside."""
+    """Return an event in the form that users and jobs see."""
     when = datetime.fromtimestamp(event.time_ms / 1000, UTC)
     return {
         "id": event.id,
@@ -74,16 +74,16 @@ def shown_event(event: Event) -> dict[str, Any]:
 
 
 def matches(event: Event, types: tuple[str, ...], subject: str | None) -> bool:
-    """Return whether an event has one of these types (globs; none: any) and this subject."""
+    """Return whether an event has this subject and matches one of the globs, if there are any."""
     if subject is not None and event.subject != subject:
         return False
     return not types or any(fnmatchcase(event.type, pattern) for pattern in types)
 
 
 def is_where(data: Any, where: Where) -> bool:
-    """Return whether there is in the data what a filter wants.
+    """Return whether an event's data matches a filter.
 
-    A path has names and list indexes with dots between them. A boolean is not a number.
+    A path consists of names and list indexes, separated by dots. A boolean never equals a number.
     """
     return all(_is_one_of(_at(data, path), wanted) for path, wanted in where)
 

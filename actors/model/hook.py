@@ -15,7 +15,7 @@ DeliveryState = Literal["pending", "delivered", "failed"]
 
 
 class Sending(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
-    """A webhook that goes out; secrets by their names."""
+    """An outgoing webhook. It refers to secrets by name."""
 
     url: str
     format: BodyFormat = "cloudevents"
@@ -28,12 +28,12 @@ class Sending(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
 
     @property
     def told_secrets(self) -> tuple[str, ...]:
-        """The secrets that its receiver is told; the others only sign."""
+        """The secrets whose values the receiver gets. The other secrets only sign the request."""
         return (*self.secret_headers.values(), *([self.url_secret] if self.url_secret else []))
 
 
 class HookRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
-    """hook/<name>: which events, and a webhook to send or a target to start."""
+    """hook/<name>: the events to match, and a webhook to send or a target to start."""
 
     principal: str  # id of the token that put it
     created_ms: int

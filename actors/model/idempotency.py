@@ -8,7 +8,7 @@ import msgspec
 
 
 class IdempotencyKey(msgspec.Struct, frozen=True, array_like=True):
-    """idempotency/<owner>/<hash>: what the key made (a job's or token's id), of which body."""
+    """idempotency/<owner>/<hash>: the id that a request created, and the hash of its body."""
 
     made: str
     body_hash: str
@@ -16,5 +16,5 @@ class IdempotencyKey(msgspec.Struct, frozen=True, array_like=True):
 
 
 def hash_key(text: str) -> str:
-    """Return what stands for a key in the store."""
+    """Return the hash under which a key is stored."""
     return hashlib.blake2b(text.encode(), digest_size=16, person=b"jobd-idem").hexdigest()

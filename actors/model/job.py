@@ -34,7 +34,7 @@ class Summary(msgspec.Struct, frozen=True, array_like=True, gc=False):
 
 
 class Progress(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=True):
-    """What a job without fan-out and a task have in common."""
+    """The fields that a task shares with a job that has no fan-out."""
 
     state: JobState
     since_ms: int  # when this state began
@@ -50,11 +50,11 @@ class Progress(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=T
 
 
 class Task(Progress, frozen=True, array_like=True, kw_only=True):
-    """task/<job>/<index>."""
+    """task/<job>/<index>: one task of a fan-out."""
 
 
 class Job(Progress, frozen=True, array_like=True, kw_only=True):
-    """job/<id>."""
+    """job/<id>: the changing part of a job. Its spec has a key of its own."""
 
     name: str
     type: str
@@ -97,9 +97,9 @@ class Permit(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Output(msgspec.Struct, frozen=True, array_like=True):
-    """output/<job>/<task>: JSON bytes inline, or the digest of an artifact.
+    """output/<job>/<task>: an output as inline JSON, or the digest of an artifact.
 
-    Of a task that failed: the digest of what was refused.
+    For a failed task, it holds the digest of the rejected output.
     """
 
     json: bytes | None

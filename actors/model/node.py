@@ -22,12 +22,14 @@ class NodeProfile(msgspec.Struct, frozen=True, array_like=True):
 
 
 class NodeRecord(msgspec.Struct, frozen=True, array_like=True):
-    """Put by the node when it joins or changes; cordon and drain are put by an operator.
+    """A node's record. The node writes it when it joins or changes, and operators cordon it.
 
-    `address` is where its cluster port is reached, "" when it only dials out; `key` its public
-    CURVE key, `seal_key` its public X25519 key, empty while it has none. `drain_by_ms` is the
-    deadline of a drain that is under way, 0 when there is none; `drain` is what it does with
-    attempts that run then. Jobs stay off its GPUs until `gpus_paused_until_ms`.
+    `address` is where other nodes reach its cluster port, or "" if it only makes outgoing
+    connections. `key` is its public CURVE key, and `seal_key` its public X25519 key, which is empty
+    until it has one.
+
+    `drain` is the mode of a drain in progress, and `drain_by_ms` its deadline, or 0 if there is
+    none. Jobs stay off the node's GPUs until `gpus_paused_until_ms`.
     """
 
     name: str

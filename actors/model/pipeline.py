@@ -12,7 +12,7 @@ import msgspec
 
 
 class Gate(msgspec.Struct, frozen=True, array_like=True):
-    """A step that waits for somebody's approval; `timeout_ms` 0 waits forever."""
+    """A step that waits for a person's approval. A `timeout_ms` of 0 waits forever."""
 
     timeout_ms: int = 0
     on_timeout: Literal["approve", "reject"] = "reject"
@@ -20,7 +20,7 @@ class Gate(msgspec.Struct, frozen=True, array_like=True):
 
 
 class MapOver(msgspec.Struct, frozen=True, array_like=True):
-    """A step that is made once for each item of a list: a list itself, or a template of one."""
+    """Runs a step once for each item of `over`, which is a list or a template that yields one."""
 
     over: Any
     parallelism: int = 0  # 0: all at once
@@ -53,7 +53,7 @@ class StepSpec(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
 
 
 class RunLimit(msgspec.Struct, frozen=True, array_like=True):
-    """At most `max` runs with the same key go at a time; `key` may hold templates of inputs."""
+    """At most `max` runs with the same key are active. `key` may contain templates of inputs."""
 
     max: int
     key: str = ""
@@ -61,7 +61,7 @@ class RunLimit(msgspec.Struct, frozen=True, array_like=True):
 
 
 class PipelineSpec(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
-    """A graph of steps, what goes in and what comes out."""
+    """A pipeline's steps, inputs, outputs and settings."""
 
     name: str
     steps: tuple[StepSpec, ...]
@@ -75,7 +75,7 @@ class PipelineSpec(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
 
 
 class Pipeline(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
-    """pipeline/<name>: which definition is the present one."""
+    """pipeline/<name>: points to the pipeline's current definition."""
 
     definition: str  # its digest
     steps: int
@@ -88,7 +88,7 @@ class Pipeline(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
 
 
 class Definition(msgspec.Struct, frozen=True, array_like=True):
-    """definition/<digest>: the head of its chunks, put again by whatever begins to refer to it."""
+    """definition/<digest>: the header of a definition's chunks. Each new reference rewrites it."""
 
     name: str
     chunks: int

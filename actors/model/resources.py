@@ -9,19 +9,19 @@ import msgspec
 
 
 class Resources(msgspec.Struct, frozen=True, array_like=True):
-    """An amount of each kind, stored in specs. An attempt that reserves none takes a slot only."""
+    """An amount of CPU and memory. An attempt that reserves neither occupies only a slot."""
 
     cpu_milli: int = 0
     memory_bytes: int = 0
 
     @classmethod
     def sum(cls, each: Collection[Resources]) -> Resources:
-        """Add them all up."""
+        """Return the sum of several amounts."""
         return cls(sum([one.cpu_milli for one in each]), sum([one.memory_bytes for one in each]))
 
     @property
     def kinds(self) -> list[str]:
-        """The kinds of which there is something."""
+        """The kinds of resource whose amount is above zero."""
         return self.beyond(_NOTHING)
 
     def __sub__(self, taken: Resources) -> Resources:
@@ -29,7 +29,7 @@ class Resources(msgspec.Struct, frozen=True, array_like=True):
         return Resources(self.cpu_milli - taken.cpu_milli, self.memory_bytes - taken.memory_bytes)
 
     def beyond(self, free: Resources) -> list[str]:
-        """Return the kinds of which this is more than is free; empty when it fits."""
+        """Return the kinds of resource that exceed `free`. The list is empty if this fits."""
         kinds = []
         if self.cpu_milli > free.cpu_milli:
             kinds.append("cpu")
@@ -38,7 +38,7 @@ class Resources(msgspec.Struct, frozen=True, array_like=True):
         return kinds
 
     def share_of(self, total: Resources) -> float:
-        """Return how much of a total this is: 1 for all of one kind."""
+        """Return this amount's share of a total, summed over the kinds of resource."""
         cpu = self.cpu_milli / max(total.cpu_milli, 1)
         return cpu + self.memory_bytes / max(total.memory_bytes, 1)
 

@@ -19,7 +19,7 @@ STEP_TERMINAL: Final = frozenset(("succeeded", "failed", "cancelled", "skipped",
 
 
 class Run(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
-    """run/<id>. Times are Unix milliseconds."""
+    """run/<id>: one run of a pipeline. Times are Unix milliseconds."""
 
     state: RunState
     since_ms: int
@@ -52,9 +52,9 @@ class Run(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
 
 
 class Step(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
-    """step/<run>/<name>, and step/<run>/<name>/<i> for the i-th item of a map.
+    """step/<run>/<name>: one step of a run. Item i of a map is step/<run>/<name>/<i>.
 
-    There is none while the step waits for others.
+    A step has no record while it waits for other steps.
     """
 
     state: StepState
@@ -72,9 +72,9 @@ class Step(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
 
 
 class StepSummary(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
-    """A step with its place in the graph: what the definition and the records say of it.
+    """A step's record, together with its place in the pipeline's graph.
 
-    `step` is None where there is no record. `items` counts the members of a map by their states.
+    `step` is None if the step has no record. `items` counts the items of a map by state.
     """
 
     name: str
@@ -87,7 +87,7 @@ class StepSummary(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
 
 
 class RunSummary(msgspec.Struct, frozen=True, array_like=True, tag="run"):
-    """A run with all its steps, in the order of the definition: readable without that."""
+    """A run with its steps in the definition's order, which can be read without the definition."""
 
     id: str
     revision: int
@@ -96,7 +96,7 @@ class RunSummary(msgspec.Struct, frozen=True, array_like=True, tag="run"):
 
 
 class RunSlot(msgspec.Struct, frozen=True, array_like=True):
-    """runslot/<hash>/<i>: one of the runs that a concurrency limit lets go."""
+    """runslot/<hash>/<i>: one unit of a pipeline's concurrency limit, held by a run."""
 
     key: str
     run: str

@@ -13,9 +13,10 @@ FireOutcome = Literal["fired", "missed", "skipped_overlap"]
 
 
 class Fire(msgspec.Struct, frozen=True, array_like=True):
-    """The result of a nominal time, or of `count` of them in a row with the same result.
+    """The result of one nominal time, or of `count` consecutive times with the same result.
 
-    `count` 0: more than were counted. `started` is the job or run of a fire.
+    A `count` of 0 means that there were too many to count. `started` is the job or run that was
+    started.
     """
 
     nominal_ms: int
@@ -29,7 +30,7 @@ class Fire(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Backfill(msgspec.Struct, frozen=True, array_like=True):
-    """Fires of the past that were asked for: what is above the cursor is still to come."""
+    """A request to run a past range. The times after `cursor_ms` have yet to be started."""
 
     id: str
     from_ms: int
@@ -41,7 +42,7 @@ class Backfill(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Schedule(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
-    """schedule/<name>: everything up to the cursor has been decided, each nominal time once."""
+    """schedule/<name>: each nominal time up to the cursor has been decided exactly once."""
 
     recurrence: Recurrence
     target: Target

@@ -6,7 +6,10 @@ import msgspec
 
 
 class Secret(msgspec.Struct, frozen=True, array_like=True):
-    """secret/<name>: AES-256-GCM under the sealing key of a generation; the tag ends it."""
+    """secret/<name>: a value encrypted with AES-256-GCM under one generation's key.
+
+    The ciphertext ends with the authentication tag.
+    """
 
     generation: int
     nonce: bytes

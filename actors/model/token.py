@@ -12,9 +12,9 @@ SCOPES: Final = ("read", "run", "write", "admin")
 
 
 class Token(msgspec.Struct, frozen=True, array_like=True):
-    """token/<id>. `expires_ms` 0 is never. `node` is the node whose own admin token it is.
+    """token/<id>. An `expires_ms` of 0 means never. A node's admin token names it in `node`.
 
-    `node` needs no newer schema: the releases that don't know it never rewrite a token.
+    `node` needs no newer schema, because the releases that don't know it never rewrite a token.
     """
 
     name: str
@@ -25,22 +25,22 @@ class Token(msgspec.Struct, frozen=True, array_like=True):
     node: str = ""
 
     def accepts(self, secret: str, now_ms: int) -> bool:
-        """Return whether the secret is this token's and it is still valid; in constant time."""
+        """Return whether the secret is correct and the token unexpired, in constant time."""
         same = hmac.compare_digest(self.secret_hash, hash_secret(secret))
         return same and not self.has_expired(now_ms)
 
     def has_expired(self, now_ms: int) -> bool:
-        """Return whether its time is over."""
+        """Return whether the token has expired."""
         return 0 < self.expires_ms <= now_ms
 
 
 def hash_secret(secret: str) -> bytes:
-    """Hash a secret of 256 random bits; a slow hash adds nothing to that."""
+    """Hash a token's secret. It has 256 random bits, so a slow hash would add nothing."""
     return hashlib.blake2b(secret.encode(), digest_size=32, person=b"jobd-token").digest()
 
 
 def format_token(token_id: str, secret: str) -> str:
-    """Return the text that its owner keeps."""
+    """Return the token as its owner sends it."""
     return f"jobd_{token_id}_{secret}"
 
 

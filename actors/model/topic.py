@@ -16,9 +16,9 @@ def partition_number(partition_id: str) -> int:
 
 
 class Topic(msgspec.Struct, frozen=True, array_like=True):
-    """topic/<name>. The `id` tells it from a deleted topic of the same name.
+    """topic/<name>. The `id` distinguishes the topic from a deleted topic of the same name.
 
-    `retention_bytes` is for each partition. A retention of 0 has no limit.
+    `retention_bytes` applies to each partition. A retention of 0 means no limit.
     """
 
     id: str
@@ -35,11 +35,12 @@ class Topic(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Grant(msgspec.Struct, frozen=True, array_like=True):
-    """partition/<partition id>: which session appends in this epoch, and which nodes have copies.
+    """partition/<partition id>: the partition's owner in this epoch, and its replicas.
 
-    `session` is the revision of the owner's session, `granted` the revision at which the epoch was
-    decided. `next_copies` are filled while `copies` acknowledge. In an epoch that `is_switching`
-    nothing is acknowledged until the store names them as the `copies`.
+    `session` is the revision of the owner's session, and `granted` the revision at which the epoch
+    was decided. The replicas in `next_copies` are filled while those in `copies` acknowledge
+    writes. In an epoch that `is_switching`, nothing is acknowledged until the store lists the next
+    replicas as `copies`.
     """
 
     topic: str
@@ -53,15 +54,15 @@ class Grant(msgspec.Struct, frozen=True, array_like=True):
 
     @property
     def nodes(self) -> tuple[str, ...]:
-        """The nodes that have a copy or are getting one."""
+        """The nodes that have a replica or are getting one."""
         return (*self.copies, *[node for node in self.next_copies if node not in self.copies])
 
 
 class Start(msgspec.Struct, frozen=True, array_like=True):
-    """Where a group begins to read: at an end of each partition, at `time_ms` or at `offsets`.
+    """Where a group starts to read: at an end of each partition, at `time_ms` or at `offsets`.
 
-    `offsets` are (partition, offset). In a partition that they don't name a new group begins at
-    the end, and a group that is reset stays where it is.
+    `offsets` are pairs of (partition, offset). In a partition that they don't list, a new group
+    starts at the end, and a group that is reset stays where it is.
     """
 
     at: Literal["earliest", "latest", "time", "offsets"] = "latest"
@@ -70,11 +71,12 @@ class Start(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Seat(msgspec.Struct, frozen=True, array_like=True):
-    """What a Kafka client was told when it last joined its group (`actors/core/topic/seats.py`).
+    """What a Kafka client learned when it last joined its group (`actors/core/topic/seats.py`).
 
-    `round` is the generation that the client knows, and `told` the member's generation at that
-    time. The client `holds` these of the member's (partition, generation). It has seats in
-    `topics` topics, and has also subscribed to the `missing` ones, which did not exist.
+    `round` is the generation that the client knows, and `told` was the member's generation at that
+    time. `holds` lists the member's pairs of (partition, generation) that the client knows about.
+    The client has seats in `topics` topics, and has also subscribed to the `missing` topics, which
+    did not exist.
     """
 
     round: int
@@ -88,11 +90,12 @@ class Seat(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Member(msgspec.Struct, frozen=True, array_like=True):
-    """An outside consumer in its group.
+    """An external consumer in its group.
 
-    The `session` of `node` takes its heartbeats. It is to have the partitions of `target`, and
-    `owns` (partition, the generation that gave it) until it gives them up. It `joined` in one
-    generation of the group, and what it may read last changed in `generation`.
+    The `session` of `node` receives its heartbeats. `target` lists the partitions that it should
+    have. `owns` lists the partitions that it has until it releases them, each with the generation
+    that assigned it. It `joined` in one generation of the group, and its assignment last changed in
+    `generation`.
     """
 
     id: str
@@ -107,7 +110,7 @@ class Member(msgspec.Struct, frozen=True, array_like=True):
 
     @property
     def reads(self) -> dict[int, int]:
-        """The partitions that it owns and is to keep, each with the generation that gave it."""
+        """The partitions that it owns and keeps, each with the generation that assigned it."""
         target = set(self.target)
         return {number: since for number, since in self.owns if number in target}
 
@@ -118,10 +121,10 @@ class Member(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Group(msgspec.Struct, frozen=True, array_like=True):
-    """group/<topic id>/<name>: who reads a topic together, jobs of a trigger or outside clients.
+    """group/<topic id>/<name>: a consumer group, either of a trigger's jobs or of clients.
 
-    `generation` counts the changes of who reads what, and `changed_ms` is the time of the last.
-    `behind` are the cursors, as (partition, offset), that were found below retention at
+    `generation` counts the changes of the assignment, and `changed_ms` is the time of the last
+    change. `behind` lists the cursors, as (partition, offset), that retention had overtaken at
     `expired_ms`.
     """
 
@@ -136,9 +139,10 @@ class Group(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Span(msgspec.Struct, frozen=True, array_like=True):
-    """The records from `offset` up to `end` that a group of jobs has taken and not processed.
+    """The records from `offset` up to `end` that a group of jobs has taken but not processed.
 
-    `job` was made for `size` of them. Without a job they wait for jobs of at most `size` records.
+    `job` was created for `size` of them. Without a job, they wait for jobs of at most `size`
+    records.
     """
 
     offset: int
@@ -150,9 +154,9 @@ class Span(msgspec.Struct, frozen=True, array_like=True):
 class Cursor(msgspec.Struct, frozen=True, array_like=True):
     """cursor/<partition id>/<group>: the next offset that a group has not processed.
 
-    `updated_ms` is 0 in a Kafka client's group until an offset is committed or set. The fields from
-    `end` to `fires` are for groups of jobs. From `offset` up to `end` all is processed but the
-    `spans`, which are in order. A topic of dead letters is redriven up to `until`.
+    In a Kafka client's group, `updated_ms` is 0 until an offset is committed or set. The fields
+    from `end` to `fires` are for groups of jobs. Between `offset` and `end`, everything is
+    processed except the `spans`, which are in order. A dead-letter topic is redriven up to `until`.
     """
 
     offset: int
@@ -166,12 +170,12 @@ class Cursor(msgspec.Struct, frozen=True, array_like=True):
 
     @property
     def job(self) -> str:
-        """The first job under way, "" for none. While there is one, retention keeps `offset`."""
+        """The first unfinished job, or "". While there is one, retention keeps `offset`."""
         return next((span.job for span in self.spans if span.job), "")
 
 
 class Batch(msgspec.Struct, frozen=True, array_like=True):
-    """The records that a job was made for: from `offset` up to `end`, of about `size_bytes`."""
+    """The records of one job: the offsets from `offset` up to `end`, of about `size_bytes`."""
 
     topic: str
     group: str

@@ -17,14 +17,14 @@ from actors.model.topic import Start
 
 
 class EventSource(msgspec.Struct, frozen=True, array_like=True):
-    """Events of one of these types (globs) whose data is `where`."""
+    """Events that match one of the globs in `types`, and whose data passes the filter `where`."""
 
     types: tuple[str, ...]
     where: Where = ()
 
 
 class WebhookSource(msgspec.Struct, frozen=True, array_like=True):
-    """Requests to POST /webhooks/<path>; `secrets` are names, one of which must have signed."""
+    """Requests to POST /webhooks/<path>, authenticated with one of the named `secrets`."""
 
     path: str
     scheme: str
@@ -51,7 +51,7 @@ class StreamSource(msgspec.Struct, frozen=True, array_like=True):
 
 
 class TriggerRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
-    """trigger/<name>: one source; a target that it starts, or the type of the event it emits."""
+    """trigger/<name>: one source, and either a target to start or the type of an event to emit."""
 
     principal: str  # id of the token that defined it
     created_ms: int

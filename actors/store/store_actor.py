@@ -37,7 +37,7 @@ _RETRY_S: Final = 1.0
 
 
 class Decided(msgspec.Struct, frozen=True):
-    """The tag of a submitted transaction: which entity it decides."""
+    """The tag of a submitted transaction, which names the entity that it is about."""
 
     entity: str
 
@@ -47,7 +47,7 @@ class _DecideAgain(msgspec.Struct, frozen=True):
 
 
 class StoreActor(LoopActor):
-    """Follows the feed; subclasses derive what they need from it and decide."""
+    """Follows the change feed. Subclasses derive their state from it and make decisions."""
 
     grows: ClassVar[bool] = False  # its transactions take on something new
     # The kinds of keys that it reads, those of its own transactions among them; () is all.
@@ -72,29 +72,29 @@ class StoreActor(LoopActor):
         raise NotImplementedError
 
     def decide(self) -> Effects:
-        """Return what is to be done now; called after every change and every answer."""
+        """Return the effects that are due now. It is called after every change and response."""
         raise NotImplementedError
 
     def needed(self) -> tuple[str, ...]:
-        """Return the kinds of `follows` that matter now: commits of others don't wake it."""
+        """Return the kinds in `follows` that matter now. Other commits don't wake the actor."""
         return self.follows
 
     def decided(self, entity: str, result: Result) -> Effects:
-        """Note the answer to a transaction; by default the feed says what matters."""
+        """Note a transaction's result. By default, the actor relies on the feed alone."""
         return None
 
     def landed(self, entity: str) -> None:
-        """Note that the feed has shown the commit of a decision, and this is answered."""
+        """Note that a decision has committed, and that both its response and the feed show that."""
 
     def refused(self, entity: str) -> None:
         """Note that a transaction was not ordered at all; `decide` runs again in a moment."""
 
     def undecided(self, entity: str) -> bool:
-        """Return whether a transaction of this entity is under way."""
+        """Return whether this entity has a pending transaction."""
         return entity in self._in_flight
 
     def submit(self, entity: str, txn: Txn | None) -> Iterator[Effect]:
-        """Submit a decision unless there is none, or one of this entity is under way (D2)."""
+        """Submit a transaction, unless it is None or this entity has one pending (D2)."""
         if txn is not None and entity not in self._in_flight:
             self._in_flight[entity] = None
             yield Ask(
@@ -102,7 +102,7 @@ class StoreActor(LoopActor):
             )
 
     def submit_shared(self, entity: str, txn: Txn) -> Effect:
-        """Submit the transaction of who asks, extended by a decision; both get the answer."""
+        """Submit the sender's transaction, extended by a decision. Both actors get the result."""
         assert entity not in self._in_flight, "one transaction per entity (D2)"
         self._in_flight[entity] = None
         return PassOn(addresses.REPLICA, SubmitTxn(txn, grows=self.grows), Decided(entity))
@@ -110,7 +110,7 @@ class StoreActor(LoopActor):
     # -- the feed
 
     def on_start(self) -> Iterator[Effect]:
-        """Derive from the state, then follow."""
+        """Derive the actor's state from the view, then follow the feed."""
         yield Tell(addresses.REPLICA, Subscribe(self.follows))
         yield from self._rescan()
         yield from self.decide() or ()
@@ -134,7 +134,10 @@ class StoreActor(LoopActor):
         yield from self.decide() or ()
 
     def subscribe_again(self) -> Iterator[Effect]:
-        """Subscribe to what is `needed` now; the answer is a nudge, so no commit is missed."""
+        """Subscribe to the kinds that are `needed` now.
+
+        A notification follows, so none is missed.
+        """
         if (kinds := self.needed()) != self._subscribed:
             self._subscribed = kinds
             yield Tell(addresses.REPLICA, Subscribe(kinds))
@@ -162,7 +165,7 @@ class StoreActor(LoopActor):
 
     @handles(Answered)
     def answered(self, message: Answered, context: Context) -> Iterator[Effect]:
-        """Note how a transaction was judged."""
+        """Note a transaction's result, and decide again."""
         assert isinstance(message.tag, Decided), "a store actor asks only the replica"
         entity = message.tag.entity
         result: Result = message.value
@@ -177,7 +180,7 @@ class StoreActor(LoopActor):
 
     @handles(Failed)
     def failed(self, message: Failed, context: Context) -> Effects:
-        """Decide again in a moment: the transaction was refused (disk full, busy)."""
+        """Decide again soon, because the transaction was rejected (disk full, or busy)."""
         assert isinstance(message.tag, Decided), "a store actor asks only the replica"
         self._in_flight.pop(message.tag.entity, None)
         self.refused(message.tag.entity)
@@ -185,5 +188,5 @@ class StoreActor(LoopActor):
 
     @handles(_DecideAgain)
     def decide_again(self, message: _DecideAgain, context: Context) -> Effects:
-        """Try again what was refused."""
+        """Retry the decisions that were rejected."""
         return self.decide()

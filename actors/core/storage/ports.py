@@ -28,10 +28,10 @@ class LogStore(Protocol):
         """Yield the entries above an index, checked. Raises Corrupt; never yields a bad record."""
 
     def append(self, entries: list[LogEntry]) -> None:
-        """Write entries in one go and make them durable (fdatasync) before returning.
+        """Write entries at once, and make them durable (fdatasync) before returning.
 
-        Raises ReadOnly when there is no room, with nothing written; StorageFailed when a write or
-        an fsync failed, after which the log must not be used.
+        Raises ReadOnly if the disk is full, in which case nothing was written. Raises StorageFailed
+        if a write or an fsync failed, after which the log must not be used.
         """
 
     @property
@@ -46,7 +46,7 @@ class LogStore(Protocol):
 
 
 class Row(NamedTuple):
-    """A key's place in the image: the value is None for a deleted key."""
+    """One key of the on-disk state. The value is None for a deleted key."""
 
     key: str
     revision: int
@@ -54,10 +54,10 @@ class Row(NamedTuple):
 
 
 class StoredState(NamedTuple):
-    """What the image on disk holds: the state at `revision`.
+    """The on-disk state, which is the state at `revision`.
 
-    It makes the log's records up to `applied_index` unnecessary. `sessions` (the session tables)
-    and `position` (what consensus knows beside its log) are opaque to the store.
+    It makes the log's records up to `applied_index` unnecessary. The store doesn't interpret
+    `sessions` (the session tables) or `position` (the state of consensus apart from its log).
     """
 
     applied_index: int
@@ -68,14 +68,14 @@ class StoredState(NamedTuple):
 
 
 class StateStore(Protocol):
-    """The image of the applied state, written behind; a prefix of the history at every moment."""
+    """The on-disk state. It is written in the background, and always equals some past state."""
 
     @classmethod
     def open(cls, path: Path) -> Self:
         """Open or create. Raises Corrupt, DataDirectory, ReadOnly."""
 
     def load(self) -> StoredState:
-        """Return the image. Raises Corrupt when a row or the whole fails its digest."""
+        """Return the stored state. Raises Corrupt if a row or the whole state fails its digest."""
 
     def write(
         self,
@@ -104,17 +104,17 @@ class StateStore(Protocol):
         """Return a digest of revision and rows, equal in every engine for the same content."""
 
     def stats(self) -> dict[str, int]:
-        """Return `keys`, `bytes` and what else the engine tells."""
+        """Return `keys`, `bytes` and any other statistics of the engine."""
 
     def close(self) -> None:
         """Release the files."""
 
 
 class EventPage(NamedTuple):
-    """Events after a cursor; `gap` when some between were dropped: all up to the place `floor`.
+    """The events after a position. With `gap`, the events up to `floor` have been dropped.
 
-    Above both it has everything up to the place `upto`. It is full at the limit that was asked for
-    or at EVENT_PAGE_BYTES; then there may be `more` above `upto`.
+    The page has every later event up to the position `upto`. It is full at the requested limit or
+    at EVENT_PAGE_BYTES, and there may then be `more` events after `upto`.
     """
 
     events: tuple[Event, ...]
@@ -165,10 +165,10 @@ class EventLog(Protocol):
 
 
 class LogPage(NamedTuple):
-    """Lines of one attempt's log in order.
+    """Lines of one attempt's log, in order.
 
-    `next_seq` is where to go on; with `end` there will never be more. `gaps` are ranges [from, to)
-    of sequence numbers that can't be read any more.
+    `next_seq` is where to continue, and `end` means that no more lines will follow. `gaps` are the
+    ranges [from, to) of sequence numbers that can no longer be read.
     """
 
     records: list[LogRecord]
@@ -178,29 +178,35 @@ class LogPage(NamedTuple):
 
 
 class DiskUsage(NamedTuple):
-    """A file system as `df` counts it: bytes in use, and in use or free for this user."""
+    """A file system as `df` counts it.
+
+    `total` is the bytes in use plus those free for this user.
+    """
 
     used: int
     total: int
 
 
 class SupervisorPort(Protocol):
-    """The node's end of the link to its job supervisor. What arrives comes as messages."""
+    """The node's end of the link to a job supervisor. Incoming frames arrive as messages."""
 
     def open(self) -> None:
-        """Begin to connect, starting a supervisor where none serves; `Welcome` follows.
+        """Start to connect, and start a supervisor if none is listening. `Welcome` follows.
 
-        Tried again by itself until it succeeds or the port is closed.
+        The port keeps trying until it succeeds or is closed.
         """
 
     def send(self, frame: NodeFrame) -> None:
-        """Queue a frame; without a link it is dropped, and the next `Listing` tells what is so."""
+        """Queue a frame.
+
+        Without a link it is dropped, and the next `Listing` gives the true state.
+        """
 
 
 class JobLogStore(Protocol):
-    """Job logs on this node's disk: live in the spool, then in the archive. Calls block.
+    """The job logs on this node's disk: first in the spool, then in the archive. Calls block.
 
-    What changes them raises ReadOnly or StorageFailed when the disk refuses; again is safe.
+    A change raises ReadOnly or StorageFailed if the disk rejects it, and is safe to repeat.
     """
 
     def read(
@@ -218,39 +224,40 @@ class JobLogStore(Protocol):
         """Forget a job's records."""
 
     def prune(self, now_ms: int, keep_s: int, keep_bytes: int) -> int:
-        """Drop the oldest logs past these limits; return how many went."""
+        """Delete the oldest logs beyond these limits, and return how many were deleted."""
 
     def shrink(self, needed_bytes: int) -> int:
-        """Drop the oldest logs until this much is freed, or none is left; return how many went."""
+        """Delete the oldest logs until this much space is freed, and return their number."""
 
     def close(self) -> None:
         """Release the files."""
 
 
 class CheckpointStore(Protocol):
-    """What jobs have left on this node for their next attempts. Calls block."""
+    """The checkpoints that jobs have left on this node for their next attempts. Calls block."""
 
     def all(self) -> frozenset[tuple[str, int]]:
-        """Return the job and the task of each."""
+        """Return the job and the task of each checkpoint."""
 
     def delete(self, job_id: str, task: int) -> None:
-        """Delete one; again is safe. Raises ReadOnly, StorageFailed."""
+        """Delete a checkpoint, if it exists. Raises ReadOnly, StorageFailed."""
 
 
 class ArtifactStore(Protocol):
-    """Outputs too large for a record, or refused: one for each task of a job. Calls block.
+    """Outputs that are too large for a record or were rejected, one for each task. Calls block.
 
-    What changes them raises ReadOnly or StorageFailed when the disk refuses; again is safe.
+    A change raises ReadOnly or StorageFailed if the disk rejects it, and is safe to repeat.
     """
 
     def take(self, job_id: str, task: int, output: Path | bytes, now_ms: int) -> str:
-        """Move a task's output in and return its sha256 in hex; its age counts from now on.
+        """Move a task's output into the store, and return its SHA-256 in hexadecimal.
 
-        A repeat finds it moved already. Raises NotFound when it is in neither place.
+        Its age counts from now. A repeated call finds that it has already been moved. Raises
+        NotFound if it is in neither place.
         """
 
     def read(self, job_id: str, task: int) -> bytes:
-        """Return what was taken."""
+        """Return a stored output."""
 
     def path(self, job_id: str, task: int) -> Path | None:
         """Return the file, or None."""
@@ -259,7 +266,7 @@ class ArtifactStore(Protocol):
         """Forget all outputs of a job; an unknown job is not an error."""
 
     def prune(self, now_ms: int, keep_s: int, keep_bytes: int) -> int:
-        """Drop the oldest jobs' outputs past these limits; return of how many jobs.
+        """Delete the oldest jobs' outputs beyond these limits, and return the number of jobs.
 
-        Those of jobs that the store may still have are kept, whatever their size.
+        The outputs of jobs that may still be in the store are kept, whatever their size.
         """

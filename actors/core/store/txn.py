@@ -22,10 +22,11 @@ Op = tuple[str, bytes | None]  # (key, new value | None to delete it)
 
 
 class SessionRef(msgspec.Struct, frozen=True, array_like=True):
-    """Whose transaction it is, for effectively-once: (node, revision of session/<node>, seq).
+    """Identifies a transaction, so that a repeat takes effect only once.
 
-    `number` 0 is the transaction that opens a session; its own check makes it repeat-safe.
-    `done_below`: answers of smaller seqs will never be asked for again.
+    `number` is the revision of `session/<node>`. It is 0 for the transaction that opens a session,
+    whose own check makes it safe to repeat. The sender will never ask again for the result of a
+    `seq` below `done_below`.
     """
 
     node: str
@@ -45,51 +46,51 @@ class Txn(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Committed(msgspec.Struct, frozen=True, array_like=True, tag=True):
-    """It holds, at this revision."""
+    """The transaction has committed at this revision."""
 
     revision: int
 
 
 class Conflict(msgspec.Struct, frozen=True, array_like=True, tag=True):
-    """Some checks did not hold: their keys, with the revisions that these are at (0: absent)."""
+    """Some checks failed. `keys` has their keys, each with its current revision (0 if absent)."""
 
     keys: tuple[Check, ...]
 
 
 class Stale(msgspec.Struct, frozen=True, array_like=True, tag=True):
-    """The session that submitted it has ended, or its answer was already forgotten."""
+    """The transaction's session has ended, or its result has already been forgotten."""
 
 
 Result = Committed | Conflict | Stale
 
 
 class Batch(msgspec.Struct, frozen=True, array_like=True):
-    """What the group orders: transactions, each checked on its own, in this order."""
+    """The unit that consensus orders: transactions that are checked separately, in this order."""
 
     txns: tuple[Txn, ...]
 
 
 def at(key: str, revision: int) -> Check:
-    """The key is at this revision."""
+    """Return the check that a key is at this revision."""
     return (key, revision)
 
 
 def absent(key: str) -> Check:
-    """There is no such key."""
+    """Return the check that a key doesn't exist."""
     return (key, ABSENT)
 
 
 def exists(key: str) -> Check:
-    """There is such a key, at whatever revision."""
+    """Return the check that a key exists, at any revision."""
     return (key, EXISTS)
 
 
 def holds(wanted: int, revision: int) -> bool:
-    """Return whether a check holds of a key that is at this revision (0: absent)."""
+    """Return whether a check passes for a key at this revision (0 if absent)."""
     return revision != 0 if wanted == EXISTS else revision == wanted
 
 
 def with_checks(txn: Txn, checks: Iterable[Check]) -> Txn:
-    """Return a transaction that holds only if these checks do as well."""
+    """Return a transaction with additional checks."""
     more = tuple(checks)
     return msgspec.structs.replace(txn, checks=txn.checks + more) if more else txn

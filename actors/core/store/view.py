@@ -21,7 +21,7 @@ _Record_co = TypeVar("_Record_co", covariant=True)
 
 
 class Entry(msgspec.Struct, Generic[_Record_co], frozen=True, gc=False):
-    """A key's decoded noun and the revision that wrote it."""
+    """A key's decoded record (`noun`) and the revision that wrote it."""
 
     revision: int
     noun: _Record_co
@@ -39,7 +39,7 @@ class Change(msgspec.Struct, frozen=True, gc=False):
 
 
 class View(Protocol):
-    """What has been applied at this node."""
+    """The state that this node has applied."""
 
     @property
     def revision(self) -> int:
@@ -60,14 +60,15 @@ class View(Protocol):
         """Yield (key, entry) of the keys with this prefix that are above `after`, in key order."""
 
     def count(self, prefix: str) -> int:
-        """Return how many keys have this kind, or this prefix when it goes on after the kind."""
+        """Return the number of keys with a prefix, which may be just a kind."""
 
     def size_bytes(self, kind: str) -> int:
         """Return how many bytes the values of a kind of keys take."""
 
     def changes(self, after: int, limit: int, kinds: Iterable[str] = ()) -> list[Change] | None:
-        """Return changes of the revisions above `after`: about `limit`, never part of a commit.
+        """Return about `limit` changes after the revision `after`, always in whole commits.
 
-        Nothing when no key of these kinds is among them; () is all. None when `after` has fallen
-        off the ring: the caller rescans the state.
+        The list is empty if no change has one of `kinds`, where () means all kinds. The result is
+        None if the feed no longer reaches back to `after`, and the caller must then scan the state
+        again.
         """

@@ -49,40 +49,40 @@ _F = TypeVar("_F", bound=Callable[..., Any])
 
 
 class Clock(Protocol):
-    """Where time comes from."""
+    """The source of time."""
 
     def now_ms(self) -> int:
-        """Return the wall clock, in Unix milliseconds. It may step."""
+        """Return the wall clock in Unix milliseconds. It may jump."""
 
     def monotonic_s(self) -> float:
-        """Return seconds that never go back; only differences mean anything."""
+        """Return seconds that never decrease. Only differences are meaningful."""
 
 
 class Context(Protocol):
-    """What comes with a message."""
+    """The metadata of a message."""
 
     @property
     def sender(self) -> str | None:
-        """The address that sent it, if an actor did.
+        """The address of the actor that sent the message, if any.
 
-        Of what another process sent outside of an actor it is `jobd://<process>/`.
+        If another process sent it from outside an actor, this is `jobd://<process>/`.
         """
 
     @property
     def principal(self) -> Principal | None:
-        """What the sender's process may do; None for this process, its children and its node."""
+        """The sender's permissions, or None for this process, its children and its node."""
 
     @property
     def reply(self) -> ReplyTo | None:
-        """Where an answer goes; None for a tell."""
+        """The destination of the response, or None for a tell."""
 
     @property
     def deadline_ms(self) -> int:
-        """When the asker gives up, in milliseconds of `clock.monotonic_s`; 0: never."""
+        """When the sender gives up, in milliseconds of `clock.monotonic_s`, or 0 for never."""
 
     @property
     def trace(self) -> str | None:
-        """The W3C traceparent that it belongs to."""
+        """The W3C traceparent of the message."""
 
 
 class UnknownMessage(DeadLetter):
@@ -100,7 +100,7 @@ def handles(*message_types: type) -> Callable[[_F], _F]:
 
 
 class Behaviour:
-    """What loop actors and thread actors share: the handler table and what the host gives."""
+    """The base of loop actors and thread actors: the handler table and the host's services."""
 
     awaits: ClassVar[bool] = False  # leaf services only: handlers are coroutines
     blocks: ClassVar[bool] = False  # a thread actor; an isinstance of Pykka's ABCs costs 1 % of all
@@ -151,11 +151,11 @@ class Behaviour:
         """Run after the last message of an incarnation that did not crash."""
 
     def next_is(self, kind: type) -> bool:
-        """Return whether a message of this type waits right behind the one that it handles."""
+        """Return whether the next message in the mailbox has this type."""
         return self._cell.mailbox.next_is(kind)
 
     def new_id(self) -> str:
-        """Mint a time-sortable id."""
+        """Generate an id that sorts by time."""
         return make_id(self.clock.now_ms(), self.rng.getrandbits(80))
 
     def report_failure(self, subject: str, error: Exception) -> None:
@@ -164,7 +164,7 @@ class Behaviour:
         self._cell.note_error(error, subject)
 
     def receive(self, message: Any, context: Context) -> Effects | Awaitable[Effects]:
-        """Hand a message to its handler. Raises UnknownMessage, and what the handler raises."""
+        """Pass a message to its handler. Raises UnknownMessage, or the handler's own exception."""
         kind = message.__class__
         handler = self._handlers.get(kind)
         if handler is None:
@@ -181,7 +181,7 @@ class Behaviour:
 
     @handles(StreamCredit, StreamClosed)
     def _stream(self, message: StreamCredit | StreamClosed, context: Context) -> Effects:
-        """Leave it: a producer that never waits for credit needs to know neither."""
+        """Ignore these signals, which only a producer that waits for credit needs."""
         return None
 
     @classmethod
@@ -196,9 +196,9 @@ class Behaviour:
 
 
 class LoopActor(Behaviour, _PykkaActor):
-    """An actor of which thousands share the host's one thread. Its handlers never block."""
+    """An actor that shares the host's thread with thousands of others, so it must never block."""
 
     _cell: Cell
 
     def _start_actor_loop(self) -> None:
-        """Do nothing: the host runs the actor's turns."""
+        """Do nothing, because the host runs the actor."""

@@ -16,26 +16,26 @@ from actors import limits
 
 
 class ReplyTo(Protocol):
-    """Where the answer of an ask goes. It may be kept, and used once, in any later turn."""
+    """The destination of an ask's response. An actor may keep it and use it once, later."""
 
     def set(self, value: Any = None) -> None:
-        """Answer with a value. A second answer, or one after the deadline, is ignored."""
+        """Respond with a value. A second response, or one after the deadline, is ignored."""
 
     def fail(self, error: BaseException) -> None:
-        """Answer with an error, likewise once."""
+        """Respond with an error. As with `set`, only the first response counts."""
 
 
 class Tell(msgspec.Struct, frozen=True):
-    """Send a message, with no answer asked for."""
+    """Send a message without expecting a response."""
 
     to: str
     message: Any
 
 
 class Ask(msgspec.Struct, frozen=True):
-    """Send a message; `Answered(tag, value)` or `Failed(tag, error)` comes back as a message.
+    """Send a message. Its response arrives as `Answered(tag, value)` or `Failed(tag, error)`.
 
-    Without a timeout it waits until it is answered or the actor asked has ended.
+    Without a timeout, the ask stays open until there is a response or its receiver stops.
     """
 
     to: str
@@ -45,9 +45,10 @@ class Ask(msgspec.Struct, frozen=True):
 
 
 class PassOn(msgspec.Struct, frozen=True):
-    """Have another actor answer the present ask, by this message; its deadline stays.
+    """Hand the current ask to another actor as `message`, with the same deadline.
 
-    With a tag this actor gets the answer as well. The asker gets it even if this actor ends.
+    The original sender gets the response even if this actor stops. With a tag, this actor gets the
+    response too.
     """
 
     to: str
@@ -56,25 +57,25 @@ class PassOn(msgspec.Struct, frozen=True):
 
 
 class Reply(msgspec.Struct, frozen=True):
-    """Answer an ask, now or in a later turn (`context.reply` may be kept); no answer to a tell."""
+    """Respond to an ask, now or later with a kept `context.reply`. It does nothing for a tell."""
 
     to: ReplyTo | None
     value: Any = None
 
 
 class Fail(msgspec.Struct, frozen=True):
-    """Answer an ask with an expected error. (An exception that is raised crashes the actor.)"""
+    """Respond to an ask with an expected error. Raising the error would crash the actor."""
 
     to: ReplyTo | None
     error: BaseException
 
 
 class Item(msgspec.Struct, frozen=True):
-    """Send the next item of a stream; `Reply` ends it, `Fail` ends it with an error.
+    """Send the next item of a stream. `Reply` ends the stream, and `Fail` ends it with an error.
 
-    `to` is the kept `context.reply` of a question that was asked with `stream`; `to.items` says how
-    many may be sent now. One more fails the stream with Busy. The actor is told `StreamCredit(to)`
-    when there is room again, `StreamClosed(to)` when nobody reads.
+    `to` is the kept `context.reply` of a request that was sent with `stream`, and `to.items` is the
+    number of items that may be sent now. Sending more fails the stream with Busy. The actor gets
+    `StreamCredit(to)` when it may send again, and `StreamClosed(to)` when the reader has gone.
     """
 
     to: ReplyTo | None
@@ -82,9 +83,9 @@ class Item(msgspec.Struct, frozen=True):
 
 
 class After(msgspec.Struct, frozen=True):
-    """Send a message to oneself after a delay. With a key it replaces that key's earlier timer.
+    """Send this actor a message after a delay. It replaces an earlier timer with the same key.
 
-    Timers, asks and watches belong to the incarnation that made them and end with it.
+    Timers, asks and watches belong to the incarnation that created them, and end with it.
     """
 
     delay_s: float
@@ -93,19 +94,22 @@ class After(msgspec.Struct, frozen=True):
 
 
 class CancelTimer(msgspec.Struct, frozen=True):
-    """Forget a timer, if it is still armed."""
+    """Cancel a timer, if it hasn't fired yet."""
 
     key: Hashable
 
 
 class Watch(msgspec.Struct, frozen=True):
-    """Have `Terminated(address, reason)` come when that address ends for good, not at a restart."""
+    """Receive `Terminated(address, reason)` when an actor stops permanently.
+
+    Restarts don't count.
+    """
 
     address: str
 
 
 class Stop(msgspec.Struct, frozen=True):
-    """End this actor; a permanent one is restarted by its supervisor, whatever the reason."""
+    """Stop this actor. Its supervisor restarts a permanent actor, whatever the reason."""
 
     reason: str = "normal"
 
@@ -115,5 +119,5 @@ Effects = Iterable[Effect] | None
 
 
 def collect(effects: Effects) -> list[Effect]:
-    """Run a handler's generator to its end: a handler that raises has had no effect."""
+    """Run a handler's generator to its end, so that a handler that raises has no effect."""
     return [] if effects is None else list(effects)

@@ -9,45 +9,45 @@ import msgspec
 
 
 class Answered(msgspec.Struct, frozen=True):
-    """The answer of an `Ask` with this tag."""
+    """The response to the `Ask` with this tag."""
 
     tag: Hashable
     value: Any
 
 
 class Failed(msgspec.Struct, frozen=True):
-    """The `Ask` with this tag has no answer: the error that came instead of one."""
+    """The error with which the `Ask` with this tag has failed."""
 
     tag: Hashable
     error: BaseException
 
 
 class Terminated(msgspec.Struct, frozen=True):
-    """A watched address has ended for good; "unknown" when there was no such actor."""
+    """A watched actor has stopped permanently. The reason is "unknown" if it never existed."""
 
     address: str
     reason: str
 
 
 class StreamCredit(msgspec.Struct, frozen=True):
-    """The stream `to` (a kept `context.reply`) has room again. It may have ended meanwhile."""
+    """The stream `to` (a kept `context.reply`) can take more items, unless it has ended since."""
 
     to: Any
 
 
 class StreamClosed(msgspec.Struct, frozen=True):
-    """Nobody reads the stream `to` any more: its reader closed it, or is gone."""
+    """The reader of the stream `to` has closed it or is gone."""
 
     to: Any
 
 
 class Ping(msgspec.Struct, frozen=True):
-    """Answered with the incarnation, from the actor's own turn: a wedged actor doesn't answer."""
+    """Asks an actor for its incarnation. The actor itself responds, so a stuck actor doesn't."""
 
     system_lane: ClassVar[bool] = True
 
 
 class Inspect(msgspec.Struct, frozen=True):
-    """Answered with the actor's row of `Host.inspect`, from its own turn."""
+    """Asks an actor for its own row of `Host.inspect`."""
 
     system_lane: ClassVar[bool] = True
