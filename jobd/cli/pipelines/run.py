@@ -32,7 +32,7 @@ from jobd.cli.pipelines.run_follow import (
     see_run_end,
     wait_option,
 )
-from jobd.cli.pipelines.run_graph import COLOURS, graph_lines
+from jobd.cli.pipelines.run_graph import COLOURS, gate_note, graph_lines
 from jobd.cli.triggers.event import print_events
 
 _EVENTS: Final = "jobd:pipeline:*,jobd:step:*"
@@ -74,7 +74,7 @@ _OF_STEPS: Final[tuple[Column, ...]] = (
     ("STATE", _state),
     ("REASON", lambda item: item["reason"]),
     ("JOB", lambda item: item["job"] or item["run"] or ""),
-    ("DETAIL", lambda item: item["detail"]),
+    ("DETAIL", lambda item: gate_note(item) or item["detail"]),
 )
 
 

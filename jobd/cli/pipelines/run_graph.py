@@ -15,6 +15,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
 
 from jobd.cli.base.output import coloured
+from jobd.cli.base.shown import one_line
 
 _SIGNS: Final = {
     "succeeded": "✔",
@@ -119,6 +120,20 @@ def _label(step: dict[str, Any]) -> str:
         words.append("(failure ignored)")
     if step["reused"]:
         words.append("(reused from the earlier run)")
-    if step["state"] in ("failed", "omitted", "waiting") and (step["detail"] or step["reason"]):
+    if note := gate_note(step):
+        words.append(f"— {one_line(note)}")
+    elif step["state"] in ("failed", "omitted", "waiting") and (step["detail"] or step["reason"]):
         words.append(f"— {step['detail'] or step['reason']}")
     return " ".join(words)
+
+
+def gate_note(step: dict[str, Any]) -> str:
+    """Return who decided a gate and their comment or, until then, its description."""
+    # A node of version 0.1.0 sends neither the description nor the name.
+    if step["state"] == "waiting":
+        return " ".join(step.get("description", "").split())
+    if not step["answered_by"]:
+        return ""
+    person = step.get("answered_by_name") or f"token {step['answered_by']}"
+    decision = f"{step['reason']} by {person}"
+    return f"{decision}: {step['detail']}" if step["detail"] else decision
