@@ -192,13 +192,23 @@ STEP: Final[dict[str, Field]] = {
 }
 
 
+def _keys_of_job_types() -> dict[str, Any]:
+    """Return the schemas of all job types' keys. Types may give a key different meanings."""
+    meanings: dict[str, list[dict[str, Any]]] = {}
+    for own in JOB_TYPES.values():
+        for key, schema in properties(own.form).items():
+            if schema not in meanings.setdefault(key, []):
+                meanings[key].append(schema)
+    return {key: each[0] if len(each) == 1 else {"anyOf": each} for key, each in meanings.items()}
+
+
 def pipeline_schema() -> dict[str, Any]:
     """Return the JSON Schema of what a user writes; what needs several keys is not said there."""
-    jobs = COMMON | {key: field for own in JOB_TYPES.values() for key, field in own.form.items()}
-    del jobs["idempotency"]  # of what is submitted
+    common = properties(COMMON)
+    del common["idempotency"]  # of what is submitted
     step = {
         "type": "object",
-        "properties": {**properties(jobs), **properties(STEP)},
+        "properties": {**common, **_keys_of_job_types(), **properties(STEP)},
         "additionalProperties": False,
     }
     steps = {"type": "object", "propertyNames": STEP_NAME.schema, "additionalProperties": step}

@@ -4,9 +4,15 @@ from __future__ import annotations
 
 from typing import Any
 
+import jsonschema
 import pytest
 
-from actors.core.pipeline_spec import parse_pipeline, pipeline_from_mapping, written_form
+from actors.core.pipeline_spec import (
+    parse_pipeline,
+    pipeline_from_mapping,
+    pipeline_schema,
+    written_form,
+)
 from actors.errors import InvalidSpec
 from actors.limits import SPEC_PROBLEMS
 from actors.model.pipeline import Gate, InputFrom, MapOver, RunLimit
@@ -501,3 +507,17 @@ jobs: {a: {type: command, cmd: x}}
     found = {name: each["default"] for name, each in inputs["properties"].items()}
     assert found == {"version": "1.10", "any": "3.10", "flag": "true", "share": 0.5}
     assert inputs["properties"]["any"]["enum"] == [3.9, "3.10"]
+
+
+@pytest.mark.parametrize(
+    "step",
+    [
+        {"type": "python", "module": "pkg/tasks.py", "function": "train"},
+        {"type": "js", "module": "fetch.js"},
+        {"type": "wasm", "module": "build/app.wasm", "args": ["--fast"]},
+    ],
+)
+def test_the_schema_accepts_each_meaning_of_a_key_that_job_types_share(step):
+    pipeline = {"name": "p", "jobs": {"a": step}}
+    pipeline_from_mapping(pipeline, now_ms=0)
+    jsonschema.validate(pipeline, pipeline_schema())
