@@ -28,6 +28,7 @@ from actors.core.history.history_port import (
     RunPage,
 )
 from actors.core.history.job_tally import LAST_RESULTS, Group, Result, Tally
+from actors.core.history.list_order import Order
 from actors.model import keys
 from actors.model.cause import read_cause
 from actors.model.event import Event
@@ -80,10 +81,10 @@ class HistoryReading:
         return [_TASK.decode(record) for record in page], more
 
     def list(self, query: ListJobs) -> JobPage:
-        """Return jobs, the newest first, without their large inputs."""
+        """Return a page of jobs, without their large inputs."""
         where = _of_jobs(query)
         with refusing("the history can't be read"), self._file.cursor() as connection:
-            records = where.records(connection, "jobs", query.limit)
+            records = where.records(connection, "jobs", "name", query)
             page, more = _fitting(records, query.limit)
         return JobPage(tuple(_JOB.decode(record) for record in page), more)
 
@@ -122,14 +123,15 @@ class HistoryReading:
         return None
 
     def list_runs(self, query: ListRuns) -> RunPage:
-        """Return runs, the newest first, without large inputs and outputs."""
+        """Return a page of runs, without large inputs and outputs."""
         where = _Where()
         where.one_of("state", query.states)
         for column in ("pipeline", "parent_run", "of_run"):
             where.equal(column, getattr(query, column))
         where.ids(query.before, query.prefix)
+        where.period("created_at", query.since_ms, query.until_ms)
         with refusing("the history can't be read"), self._file.cursor() as connection:
-            records = where.records(connection, "runs", query.limit)
+            records = where.records(connection, "runs", "pipeline", query)
             page, more = _fitting(records, query.limit)
         return RunPage(tuple(_RUN.decode(record) for record in page), more)
 
@@ -283,11 +285,31 @@ class _Where:
         if prefix:
             self.add(f"starts_with(id, {self.value(prefix)})")
 
+    def period(self, column: str, since_ms: int, until_ms: int) -> None:
+        """Have a time lie within a period."""
+        if since_ms:
+            self.add(f"{column} >= {self.value(_moment(since_ms))}")
+        if until_ms:
+            self.add(f"{column} < {self.value(_moment(until_ms))}")
+
     def records(
-        self, connection: duckdb.DuckDBPyConnection, table: str, limit: int
+        self,
+        connection: duckdb.DuckDBPyConnection,
+        table: str,
+        name_column: str,
+        query: ListJobs | ListRuns,
     ) -> Iterator[bytes]:
-        """Return the records that are wanted, the newest first, and one more than the limit."""
-        rows = self.select(connection, table, "record", f"order by id desc limit {limit + 1}")
+        """Return the records of a page in the query's order, and one more than its limit."""
+        order = query.order
+        key = _sort_key(order, name_column)
+        direction, later = ("desc", "<") if order.is_descending else ("asc", ">")
+        if order.after is not None:
+            value, id_ = map(self.value, order.after)
+            self.add(f"({key} {later} {value} or ({key} = {value} and id {later} {id_}))")
+        columns = ", ".join(f"{each} {direction}" for each in dict.fromkeys((key, "id")))
+        rows = self.select(
+            connection, table, "record", f"order by {columns} limit {query.limit + 1}"
+        )
         return (row[0] for row in rows)
 
     def select(
@@ -297,6 +319,12 @@ class _Where:
         where = f"where {' and '.join(self._conditions)}" if self._conditions else ""
         sql = f"select {columns} from internal.{table} {where} {rest}"
         return connection.execute(sql, self._values).fetchall()
+
+
+def _sort_key(order: Order, name_column: str) -> str:
+    """Return the SQL for the first part of `Order.rank`."""
+    duration = f"coalesce(run_ms, {order.unknown_ms})"
+    return {"time": "id", "name": name_column, "duration": duration}[order.key]
 
 
 def _of_jobs(query: ListJobs) -> _Where:
@@ -319,10 +347,7 @@ def _of_jobs(query: ListJobs) -> _Where:
         part = where.value(query.part)
         of_id = f"starts_with(id, {part}) or right(id, 6) = {part}"
         where.add(f"(contains(name, {part}) or {of_id})")
-    if query.since_ms:
-        where.add(f"submitted_at >= {where.value(_moment(query.since_ms))}")
-    if query.until_ms:
-        where.add(f"submitted_at < {where.value(_moment(query.until_ms))}")
+    where.period("submitted_at", query.since_ms, query.until_ms)
     return where
 
 

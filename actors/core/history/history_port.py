@@ -10,6 +10,7 @@ import msgspec
 
 from actors.core.history.history import Batch, EndedJob, EndedTask, Position
 from actors.core.history.job_tally import GroupBy, Tally
+from actors.core.history.list_order import Order
 from actors.model.event import Event
 from actors.model.run import RunSummary
 
@@ -59,7 +60,7 @@ class FoundJob(msgspec.Struct, frozen=True, array_like=True):
 
 
 class ListJobs(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
-    """Jobs with ids from `oldest` on and below `before`, the newest first.
+    """Jobs with ids from `oldest` on and below `before`, by default the newest first.
 
     Values of one filter are alternatives, filters must all hold. A label without a value is any.
     """
@@ -77,6 +78,7 @@ class ListJobs(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     part: str | None = None  # of a name, or the beginning of an id
     run: str = ""  # that it is a step of
     step: str = ""
+    order: Order = Order()
 
 
 class JobPage(msgspec.Struct, frozen=True, array_like=True):
@@ -110,7 +112,7 @@ class FindRun(msgspec.Struct, frozen=True, array_like=True):
 
 
 class ListRuns(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
-    """Runs with ids below `before`, the newest first; filters must all hold, "" is any."""
+    """Runs with ids below `before`, by default the newest first. An empty filter matches all."""
 
     before: str = ""
     limit: int = 100
@@ -119,6 +121,9 @@ class ListRuns(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     parent_run: str = ""
     of_run: str = ""
     prefix: str = ""  # of the id
+    since_ms: int = 0  # created
+    until_ms: int = 0
+    order: Order = Order()
 
 
 class RunPage(msgspec.Struct, frozen=True, array_like=True):
@@ -245,7 +250,7 @@ class HistoryRecords(Protocol):
         """Return a job."""
 
     def list(self, query: ListJobs) -> JobPage:
-        """Return jobs, the newest first."""
+        """Return a page of jobs."""
 
     def reached(self) -> int:
         """Return the revision below which all that ended is stored."""
@@ -257,7 +262,7 @@ class HistoryRecords(Protocol):
         """Return a run."""
 
     def list_runs(self, query: ListRuns) -> RunPage:
-        """Return runs, the newest first."""
+        """Return a page of runs."""
 
     def events(self, query: ListEvents) -> EventsFound:
         """Return events, the oldest first."""

@@ -2,18 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import AsyncIterator, Callable
 from typing import TYPE_CHECKING
 
 from actors.core.history.history import EndedJob
 from actors.core.history.history_port import ListJobs
+from actors.core.history.list_order import Rank
 from actors.core.history.past_job import PastJob
 from actors.core.storage.ports import EventPage
-from actors.core.store.view import View
+from actors.core.store.view import Entry, View
 from actors.errors import Conflict, NotFound, Unavailable
 from actors.model import keys
 from actors.model.ids import is_id
+from actors.model.job import TERMINAL, Job
 from jobd.api.history.past_pages import add_past
+from jobd.api.history.sorted_pages import sorted_page
 from jobd.api.views.job_views import JobView, job_view
 
 if TYPE_CHECKING:
@@ -56,6 +59,31 @@ async def add_past_jobs(
         return [(ended.id, _shown(gateway, ended)) for ended in page.jobs], page.more
 
     return await add_past(items, limit, place, page_of)
+
+
+async def sorted_jobs(
+    gateway: Gateway, present: AsyncIterator[tuple[str, Entry[Job]]], asked: ListJobs
+) -> tuple[list[JobView], str | None]:
+    """Return a page of the store's and the history's jobs, and the place where it ends."""
+
+    def rank(job_id: str, job: Job) -> Rank:
+        has_run = job.state in TERMINAL and job.started_ms
+        return asked.order.rank(
+            job_id, job.name, job.since_ms - job.started_ms if has_run else None
+        )
+
+    async def in_history() -> tuple[list[tuple[Rank, JobView | None]], bool]:
+        if asked.states and TERMINAL.isdisjoint(asked.states):
+            return [], False
+        page = await gateway.past.list(asked)
+        return [(rank(each.id, each.job), _shown(gateway, each)) for each in page.jobs], page.more
+
+    def from_store(job_id: str) -> JobView | None:
+        entry = gateway.view.get(keys.job(job_id))
+        return None if entry is None else job_view(gateway.view, job_id, entry)
+
+    in_store = (rank(job_id, entry.noun) async for job_id, entry in present)
+    return await sorted_page(asked.order, asked.limit, in_store, in_history, from_store)
 
 
 def _shown(gateway: Gateway, ended: EndedJob) -> JobView | None:

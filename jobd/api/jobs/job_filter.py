@@ -13,11 +13,12 @@ from itertools import islice
 from typing import TYPE_CHECKING, Final
 
 from actors.core.history.history_port import ListJobs
+from actors.core.history.list_order import NEWEST_FIRST, Sort
 from actors.core.spec.job_types import TypeName
 from actors.core.store.view import Entry
 from actors.model.ids import make_id
 from actors.model.job import Job, JobState
-from jobd.api.routing.query import ListQuery, Since, moment_or_ago
+from jobd.api.routing.query import ListQuery, Since, period_of
 
 if TYPE_CHECKING:
     from jobd.api.gateway.gateway import Gateway
@@ -30,11 +31,7 @@ _Wanted = Callable[[str, Job], bool]
 
 
 class JobList(ListQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
-    """Values of one filter are alternatives, and different filters must all hold.
-
-    `label` is `name` or `name=value` (or `name:value`): different names are different filters.
-    `since` and `until` bound when a job was submitted: a moment (RFC 3339) or how long ago (`10m`).
-    """
+    """The filters that lists and summaries of jobs share."""
 
     state: list[JobState] = []
     type: list[TypeName] = []
@@ -46,6 +43,17 @@ class JobList(ListQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
     step: str | None = None  # its name; of a map with the item: each/0
     since: Since | None = None
     until: Since | None = None
+
+
+class SortedJobList(JobList, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """Values of one filter are alternatives, and different filters must all hold.
+
+    `label` is `name` or `name=value` (or `name:value`): different names are different filters.
+    `since` and `until` bound when a job was submitted: a moment (RFC 3339) or how long ago (`10m`).
+    A `sort` that starts with `-` is descending. Jobs without a duration come last.
+    """
+
+    sort: Sort = NEWEST_FIRST
 
 
 async def matching_jobs(
@@ -74,7 +82,7 @@ def _job_filter(query: JobList, now_ms: int) -> tuple[_Wanted, str, str]:
 
     Raises InvalidInput.
     """
-    since_ms, until_ms = _times(query, now_ms)
+    since_ms, until_ms = period_of(query.since, query.until, now_ms)
     labels = _labels(query.label)
     states, types, names = set(query.state), set(query.type), set(query.name)
     part, prefix = query.q, query.id_prefix or ""
@@ -101,7 +109,7 @@ def _job_filter(query: JobList, now_ms: int) -> tuple[_Wanted, str, str]:
 
 def past_filter(query: JobList, now_ms: int, before: str, limit: int) -> ListJobs:
     """Return the same filters as a question to the history. Raises InvalidInput."""
-    since_ms, until_ms = _times(query, now_ms)
+    since_ms, until_ms = period_of(query.since, query.until, now_ms)
     prefix = query.id_prefix or ""
     oldest, start = _bounds(prefix, since_ms, until_ms)
     return ListJobs(
@@ -119,12 +127,6 @@ def past_filter(query: JobList, now_ms: int, before: str, limit: int) -> ListJob
         run=query.run or "",
         step=query.step or "",
     )
-
-
-def _times(query: JobList, now_ms: int) -> tuple[int, int]:
-    """Return since when and until when jobs were submitted; 0: no such bound."""
-    until_ms = moment_or_ago("until", query.until, now_ms) if query.until else 0
-    return moment_or_ago("since", query.since, now_ms), until_ms
 
 
 def _bounds(prefix: str, since_ms: int, until_ms: int) -> tuple[str, str]:

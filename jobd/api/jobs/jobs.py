@@ -14,6 +14,7 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.consumer.definition import stream_warnings
+from actors.core.history.list_order import NEWEST_FIRST
 from actors.core.records.source_text import with_source
 from actors.core.spec import job_schema, parse_job
 from actors.core.store.txn import EXISTS
@@ -32,10 +33,11 @@ from actors.model.spec import JobSpec
 from jobd.api.base.problem import Place, ProblemDetails, problem_of
 from jobd.api.base.reading import read_text
 from jobd.api.gateway import Submitted, Until
-from jobd.api.history.past_jobs import add_past_jobs, check_present, view_of
+from jobd.api.history.past_jobs import add_past_jobs, check_present, sorted_jobs, view_of
 from jobd.api.history.past_pages import IN_PAST
+from jobd.api.history.sorted_pages import order_at
 from jobd.api.jobs.gpu_fit import gpu_fit_warnings
-from jobd.api.jobs.job_filter import JobList, matching_jobs, past_filter
+from jobd.api.jobs.job_filter import SortedJobList, matching_jobs, past_filter
 from jobd.api.routing.call import Call, Reply, once
 from jobd.api.routing.cursor import make_cursor, read_cursor
 from jobd.api.routing.query import ChangeQuery, Page, ReadQuery, Wait, wait_seconds
@@ -96,7 +98,7 @@ class BatchReply(msgspec.Struct, frozen=True):
 
 
 class JobPage(Page[JobView], frozen=True):
-    """A page of jobs, newest first."""
+    """A page of jobs, by default newest first."""
 
 
 async def submit_job(call: Call[ChangeQuery, bytes]) -> Reply:
@@ -165,21 +167,33 @@ async def submit_batch(call: Call[ChangeQuery, BatchBody]) -> Reply:
     return Reply(BatchReply([first, *rest]), status=status, headers=headers)
 
 
-async def list_jobs(call: Call[JobList, None]) -> Reply:
-    """List jobs, newest first. The list continues into the history."""
+async def list_jobs(call: Call[SortedJobList, None]) -> Reply:
+    """List jobs, by default newest first. The list includes the history."""
     query, as_of = call.query, call.gateway.view.revision
-    items: list[JobView] = []
-    place: str | None = read_cursor(query)
-    if not place or not place.startswith(IN_PAST):
-        place = await _add_present_jobs(call, items, place or "")
-    if place is None or place.startswith(IN_PAST):
-        place = await _add_past_jobs(call, items, place or "")
+    page_of = _newest_first if query.sort == NEWEST_FIRST else _sorted
+    items, place = await page_of(call, read_cursor(query))
     next_cursor = make_cursor(place, query) if place is not None else None
     return Reply(JobPage(items, next_cursor), revision=as_of)
 
 
+async def _sorted(call: Call[SortedJobList, None], start: str) -> tuple[list[JobView], str | None]:
+    query, now_ms = call.query, call.clock()
+    asked = replace(past_filter(query, now_ms, "", query.limit), order=order_at(query.sort, start))
+    return await sorted_jobs(call.gateway, matching_jobs(call.gateway, query, now_ms), asked)
+
+
+async def _newest_first(
+    call: Call[SortedJobList, None], start: str
+) -> tuple[list[JobView], str | None]:
+    items: list[JobView] = []
+    place = start if start.startswith(IN_PAST) else await _add_present_jobs(call, items, start)
+    if place is None or place.startswith(IN_PAST):
+        place = await _add_past_jobs(call, items, place or "")
+    return items, place
+
+
 async def _add_present_jobs(
-    call: Call[JobList, None], items: list[JobView], place: str
+    call: Call[SortedJobList, None], items: list[JobView], place: str
 ) -> str | None:
     """Fill a page up from the store; return where to go on, None when there is nothing more."""
     query, view = call.query, call.gateway.view
@@ -191,7 +205,9 @@ async def _add_present_jobs(
     return None
 
 
-async def _add_past_jobs(call: Call[JobList, None], items: list[JobView], place: str) -> str | None:
+async def _add_past_jobs(
+    call: Call[SortedJobList, None], items: list[JobView], place: str
+) -> str | None:
     query, now_ms = call.query, call.clock()
     if query.state and TERMINAL.isdisjoint(query.state):
         return None
@@ -341,7 +357,7 @@ ROUTES: Final = (
         repeatable=True,
         errors=("invalid_spec", "not_found"),
     ),
-    Route("GET", "/jobs", "read", list_jobs, "List jobs", query=JobList, returns=JobPage),
+    Route("GET", "/jobs", "read", list_jobs, "List jobs", query=SortedJobList, returns=JobPage),
     Route(
         "GET",
         "/jobs/{id}",

@@ -2,45 +2,25 @@
 
 from __future__ import annotations
 
-import asyncio
-from itertools import islice
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import msgspec
 
 from actors.core.dag.layers import layers_of
-from actors.core.history.history_port import ListRuns
-from actors.core.store.view import Entry
 from actors.model import keys
-from actors.model.run import RUN_TERMINAL, Run, RunState
-from jobd.api.history.past_pages import IN_PAST
-from jobd.api.history.past_runs import add_past_runs, check_present, summary_of
+from actors.model.run import RUN_TERMINAL, RunState
+from jobd.api.history.past_runs import check_present, summary_of
 from jobd.api.pipelines.graph_svg import draw
 from jobd.api.pipelines.pipelines import RunBegun
+from jobd.api.pipelines.run_list import RunList, page_of_runs
 from jobd.api.routing.call import Call, Reply, once
-from jobd.api.routing.cursor import make_cursor, read_cursor
 from jobd.api.routing.query import ChangeQuery, ListQuery, Page, ReadQuery, Wait, wait_seconds
 from jobd.api.routing.route import Route
 from jobd.api.routing.submitter import submitter_of
 from jobd.api.triggers.events import EventPageView, JobEventQuery, events_about
-from jobd.api.views.run_views import RunDetail, RunView, find_pipeline, run_detail, run_view
-
-if TYPE_CHECKING:
-    from jobd.api.gateway.gateway import Gateway
-
+from jobd.api.views.run_views import RunDetail, RunView, find_pipeline, run_detail
 
 SVG: Final = "image/svg+xml"
-SCAN_CHUNK: Final = 200  # records looked at in one turn of the loop
-
-
-class RunList(ListQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
-    """Which runs: of these states, of a pipeline, again of a run, part of a run, by their ids."""
-
-    state: list[RunState] = []
-    pipeline: str | None = None
-    parent_run: str | None = None
-    of_run: str | None = None
-    id_prefix: str | None = None
 
 
 class OwnRuns(ListQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -50,7 +30,7 @@ class OwnRuns(ListQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
 
 
 class RunPage(Page[RunView], frozen=True):
-    """A page of runs, newest first."""
+    """A page of runs, by default newest first."""
 
 
 class RunGet(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -82,7 +62,7 @@ class GateBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 async def list_runs(call: Call[RunList, None]) -> Reply:
-    """List pipeline runs, newest first."""
+    """List pipeline runs, by default newest first."""
     return await _list(call, call.query)
 
 
@@ -97,59 +77,9 @@ async def list_pipeline_runs(call: Call[OwnRuns, None]) -> Reply:
 
 
 async def _list(call: Call[RunList, None] | Call[OwnRuns, None], query: RunList) -> Reply:
-    items: list[RunView] = []
-    place: str | None = read_cursor(query)
     as_of = call.gateway.view.revision
-    if not place or not place.startswith(IN_PAST):
-        place = await _add_present(call.gateway, items, query, place or "")
-    if place is None or place.startswith(IN_PAST):
-        place = await _add_past(call.gateway, items, query, place or "")
-    next_cursor = make_cursor(place, query) if place is not None else None
+    items, next_cursor = await page_of_runs(call.gateway, query, call.clock())
     return Reply(RunPage(items, next_cursor), revision=as_of)
-
-
-async def _add_present(
-    gateway: Gateway, items: list[RunView], query: RunList, before: str
-) -> str | None:
-    """Fill a page up from the store; return where to go on, None when there is nothing more."""
-    view = gateway.view
-    while True:
-        chunk = list(islice(gateway.pipelines.newest_runs(before), SCAN_CHUNK))
-        for before, entry in chunk:
-            if not _is_wanted(query, before, entry):
-                continue
-            items.append(run_view(view, before, entry))
-            if len(items) == query.limit:
-                return before
-        if len(chunk) < SCAN_CHUNK:
-            return None
-        await asyncio.sleep(0)
-
-
-async def _add_past(
-    gateway: Gateway, items: list[RunView], query: RunList, place: str
-) -> str | None:
-    if query.state and RUN_TERMINAL.isdisjoint(query.state):
-        return None
-    asked = ListRuns(
-        states=tuple(query.state),
-        pipeline=query.pipeline or "",
-        parent_run=query.parent_run or "",
-        of_run=query.of_run or "",
-        prefix=query.id_prefix or "",
-    )
-    return await add_past_runs(gateway, items, query.limit, place, asked)
-
-
-def _is_wanted(query: RunList, run_id: str, entry: Entry[Run]) -> bool:
-    run = entry.noun
-    return (
-        (not query.state or run.state in query.state)
-        and query.pipeline in (None, run.pipeline)
-        and query.parent_run in (None, run.parent_run)
-        and query.of_run in (None, run.of_run)
-        and (query.id_prefix is None or run_id.startswith(query.id_prefix))
-    )
 
 
 async def get_run(call: Call[RunGet, None]) -> Reply:

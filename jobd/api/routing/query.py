@@ -132,6 +132,11 @@ def moment_or_ago(name: str, text: str | None, now_ms: int) -> int:
     return moment or now_ms - (ago_ms or 0)
 
 
+def period_of(since: str | None, until: str | None, now_ms: int) -> tuple[int, int]:
+    """Return the bounds of a period in Unix milliseconds; 0 is no bound. Raises InvalidInput."""
+    return moment_or_ago("since", since, now_ms), moment_or_ago("until", until or None, now_ms)
+
+
 @cache
 def _fields(struct: type[msgspec.Struct]) -> dict[str, inspect.Field]:
     """Return the fields of a route's query by name; there are as many structs as routes."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Any
 
@@ -94,6 +95,32 @@ def test_a_list_goes_on_in_the_history_with_the_same_filters(past: Past) -> None
     node.call("POST", f"/jobs/{here}/cancel", {})
 
 
+def test_a_sorted_list_merges_the_store_and_the_history(past: Past) -> None:
+    node = past.node
+    waiting = [node.submit(name=name, cmd="true", trigger={"delay": "1h"}) for name in ("c", "z")]
+    names = "name=c&name=z&name=plain&name=bad&name=fan&name=large"
+
+    def duration(job_id: str) -> timedelta:
+        job = past.before[job_id]
+        return datetime.fromisoformat(job["finished_at"][:-1]) - datetime.fromisoformat(
+            job["started_at"][:-1]
+        )
+
+    by_name = [past.failed, waiting[0], past.fan, past.large, past.plain, waiting[1]]
+    by_duration = sorted(past.jobs, key=lambda job: (duration(job), job))
+    expected = {
+        "time": sorted([*past.jobs, *waiting]),
+        "name": by_name,
+        "-name": by_name[::-1],
+        "duration": by_duration + sorted(waiting),
+        "-duration": (sorted(waiting) + by_duration)[::-1],
+    }
+    for limit in (1, 4):
+        assert {s: pages(node, f"{names}&sort={s}&limit={limit}") for s in expected} == expected
+    for job in waiting:
+        node.call("POST", f"/jobs/{job}/cancel", {})
+
+
 def test_what_has_ended_long_ago_can_not_be_changed(past: Past) -> None:
     assert past.node.call("POST", f"/jobs/{past.plain}/cancel", {})["state"] == "succeeded"
     with pytest.raises(Refused) as refused:
@@ -162,12 +189,12 @@ def test_a_deleted_job_is_gone_from_the_history_too(past: Past) -> None:
         assert refused.value.status == 404
 
 
-def pages(node: NodeProcess, query: str) -> list[str]:
+def pages(node: NodeProcess, query: str, path: str = "/jobs") -> list[str]:
     """Return the ids of a list, page after page."""
     found: list[str] = []
     cursor = ""
     while True:
-        page = node.call("GET", f"/jobs?{query}{cursor}")
+        page = node.call("GET", f"{path}?{query}{cursor}")
         found += [job["id"] for job in page["items"]]
         if page["next_cursor"] is None:
             return found
@@ -185,6 +212,13 @@ def test_a_run_looks_as_it_did_and_leads_to_its_jobs(past: Past) -> None:
     until(lambda: not node.call("GET", "/status")["jobs"], 40)  # they go behind their run
     assert node.call("GET", f"/runs/{run_id}") == ended
     assert [run["id"] for run in node.call("GET", "/runs?pipeline=p")["items"]] == [run_id]
+    node.call("PUT", "/pipelines/gated", {"name": "gated", "jobs": {"ask": {"gate": {}}}})
+    open_id = node.call("POST", "/pipelines/gated/trigger", {})["run_id"]
+    assert pages(node, "limit=1&sort=name", "/runs") == [open_id, run_id]
+    assert pages(node, "limit=1&sort=-duration&since=1h", "/runs") == [run_id, open_id]
+    created_at = node.call("GET", f"/runs/{open_id}")["created_at"]
+    assert pages(node, f"since={created_at}", "/runs") == [open_id]
+    assert pages(node, f"until={created_at}", "/runs") == [run_id]
     jobs = node.call("GET", f"/jobs?run={run_id}")["items"]
     assert [job["step"] for job in jobs] == ["b", "a"]
     story = node.call("GET", f"/jobs/{jobs[0]['id']}/why")

@@ -1,0 +1,61 @@
+"""Sorted lists are complete and in order, however their items are spread over the pages."""
+
+from __future__ import annotations
+
+import asyncio
+import random
+from typing import get_args
+
+import pytest
+
+from actors.core.history.list_order import Order, Sort
+from jobd.api.history.sorted_pages import order_at, sorted_page
+from jobd.api.jobs.job_filter import SortedJobList
+from jobd.api.routing.cursor import make_cursor
+
+
+async def whole_list(sort, store, history, chance):
+    """Read all pages. The history ends its pages early, as it does with large records."""
+    items, place = [], ""
+    while place is not None:
+        order, limit = order_at(sort, place), chance.randint(1, 6)
+
+        async def in_store():
+            for rank in store:
+                yield rank
+
+        async def in_history(order=order, limit=limit):
+            left = [rank for rank in history if order.follows(rank, order.after)]
+            page = sorted(left, reverse=order.is_descending)[: chance.randint(1, limit)]
+            return [(r, None if r in store else r[1]) for r in page], len(page) < len(left)
+
+        page, place = await sorted_page(order, limit, in_store(), in_history, str)
+        assert len(page) <= limit
+        items += page
+    return items
+
+
+@pytest.mark.parametrize("sort", get_args(Sort))
+def test_every_item_appears_once_and_in_order(sort):
+    chance, order = random.Random(sort), Order(sort)
+    ranks = [
+        order.rank(f"id{n:02}", chance.choice("abc"), chance.choice([None, 0, 5, 40]))
+        for n in range(60)
+    ]
+    chance.shuffle(ranks)
+    listed = asyncio.run(whole_list(sort, ranks[:40], ranks[25:], chance))
+    assert listed == [id_ for _, id_ in sorted(ranks, reverse=order.is_descending)]
+
+
+@pytest.mark.parametrize("place", ["nonsense", '["text", "id"]', f'[{2**70}, "id"]'])
+def test_a_cursor_with_an_invalid_place_is_rejected(served, place):
+    cursor = make_cursor(place, SortedJobList(sort="duration"))
+    answer = served.api("GET", f"/jobs?sort=duration&cursor={cursor}")
+    assert (answer.status, answer.json["detail"]) == (400, "the cursor belongs to another list")
+
+
+def test_a_sorted_list_fails_rather_than_omit_the_history(served):
+    served.api("POST", "/jobs", {"name": "a", "type": "command", "cmd": "true"})
+    served.node.past.is_down = True
+    assert served.api("GET", "/jobs?sort=name").status == 503
+    assert len(served.api("GET", "/jobs?sort=name&state=pending").json["items"]) == 1
