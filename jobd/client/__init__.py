@@ -59,7 +59,7 @@ from jobd.api.triggers.triggers import (
 )
 from jobd.api.views.cluster_views import ClusterView, ConsensusView, Member, QuorumView
 from jobd.api.views.diagnosis_views import Diagnosis, Finding, NodeLogLine
-from jobd.api.views.fire_views import PreviewedFire
+from jobd.api.views.fire_views import CronPreview, PreviewedFire
 from jobd.api.views.job_views import (
     ArtifactView,
     AttemptView,
@@ -109,6 +109,7 @@ __all__ = [
     "ConsensusView",
     "Consumed",
     "Consumer",
+    "CronPreview",
     "CursorMove",
     "CursorView",
     "Delivery",

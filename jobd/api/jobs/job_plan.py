@@ -6,18 +6,14 @@ from typing import Any, Final
 
 import msgspec
 
-from actors.core.schedule.preview import ahead
 from actors.core.spec import job_schema
-from actors.model.spec import JobSpec
 from jobd.api.base.stamp import Stamp, stamp_or_none
 from jobd.api.jobs.jobs import EXAMPLE, YAML, read_spec
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.query import ReadQuery
 from jobd.api.routing.route import JSON, Route
-from jobd.api.views.fire_views import PreviewedFire, previewed
+from jobd.api.views.fire_views import CronPreview, cron_preview
 from jobd.api.views.job_views import normal_form
-
-_UPCOMING: Final = 5
 
 
 class Plan(msgspec.Struct, frozen=True):
@@ -25,7 +21,7 @@ class Plan(msgspec.Struct, frozen=True):
 
     `fits` is true if some node has enough free capacity for an attempt. `due_at` is null for a
     schedule that would never run. `reasons` and `nodes` are the same as in a job's explanation.
-    `upcoming` lists the next five times of a cron trigger.
+    `cron` is null unless the spec has a cron trigger.
     """
 
     spec: dict[str, Any]
@@ -34,7 +30,7 @@ class Plan(msgspec.Struct, frozen=True):
     fits: bool
     reasons: list[dict[str, Any]]
     nodes: list[dict[str, Any]]
-    upcoming: list[PreviewedFire] = []
+    cron: CronPreview | None = None
 
 
 async def plan_job(call: Call[ReadQuery, bytes]) -> Reply:
@@ -49,17 +45,9 @@ async def plan_job(call: Call[ReadQuery, bytes]) -> Reply:
             fits=any(not node["reasons"] for node in outlook["nodes"]),
             reasons=outlook["reasons"],
             nodes=outlook["nodes"],
-            upcoming=await _upcoming(spec, call.clock()),
+            cron=await cron_preview(spec.trigger.recurrence, spec.name, call.clock()),
         )
     )
-
-
-async def _upcoming(spec: JobSpec, now_ms: int) -> list[PreviewedFire]:
-    recurrence = spec.trigger.recurrence
-    if recurrence is None or not recurrence.cron:
-        return []
-    count = min(_UPCOMING, recurrence.max_fires or _UPCOMING)
-    return await previewed(ahead(recurrence, spec.name, now_ms, count))
 
 
 ROUTES: Final = (

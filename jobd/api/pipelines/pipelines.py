@@ -27,6 +27,7 @@ from jobd.api.routing.cursor import page_of
 from jobd.api.routing.query import ChangeQuery, ListQuery, Page, ReadQuery
 from jobd.api.routing.route import JSON, Route
 from jobd.api.routing.submitter import submitter_of
+from jobd.api.views.fire_views import CronPreview, cron_preview
 from jobd.api.views.run_views import (
     PipelineDetail,
     PipelineView,
@@ -71,7 +72,7 @@ class PipelineRead(msgspec.Struct, frozen=True, kw_only=True):
     """A valid pipeline, with warnings about anything that could not be verified in advance.
 
     `spec` is in the form that you would write. `differs` is true if it is not the same as the
-    stored pipeline of that name.
+    stored pipeline of that name. `cron` is null unless the pipeline has a cron schedule.
     """
 
     spec: dict[str, Any]
@@ -79,6 +80,7 @@ class PipelineRead(msgspec.Struct, frozen=True, kw_only=True):
     warnings: list[Place]
     differs: bool
     graph: list[GraphStep] = []
+    cron: CronPreview | None = None
 
 
 class PipelinePage(Page[PipelineView], frozen=True):
@@ -147,6 +149,7 @@ async def validate_pipeline(call: Call[ReadQuery, bytes]) -> Reply:
                 GraphStep(name, node.kind, sorted(node.waits_for), node.spec.is_final)
                 for name, node in graph.nodes.items()
             ],
+            cron=await cron_preview(read.recurrence, read.spec.name, call.clock()),
         )
     )
 

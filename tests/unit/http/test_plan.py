@@ -44,10 +44,20 @@ def test_plan_of_a_wrong_spec_is_every_problem_with_its_place(served: Facade) ->
 def test_plan_lists_the_next_times_of_a_cron_trigger(served):
     def local_times(trigger):
         spec = {"name": "j", "type": "command", "cmd": "true", "trigger": trigger}
-        upcoming = served.api("POST", "/jobs/plan", spec).json["upcoming"]
-        return [each["local"][11:] for each in upcoming]
+        cron = served.api("POST", "/jobs/plan", spec).json["cron"]
+        return cron and [each["local"][11:] for each in cron["upcoming"]]
 
     nightly = {"cron": "30 3 * * *", "timezone": "Asia/Tokyo"}
     assert local_times(nightly) == ["03:30:00+09:00"] * 5
     assert len(local_times(nightly | {"max_fires": 2})) == 2
-    assert local_times({"delay": "1h"}) == []
+    assert local_times({"delay": "1h"}) is None
+
+
+def test_a_preview_has_the_numbers_that_the_saved_schedule_will_use(served):
+    pipeline = {"name": "nightly", "schedule": "H 1~4 * * *", "jobs": {"ask": {"gate": {}}}}
+    cron = served.api("POST", "/pipelines/validate", pipeline).json["cron"]
+    served.api("PUT", "/pipelines/nightly", pipeline)
+    saved = served.api("GET", "/schedules/nightly/preview").json["items"]
+    assert cron["upcoming"] == saved[:5]
+    hour, minute = map(int, saved[0]["local"][11:16].split(":"))
+    assert cron["expressions"] == [f"{minute} {hour} * * *"]
