@@ -181,3 +181,52 @@ def test_the_editor_completes_keys_and_values(memory_tab):
     tab.page.keyboard.type("re")
     expect(tab.main.get_by_role("option", name="retry")).to_be_visible()
     expect(tab.main.get_by_role("option", name="registry_auth")).to_have_count(0)
+
+
+def test_the_editor_completes_inside_brackets(memory_tab):
+    tab = memory_tab
+    tab.tolerate("400", "422")
+    tab.log_in("/pipelines/new")
+    tab.write('jobs: {"ask": {gate: {description: "a, b", ')
+    for typed, offered in (("on_t", "on_timeout"), ("app", "approve")):
+        tab.page.keyboard.type(typed)
+        tab.main.get_by_role("option", name=offered).click()
+    editor_has(tab, 'jobs: {"ask": {gate: {description: "a, b", on_timeout: approve')
+    tab.write("jobs:\n  a:\n    retry: {retry_on: [exit, ")
+    tab.page.keyboard.type("ti")
+    expect(tab.main.get_by_role("option", name="timeout")).to_be_visible()
+
+
+def test_a_pipelines_schedule_is_put_into_words_with_its_chosen_minute(memory_tab):
+    tab = memory_tab
+    tab.tolerate("400", "422")
+    tab.log_in("/pipelines/new")
+    tab.write("name: nightly\nschedule: H 3~3 * * *\njobs: {ask: {gate: {}}}")
+    coming = tab.main.get_by_role("region", name="Next runs")
+    expect(coming).to_contain_text(re.compile(r"At (03:\d\d), every day \(UTC\).* \1:00"))
+
+
+def test_a_schema_with_references_gets_the_same_fields(memory_tab):
+    tab = memory_tab
+    properties = {
+        "size": {"$ref": "#/$defs/Size", "default": "small"},
+        "note": {"anyOf": [{"type": "string"}, {"type": "null"}], "default": None},
+        "tag": {"allOf": [{"$ref": "#/$defs/Tag"}]},
+    }
+    definitions = {
+        "Size": {"title": "Size", "enum": ["small", "large"]},
+        "Tag": {"type": "string", "description": "A Git tag"},
+        "Order": {"properties": properties, "required": ["tag"]},
+    }
+    inputs = {"$ref": "#/$defs/Order", "$defs": definitions}
+    spec = {"name": "order", "inputs": inputs, "jobs": {"ask": {"gate": {}}}}
+    tab.node.call("PUT", "/pipelines/order", spec)
+    tab.log_in("/pipeline?name=order")
+    tab.button("Run").click()
+    expect(tab.dialog).to_contain_text("A Git tag · Required")
+    tab.dialog.get_by_label("size", exact=True).select_option("large")
+    tab.confirm({"tag": "1.10", "note": "by air"})
+    expect(tab.main.locator("h1")).to_have_text("Run of order")
+    (run,) = tab.node.call("GET", "/runs")["items"]
+    sent = tab.node.call("GET", f"/runs/{run['id']}")["inputs"]
+    assert sent == {"size": "large", "note": "by air", "tag": "1.10"}

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from playwright.sync_api import expect
 
+from actors.core.job.task_set import advance
 from tests.unit.jobs.gpu_node import card
+from tests.unit.memory.node import NOW_MS
 
 
 def test_gpus_are_paused_and_resumed(memory_tab):
@@ -41,3 +43,17 @@ def test_jobs_that_wait_for_a_gpu_are_listed(memory_tab):
     tab.go("GPUs")
     expect(items).to_contain_text(["has only 24 GiB in total"])
     expect(items).to_have_count(1)
+
+
+def test_the_waiting_tasks_of_a_fan_out_are_listed(memory_tab):
+    tab, served = memory_tab, memory_tab.node
+    served.node.cards = (card(0, 24),)
+    spec = {"name": "sweep", "type": "command", "cmd": "true", "tasks": 3}
+    job = served.call("POST", "/jobs", spec | {"resources": {"gpu": {"memory": "80GiB"}}})["id"]
+    served.do(lambda: served.node.commit(advance(served.node.state, job, NOW_MS)))
+    assert served.call("GET", f"/jobs/{job}")["state"] == "running"
+    tab.log_in()
+    item = tab.main.get_by_role("listitem", name="sweep")
+    expect(item).to_contain_text("cannot start: no node meets the job's requirements")
+    tab.go("GPUs")
+    expect(item).to_contain_text("3 pending")

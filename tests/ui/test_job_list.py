@@ -78,6 +78,13 @@ def test_of_ten_thousand_jobs_only_those_in_view_are_drawn(tab: Tab) -> None:
 
     until(scroll_down, timeout_s=100)
 
+    # The first of these jobs is twenty pages away from the newest.
+    tab.page.reload()
+    first_row = tab.row("many-").first
+    for heading, name in (("Name", "0000"), ("Name ↑", "9999")):
+        tab.button(heading).click()
+        expect(first_row).to_contain_text(f"many-{name}")
+
 
 def test_a_webassembly_job_is_found_by_its_type_and_shows_its_module(tab: Tab) -> None:
     tab.node.submit(name="resize-by-shell", **LATER)
@@ -88,3 +95,25 @@ def test_a_webassembly_job_is_found_by_its_type_and_shows_its_module(tab: Tab) -
     expect(tab.row("resize-by-shell")).to_have_count(0)
     tab.link("resize").click()
     tab.sees("app.wasm trapped")
+
+
+def test_runs_are_sorted_and_filtered_by_day(memory_tab):
+    tab, served = memory_tab, memory_tab.node
+    for name in ("beta", "alpha", "gamma"):
+        served.node.clock.time_ms += 86_400_000
+        served.call("PUT", f"/pipelines/{name}", {"name": name, "jobs": {"ask": {"gate": {}}}})
+        served.call("POST", f"/pipelines/{name}/trigger", {})
+    tab.log_in("/runs")
+    rows = tab.row("a")
+    expect(rows).to_contain_text(["gamma", "alpha", "beta"])
+    tab.button("Started ↓").click()
+    expect(rows).to_contain_text(["beta", "alpha", "gamma"])
+    tab.button("Pipeline").click()
+    expect(rows).to_contain_text(["alpha", "beta", "gamma"])
+
+    tab.page.get_by_label("Times").select_option("utc")
+    (alpha,) = served.call("GET", "/runs?pipeline=alpha")["items"]
+    for bound in ("From", "To"):
+        tab.main.get_by_label(bound, exact=True).fill(alpha["created_at"][:10])
+    expect(rows).to_have_count(1)
+    expect(rows).to_contain_text("alpha")

@@ -83,7 +83,7 @@ export const Since = () => (
 );
 
 /** The first or the last day of a period. It replaces the choice of `Since`. */
-export function Day({ name, label }: { name: "from" | "to"; label: string }) {
+function Day({ name, label }: { name: "from" | "to"; label: string }) {
   const input = useInputOf(name);
   return (
     <label className="row mute">
@@ -96,6 +96,16 @@ export function Day({ name, label }: { name: "from" | "to"; label: string }) {
     </label>
   );
 }
+
+export const Period = () => (
+  <>
+    <Since />
+    <div className="row">
+      <Day name="from" label="From" />
+      <Day name="to" label="To" />
+    </div>
+  </>
+);
 
 /** Return the API's `since` and `until` for the chosen period. Days are those of the shown times. */
 export function usePeriod() {

@@ -6,7 +6,7 @@ import { number } from "@/lib/format";
 import type { List } from "@/lib/queries";
 import { Loaded } from "./feedback";
 import { Link } from "./link";
-import { Cut, Time } from "./text";
+import { Cut, Elapsed, Time } from "./text";
 
 const HOLD_MS = 5000;
 
@@ -18,6 +18,8 @@ export interface Column<Row> {
   width?: number | string;
   /** The value to sort by, in a list that can be sorted. */
   sortBy?: (row: Row) => string | number | null | undefined;
+  /** The value that the node sorts by, in a list that is too long to load whole. */
+  apiSort?: "time" | "name" | "duration";
   right?: boolean;
   /** Whether a narrow screen does without it. */
   minor?: boolean;
@@ -68,6 +70,16 @@ export function countColumn<Row>(
 ): Column<Row> {
   return { ...numberColumn(title, (row) => format(amount(row)), width), sortBy: amount };
 }
+
+/** How long a finished job or run took. */
+export const durationColumn = <
+  Row extends { started_at: string | null; finished_at: string | null },
+>(): Column<Row> => ({
+  ...numberColumn<Row>("Duration", (row) => (
+    <Elapsed from={row.finished_at && row.started_at} to={row.finished_at} />
+  )),
+  apiSort: "duration",
+});
 
 export function actionColumn<Row>(cell: (row: Row) => ReactNode, width = 96): Column<Row> {
   return {

@@ -115,8 +115,7 @@ async function readAttention() {
   const gated = runs.items.filter((run) => run.steps.waiting);
   const lost = nodes.items.filter((node) => node.state === "lost");
   const failing = failures.filter((failure) => !hasRecovered(failure));
-  const open = warnings.filter((warning) => !warning.mayBeResolved);
-  const count = failing.length + gated.length + lost.length + open.length;
+  const count = failing.length + gated.length + lost.length + warnings.length;
   return {
     failures,
     gated,

@@ -1,8 +1,10 @@
 // Completion of a spec's keys and values, from the schema in the node's OpenAPI document.
 
 import type { CompletionContext, CompletionResult } from "@codemirror/autocomplete";
+import { syntaxTree } from "@codemirror/language";
+import type { EditorState } from "@codemirror/state";
 import { send } from "./api";
-import { isMapping } from "./inputs";
+import { isMapping } from "./json";
 import { valueAt } from "./spec-text";
 
 interface Schema {
@@ -66,22 +68,52 @@ function enclosingKeys(linesAbove: string[], indent: number) {
   return path;
 }
 
+/** The word before the cursor, and the keys that lead to it. */
+interface Spot {
+  path: string[];
+  word: string;
+  isValue: boolean;
+}
+
+function spotInBlock(before: string): Spot | undefined {
+  const lines = before.split("\n");
+  const [match, margin = "", key, word = ""] =
+    lines.pop()?.match(/^([ -]*)(?:([\w.-]+): +)?(\w*)$/) ?? [];
+  if (match === undefined) return undefined;
+  const path = enclosingKeys(lines, margin.length);
+  return { path: key ? [...path, key] : path, word, isValue: Boolean(key) };
+}
+
+/** Return the spot within `{…}` or `[…]`, where indentation says nothing. */
+function spotInBrackets(state: EditorState, before: string): Spot | undefined {
+  const match = before.match(/([{[,])\s*(?:([\w.-]+): +)?(\w*)$/);
+  if (!match) return undefined;
+  const [, sign, key, word = ""] = match;
+  const token = syntaxTree(state).resolveInner(match.index ?? 0, 1);
+  // Otherwise the sign is part of a text or a comment.
+  if (token.name !== sign) return undefined;
+  const path = key ? [key] : [];
+  for (let node = token.parent; node; node = node.parent) {
+    const name = node.getChild("Key");
+    if (name) path.unshift(state.sliceDoc(name.from, name.to).replace(/^["']|["']$/g, ""));
+  }
+  return { path, word, isValue: Boolean(key) || token.parent?.name === "FlowSequence" };
+}
+
 export async function complete(
   route: string,
   { state, pos, explicit }: CompletionContext,
 ): Promise<CompletionResult | null> {
-  const lines = state.sliceDoc(0, pos).split("\n");
-  const [match, margin = "", key, word = ""] =
-    lines.pop()?.match(/^([ -]*)(?:([\w.-]+): +)?(\w*)$/) ?? [];
-  if (match === undefined || !(word || explicit)) return null;
-  const path = enclosingKeys(lines, margin.length);
+  const before = state.sliceDoc(0, pos);
+  const spot = spotInBrackets(state, before) ?? spotInBlock(before);
+  if (!spot || !(spot.word || explicit)) return null;
   const type = state.doc.toString().match(/^type: *(\w+)/m)?.[1];
-  const schemas = await schemasAt(route, key ? [...path, key] : path, type);
-  const options = key
+  const schemas = await schemasAt(route, spot.path, type);
+  const options = spot.isValue
     ? schemas.flatMap(valuesOf).map((label) => ({ label }))
     : schemas
         .flatMap((each) => Object.entries(each.properties ?? {}))
         .map(([label, { description }]) => ({ label, apply: `${label}: `, info: description }));
   const unique = new Map(options.toReversed().map((option) => [option.label, option]));
-  return { from: pos - word.length, options: [...unique.values()], validFor: /^\w*$/ };
+  return { from: pos - spot.word.length, options: [...unique.values()], validFor: /^\w*$/ };
 }

@@ -1,4 +1,5 @@
 // Long lists with the newest row first. Rows change in place, and new ones wait to be asked for.
+// A list with a `sort` has no top where new rows could wait, so it is read again like any other.
 
 import type { InfiniteData } from "@tanstack/react-query";
 import { useEffect, useState } from "react";
@@ -20,15 +21,17 @@ export function useFeed<P extends Path>(
   params: Params,
   keyOf: (row: Item<P>) => string | number,
 ): List<Item<P>> {
-  const list = useList(path, params, { live: false });
-  const head = useApi(path, { ...params, limit: HEAD_ROWS }).data as ListPage<Item<P>> | undefined;
+  const isSorted = Boolean(params.sort);
+  const list = useList(path, params, { live: isSorted });
+  const head = useApi(path, { ...params, limit: HEAD_ROWS }, { enabled: !isSorted }).data as
+    ListPage<Item<P>> | undefined;
   const address = url(path, params);
   const [top, setTop] = useState<{ address: string; key: string | number }>();
 
   const newest = list.data?.[0];
   const start =
     top?.address === address ? (list.data?.findIndex((row) => keyOf(row) <= top.key) ?? -1) : -1;
-  if (newest && start < 0) setTop({ address, key: keyOf(newest) });
+  if (newest && start < 0 && !isSorted) setTop({ address, key: keyOf(newest) });
 
   const fresh = new Map(head?.items.map((row) => [keyOf(row), row]));
   const data = list.data?.slice(Math.max(start, 0)).map((row) => {
@@ -47,6 +50,7 @@ export function useFeed<P extends Path>(
     if (head?.items[0]) setTop({ address, key: keyOf(head.items[0]) });
     refetch();
   }
+  if (isSorted) return list;
   return { ...list, data, waiting: { count: fresh.size, more: fresh.size === HEAD_ROWS, show } };
 }
 

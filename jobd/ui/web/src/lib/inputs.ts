@@ -1,7 +1,8 @@
 // The fields of a form for the inputs that a JSON Schema describes.
 
 import type { Field } from "@/components/fields";
-import { typedJson } from "./json";
+import { isMapping, typedJson } from "./json";
+import { resolved } from "./references";
 
 interface Property {
   type?: string | string[];
@@ -25,9 +26,6 @@ export interface Input {
   isText: boolean;
   hasValue: boolean;
 }
-
-export const isMapping = (value: unknown): value is Record<string, unknown> =>
-  value != null && Object.getPrototypeOf(value) === Object.prototype;
 
 const JSON_HINTS: Record<string, string> = {
   integer: "A whole number",
@@ -80,26 +78,33 @@ function inputOf(name: string, property: Property, isRequired: boolean, value: u
  * fills in the defaults of a pipeline's inputs, but not those of a job's input.
  */
 export function inputsOf(
-  { properties, required }: InputSchema,
+  schema: InputSchema,
   given: Record<string, unknown>,
   { fillsDefaults }: { fillsDefaults: boolean },
 ) {
+  const { properties, required }: InputSchema = resolved(schema);
   const known = new Map(Object.entries(isMapping(properties) ? properties : {}));
   return [...new Set([...known.keys(), ...Object.keys(given)])].map((name) => {
-    const property = known.get(name) ?? {};
+    const own = known.get(name);
+    // A shared definition's title names a type, and would be the same for several fields.
+    const property: Property = { ...resolved(own, schema), title: own?.title };
     const value = Object.hasOwn(given, name)
       ? given[name]
       : fillsDefaults
-        ? property.default
+        ? (property.default ?? undefined)
         : undefined;
     return inputOf(name, property, Array.isArray(required) && required.includes(name), value);
   });
 }
 
 /** Return whether a pipeline accepts inputs that its schema doesn't name. */
-export const acceptsOthers = (schema: InputSchema) =>
-  Object.keys(schema).length > 0 &&
-  Boolean(schema.patternProperties ?? schema.additionalProperties ?? !schema.properties);
+export function acceptsOthers(schema: InputSchema) {
+  const { patternProperties, additionalProperties, properties } = resolved(schema);
+  return (
+    Object.keys(schema).length > 0 &&
+    Boolean(patternProperties ?? additionalProperties ?? !properties)
+  );
+}
 
 /** Return the JSON for the text of a field, or nothing to omit the input. Throws if it is invalid. */
 export function jsonOf({ field, isText, hasValue }: Input, text: string) {

@@ -77,3 +77,6 @@ export function withTypedField(fields: object, name: string, text: string) {
   const others = JSON.stringify(fields).slice(1, -1);
   return `{${others && `${others},`}${JSON.stringify(name)}:${typedJson(text)}}`;
 }
+
+export const isMapping = (value: unknown): value is Record<string, unknown> =>
+  value != null && Object.getPrototypeOf(value) === Object.prototype;

@@ -2,8 +2,7 @@
 // so comments, layout and the spelling of numbers stay as the user wrote them.
 
 import { isMap, isScalar, isSeq, Lexer, parseDocument, type ParsedNode, type YAMLMap } from "yaml";
-import { isMapping } from "./inputs";
-import { parseUserData } from "./json";
+import { isMapping, parseUserData } from "./json";
 
 /** As on the node, every other unquoted value is a text, even `no` and `077`. */
 const LITERAL = /^(null|true|false|-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?)$/;

@@ -6,8 +6,15 @@ import type { JobView } from "./schema";
 
 const REASONS_MS = 10_000;
 const NAMES = 20;
+const LISTED = 500;
+const INSPECTED_JOBS = 50;
 
-export type Reason = { code?: string; message: string; due_ms?: number };
+export type Reason = {
+  code?: string;
+  message: string;
+  due_ms?: number;
+  tasks?: Record<string, number>;
+};
 
 /** Return why a job waits. A job that has been deleted meanwhile has no reasons. */
 const reasonsOf = (id: string) =>
@@ -22,10 +29,30 @@ const reasonsOf = (id: string) =>
     gcTime: REASONS_MS,
   });
 
-/** Return the pending jobs that no node could run even if it were idle: the oldest of each name. */
+/**
+ * Return the newest jobs that may wait for a node, oldest first, and whether there are older ones.
+ * A fan-out counts as running as soon as its tasks exist, even if none of them can start.
+ */
+async function candidates(limit: number) {
+  const [pending, running] = await Promise.all([
+    get("/jobs", { state: "pending", limit }),
+    get("/jobs", { state: "running", limit: LISTED }),
+  ]);
+  const fanOuts = running.items.filter((job) => job.tasks > 1);
+  const isCut = (page: typeof pending, size: number) =>
+    page.items.length === size && !!page.next_cursor;
+  // A job that starts between the two requests is in both lists.
+  const byId = new Map([...pending.items, ...fanOuts.slice(0, limit)].map((job) => [job.id, job]));
+  return {
+    jobs: [...byId.values()].toSorted((a, b) => a.id.localeCompare(b.id)),
+    hasMore: isCut(pending, limit) || isCut(running, LISTED) || fanOuts.length > limit,
+  };
+}
+
+/** Return the jobs that no node could run even if it were idle: the oldest of each name. */
 export async function unplaceableJobs() {
-  const { items } = await get("/jobs", { state: "pending", limit: 500 });
-  const oldest = [...Map.groupBy(items.toReversed(), (job) => job.name).values()]
+  const { jobs } = await candidates(LISTED);
+  const oldest = [...Map.groupBy(jobs, (job) => job.name).values()]
     .slice(0, NAMES)
     .map(([job]) => job as JobView);
   const found = oldest.map(async (job) => {
@@ -35,8 +62,6 @@ export async function unplaceableJobs() {
   });
   return (await Promise.all(found)).flat();
 }
-
-export const INSPECTED_JOBS = 50;
 
 const needsGpu = (id: string) =>
   cache.fetchQuery({
@@ -50,10 +75,14 @@ const needsGpu = (id: string) =>
     gcTime: 600_000,
   });
 
-/** Return the newest pending jobs that need a GPU, and whether older jobs are pending too. */
+const hasPendingTasks = async ({ id, state }: JobView) =>
+  state === "pending" || (await reasonsOf(id)).some(({ tasks }) => tasks?.pending);
+
+/** Return the jobs that wait for a GPU, oldest first, and whether other jobs were not checked. */
 export async function jobsWaitingForGpus() {
-  const { items, next_cursor } = await get("/jobs", { state: "pending", limit: INSPECTED_JOBS });
-  const needs = await Promise.all(items.map(({ id }) => needsGpu(id)));
-  const hasMore = Boolean(next_cursor) && items.length === INSPECTED_JOBS;
-  return { jobs: items.filter((_, at) => needs[at]), hasMore };
+  const { jobs, hasMore } = await candidates(INSPECTED_JOBS);
+  const waits = await Promise.all(
+    jobs.map(async (job) => (await needsGpu(job.id)) && hasPendingTasks(job)),
+  );
+  return { jobs: jobs.filter((_, at) => waits[at]), hasMore };
 }

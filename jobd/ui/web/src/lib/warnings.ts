@@ -2,6 +2,7 @@
 
 import { pageOf } from "./address";
 import { get } from "./api";
+import { openDeadLetters } from "./dead-letters";
 import { count } from "./format";
 import { cache } from "./queries";
 import type { TopicView } from "./schema";
@@ -18,8 +19,6 @@ export interface Warning {
   text: string;
   detail?: string | null;
   at?: string | null;
-  /** Whether it may have been dealt with already. If so, the tab's title doesn't count it. */
-  mayBeResolved?: boolean;
 }
 
 /** Return what is wrong with a topic's partitions, if anything is. */
@@ -46,19 +45,19 @@ async function topics(): Promise<Warning[]> {
     const trouble = topicTrouble(topic);
     return trouble ? { name: topic.name, href: pageOf("topic", topic.name), ...trouble } : [];
   });
-  const consumers = triggers.items.flatMap(({ name, stream }) => {
-    const letters = items.find((topic) => topic.name === stream?.dead_letters)?.records;
-    const paused = Object.keys(stream?.paused_partitions ?? {}).length;
+  const consumers = triggers.items.map(async ({ name, stream }) => {
+    if (!stream) return [];
+    const topic = items.find((each) => each.name === stream.dead_letters);
+    const letters = await openDeadLetters(topic, stream.group);
+    const paused = Object.keys(stream.paused_partitions).length;
     const facts = [
       paused && `${count(paused, "partition")} paused`,
       letters && count(letters, "dead letter"),
     ];
     const text = facts.filter(Boolean).join(", ");
-    const href = pageOf("trigger", name);
-    // A dead letter stays in its topic after a redrive.
-    return text ? { name, href, state: "degraded", text, mayBeResolved: !paused } : [];
+    return text ? { name, href: pageOf("trigger", name), state: "degraded", text } : [];
   });
-  return [...troubled, ...consumers];
+  return [...troubled, ...(await Promise.all(consumers)).flat()];
 }
 
 /** The overview is read again after every change, but this check asks every partition. */

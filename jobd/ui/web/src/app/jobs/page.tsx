@@ -2,9 +2,10 @@
 
 import { useState } from "react";
 import { Action, ButtonTo, IRREVERSIBLE } from "@/components/action";
-import { Choice, Day, NoMatch, Search, Since, usePeriod } from "@/components/filters";
+import { Choice, NoMatch, Period, Search, usePeriod } from "@/components/filters";
 import { NoJobs, useJobColumns } from "@/components/job/columns";
 import { Page } from "@/components/page";
+import { useApiSort } from "@/components/sorting";
 import { ListTable, type Column } from "@/components/table";
 import { useParams } from "@/lib/address";
 import { remove, verb } from "@/lib/command";
@@ -61,7 +62,8 @@ export default function Jobs() {
   const { since, until } = usePeriod();
   const filters = { q, state, type, label, since, until };
   const isRecent = !since && !until;
-  const list = useFeed("/jobs", filters, (job) => job.id);
+  const { sort, columns } = useApiSort(useJobColumns());
+  const list = useFeed("/jobs", { ...filters, sort }, (job) => job.id);
   const counts = useApi("/jobs/summary", {
     ...filters,
     since: isRecent ? "24h" : since,
@@ -123,16 +125,12 @@ export default function Jobs() {
           unset="Any type"
           options={["command", "container", "js", "python", "wasm"]}
         />
-        <Since />
-        <div className="row">
-          <Day name="from" label="From" />
-          <Day name="to" label="To" />
-        </div>
+        <Period />
       </div>
       <ListTable
         label="Jobs"
         list={list}
-        columns={[checkboxes, ...useJobColumns()]}
+        columns={[checkboxes, ...columns]}
         keyOf={(job) => job.id}
         empty={
           <NoMatch noun="job" filters={{ ...filters, from, to }}>

@@ -1,7 +1,7 @@
 "use client";
 
 import { Empty } from "@/components/feedback";
-import { Choice, NoMatch } from "@/components/filters";
+import { Choice, NoMatch, Period, usePeriod } from "@/components/filters";
 import { Page } from "@/components/page";
 import { RunTable } from "@/components/pipeline/runs";
 import { useParams } from "@/lib/address";
@@ -18,11 +18,11 @@ const STATES: RunView["state"][] = [
 ];
 
 export default function Runs() {
-  const { pipeline, state } = useParams();
-  const filters = { pipeline, state };
+  const { pipeline, state, from, to } = useParams();
+  const filters = { pipeline, state, ...usePeriod() };
   const names = useList("/pipelines").data?.map(({ name }) => [name, name]) ?? [];
   return (
-    <Page title="Runs" summary="The runs of all pipelines, newest first.">
+    <Page title="Runs" summary="The runs of all pipelines.">
       <div className="row">
         <Choice
           name="pipeline"
@@ -31,11 +31,12 @@ export default function Runs() {
           options={Object.fromEntries(names)}
         />
         <Choice name="state" label="State" unset="Any state" options={STATES} />
+        <Period />
       </div>
       <RunTable
         filters={filters}
         empty={
-          <NoMatch noun="run" filters={filters}>
+          <NoMatch noun="run" filters={{ ...filters, from, to }}>
             <Empty command="jobctl pipeline trigger NAME">No pipelines have run yet.</Empty>
           </NoMatch>
         }

@@ -102,7 +102,7 @@ function Account() {
       </div>
       {error && <Failure error={error} />}
       <a className="mute" href={`${ROOT}/licenses.txt`}>
-        Licences
+        Third-party licences
       </a>
     </div>
   );

@@ -5,8 +5,8 @@ import type { JobView } from "@/lib/schema";
 import { Empty } from "../feedback";
 import { Link } from "../link";
 import { JobState } from "../state";
-import { linkColumn, numberColumn, timeColumn, type Column } from "../table";
-import { Cut, Elapsed, Id, useNodeName, Value } from "../text";
+import { durationColumn, linkColumn, timeColumn, type Column } from "../table";
+import { Cut, Id, useNodeName, Value } from "../text";
 
 /** The pipeline that a job is a step of, and its item if the step is a map. */
 function Pipeline({ run, step }: { run: string; step: string | null }) {
@@ -23,11 +23,14 @@ function Pipeline({ run, step }: { run: string; step: string | null }) {
 export function useJobColumns(): Column<JobView>[] {
   const nodeName = useNodeName();
   return [
-    linkColumn(
-      "Name",
-      (job) => job.name,
-      (job) => pageOf("job", job.id),
-    ),
+    {
+      ...linkColumn<JobView>(
+        "Name",
+        (job) => job.name,
+        (job) => pageOf("job", job.id),
+      ),
+      apiSort: "name",
+    },
     { title: "State", cell: (job) => <JobState job={job} /> },
     {
       title: "Pipeline",
@@ -42,10 +45,8 @@ export function useJobColumns(): Column<JobView>[] {
       cell: (job) => <Value text={job.node && nodeName(job.node)} />,
     },
     { title: "Id", minor: true, width: 72, cell: (job) => <Id id={job.id} /> },
-    numberColumn("Duration", (job) => (
-      <Elapsed from={job.finished_at && job.started_at} to={job.finished_at} />
-    )),
-    timeColumn("Submitted", (job) => job.submitted_at),
+    durationColumn(),
+    { ...timeColumn<JobView>("Submitted", (job) => job.submitted_at), apiSort: "time" },
   ];
 }
 

@@ -3,7 +3,8 @@
 
 import { useState } from "react";
 import type { Draft } from "@/lib/draft";
-import { inputsOf, isMapping, jsonOf, type Input } from "@/lib/inputs";
+import { inputsOf, jsonOf, type Input } from "@/lib/inputs";
+import { isMapping } from "@/lib/json";
 import { readSpec, valueAt, withValue } from "@/lib/spec-text";
 import { Fields, type Field } from "../fields";
 import { Section } from "../page";

@@ -4,32 +4,31 @@ import type { Params } from "@/lib/api";
 import { useFeed } from "@/lib/feed";
 import { tally } from "@/lib/format";
 import type { RunView } from "@/lib/schema";
+import { useApiSort } from "../sorting";
 import { RunState } from "../state";
-import { linkColumn, ListTable, numberColumn, timeColumn } from "../table";
-import { Elapsed, Id, Value } from "../text";
+import { durationColumn, linkColumn, ListTable, timeColumn, type Column } from "../table";
+import { Id, Value } from "../text";
+
+const COLUMNS: Column<RunView>[] = [
+  {
+    ...linkColumn<RunView>(
+      "Pipeline",
+      (run) => run.pipeline,
+      (run) => pageOf("run", run.id),
+    ),
+    apiSort: "name",
+  },
+  { title: "State", cell: (run) => <RunState run={run} /> },
+  { title: "Steps", minor: true, cell: (run) => <Value text={tally(run.steps)} /> },
+  { title: "Id", minor: true, width: 72, cell: (run) => <Id id={run.id} /> },
+  durationColumn(),
+  { ...timeColumn<RunView>("Started", (run) => run.created_at), apiSort: "time" },
+];
 
 export function RunTable({ filters, empty }: { filters: Params; empty: ReactNode }) {
-  const list = useFeed("/runs", filters, (run) => run.id);
+  const { sort, columns } = useApiSort(COLUMNS);
+  const list = useFeed("/runs", { ...filters, sort }, (run) => run.id);
   return (
-    <ListTable<RunView>
-      label="Runs"
-      list={list}
-      empty={empty}
-      keyOf={(run) => run.id}
-      columns={[
-        linkColumn(
-          "Pipeline",
-          (run) => run.pipeline,
-          (run) => pageOf("run", run.id),
-        ),
-        { title: "State", cell: (run) => <RunState run={run} /> },
-        { title: "Steps", minor: true, cell: (run) => <Value text={tally(run.steps)} /> },
-        { title: "Id", minor: true, width: 72, cell: (run) => <Id id={run.id} /> },
-        numberColumn("Duration", (run) => (
-          <Elapsed from={run.finished_at && run.started_at} to={run.finished_at} />
-        )),
-        timeColumn("Started", (run) => run.created_at),
-      ]}
-    />
+    <ListTable label="Runs" list={list} empty={empty} keyOf={(run) => run.id} columns={columns} />
   );
 }

@@ -1,10 +1,11 @@
 // Jobs that consume a topic: their trigger, their dead letters and their records.
 
 import { pageOf, pageOfGroup, pageOfRecords } from "@/lib/address";
-import { url } from "@/lib/api";
+import { get, url } from "@/lib/api";
 import { verb } from "@/lib/command";
+import { openDeadLetters } from "@/lib/dead-letters";
 import { count, duration, words } from "@/lib/format";
-import { POLLED, useApi } from "@/lib/queries";
+import { POLLED, useRead } from "@/lib/queries";
 import type { Redriven, StreamView } from "@/lib/schema";
 import { Action } from "../action";
 import { Link } from "../link";
@@ -67,16 +68,21 @@ export function Standstill({ paused, paused_partitions, waits }: StreamView) {
   );
 }
 
-/** The dead letters of a trigger's group, if it has any. */
+/** The dead letters that a trigger's group has not processed again, if there are any. */
 export function DeadLetters({ topic, group, dead_letters: name }: StreamView) {
-  const [found] = useApi("/streams", { prefix: name, limit: 1 }, POLLED).data?.items ?? [];
-  if (found?.name !== name || !found.records) return null;
+  async function read() {
+    const { items } = await get("/streams", { prefix: name, limit: 1 });
+    return openDeadLetters(
+      items.find((each) => each.name === name),
+      group,
+    );
+  }
+  const letters = useRead(["dead letters", name], read, POLLED).data;
+  if (!letters) return null;
   return (
-    <div className="notice row spread">
+    <div className="notice ask row spread">
       <p>
-        This group has{" "}
-        <Link href={pageOf("topic", name)}>{count(found.records, "dead letter")}</Link>, including
-        any that you have already redriven.
+        This group has <Link href={pageOf("topic", name)}>{count(letters, "dead letter")}</Link>.
       </p>
       <Action
         label="Redrive"
