@@ -60,15 +60,22 @@ class Case(NamedTuple):
 _C: Final = Case
 DECISIONS: Final[tuple[Case, ...]] = (
     _C("H1", "two header copies", None, None, Action.ACCEPT, "as written"),
-    _C("H2", "one header copy", None, None, Action.REPAIR, "the other copy says the same"),
-    _C("H3", "no header copy", None, None, Action.REFUSE, "a segment is named after its header"),
+    _C("H2", "one header copy", None, None, Action.REPAIR, "the other copy has the same contents"),
+    _C(
+        "H3",
+        "no header copy",
+        None,
+        None,
+        Action.REFUSE,
+        "a segment gets its name only once its header is durable",
+    ),
     _C(
         "S1",
         "name agrees",
         None,
         None,
         Action.ACCEPT,
-        "a gap before it shows in the one before: T6",
+        "a gap before it is found in the previous segment (T6)",
     ),
     _C("S2", "name disagrees", None, None, Action.REFUSE, "moved or renamed"),
     _C("T1", "next segment", None, None, Action.ACCEPT, "complete; what follows is padding"),

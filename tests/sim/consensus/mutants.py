@@ -168,7 +168,7 @@ def hunt(name: str, seeds: int) -> Seen | None:
         for seed in range(seeds):
             outcome = Simulation(seed, mutant.profile).run()
             if outcome.invariant:
-                return Seen(outcome.invariant, f"{seed + 1} seeds")
+                return Seen(outcome.invariant, f"{seed + 1} seeds" if seed else "1 seed")
     return None
 
 
