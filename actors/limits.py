@@ -383,6 +383,9 @@ SCRIPT_LOANS: Final = 4
 SCRIPT_NESTING: Final = 8
 # HTTP requests that a node's JavaScript jobs have in progress. Further requests wait.
 SCRIPT_REQUESTS: Final = 64
+# HTTP requests that each JavaScript job can have in progress even when its node has reached
+# `SCRIPT_REQUESTS`. Further requests wait.
+SCRIPT_OWN_REQUESTS: Final = 4
 # Redirects that one HTTP request follows. A further redirect fails the request.
 SCRIPT_REDIRECTS: Final = 20
 # The size of a response that isn't streamed. A larger response is an error.

@@ -18,9 +18,10 @@ import msgspec
 
 from actors.backends.javascript.messages import ABORT_HTTP, Call
 from actors.backends.job_supervisor.attempt import Answered
+from actors.backends.job_supervisor.scripts.places import Places, Share
 from actors.core.security.url_policy import parse_networks
 from actors.errors import InvalidInput
-from actors.limits import SCRIPT_ANSWER_BYTES, SCRIPT_LARGE_ANSWERS, SCRIPT_REQUESTS
+from actors.limits import SCRIPT_ANSWER_BYTES, SCRIPT_LARGE_ANSWERS
 
 _KEY: Final = "execution.js.egress"
 _SEND: Final = "http"
@@ -53,6 +54,7 @@ class Exchange(NamedTuple):
 
     sending: Future[None]
     bodies: _Bodies
+    share: Share  # the same for all open requests of a job
 
 
 class Requests:
@@ -61,7 +63,7 @@ class Requests:
     def __init__(self, on_loop: Callable[[Callable[[], None]], None]) -> None:
         self._on_loop = on_loop
         self._loop: asyncio.AbstractEventLoop | None = None
-        self._places = asyncio.Semaphore(SCRIPT_REQUESTS)
+        self._places = Places()
         self._large = 0  # responses that have given up their place
 
     def take(
@@ -76,10 +78,11 @@ class Requests:
                 exchanges.pop(call.call).sending.cancel()
         elif call.operation in (_SEND, _UPLOAD):
             bodies = _Bodies()
+            share = next((each.share for each in exchanges.values()), None) or Share()
             sending = asyncio.run_coroutine_threadsafe(
-                self._send(call, bodies, egress, answered), self._loop
+                self._send(call, bodies, share, egress, answered), self._loop
             )
-            exchanges[call.call] = exchange = Exchange(sending, bodies)
+            exchanges[call.call] = exchange = Exchange(sending, bodies, share)
 
             def forget() -> None:
                 if exchanges.get(call.call) is exchange:  # the next job may use the same number
@@ -93,7 +96,7 @@ class Requests:
                 self._loop.call_soon_threadsafe(add, call.operation, _Turn(piece, answered))
 
     async def _send(
-        self, call: Call, bodies: _Bodies, egress: Sequence[str], answered: Answered
+        self, call: Call, bodies: _Bodies, share: Share, egress: Sequence[str], answered: Answered
     ) -> None:
         try:
             # Not above: it takes 20 MiB, and most scripts send nothing.
@@ -104,7 +107,7 @@ class Requests:
             allowed = Allowed(parse_networks(egress), _KEY)
             upload = self._written(bodies) if call.operation == _UPLOAD else None
             async with AsyncExitStack() as place:
-                await place.enter_async_context(self._places)
+                await place.enter_async_context(self._places.one_for(share))
                 async with open_request(wanted, allowed, upload) as (response, pieces):
                     self._answer(answered, response._asdict())
                     if pieces is None:
