@@ -58,6 +58,7 @@ class Ground:
             Scripts(self._poller, self._children),
             on_started=lambda *_: None,
             on_called=lambda _: None,
+            on_waiting=lambda *_: None,
             on_wrote=lambda *_: None,
             on_ended=self._ended.__setitem__,
         )
