@@ -1,4 +1,4 @@
-"""`python -m jobd.ui.libraries`: install the npm packages behind the streams and `Buffer` of jobs.
+"""`python -m jobd.ui.libraries`: install the npm packages behind some web APIs of jobs.
 
 This also runs during a wheel build, when none of JobD's dependencies is installed.
 """
@@ -21,6 +21,7 @@ _FILES: Final = {  # each package's only file that jobs need
     "base64-js": "index.js",
     "buffer": "index.js",
     "ieee754": "index.js",
+    "urlpattern-polyfill": "dist/urlpattern.cjs",
     "web-streams-polyfill": "dist/ponyfill.js",
 }
 
@@ -33,7 +34,7 @@ def install_if_possible() -> None:
         install()
     except Unavailable as error:
         sys.stderr.write(
-            f"{error.message}\n{error.remedy}\nJavaScript jobs will lack streams and Buffer;"
+            f"{error.message}\n{error.remedy}\nJavaScript jobs will lack some web APIs;"
             " `python -m jobd.ui.libraries` adds them later\n"
         )
 

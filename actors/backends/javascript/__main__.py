@@ -2,7 +2,8 @@
 
 The job supervisor starts the worker and sends it jobs over a connection on stdin. BYTES is the
 memory limit of a job. The worker exits when the connection closes. Each job gets a fresh context,
-so it leaves nothing behind for the next job.
+so it leaves nothing behind for the next job. The worker makes that context while it waits for the
+job, because this takes longer than running a small script.
 """
 
 from __future__ import annotations
@@ -17,6 +18,7 @@ import sys
 import time
 from collections.abc import Callable
 from contextlib import suppress
+from typing import Final
 
 import msgspec
 
@@ -31,11 +33,12 @@ from actors.backends.javascript.messages import (
     ToWorker,
 )
 from actors.backends.javascript.sandbox import confine
-from actors.backends.javascript.script import NEVER, Script
+from actors.backends.javascript.script import Script
 from actors.backends.process_title import set_title
 from actors.core.supervisor.supervisor_protocol import FrameReader, encode_frame
 
-_READ_BYTES = 256 * 1024
+_READ_BYTES: Final = 64 * 1024
+_LONGEST_WAIT_S: Final = 86_400  # `poll` takes no more than 24 days
 
 
 class Worker:
@@ -48,6 +51,7 @@ class Worker:
         self._poll = select.poll()
         self._poll.register(connection, select.POLLIN)
         self._script: Script | None = None
+        self._spare: Script | None = None  # for the next job
         self._pieces: dict[str, list[str]] = {}  # of the modules of the next job
         self._began_s = 0.0  # of its CPU time
         signal.signal(signal.SIGTERM, lambda _signal, _frame: self._stop())
@@ -56,9 +60,10 @@ class Worker:
         """Run jobs until the connection ends."""
         self._send(Ready(lacks))
         while True:
-            due = self._script.due() if self._script is not None else NEVER
-            wait_ms = None if due == NEVER else max(0, math.ceil((due - time.monotonic()) * 1000))
-            if not self._poll.poll(wait_ms):
+            if self._script is None and self._spare is None:
+                os.sched_yield()  # to the supervisor, and to workers that have a job
+                self._spare = self._new_script()
+            if self._script is not None and not self._poll.poll(_wait_ms(self._script.due())):
                 self._step(Script.on_time)
                 continue
             data = self._connection.recv(_READ_BYTES)
@@ -74,15 +79,20 @@ class Worker:
             case Run():
                 self._began_s = time.process_time()
                 run = self._with_sources(message)
-                self._script = Script(run, self._send, time.monotonic, self._memory_bytes)
-                self._step(Script.begin)
+                self._script, self._spare = self._spare or self._new_script(), None
+                self._step(lambda script: script.begin(run))
             case Answer():
                 self._step(lambda script: script.answered(message))
             case Abort():
                 self._stop()
                 self._step(Script.stopped)
 
+    def _new_script(self) -> Script:
+        return Script(self._send, time.monotonic, self._memory_bytes)
+
     def _with_sources(self, run: Run) -> Run:
+        if not self._pieces:
+            return run
         sources = {name: "".join(pieces) for name, pieces in self._pieces.items()}
         self._pieces.clear()
         return msgspec.structs.replace(run, modules=sources | run.modules)
@@ -108,11 +118,15 @@ class Worker:
         self._connection.sendall(encode_frame(message))
 
 
+def _wait_ms(due: float) -> int:
+    return math.ceil(min(max(0, due - time.monotonic()), _LONGEST_WAIT_S) * 1000)
+
+
 def _warm_up(memory_bytes: int) -> None:
     """Run a script of nothing: what it reads, or compiles, no later one could."""
-    nothing = Run("warm.ts", {"warm.ts": "console"}, b'{"function": null}')
-    script = Script(nothing, lambda _: None, time.monotonic, memory_bytes)
-    script.begin()
+    nothing = Run("warm.ts", {"warm.ts": "console; setTimeout"}, b'{"function": null}')
+    script = Script(lambda _: None, time.monotonic, memory_bytes)
+    script.begin(nothing)
     script.close()
 
 

@@ -43,9 +43,9 @@ Load = Callable[[str, str], Module]
 # install each one before it is confined.
 Calculation = Callable[[float, float], float]
 
-# A value for the host's code. A mapping becomes a shelf, whose texts are copied only on demand:
-# `shelf.look_up(shelf.key)` sets `shelf.text` to the text of `shelf.name`, or to "" if there is
-# none. It returns 0 if the job has no memory left for the text.
+# A value for the host's code. A mapping of names to the sources of functions becomes a shelf, from
+# which a function is loaded only on demand: `shelf.look_up(shelf.key)` sets `shelf.found` to the
+# function called `shelf.name`, if there is one. If that fails, it returns 0 and sets the error.
 Given = str | Calculation | Mapping[str, str]
 
 
@@ -58,8 +58,7 @@ class Context(Protocol):
     def begin(self, code: Module, then: Function) -> None:
         """Run a module, or a classic script if it neither imports nor exports; both may await.
 
-        `then` gets a promise of its end, with a module's exports, and whether it is a module:
-        `true` or `false`.
+        `then` gets a promise of its end and, for a module, its exports. Raises ScriptError.
         """
 
     def install(self, source: str, name: str, *values: Given) -> list[Function]:
@@ -80,8 +79,12 @@ class Context(Protocol):
         This runs no script, so it may be called while one is interrupted.
         """
 
-    def unhandled(self) -> ScriptError | None:
-        """Return why a promise was rejected that nothing handles, if there is one."""
+    def report_rejections(self, report: Function) -> bool:
+        """Report each promise that was rejected without a handler, or has got one only since then.
+
+        `report` gets the promise, its reason, and whether it has a handler. Return whether there
+        was any such promise. Raises ScriptError if `report` throws.
+        """
 
     def close(self) -> None:
         """Free everything."""

@@ -7,12 +7,12 @@ from typing import Final
 
 from actors.backends.javascript.engine import ScriptError
 
-_WEB: Final = "(<input>:"  # how the engine names the web's functions in a stack, and evaluated code
+_EVALUATED: Final = "(<input>:"  # how the engine names the code of `eval` in a stack
 _IMPORTS: Final = "use `import` instead: `import { x } from './x.js'`"
 _EXPORTS: Final = "use `export` instead: `export const x = 1`"
 _ABSENT: Final = {
     "Temporal": "this engine has no Temporal: use Date",
-    "WebAssembly": "this engine has no WebAssembly",
+    "WebAssembly": "this engine has no WebAssembly: run the module as a job of type `wasm`",
     "require": _IMPORTS,
     "module": _EXPORTS,
     "exports": _EXPORTS,
@@ -22,7 +22,7 @@ _ABSENT: Final = {
     "document": "this is not a browser",
 }
 _FROM_NPM: Final = re.compile(
-    r"(Buffer|(Readable|Writable|Transform|Compression|Decompression|Text\w+)Stream|npm:\S+)"
+    r"(Buffer|URLPattern|(Readable|Writable|Transform|Compression|Decompression|Text\w+)Stream|npm:\S+)"
     r" is not defined"
 )
 _INSTALL: Final = (
@@ -41,7 +41,7 @@ def explained(error: ScriptError) -> ScriptError:
             "the code threw null, which is how the engine reports that it is out of memory",
             error.stack,
         )
-    places = "\n".join(line for line in error.stack.splitlines() if _WEB not in line)
+    places = "\n".join(line for line in error.stack.splitlines() if _EVALUATED not in line)
     missing = _NOT_DEFINED.fullmatch(error.message)
     remedy = _ABSENT.get(missing[1]) if missing else None
     if _NO_EXPORT.fullmatch(error.message):

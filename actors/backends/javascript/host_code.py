@@ -7,38 +7,37 @@ from functools import cache
 from pathlib import Path
 from typing import Final
 
+from actors.backends.javascript.time_zones import zone_names
+
 HOST: Final = "jobd:host"  # by which stack traces would show it
 _FIRST: Final = "outbox.js"
 _LAST: Final = "job.js"
-_GIVEN: Final = "outbox, sources, seed, zoneNames, zoneOffset, zoneAbbreviation"
-_COMMON: Final = ("console", "timers")  # of `web/`: most scripts use one of them
+_GIVEN: Final = "outbox, shelf, seed, zoneOffset, zoneAbbreviation"
 
 
 @cache
 def host_code() -> str:
-    """Return a function that returns `prepare`, `start`, `answer` and `abort`.
+    """Return a function that returns `prepare`, `start`, `answer`, `abort` and `rejected`.
 
-    It takes the outbox, `web_code`, 64 random hexadecimal digits, and the names, offsets and
-    abbreviations of `time_zones.py`.
+    It takes the outbox, `web_code`, 64 random hexadecimal digits, and the offsets and abbreviations
+    of `time_zones.py`.
     """
     directory = Path(__file__).with_name("host")
     between = sorted({file.name for file in directory.glob("*.js")} - {_FIRST, _LAST})
     parts = [f"({(directory / name).read_text()})(host);\n" for name in (_FIRST, *between, _LAST)]
-    common = [f"{name}: {source}" for name, source in _web_files().items() if name in _COMMON]
     return (
         f"({_GIVEN}) => {{\n"
-        f"const host = {{ {_GIVEN}, files: {{ {', '.join(common)} }} }};\n"
+        f"const host = {{ {_GIVEN} }};\n"
         f"host.hasLibraries = {json.dumps(bool(_libraries()))};\n"
         f"{''.join(parts)}"
-        "return [host.prepare, host.start, host.answer, host.abort]; }"
+        "return [host.prepare, host.start, host.answer, host.abort, host.rejected]; }"
     )
 
 
 @cache
 def web_code() -> dict[str, str]:
-    """Return the libraries, and the files of `web/` that few scripts use, by name."""
-    files = (_web_files() | _libraries()).items()
-    return {name: source for name, source in files if name not in _COMMON}
+    """Return the functions that are loaded on first use: `web/`, the libraries and the zones."""
+    return _web_files() | _libraries() | {"zones": f"() => {json.dumps(zone_names())}"}
 
 
 def _libraries() -> dict[str, str]:

@@ -9,9 +9,9 @@ Invariants
 from __future__ import annotations
 
 import ctypes
-import json
 from collections.abc import Callable, Iterator, Mapping
 from functools import cache
+from itertools import chain
 from typing import Final
 
 from actors.backends.javascript.engine import (
@@ -24,6 +24,7 @@ from actors.backends.javascript.engine import (
 )
 from actors.backends.javascript.quickjs_api import (
     ASYNC,
+    BOOLEAN,
     BYTECODE,
     COMPILE_ONLY,
     EXCEPTION,
@@ -74,8 +75,10 @@ class QuickJS:
         self._load = load
         self._named: dict[str, str] = {}  # sources of modules that were named, and are loaded next
         self._kept: list[Value] = []
+        self._own_name = ""  # of the host's code, in stack traces
         self._shelf: tuple[Value, Mapping[str, str]] = _UNDEFINED, {}
         self._rejected: dict[int, tuple[Value, Value]] = {}  # promise and reason, by its address
+        self._handled_late: list[tuple[Value, Value]] = []
         self._runtime = api.JS_NewRuntime()
         api.JS_SetMaxStackSize(self._runtime, engine_stack_bytes())
         api.JS_SetModuleLoaderFunc(self._runtime, _NAME_MODULE, _LOAD_MODULE, None)
@@ -88,7 +91,7 @@ class QuickJS:
 
     def close(self) -> None:
         """Free everything."""
-        for value in [*self._kept, *(each for pair in self._rejected.values() for each in pair)]:
+        for value in chain(self._kept, *self._rejected.values(), *self._handled_late):
             self._free(value)
         api.JS_FreeContext(self._context)
         api.JS_FreeRuntime(self._runtime)
@@ -112,21 +115,22 @@ class QuickJS:
         """Run a module, or a classic script if it neither imports nor exports; both may await."""
         assert isinstance(then, _Function), "it is one of this context"
         compiled = self._compile(code.source, code.name, ASYNC | COMPILE_ONLY)
-        is_module = compiled.tag == EXCEPTION  # or wrong as either: then its import says why
-        if is_module:
-            self._free(api.JS_GetException(self._context))
-            promise = self._compile(f"import({json.dumps(code.name)})", "", 0)
-        else:
-            promise = api.JS_EvalFunction(self._context, compiled)
+        if compiled.tag != EXCEPTION:
+            promise = self._checked(api.JS_EvalFunction(self._context, compiled))
+            self._free(self._call(then.value, promise))
+            return
         self._free(
-            self._call(then.value, self._checked(promise), self._string(json.dumps(is_module)))
-        )
+            api.JS_GetException(self._context)
+        )  # if it is wrong as a module too, that says why
+        module = self._checked(self._compile_module(code))
+        promise = self._keep(self._checked(api.JS_EvalFunction(self._context, module)))
+        exports = self._checked(api.JS_GetModuleNamespace(self._context, module.bits))
+        self._free(self._call(then.value, api.JS_DupValue(self._context, promise), exports))
 
     def install(self, source: str, name: str, *values: Given) -> list[Function]:
         """Run the host's own code, a function of the outbox and values that returns functions."""
-        bytecode = _bytecode(source, name)
-        read = api.JS_ReadObject(self._context, bytecode, len(bytecode), BYTECODE)
-        function = self._keep(self._checked(api.JS_EvalFunction(self._context, read)))
+        self._own_name = name
+        function = self._keep(self._checked(self._own_function(source)))
         outbox = api.JS_DupValue(self._context, self._outbox)
         functions = self._call(function, outbox, *map(self._value, values))
         given: list[Function] = [_Function(self, self._keep(e)) for e in self._items(functions)]
@@ -170,11 +174,16 @@ class QuickJS:
             api.JS_SetLength(self._context, self._outbox, 0)
         return texts
 
-    def unhandled(self) -> ScriptError | None:
-        """Return why a promise was rejected that nothing handles, if there is one."""
-        for _, reason in self._rejected.values():
-            return self._error(reason)
-        return None
+    def report_rejections(self, report: Function) -> bool:
+        """Report each promise that was rejected without a handler, or has got one only since."""
+        assert isinstance(report, _Function), "it is one of this context"
+        has_any = bool(self._rejected or self._handled_late)
+        for address in list(self._rejected):
+            if rejection := self._rejected.pop(address, None):  # a report may have handled it
+                self._free(self._call(report.value, *rejection, Value(False, BOOLEAN)))
+        while self._handled_late:
+            self._free(self._call(report.value, *self._handled_late.pop(), Value(True, BOOLEAN)))
+        return has_any
 
     # -- what the engine calls
 
@@ -196,28 +205,34 @@ class QuickJS:
         module = Module(name.decode(), self._named.pop(name.decode()))
         if module.name.endswith(".json"):
             return _load_json(self._context, module)
-        compiled = self._compile(module.source, module.name, MODULE | COMPILE_ONLY)
+        compiled = self._compile_module(module)
         if compiled.tag == EXCEPTION:
             return None
-        meta = api.JS_GetImportMeta(self._context, compiled.bits)
-        api.JS_DefinePropertyValueStr(self._context, meta, b"url", self._string(module.name), _ALL)
-        self._free(meta)
         self._free(compiled)  # the context holds it
         return compiled.bits
 
     def look_up(self) -> bool:
-        """Put the text that the host's code asks for on its shelf."""
-        shelf, texts = self._shelf
-        text = texts.get(self._property(shelf, b"name"), "")
-        return self._define(shelf, b"text", self._string(text))
+        """Put the function that the host's code asks for on its shelf, or else the error."""
+        shelf, sources = self._shelf
+        source = sources.get(self._property(shelf, b"name"))
+        try:
+            found = _UNDEFINED if source is None else self._own_function(source)
+        except (MemoryError, ScriptError):  # the process has no memory left to compile it
+            return False
+        if has_failed := found.tag == EXCEPTION:
+            found = api.JS_GetException(self._context)
+        return self._define(shelf, b"found", found) and not has_failed
 
     def track_rejection(self, promise: Value, reason: Value, is_handled: bool) -> None:
-        """Keep a promise that was rejected until something handles it."""
-        if is_handled:
-            for value in self._rejected.pop(promise.bits, ()):
+        """Keep a promise that was rejected until something handles it or it is reported."""
+        if is_handled and promise.bits in self._rejected:
+            for value in self._rejected.pop(promise.bits):
                 self._free(value)
+            return
+        kept = api.JS_DupValue(self._context, promise), api.JS_DupValue(self._context, reason)
+        if is_handled:
+            self._handled_late.append(kept)
         else:  # the promise is kept, so that its address stays its own
-            kept = api.JS_DupValue(self._context, promise), api.JS_DupValue(self._context, reason)
             self._rejected[promise.bits] = kept
 
     # -- values
@@ -226,6 +241,22 @@ class QuickJS:
         text = _encoded(source)
         options = EvalOptions(_OPTIONS_VERSION, flags, name.encode(), 1)
         value: Value = api.JS_Eval2(self._context, text, len(text), ctypes.byref(options))
+        return value
+
+    def _compile_module(self, module: Module) -> Value:
+        compiled = self._compile(module.source, module.name, MODULE | COMPILE_ONLY)
+        if compiled.tag != EXCEPTION:
+            meta = api.JS_GetImportMeta(self._context, compiled.bits)
+            self._define(meta, b"url", self._string(module.name))
+            self._free(meta)
+        return compiled
+
+    def _own_function(self, source: str) -> Value:
+        """Return a function of the host's code, which this process compiles only once."""
+        bytecode = _bytecode(source, self._own_name)
+        value: Value = api.JS_ReadObject(self._context, bytecode, len(bytecode), BYTECODE)
+        if value.tag != EXCEPTION:
+            value = api.JS_EvalFunction(self._context, value)
         return value
 
     def _call(self, function: Value, *arguments: Value) -> Value:

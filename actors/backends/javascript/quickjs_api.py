@@ -12,6 +12,7 @@ from ctypes import POINTER, c_bool, c_char_p, c_int, c_int64, c_size_t, c_uint32
 from typing import Any, ClassVar, Final
 
 OBJECT: Final = -1  # tags of values
+BOOLEAN: Final = 1
 UNDEFINED: Final = 3
 EXCEPTION: Final = 6
 MODULE: Final = 1  # flags of an evaluation
@@ -88,6 +89,7 @@ _FUNCTIONS: Final[dict[str, tuple[Any, ...]]] = {  # what each returns, then wha
     "JS_SetModuleExport": (c_int, _P, _P, c_char_p, Value),
     "JS_SetModulePrivateValue": (c_int, _P, _P, Value),
     "JS_GetModulePrivateValue": (Value, _P, _P),
+    "JS_GetModuleNamespace": (Value, _P, _P),
     "JS_GetImportMeta": (Value, _P, _P),
     "JS_ThrowReferenceError": (Value, _P, c_char_p, c_char_p),  # a format, and one text for it
     "JS_ThrowSyntaxError": (Value, _P, c_char_p, c_char_p),

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import heapq
 import os
+import re
 from collections.abc import Callable
 from itertools import groupby
 from typing import Final, Literal
@@ -35,7 +36,7 @@ from actors.backends.javascript.messages import (
 from actors.backends.javascript.module_set import ModuleSet
 from actors.backends.javascript.native.operations import Operations
 from actors.backends.javascript.quickjs import QuickJS
-from actors.backends.javascript.time_zones import zone_abbreviation, zone_names, zone_offset
+from actors.backends.javascript.time_zones import zone_abbreviation, zone_offset
 
 NEVER: Final = float("inf")
 _JOBS: Final = 1000  # of promises, between two looks at the outbox
@@ -43,7 +44,8 @@ _FLUSH_S: Final = 0.05
 _PIECE_BYTES: Final = 1024 * 1024  # of a message
 _STREAMS: Final[dict[str, Literal[1, 2]]] = {"o": 1, "e": 2}
 _EFFECTS: Final = frozenset("oect")  # the messages of log lines, calls and timers
-_DIGITS_AS_ZEROS: Final = bytes.maketrans(b"123456789", b"000000000")
+_SHAPES: Final = re.sub(rb"[^0.]", b" ", bytes.maketrans(b"123456789", b"000000000"))
+_LONG_INTEGER: Final = b" " + b"0" * 16  # in a text whose bytes are replaced by their shapes
 _NO_MEMORY: Final = ("InternalError", "out of memory")
 _UNREADABLE: Final = "the job threw a value that can't be displayed"
 _UNREAD: Final = "no memory was left to read the job's logs and calls"
@@ -51,23 +53,19 @@ _STUCK: Final = "the job is awaiting a promise that can never settle"
 
 
 def _json(value: bytes) -> tuple[str, str]:
-    """Return JSON as the host's code takes it: its text, and whether it has 16 digits in a row."""
-    return value.decode(), "true" if b"0" * 16 in value.translate(_DIGITS_AS_ZEROS) else "false"
+    """Return JSON as the host's code takes it: its text, and whether it has a long integer."""
+    return value.decode(), "true" if _LONG_INTEGER in b" " + value.translate(_SHAPES) else "false"
 
 
 class Script:
-    """A job in a context of its own. Times are monotonic seconds."""
+    """A context for one job, which can be made before the job is known. Times are in seconds."""
 
     def __init__(
-        self,
-        run: Run,
-        send: Callable[[FromWorker], None],
-        now: Callable[[], float],
-        memory_bytes: int,
+        self, send: Callable[[FromWorker], None], now: Callable[[], float], memory_bytes: int
     ) -> None:
         self._send = send
         self._now = now
-        self._flush_at = now() + _FLUSH_S
+        self._flush_at = NEVER
         self._is_stopped = False
         self._lacks_memory = False
         self._listens = False  # to the signal that it is to end
@@ -81,19 +79,16 @@ class Script:
         self._exported: list[str] | None = None  # its functions, if none of them is the entry
         self._had_effect = False
         self._registered = False
-        self._run = run
-        self._modules = ModuleSet(run.modules)
+        self._sources: dict[str, str] = {}
+        self._modules = ModuleSet(self._sources)
         self._context: Context = QuickJS(
             memory_bytes=memory_bytes, load=self._modules.load, is_interrupted=self._is_interrupted
         )
-        self._prepare, self._start, self._answer, self._abort = self._context.install(
-            host_code(),
-            HOST,
-            web_code(),
-            os.urandom(32).hex(),
-            zone_names(),
-            zone_offset,
-            zone_abbreviation,
+        seed = os.urandom(32).hex()
+        self._prepare, self._start, self._answer, self._abort, self._rejected = (
+            self._context.install(
+                host_code(), HOST, web_code(), seed, zone_offset, zone_abbreviation
+            )
         )
 
     def close(self) -> None:
@@ -104,13 +99,15 @@ class Script:
 
     # -- steps; each returns how the job has ended, once it has
 
-    def begin(self) -> Ended | None:
-        """Start it."""
-        return self._step(self._begin)
+    def begin(self, run: Run) -> Ended | None:
+        """Start the job."""
+        self._sources.update(run.modules)
+        self._flush_at = self._now() + _FLUSH_S
+        return self._step(lambda: self._begin(run))
 
-    def _begin(self) -> None:
-        self._prepare(*_json(self._run.given))
-        self._context.begin(self._modules[self._run.code], self._start)
+    def _begin(self, run: Run) -> None:
+        self._prepare(*_json(run.given))
+        self._context.begin(self._modules[run.code], self._start)
 
     def answered(self, answer: Answer) -> Ended | None:
         """Continue with the answer of a call."""
@@ -147,15 +144,14 @@ class Script:
         return self._step(lambda: self._answer(str(number), good, *_json(value)))
 
     def _step(self, go_on: Callable[[], None]) -> Ended | None:
+        failure = None
         try:
             go_on()
-            while self._context.run_jobs(_JOBS):
+            while self._context.run_jobs(_JOBS) or self._context.report_rejections(self._rejected):
                 self._flush()
-            self._flush()
-            failure = self._context.unhandled()
         except ScriptError as error:
-            self._flush()
             failure = error
+        self._flush()
         if self._lacks_memory:
             return Ended("memory", _UNREAD)
         if failure is not None:

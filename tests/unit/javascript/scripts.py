@@ -41,8 +41,8 @@ def ran(
     sent: list[FromWorker] = []
     setup = json.dumps({"function": function, **given}).encode()
     run = Run(name, {name: code, **modules}, setup)
-    script = Script(run, sent.append, time.monotonic, memory_bytes)
-    end, answered = script.begin(), 0
+    script = Script(sent.append, time.monotonic, memory_bytes)
+    end, answered = script.begin(run), 0
     while end is None:
         calls = [each for each in sent if isinstance(each, Call)]
         if answered < len(calls):
@@ -68,8 +68,8 @@ def ran_online(code: str, *, memory_bytes: int = MEMORY, **given: Any) -> Ran:
         _REQUESTS.take(message, exchanges, ["127.0.0.1/32"], answered)
 
     run = Run("main.js", {"main.js": code}, json.dumps({"function": None, **given}).encode())
-    script = Script(run, send, time.monotonic, memory_bytes)
-    end = script.begin()
+    script = Script(send, time.monotonic, memory_bytes)
+    end = script.begin(run)
     while end is None:
         wait_s = max(0, script.due() - time.monotonic())
         try:

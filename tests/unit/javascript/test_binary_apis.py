@@ -114,6 +114,6 @@ def test_an_installation_without_npm_lacks_only_streams_and_buffer():
 
 
 def test_a_script_does_not_pay_for_the_sources_of_apis_that_it_does_not_use(monkeypatch):
-    monkeypatch.setitem(host_code.web_code(), "blob", " " * 2**24)
-    assert ran("new URL('http://a')", memory_bytes=2**23).end.how == "done"
-    assert ran("new Blob()", memory_bytes=2**23).end.how == "memory"
+    monkeypatch.setitem(host_code.web_code(), "blob", f"() => '{' ' * 2**21}'")
+    assert ran("new URL('http://a')", memory_bytes=2**20).end.how == "done"
+    assert ran("new Blob()", memory_bytes=2**20).end.how == "memory"

@@ -88,7 +88,7 @@ def test_errors_name_module_and_line() -> None:
         ("export const run = () => { Promise.reject(new Error('lost')) }", "Error: lost"),
         ("await new Promise(() => {})", "the job is awaiting a promise that can never settle"),
         ("function main() { return () => 1 }", "TypeError: a function can't be an output"),
-        ("function main() { return 1n }", "TypeError: BigInt"),
+        ("function main() { return main }", "TypeError: a function can't be"),
     ],
 )
 def test_failures(code: str, error: str) -> None:

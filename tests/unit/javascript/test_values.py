@@ -47,11 +47,28 @@ def test_a_stored_value_keeps_the_large_integers_that_the_script_leaves_alone():
         ("[ctx.input].map(({ id }) => ({ user: id }))", [{"user": ID}]),
         ("structuredClone(ctx.input)", {"id": ID}),
         ("ctx.input.id", ID),
+        ("JSON.stringify({ user: ctx.input.id }, null, 1)", f'{{\n "user": {ID}\n}}'),
+        ("JSON.stringify(ctx.input, (_, value) => value)", f'{{"id":{ID}}}'),
+        ("Response.json(ctx.input).text()", f'{{"id":{ID}}}'),
         ("typeof ctx.input.id", "number"),
     ],
 )
 def test_a_large_integer_survives_being_copied(expression, value):
     assert run(expression, input={"id": ID})[0].output == value
+
+
+@pytest.mark.parametrize(
+    "reading",
+    [
+        "JSON.parse(ctx.input)",
+        "JSON.parse(await new Response(ctx.input).text())",
+        "await (await fetch('data:,' + ctx.input)).json()",
+    ],
+)
+def test_a_large_integer_survives_the_standard_ways_of_reading_json(reading):
+    result, _ = run(reading, input=json.dumps({"id": ID}))
+    assert result.output == {"id": ID}
+    assert f"the integer {ID} is too large" in result.log
 
 
 @pytest.mark.parametrize("others", [[ID + 1], [ID - 41], [ID + 512 * n for n in range(1, 20_002)]])
@@ -101,7 +118,7 @@ def test_maps_sets_and_errors_keep_their_content(expression, value):
     [
         ("NaN", None, "NaN becomes null"),
         ("Promise.resolve(1)", {}, "Promise becomes {}"),
-        ("new Set([1n])", {}, "becomes {}"),
+        ("new Set([{ toJSON() { throw new Error() } }])", {}, "becomes {}"),
         ("(() => { const a = new Set(); return a.add(a) })()", {}, "becomes {}"),
     ],
 )

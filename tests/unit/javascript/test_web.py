@@ -30,8 +30,9 @@ def test_names_and_files() -> None:
     table = (FILES / "host/web.js").read_text()
     names = dict(re.findall(r"^    (?:NAMES\.)?(\w+)(?::| =) \[([^\]]*)\]", table, re.MULTILINE))
     files = {file.stem: file.read_text() for file in (FILES / "web").glob("*.js")}
-    used_by_others = re.findall(r'host\.web\("(\w+)"\)', "".join(files.values()))
-    assert {*names, *used_by_others} == set(files)
+    sources = [file.read_text() for file in FILES.glob("[hw]*/*.js")]
+    used_by_others = re.findall(r'host\.web\("(\w+)"\)', "".join(sources))
+    assert {*names, *used_by_others} == {*files, "zones"}
     for name in re.findall(r'"(\w+)"', " ".join(names.values())):
         assert value(f"{{ const a = {name}; return a !== undefined && a === {name} }}"), name
 

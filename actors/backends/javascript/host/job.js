@@ -8,6 +8,7 @@
   const GENERATORS = { __proto__: null, GeneratorFunction: true, AsyncGeneratorFunction: true };
   let wanted; // the function to call, null for the usual ones
   let given; // the values of `ctx`
+  let whole; // the promise of the top-level code and the entry function
   let output;
   let controller;
 
@@ -67,17 +68,17 @@
   };
 
   // Take what is known of the job, before any of its code runs.
-  host.prepare = (text, hasLongDigits) => {
-    const known = host.fromJson(text, hasLongDigits === "true");
+  host.prepare = (text, hasLongInteger) => {
+    const known = host.fromJson(text, hasLongInteger === "true");
     ({ function: wanted, isFire: host.loadsForFire, ...given } = known);
+    host.startClock();
     host.job = given.job;
     host.fence = Number(given.env?.JOBD_FENCE);
   };
 
-  // Call the entry function once the code has run. A failure is left to the engine to report.
-  host.start = async (loading, isModule) => {
-    const loaded = await loading;
-    const exports = isModule === "true" ? loaded : undefined;
+  // Call the entry function once the code has run.
+  const start = async (loading, exports) => {
+    await loading;
     host.loadsForFire = false;
     host.lookUp = (name) => named(exports, name);
     host.onLoad?.();
@@ -92,5 +93,17 @@
       if (result !== undefined) output = asJson(result);
     }
     host.send("d", output ?? "");
+  };
+  host.start = (loading, exports) => {
+    whole = start(loading, exports);
+  };
+
+  // An uncaught error fails the job, unless a listener for the events of `web/scope.js` prevents it.
+  host.rejected = (promise, reason, isHandled) => {
+    if (isHandled) host.scope?.handled(promise, reason);
+    else if (promise === whole || !host.scope?.forgivesRejection(promise, reason)) throw reason;
+  };
+  host.uncaught = (error) => {
+    if (!host.scope?.forgivesError(error)) throw error;
   };
 }

@@ -1,7 +1,7 @@
 // How values are shown in a log: texts as they are, errors with their stack, all else as JSON.
 (host) => {
   "use strict";
-  const { Error, String } = globalThis;
+  const { Error, RegExp, String } = globalThis;
   const CAUSES = 5; // that are shown of an error
   const warned = { __proto__: null };
 
@@ -12,7 +12,7 @@
       if (value.cause === undefined || causes === 0) return text;
       return `${text}\nCaused by: ${show(value.cause, causes - 1)}`;
     }
-    if (typeof value === "object" && value !== null) {
+    if (typeof value === "object" && value !== null && !(value instanceof RegExp)) {
       try {
         return host.toJson(value, () => {}) ?? String(value);
       } catch {

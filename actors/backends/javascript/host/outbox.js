@@ -61,10 +61,17 @@
     if (forget(id) !== undefined) host.send("a", `${id}`);
   };
 
+  const clock = performance; // the engine's own, which has run since the context was made
+  let began = 0;
+  host.startClock = () => {
+    began = clock.now();
+  };
+  host.now = () => clock.now() - began;
+
   // Call a function after so many milliseconds; the number that is returned stops it.
   host.after = (ms, callback) => {
     const id = wait({ resolve: callback });
-    host.send("t", `${id} ${ms}`);
+    host.send("t", `${id} ${ms > 0 ? +ms : 0}`);
     return id;
   };
 
@@ -78,12 +85,16 @@
   };
 
   // The worker has an answer: JSON, or of a failure its name and message.
-  host.answer = (id, isGood, text, hasLongDigits) => {
+  host.answer = (id, isGood, text, hasLongInteger) => {
     const answer = forget(id);
     if (answer === undefined) return; // it was stopped or abandoned meanwhile
-    const value = host.fromJson(text, hasLongDigits === "true");
+    const value = host.fromJson(text, hasLongInteger === "true");
     if (isGood === "true") {
-      answer.resolve(value);
+      try {
+        answer.resolve(value);
+      } catch (error) {
+        host.uncaught(error); // from the callback of a timer
+      }
       return;
     }
     const error = new Error(value.message);

@@ -1,9 +1,9 @@
-// The web's functions, and `jobd`. Their files are in `web/`; each is run when a script first uses one
-// of its names, and most are only compiled then.
+// The web APIs, and `jobd`. Each file in `web/` is loaded when a script first uses one of its names.
 (host) => {
   "use strict";
-  const { eval: evaluate, InternalError, ReferenceError } = globalThis;
-  const { defineProperty } = Object;
+  const { InternalError, ReferenceError } = globalThis;
+  const { defineProperty, hasOwn } = Object;
+  const { toStringTag } = Symbol;
   const NAMES = {
     __proto__: null,
     blob: ["Blob", "File"],
@@ -15,6 +15,21 @@
     form: ["FormData"],
     intl: ["Intl"],
     jobd: ["jobd"],
+    messages: ["MessageChannel", "MessageEvent", "MessagePort"],
+    performance: ["Performance", "performance"],
+    scope: [
+      "ErrorEvent",
+      "PromiseRejectionEvent",
+      "addEventListener",
+      "dispatchEvent",
+      "navigator",
+      "onerror",
+      "onrejectionhandled",
+      "onunhandledrejection",
+      "removeEventListener",
+      "reportError",
+      "self",
+    ],
     subtle: ["CryptoKey", "SubtleCrypto"],
     text: ["TextDecoder", "TextEncoder"],
     timers: [
@@ -29,6 +44,7 @@
   };
   if (host.hasLibraries) {
     NAMES.buffer = ["Buffer"];
+    NAMES.pattern = ["URLPattern"];
     NAMES.streams = [
       "ByteLengthQueuingStrategy",
       "CountQueuingStrategy",
@@ -48,12 +64,16 @@
   }
   const made = { __proto__: null };
 
+  const { shelf } = host;
+  Object.setPrototypeOf(shelf, null); // so that no script listens at it
+  host.scope = undefined; // until `web/scope.js` is loaded
+
   const read = (file) => {
-    const { sources } = host;
-    defineProperty(sources, "name", { __proto__: null, value: file, configurable: true });
-    if (!sources.look_up(sources.key)) throw new InternalError("out of memory");
-    if (sources.text === "") throw new ReferenceError(`${file} is not defined`);
-    return evaluate(`(${sources.text})`);
+    shelf.name = file;
+    shelf.found = undefined;
+    if (!shelf.look_up(shelf.key)) throw shelf.found ?? new InternalError("out of memory");
+    if (shelf.found === undefined) throw new ReferenceError(`${file} is not defined`);
+    return shelf.found;
   };
 
   // Run an npm package, which is a CommonJS module, and return its exports.
@@ -63,25 +83,41 @@
     return module.exports;
   };
 
+  // Packages recognize the web's classes by their `Symbol.toStringTag`.
+  const withTags = (exports, names) => {
+    for (let i = 0; i < names.length; i += 1) {
+      const prototype = names[i] === "Buffer" ? undefined : exports[names[i]]?.prototype;
+      if (prototype !== undefined && !hasOwn(prototype, toStringTag))
+        defineProperty(prototype, toStringTag, { __proto__: null, value: names[i], writable: true, configurable: true });
+    }
+    return exports;
+  };
+
   // Return what a file makes, whatever a script has put in its place.
   host.web = (file) => {
-    made[file] ??= (host.files[file] ?? read(file))(host);
+    made[file] ??= withTags(read(file)(host), NAMES[file] ?? []);
     return made[file];
   };
 
   host.isLoaded = (file) => file in made;
 
-  const define = (name, value) => {
-    defineProperty(globalThis, name, { value, writable: true, configurable: true });
+  // Replace a name's accessor by the value that a script assigns, or else by the file's value.
+  const settle = (file, name, assigned) => {
+    const isAssigned = assigned.length > 0;
+    if (isAssigned && name[0] === "o" && name[1] === "n") host.web(file); // which calls the handler
+    const value = isAssigned ? assigned[0] : host.web(file)[name];
+    defineProperty(globalThis, name, { __proto__: null, value, writable: true, configurable: true });
     return value;
   };
+
+  // Every job pays for this loop, so it makes just one function for each name.
+  const accessor = { configurable: true, enumerable: false };
   for (const file in NAMES) {
-    for (const name of NAMES[file]) {
-      defineProperty(globalThis, name, {
-        configurable: true,
-        get: () => define(name, host.web(file)[name]),
-        set: (value) => define(name, value),
-      });
+    const names = NAMES[file];
+    for (let i = 0; i < names.length; i += 1) {
+      const name = names[i];
+      accessor.get = accessor.set = (...assigned) => settle(file, name, assigned);
+      defineProperty(globalThis, name, accessor);
     }
   }
 }

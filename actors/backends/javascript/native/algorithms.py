@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from hmac import compare_digest
 from typing import Any, Final
 
 import msgspec
@@ -60,9 +59,7 @@ def digest(name: str, data: bytes) -> bytes:
 def sign(algorithm: Algorithm, key: Key, data: bytes) -> bytes:
     """Return a signature. For ECDSA it consists of the numbers r and s, without DER."""
     if algorithm.name == "HMAC":
-        state = hmac.HMAC(key.data, _HASHES[algorithm.hash])
-        state.update(data)
-        return state.finalize()
+        return _hmac(algorithm, key, data).finalize()
     signature: bytes = load(key).sign(data, *_scheme(algorithm))
     if algorithm.name != "ECDSA":
         return signature
@@ -72,8 +69,6 @@ def sign(algorithm: Algorithm, key: Key, data: bytes) -> bytes:
 
 def verify(algorithm: Algorithm, key: Key, data: bytes, signature: bytes) -> bool:
     """Return whether a signature is valid."""
-    if algorithm.name == "HMAC":
-        return compare_digest(sign(algorithm, key, data), signature)
     if algorithm.name == "ECDSA":
         size = coordinate_bytes(key)
         if len(signature) != 2 * size:
@@ -81,10 +76,19 @@ def verify(algorithm: Algorithm, key: Key, data: bytes, signature: bytes) -> boo
         r, s = int.from_bytes(signature[:size]), int.from_bytes(signature[size:])
         signature = utils.encode_dss_signature(r, s)
     try:
-        load(key).verify(signature, data, *_scheme(algorithm))
+        if algorithm.name == "HMAC":
+            _hmac(algorithm, key, data).verify(signature)
+        else:
+            load(key).verify(signature, data, *_scheme(algorithm))
     except InvalidSignature:
         return False
     return True
+
+
+def _hmac(algorithm: Algorithm, key: Key, data: bytes) -> hmac.HMAC:
+    state = hmac.HMAC(key.data, _HASHES[algorithm.hash])
+    state.update(data)
+    return state
 
 
 def encrypt(algorithm: Algorithm, key: Key, data: bytes) -> bytes:

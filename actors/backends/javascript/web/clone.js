@@ -39,8 +39,13 @@
         return keep(new Date(value.getTime()));
       case "RegExp":
         return keep(new RegExp(value.source, value.flags));
-      case "ArrayBuffer":
-        return keep(value.slice(0));
+      case "ArrayBuffer": {
+        const made = keep(new ArrayBuffer(value.byteLength, value.resizable ? value : undefined));
+        new Uint8Array(made).set(new Uint8Array(value));
+        return made;
+      }
+      case "DOMException":
+        return keep(new DOMException(value.message, value.name));
       case "Map": {
         const made = keep(new Map());
         for (const [key, item] of [...value]) made.set(copy(key, seen), copy(item, seen));
@@ -64,6 +69,7 @@
         return made;
       }
       case "FormData":
+      case "MessagePort":
       case "ReadableStream":
       case "TransformStream":
       case "WritableStream":
@@ -74,7 +80,13 @@
         return refuse(`a ${tag(value)}`);
       default: {
         const made = keep(Array.isArray(value) ? new Array(value.length) : {});
-        for (const key of Object.keys(value)) made[key] = copy(value[key], seen);
+        if (tag(value) !== "Object" && tag(value) !== "Array" && tag(value) in globalThis)
+          host.warnOnce(`structuredClone can't copy a ${tag(value)}, and returns a plain object`);
+        for (const key of Object.keys(value)) {
+          const item = copy(value[key], seen);
+          if (key !== "__proto__") made[key] = item;
+          else Object.defineProperty(made, key, { value: item, writable: true, enumerable: true, configurable: true });
+        }
         return made;
       }
     }

@@ -33,18 +33,18 @@
     const started = timers.get(label);
     return started === undefined
       ? undefined
-      : `${label}: ${(performance.now() - started).toFixed(3)} ms`;
+      : `${label}: ${(host.now() - started).toFixed(3)} ms`;
   };
   const group = (...values) => {
     if (values.length > 0) log(...values);
     indent += "  ";
   };
-  const table = (rows) => {
+  const table = (rows, wanted) => {
     if (typeof rows !== "object" || rows === null) return log(rows);
     const cells = Object.entries(rows).map(([key, row]) =>
       typeof row === "object" && row !== null ? { "": key, ...row } : { "": key, Values: row },
     );
-    const columns = [...new Set(cells.flatMap(Object.keys))];
+    const columns = [...new Set(["", ...(wanted ?? cells.flatMap(Object.keys))])].map(String);
     const texts = [
       columns,
       ...cells.map((row) => columns.map((name) => (name in row ? host.line([row[name]]) : ""))),
@@ -65,7 +65,11 @@
       info: log,
       debug: log,
       dir: (value) => log(value),
+      dirxml: log,
       table,
+      clear: () => {
+        indent = "";
+      },
       warn,
       error: warn,
       trace: (...values) => warn(...format(["Trace:", ...values]), `\n${new Error().stack}`),
@@ -82,7 +86,7 @@
         log(`${label}: ${counts.get(label)}`);
       },
       countReset: (label = "default") => counts.delete(label),
-      time: (label = "default") => timers.set(label, performance.now()),
+      time: (label = "default") => timers.set(label, host.now()),
       timeLog: (label = "default", ...values) =>
         log(elapsed(label) ?? `there is no timer ${label}`, ...values),
       timeEnd: (label = "default") => {

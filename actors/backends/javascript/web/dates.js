@@ -52,7 +52,7 @@
     timeStyle: Object.keys(TIME_STYLES),
   };
 
-  const names = host.zoneNames.split(" ");
+  const names = host.web("zones").split(" ");
   const indexes = new Map(names.map((name, index) => [name.toLowerCase(), index]));
 
   // Return a zone's name, and functions of a Unix time for its offset in seconds and its letters.

@@ -5,7 +5,16 @@
   const { send, warnOfIgnored } = host.web("http");
   const { warnOnce } = host;
   const METHODS = /^(delete|get|head|options|post|put)$/i; // the standard capitalizes only these
-  const OPTIONS = { cache: "default", integrity: "", redirect: "follow" }; // with their defaults
+  // The options that a request shows, with their defaults.
+  const OPTIONS = {
+    cache: "default",
+    credentials: "same-origin",
+    integrity: "",
+    keepalive: false,
+    mode: "cors",
+    redirect: "follow",
+    referrerPolicy: "",
+  };
   const INLINE_BYTES = 3_100_000; // of a body that still fits into the request's message as base64
   const FOREVER_MS = 2 ** 40; // the job's own timeout ends a request
   const WITHOUT_BODY = [204, 205, 304];

@@ -23,7 +23,7 @@
     }
     const due = host.dues?.get(signal) ?? Infinity; // it takes the place of the default timeout
     if (due < Infinity)
-      request.timeout ??= Math.ceil(Math.max(0, due - performance.now())) + LATER_MS;
+      request.timeout ??= Math.ceil(Math.max(0, due - host.now())) + LATER_MS;
     const source = new (host.web("exchange").Exchange)(signal, upload);
     const answer = await source.send(request);
     if (answer.is_streamed) answer.source = source;

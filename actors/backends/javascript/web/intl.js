@@ -61,11 +61,31 @@
 
   const NEEDED = { toLocaleString: "all", toLocaleDateString: "date", toLocaleTimeString: "time" };
 
-  // Return the result of a method such as `toLocaleString`. `asPlain` ignores locales and options.
-  const localized = (type, method, value, locales, options, asPlain) => {
-    const plain = asPlain();
+  // Only three languages have their own rules for the case of letters, all of them about the dot of i.
+  const changeCase = (method, text, locales, plain) => {
+    const language = listOf(locales)[0]?.split("-")[0].toLowerCase();
+    if (language === "lt") host.warnOnce(`String.prototype.${method} ignores the rules of Lithuanian`);
+    if (language !== "tr" && language !== "az") return plain;
+    if (method === "toLocaleUpperCase") return text.replaceAll("i", "İ").toUpperCase();
+    return text.replace(/İ|I\u0307/g, "i").replaceAll("I", "ı").toLowerCase();
+  };
+
+  // Return the result of `localeCompare`, and warn if the alphabet would probably give another.
+  let hasWarnedOfOrder = false;
+  const compared = (one, other, plain) => {
+    if (hasWarnedOfOrder || plain === 0 || typeof one !== "string" || typeof other !== "string") return plain;
+    const [a, b] = [one.toLowerCase(), other.toLowerCase()];
+    if (a !== b && a < b === plain < 0 && !/[\xc0-\u1fff]/.test(a + b)) return plain;
+    hasWarnedOfOrder = true;
+    host.warnOnce("String.prototype.localeCompare compares code points, so B comes before a, and z before ä");
+    return plain;
+  };
+
+  // Return the result of a method such as `toLocaleString`. `plain` ignores locales and options.
+  const localized = (type, method, value, locales, options, plain) => {
     const warn = (text) => host.warnOnce(`${type}.prototype.${method} ${text}`);
-    if (type === "String" || type === "Array") {
+    if (method.endsWith("Case")) return changeCase(method, String(value), locales, plain);
+    if (type === "String" || type.endsWith("Array")) {
       warn(`ignores its locale and options${type === "String" ? ", and compares code points" : ""}`);
       return plain;
     }
@@ -84,6 +104,7 @@
   };
 
   return {
+    compared,
     localized,
     Intl: {
       DateTimeFormat: formatClass("DateTimeFormat", dates),

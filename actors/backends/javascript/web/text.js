@@ -1,9 +1,10 @@
 // TextEncoder and TextDecoder.
-() => {
+(host) => {
   "use strict";
   const LABELS = {
     "utf-8": ["utf-8", "utf8", "unicode-1-1-utf-8"],
     "utf-16le": ["utf-16le", "utf-16", "ucs-2", "unicode"],
+    "utf-16be": ["utf-16be", "unicodefffe"],
     "windows-1252": [
       "windows-1252",
       "latin1",
@@ -25,6 +26,7 @@
     if (source === undefined) return new Uint8Array();
     if (ArrayBuffer.isView(source))
       return new Uint8Array(source.buffer, source.byteOffset, source.byteLength);
+    if (typeof source !== "object") host.warnOnce(`TextDecoder takes bytes, and can't decode a ${typeof source}`);
     return new Uint8Array(source);
   };
 
@@ -99,22 +101,35 @@
       let text = this.#read(bytes, stream);
       if (!this.#isBegun && !this.#ignoreBOM && text[0] === "\ufeff") text = text.slice(1);
       this.#isBegun = stream && (this.#isBegun || text !== "");
+      if (!host.isLoaded("integers") && host.hasLongInteger(text)) host.web("integers"); // it may be JSON
       return text;
     }
     #read(bytes, stream) {
       if (this.#encoding === "utf-8") return this.#utf8(bytes, stream);
+      if (this.#encoding !== "windows-1252") return this.#utf16(bytes, stream);
       const codes = [];
       let text = "";
-      const isWide = this.#encoding === "utf-16le";
-      for (let at = 0; at < bytes.length; at += isWide ? 2 : 1) {
-        if (!isWide)
-          codes.push(bytes[at] >= 0x80 && bytes[at] < 0xa0 ? UPPER[bytes[at] - 0x80] : bytes[at]);
-        else if (at + 1 < bytes.length) codes.push(bytes[at] | (bytes[at + 1] << 8));
-        else if (stream) this.#rest = bytes.slice(at);
-        else codes.push(this.#wrong());
+      for (let at = 0; at < bytes.length; at += 1) {
+        codes.push(bytes[at] >= 0x80 && bytes[at] < 0xa0 ? UPPER[bytes[at] - 0x80] : bytes[at]);
         if (codes.length >= PIECE) text += String.fromCharCode(...codes.splice(0));
       }
-      return (text + String.fromCharCode(...codes)).toWellFormed();
+      return text + String.fromCharCode(...codes);
+    }
+    #utf16(bytes, stream) {
+      const [low, high] = this.#encoding === "utf-16le" ? [0, 1] : [1, 0];
+      let end = bytes.length & ~1;
+      if (end > 0 && (bytes[end - 2 + high] & 0xfc) === 0xd8) end -= 2; // the first half of a pair
+      const codes = [];
+      let text = "";
+      for (let at = 0; at < end; at += 2) {
+        codes.push(bytes[at + low] | (bytes[at + high] << 8));
+        if (codes.length >= PIECE) text += String.fromCharCode(...codes.splice(0));
+      }
+      if (stream) this.#rest = bytes.slice(end);
+      else if (end < bytes.length) codes.push(this.#wrong());
+      text += String.fromCharCode(...codes);
+      if (!text.isWellFormed()) this.#wrong();
+      return text.toWellFormed();
     }
     #utf8(bytes, stream) {
       const codes = [];

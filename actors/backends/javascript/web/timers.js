@@ -3,7 +3,6 @@
   "use strict";
   const intervals = new Map(); // the number that a script has, to that of the next timer
 
-  const wait = (ms) => (ms > 0 ? Number(ms) : 0);
   const callable = (callback) => {
     if (typeof callback !== "function") throw new TypeError("a timer needs a function to call");
     return callback;
@@ -16,15 +15,15 @@
   return {
     setTimeout: (callback, ms, ...args) => {
       callable(callback);
-      return host.after(wait(ms), () => callback(...args));
+      return host.after(ms, () => callback(...args));
     },
     setInterval: (callback, ms, ...args) => {
       callable(callback);
       const again = () => {
-        intervals.set(id, host.after(wait(ms), again)); // so that the callback can clear it
+        intervals.set(id, host.after(ms, again)); // so that the callback can clear it
         callback(...args);
       };
-      const id = host.after(wait(ms), again);
+      const id = host.after(ms, again);
       intervals.set(id, id);
       return id;
     },

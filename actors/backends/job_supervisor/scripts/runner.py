@@ -53,7 +53,7 @@ from actors.core.supervisor.supervisor_protocol import (
 from actors.errors import Busy, InvalidInput, TooLarge
 
 _ANSWER_S: Final = 0.25  # for a script that doesn't listen to end, and to say where it was
-_JOBS: Final = 1000  # of a worker; then another takes its place
+_JOBS: Final = 10_000  # of a worker; starting its successor costs as much as 200 small jobs
 _IDLE_S: Final = 300.0  # then a worker without a job ends
 
 

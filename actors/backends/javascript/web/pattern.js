@@ -1,0 +1,2 @@
+// URLPattern, from the package urlpattern-polyfill.
+(host) => host.library("urlpattern-polyfill")

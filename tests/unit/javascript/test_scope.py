@@ -1,0 +1,133 @@
+"""The global scope of a job: the names of the WinterTC minimum, events, and uncaught errors."""
+
+import pytest
+
+from tests.unit.javascript.scripts import ran
+from tests.unit.javascript.test_web import value
+
+MINIMUM = """
+AbortController AbortSignal Blob ByteLengthQueuingStrategy CompressionStream CountQueuingStrategy
+Crypto CryptoKey CustomEvent DecompressionStream DOMException ErrorEvent Event EventTarget File
+FormData Headers MessageChannel MessageEvent MessagePort Performance PromiseRejectionEvent
+ReadableByteStreamController ReadableStream ReadableStreamBYOBReader ReadableStreamBYOBRequest
+ReadableStreamDefaultController ReadableStreamDefaultReader Request Response SubtleCrypto
+TextDecoder TextDecoderStream TextEncoder TextEncoderStream TransformStream
+TransformStreamDefaultController URL URLPattern URLSearchParams WritableStream
+WritableStreamDefaultController WritableStreamDefaultWriter atob btoa clearTimeout clearInterval
+console crypto fetch navigator onerror onunhandledrejection onrejectionhandled performance
+queueMicrotask reportError self setTimeout setInterval structuredClone
+"""
+FORGIVING = """const seen = [];
+for (const type of ['error', 'unhandledrejection']) addEventListener(type, (event) => {
+    seen.push(`${type} ${event.error ?? event.reason}`);
+    event.preventDefault();
+});
+const tick = () => new Promise((resolve) => setTimeout(resolve));
+"""
+
+
+def test_every_name_of_the_minimum_exists_and_every_class_has_its_tag():
+    names = MINIMUM.split()
+    assert value(f"{names}.filter((name) => globalThis[name] === undefined)") == []
+    classes = [name for name in names if name[0].isupper()]
+    tags = value(f"{classes}.map((name) => globalThis[name].prototype[Symbol.toStringTag])")
+    assert tags == classes
+    assert value("[self === globalThis, navigator.userAgent]") == [True, "JobD"]
+
+
+def test_a_script_can_declare_these_names_itself():
+    code = """var self = 1; const navigator = 2; function reportError() { return 3 }
+        const run = () => [self, navigator, reportError(), typeof addEventListener]"""
+    assert ran(code).output == [1, 2, 3, "function"]
+
+
+def test_url_patterns():
+    pattern = "new URLPattern({ pathname: '/books/:id(\\\\d+)' })"
+    assert value(f"{pattern}.exec('https://a.example/books/12').pathname.groups") == {"id": "12"}
+    assert value(f"{pattern}.test('https://a.example/books/x')") is False
+
+
+def test_the_time_origin_is_the_start_of_the_job():
+    assert value("Math.abs(performance.timeOrigin + performance.now() - Date.now())") < 10_000
+
+
+def test_messages_are_copied_and_wait_until_their_port_starts():
+    code = """export const run = (ctx) => {
+        const { port1, port2 } = new MessageChannel();
+        const [sent, bytes] = [{ n: 1 }, new ArrayBuffer(2)];
+        port1.postMessage(sent);
+        sent.n = 2;
+        port1.postMessage(bytes, [bytes]);
+        port2.addEventListener('message', ({ data }) => ctx.log(data.n ?? data.byteLength));
+        setTimeout(() => { ctx.log('start', bytes.detached); port2.onmessage = () => {} }, 1);
+    }"""
+    result = ran(code)
+    assert (result.end.how, result.log) == ("done", "start true\n1\n2\n")
+
+
+def test_a_listener_can_keep_uncaught_errors_from_failing_the_job():
+    code = """export const run = async () => {
+        setTimeout(() => { throw 'timer' });
+        queueMicrotask(() => { throw 'microtask' });
+        Promise.reject('promise');
+        await tick();
+        const target = new EventTarget();
+        target.addEventListener('a', () => { throw 'listener' });
+        target.addEventListener('a', () => seen.push('next'));
+        target.dispatchEvent(new Event('a'));
+        return seen;
+    }"""
+    assert ran(FORGIVING + code).output == [
+        "error microtask", "unhandledrejection promise", "error timer", "next", "error listener",
+    ]  # fmt: skip
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        f"{FORGIVING} throw new Error('no')",
+        f"{FORGIVING} export const run = async () => {{ throw new Error('no') }}",
+        f"{FORGIVING} await tick(); throw new Error('no'); export {{}}",
+        "addEventListener('unhandledrejection', () => {}); Promise.reject(new Error('no'))",
+        "onerror = () => {}; setTimeout(() => { throw new Error('no') })",
+        "onerror = () => { throw new Error('no') }; setTimeout(() => { throw 1 })",
+    ],
+)
+def test_other_errors_still_fail_the_job(code):
+    assert ran(code).end.error.startswith("Error: no\n")
+
+
+def test_handlers_get_the_place_of_an_error_and_a_late_catch():
+    code = """onerror = (...details) => (console.log(...details.slice(0, 3)), true);
+        onunhandledrejection = () => false;
+        onrejectionhandled = ({ promise, reason }) => console.log(promise === late, reason);
+        setTimeout(() => { throw new RangeError('no') });
+        const late = Promise.reject('late');
+        setTimeout(() => late.catch(() => {}), 1)"""
+    result = ran(code)
+    assert (result.end.how, result.log) == (
+        "done",
+        "Uncaught RangeError: no main.js 4\ntrue late\n",
+    )
+
+
+def test_report_error_logs_and_continues():
+    result = ran("reportError(new Error('no'))")
+    assert (result.end.how, result.log.splitlines()[0]) == ("done", "Uncaught Error: no")
+
+
+def test_listeners_follow_the_standard():
+    code = """{
+        const seen = [];
+        const target = new (class extends EventTarget { ona() { seen.push('method') } })();
+        const removed = () => seen.push('removed');
+        target.addEventListener('a', () => target.removeEventListener('a', removed));
+        target.addEventListener('a', removed);
+        target.addEventListener('a', (event) => event.preventDefault(), { passive: true });
+        target.addEventListener('a', (event) => seen.push(event.eventPhase), { once: true });
+        target.addEventListener('a', () => seen.push('capture'), true);
+        const event = new Event('a', { cancelable: true });
+        const results = [target.dispatchEvent(event), target.dispatchEvent(event)];
+        return [...results, event.currentTarget, seen];
+    }"""
+    assert value(code) == [True, True, None, ["capture", 2, "capture"]]
