@@ -17,6 +17,7 @@ from jobd.api.cluster import (
     gpus,
     health,
     join_tokens,
+    pools,
 )
 from jobd.api.files import file_sets
 from jobd.api.history import sql
@@ -77,6 +78,7 @@ ROUTES: Final[tuple[Route, ...]] = (
     *cluster.ROUTES,
     *diagnostics.ROUTES,
     *gpus.ROUTES,
+    *pools.ROUTES,
     *series.ROUTES,
     *join_tokens.ROUTES,
     *authority.ROUTES,

@@ -33,6 +33,7 @@ ENTRY_POINTS: Final = {
     "node": "jobd.cli.cluster.node:node",
     "pipeline": "jobd.cli.pipelines.pipeline:pipeline",
     "plan": "jobd.cli.apply.apply:plan",
+    "pool": "jobd.cli.cluster.pool:pool",
     "run": "jobd.cli.jobs.job_create:run",
     "runs": "jobd.cli.pipelines.run:runs",
     "schedule": "jobd.cli.triggers.schedule:schedule",

@@ -11,6 +11,7 @@ from jobd.client.job_files import FileVerbs
 from jobd.client.jobs import JobVerbs
 from jobd.client.nodes import EventVerbs, NodeVerbs
 from jobd.client.pipelines import Pipelines, Runs
+from jobd.client.pools import Pools
 from jobd.client.retry import Nodes
 from jobd.client.schedules import Schedules
 from jobd.client.sections import KeyValues, Members, Secrets, Tokens
@@ -26,6 +27,7 @@ class Api(JobVerbs[C], FileVerbs[C], EventVerbs[C], NodeVerbs[C]):
     secrets: Secrets[C] = Secrets()
     broadcasts: Broadcasts[C] = Broadcasts()
     pipelines: Pipelines[C] = Pipelines()
+    pools: Pools[C] = Pools()
     runs: Runs[C] = Runs()
     groups: Groups[C] = Groups()
     hooks: Hooks[C] = Hooks()

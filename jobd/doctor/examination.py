@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import Final
 
 from jobd.api.views.diagnosis_views import Diagnosis, Finding
-from jobd.doctor import containers, extras, gpus, host, network
+from jobd.doctor import containers, extras, gpus, host, network, pools
 from jobd.doctor.subject import Subject, problem
 
 Check = Callable[[Subject], Iterable[Finding]]
@@ -25,6 +25,7 @@ CHECKS: Final[tuple[Check, ...]] = (
     containers.containers,
     extras.extras,
     gpus.gpus,
+    pools.pools,
 )
 
 

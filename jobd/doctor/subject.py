@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import os
 import pwd
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
+from actors.core.scheduling.pool_report import PoolReport
 from actors.core.supervisor.supervisor_protocol import CgroupMode
 from jobd.api.views.cluster_views import ClusterView
 from jobd.api.views.diagnosis_views import Finding
@@ -21,6 +22,7 @@ class Running(NamedTuple):
     node: NodeView
     cluster: ClusterView
     cgroups: CgroupMode | None
+    pools: Sequence[PoolReport] = ()
 
 
 class Subject(NamedTuple):

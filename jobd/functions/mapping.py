@@ -80,9 +80,16 @@ class _Map:
         self._keys = keys | {"labels": {**keys.get("labels", {}), "map": mint_key()}}
         self._window: deque[_Part] = deque()
         self._progress = Progress(definition.name, self._total)
-        slots = sum(node.slots_total for node in self._client.list_nodes() if node.state == "up")
+        slots = self._slots(keys.get("placement", {}).get("pool"))
         self._size = GroupSize(max(1, slots))
         self._width = min(MAP_JOBS, 2 * slots + 2)
+
+    def _slots(self, pool: str | None) -> int:
+        """Return how many jobs may run at once. A pool may grow to take all that wait in it."""
+        if pool is None:
+            return sum(node.slots_total for node in self._client.list_nodes() if node.state == "up")
+        named = (each for each in self._client.pools.list() if each.name == pool)
+        return sum(min(each.slots, each.ahead) for each in named)
 
     def results(self, *, return_exceptions: bool) -> Generator[Any, None, None]:
         """Yield the results, and cancel the jobs that are left when the caller stops."""

@@ -94,7 +94,7 @@ def test_every_metric_has_a_row_of_its_type(node: NodeProcess) -> None:
     for name, _, labels, _ in table(METRICS, "metric"):
         samples = re.findall(rf"^{name.strip('`')}(?:_count)?{{([^}}]*)}}", text, re.MULTILINE)
         found = {label for sample in samples for label in re.findall(r"(\w+)=", sample)}
-        if not name.startswith(("`jobd_gpu_", "`jobd_stream_lag_")):  # no GPU or group here
+        if not name.startswith(("`jobd_gpu_", "`jobd_pool_", "`jobd_stream_lag_")):  # none here
             assert found == set(re.findall(r"\w+", labels)), name
 
 

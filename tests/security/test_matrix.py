@@ -69,6 +69,8 @@ SCOPE_OF: Final = {
         "list_deliveries",
         "list_events",
         "list_gpus",
+        "list_pools",
+        "get_pool",
         "list_groups",
         "list_hooks",
         "list_job_events",

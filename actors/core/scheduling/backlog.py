@@ -94,14 +94,17 @@ class Backlog:
         return sum([queue.better_than(entry, now_ms) for queue in queues])
 
     def ahead_of(self, job_id: str, task_index: int, now_ms: int) -> int | None:
-        """Return how many entries are better than this one, None when it is not here."""
+        """Return how many better entries wait for the same pool, or for nodes; None if absent."""
         shape = self._shapes.get((job_id, task_index))
         if shape is None:
             return None
         now_ms = self._now_ms = max(self._now_ms, now_ms)
-        entry = self._queues[shape][1].get(job_id, task_index)
+        spec, own = self._queues[shape]
+        entry = own.get(job_id, task_index)
         assert entry is not None, "what has a shape is in its queue"
-        return sum(queue.better_than(entry, now_ms) for _, queue in self._queues.values())
+        pool = spec.placement.pool
+        rivals = (queue for other, queue in self._queues.values() if other.placement.pool == pool)
+        return sum(queue.better_than(entry, now_ms) for queue in rivals)
 
 
 def _until(

@@ -26,6 +26,7 @@ from actors.core.job.task_set import census
 from actors.core.job.work import Work, load, load_job
 from actors.core.placement import NodeRoom
 from actors.core.recurrence.times import next_ms
+from actors.core.scheduling.pool_report import pool_reasons
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.view import View
 from actors.model import keys
@@ -193,6 +194,25 @@ def _pending(
     view: View, spec: JobSpec, nodes: Sequence[NodeRoom], ahead: int | None
 ) -> tuple[list[dict[str, Any]], list[dict[str, Any]]]:
     reasons = [*_concurrency(view, spec), *_files_away(view, spec)]
+    lacking: list[dict[str, Any]] = []
+    if spec.placement.pool is None:
+        no_room, lacking = _on_nodes(view, spec, nodes)
+        reasons += no_room
+    else:
+        reasons += pool_reasons(view, nodes, spec)
+    if ahead:
+        text = f"queued behind {ahead} job{'s' if ahead > 1 else ''} by priority or age"
+        reasons.append(_reason("queue", text, ahead=ahead))
+    if not reasons:
+        reasons.append(_reason("starting", "a node is about to start the job"))
+    return reasons, lacking
+
+
+def _on_nodes(
+    view: View, spec: JobSpec, nodes: Sequence[NodeRoom]
+) -> tuple[list[dict[str, Any]], list[dict[str, Any]]]:
+    """Why no node can start a job now, if that is so, and what each node lacks."""
+    reasons = []
     heard = [_node(view, spec, node) for node in nodes]
     unheard = list(_unheard(view, spec, nodes))
     lacking = [*heard, *unheard]
@@ -215,11 +235,6 @@ def _pending(
             else "no node has enough free capacity right now"
         )
         reasons.append(_reason("no_node" if forever else "no_room", text))
-    if ahead:
-        text = f"queued behind {ahead} job{'s' if ahead > 1 else ''} by priority or age"
-        reasons.append(_reason("queue", text, ahead=ahead))
-    if not reasons:
-        reasons.append(_reason("starting", "a node is about to start the job"))
     return reasons, lacking
 
 
@@ -293,7 +308,11 @@ def _lost(view: View, work: Work) -> Iterable[dict[str, Any]]:
 
 
 def _unseen(view: View, work: Work, nodes: Sequence[NodeRoom]) -> Iterable[dict[str, Any]]:
-    """A container whose engine doesn't answer."""
+    """An attempt whose pool or container engine doesn't answer."""
+    if work.spec.placement.pool is not None:
+        reasons = pool_reasons(view, nodes, work.spec)
+        yield from (each for each in reasons if each.get("problem") not in (None, "cordoned"))
+        return
     name = work.spec.type
     if not JOB_TYPES[name].needs_engine:
         return
@@ -359,7 +378,7 @@ def _holders(view: View, node: str, what: str) -> list[str]:
         if entry.noun.node != node:
             continue
         work = load_job(view, keys.attempt_parts(key)[0])
-        if work is None:
+        if work is None or work.spec.placement.pool is not None:
             continue
         if what in ("slots", *work.spec.resources.kinds):
             holders.append(work.job_id)

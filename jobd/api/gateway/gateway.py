@@ -115,6 +115,8 @@ class Gateway:
         self.forecast = own.forecast
         self.rooms = own.rooms
         self.load = own.load
+        self.pools = own.pools
+        self.pool_waits = own.pool_waits
         self.files = own.files
         self.usage_of = own.usage_of
         self.status = own.status

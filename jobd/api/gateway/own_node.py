@@ -9,6 +9,7 @@ from typing import Any, NamedTuple, Protocol
 from actors.core.consensus.group import GroupStatus
 from actors.core.placement import NodeRoom
 from actors.core.scheduling.load import Load
+from actors.core.scheduling.pool_report import PoolReport
 from actors.files.node_files import NodeFiles
 from actors.model.certificate import Authority
 from actors.model.spec import JobSpec
@@ -39,7 +40,8 @@ class OwnNode(NamedTuple):
     join token, its public key and the node's own as text; both are empty without encryption.
     `check_module` says why a module can't be run, with its line; "" when it can. `usage_of`
     measures the CPU time and memory of an attempt here, and blocks. `new_authority` creates a CA
-    whose key this node and the owners of the given X25519 keys can unwrap.
+    whose key this node and the owners of the given X25519 keys can unwrap. `pool_waits` gives the
+    attempts that wait in a pool that this node holds, each with what it waits for.
     """
 
     status: Callable[[], NodeStatus]
@@ -52,6 +54,8 @@ class OwnNode(NamedTuple):
     group: Callable[[], GroupStatus]
     rooms: Callable[[], Iterable[NodeRoom]]
     load: Callable[[], Load]
+    pools: Callable[[], list[PoolReport]]
+    pool_waits: Callable[[str], Iterable[tuple[str, str]]]
     usage_of: Callable[[str], tuple[int, int] | None]
     join_keys: Callable[[str], tuple[bytes, str]]
     check_module: ModuleCheck

@@ -1,4 +1,4 @@
-"""Warn on submission if no GPU of the cluster could ever run a job."""
+"""Warn on submission if a job's pool or the cluster's GPUs could never run it."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from actors.core.cluster.absence import recorded_room
 from actors.core.gpu.admission import lack
+from actors.core.scheduling.pool_report import pool_reasons
 from actors.errors import Problem
 from actors.model import keys
 from actors.model.spec import JobSpec
@@ -15,7 +16,17 @@ if TYPE_CHECKING:
 
 
 def gpu_fit_warnings(gateway: Gateway, spec: JobSpec) -> list[Problem]:
-    """Return a warning if the job would wait even with every GPU idle and every node up."""
+    """Return a warning if the job would wait even with everything idle and every node up."""
+    if spec.placement.pool is None:
+        return _gpu_warnings(gateway, spec)
+    return [
+        Problem("$.placement.pool", 0, 0, f"the job will wait: {reason['message']}")
+        for reason in pool_reasons(gateway.view, list(gateway.rooms()), spec)
+        if reason["code"] in ("pool_unknown", "pool_unfit")
+    ]
+
+
+def _gpu_warnings(gateway: Gateway, spec: JobSpec) -> list[Problem]:
     if spec.gpu is None:
         return []
     view = gateway.view

@@ -8,9 +8,11 @@ from typing import TYPE_CHECKING, Any, Final
 from actors.core.cluster.heartbeat import ENGINE_AWAY
 from actors.core.job import output_of, text_of_output
 from actors.core.scheduling.explain import explain
+from actors.core.scheduling.waiting import spec_of
 from actors.core.store.view import View
 from actors.errors import NotFound
 from actors.model import keys
+from jobd.api.cluster.pools import waits_in
 from jobd.api.history.past_jobs import view_of
 from jobd.api.routing.call import Call, File, Pieces, Reply
 from jobd.api.routing.cursor import make_cursor, read_number
@@ -71,7 +73,23 @@ async def explain_job(call: Call[ReadQuery, None]) -> Reply:
     if found["state"] in _WAITING:
         found["reasons"] = _held_by_the_node(gateway) or found["reasons"]
     found["home"] = gateway.cluster.home_of(keys.job(job_id))
+    if found["state"] == "running":
+        found["reasons"] += await _waiting_in_pool(gateway, job_id)
     return Reply(found)
+
+
+async def _waiting_in_pool(gateway: Gateway, job_id: str) -> list[dict[str, Any]]:
+    """What the job, or the first of its tasks, waits for after it was handed over to its pool."""
+    spec = spec_of(gateway.view, job_id)
+    pool = spec.placement.pool
+    waits = await waits_in(gateway, pool, job_id) if pool is not None else []
+    if not waits:
+        return []
+    who = ""
+    if spec.fanned_out:
+        who = f"task {waits[0].task} {'and others are' if len(waits) > 1 else 'is'} "
+    text = f"{who}waiting in pool {pool}: {waits[0].message}"
+    return [{"code": "pool_wait", "message": text, "pool": pool}]
 
 
 def _held_by_the_node(gateway: Gateway) -> list[dict[str, Any]]:

@@ -55,7 +55,11 @@ class BatchView(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class JobView(msgspec.Struct, frozen=True, kw_only=True):
-    """A job, as it appears in a list. Times are RFC 3339, or null if they haven't happened yet."""
+    """A job, as it appears in a list. Times are RFC 3339, or null if they haven't happened yet.
+
+    A job is `running` once it has been handed over to its `pool`. Until the pool has started it,
+    `pool_wait` says what it is waiting for there.
+    """
 
     id: str
     name: str
@@ -84,6 +88,8 @@ class JobView(msgspec.Struct, frozen=True, kw_only=True):
     command: str = ""  # its start
     broadcast: str | None = None
     batch: BatchView | None = None
+    pool: str | None = None
+    pool_wait: str | None = None
 
 
 class JobDetail(JobView, frozen=True, kw_only=True):
@@ -285,6 +291,7 @@ def _fields(view: View, job_id: str, entry: Entry[Job]) -> dict[str, Any]:
         "batch": _batch_view(spec.noun.batch) if spec is not None and spec.noun.batch else None,
         "revision": entry.revision,
         "command": _command(spec.noun) if spec is not None else "",
+        "pool": spec.noun.placement.pool if spec is not None else None,
     }
 
 

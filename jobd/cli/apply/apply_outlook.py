@@ -1,4 +1,4 @@
-"""Warn during `apply` about jobs that no current node can run."""
+"""Warn during `apply` about jobs that no current node or pool can run."""
 
 from __future__ import annotations
 
@@ -16,6 +16,7 @@ _RUNS: Final = {
     "command": "cmd",
     "container": "image",
     "js": "code",
+    "python": "code",
 }  # which of it doesn't matter
 
 
@@ -23,7 +24,11 @@ def note_unplaceable(client: Client, document: Document) -> None:
     """Print which jobs of a document no node can run, whatever ends there."""
     for about, asked in _jobs(values_of(document)):
         with suppress(Refused):  # it may be applied by who may not read
-            nodes = client.request("POST", "/jobs/plan", body=asked).json["nodes"]
+            plan = client.request("POST", "/jobs/plan", body=asked).json
+            for reason in plan["reasons"]:
+                if reason["code"] in ("pool_unknown", "pool_unfit"):
+                    note(f"{document.place}: warning: {about} will wait: {reason['message']}")
+            nodes = plan["nodes"]
             lacks = [[r["message"] for r in node["reasons"] if r["permanent"]] for node in nodes]
             if lacks and all(lacks):
                 why = "; ".join(dict.fromkeys(message for each in lacks for message in each))

@@ -151,6 +151,11 @@ def _secrets(client: Client, typed: str) -> Iterator[Proposal]:
         yield secret["name"], f"of {secret['updated_at']}"
 
 
+def _pools(client: Client, typed: str) -> Iterator[Proposal]:
+    for pool in client.get("/pools")["items"]:
+        yield pool["name"], pool["kind"] or ""
+
+
 def _hooks(client: Client, typed: str) -> Iterator[Proposal]:
     for hook in client.get("/hooks", limit=LIMIT)["items"]:
         yield hook["name"], hook["url"] or hook["starts"]
@@ -181,6 +186,7 @@ JOB: Final = Live("job", _jobs, kind="job")
 KV: Final = Live("value", _values)
 NODE: Final = Live("node", _nodes, kind="node")
 PIPELINE: Final = Live("pipeline", _pipelines, kind="pipeline")
+POOL: Final = Live("pool", _pools, kind="pool")
 RUN: Final = Live("run", _runs, kind="run")
 BROADCAST: Final = Live("broadcast", _broadcasts, kind="broadcast")
 SCHEDULE: Final = Live("schedule", _schedules, kind="schedule")

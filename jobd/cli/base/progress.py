@@ -22,7 +22,10 @@ from jobd.cli.base.shown import draw, one_line
 FIRST_S: Final = 0.7  # what is over by then needs no line
 AGAIN_S: Final = 1.0
 SELDOM_S: Final = 60.0  # where nobody watches, the pauses grow up to this
-_NO_NODE: Final = frozenset(("executor", "no_node", "node_away"))  # these need a person
+# These reasons need a person.
+_NO_NODE: Final = frozenset(
+    ("executor", "no_node", "node_away", "pool_problem", "pool_unfit", "pool_unknown")
+)
 _NOT_STARTED: Final = ("scheduled", "waiting", "pending")
 
 
@@ -104,6 +107,8 @@ def why_lines(why: dict[str, Any]) -> list[str]:
 
 
 def _waits(job: dict[str, Any]) -> bool:
+    if job.get("pool"):
+        return True  # it may wait there, or the pool may have a problem
     return job["state"] in _NOT_STARTED or "pending" in (job["task_states"] or ())
 
 

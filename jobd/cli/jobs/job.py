@@ -42,7 +42,7 @@ _COLUMNS: Final[tuple[Column, ...]] = (
     ("NAME", lambda job: job["name"]),
     ("TYPE", lambda job: job["type"]),
     ("STATE", state),
-    ("REASON", lambda job: job["reason"]),
+    ("REASON", lambda job: "waiting in its pool" if job.get("pool_wait") else job["reason"]),
     ("AGE", lambda job: age(job["submitted_at"])),
 )
 _WIDE: Final[tuple[Column, ...]] = (

@@ -17,6 +17,7 @@ from typing import Any, Final, TypeVar
 
 import click
 
+from jobd.cli.base.complete import POOL
 from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure
 from jobd.cli.specs.module_files import module_files, python_file
 from jobd.files.large_module import without_large_code
@@ -97,6 +98,7 @@ _OPTIONS: Final = (
         help="The time zone for --cron, such as Europe/Berlin.  [default: UTC]",
     ),
     click.option("--node", help="Run only on this node."),
+    click.option("--pool", type=POOL, help="Run in this pool, on Ray or Kubernetes."),
     click.option(
         "--cwd",
         help="The working directory. A relative path is resolved from your current directory, "
@@ -181,7 +183,7 @@ def make_spec(
         "retry": {"max_attempts": retry + 1} if retry is not None else None,
         "priority": options["priority"],
         "trigger": _trigger(options),
-        "placement": _given(node=options["node"]),
+        "placement": _given(node=options["node"], pool=options["pool"]),
         "cwd": options["cwd"],
         "files": list(options["send"]),
         "artifacts": list(options["get"]),

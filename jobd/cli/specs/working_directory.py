@@ -98,17 +98,19 @@ def _placed(session: Session, spec: dict[str, Any], start: Path) -> dict[str, An
 def _pinned_here(session: Session, spec: dict[str, Any]) -> dict[str, Any] | None:
     """Return a spec for the node of this machine, or None if the job can't run there."""
     placement = spec.get("placement") or {}
-    for node in _nodes_here(session):
+    for node in () if placement.get("pool") else _nodes_here(session):
         if placement.get("node") in (None, node["id"], node["name"]):
             return spec | {"placement": placement | {"node": node["name"]}}
     return None
 
 
 def _cwd_is_elsewhere(spec: dict[str, Any]) -> Failure:
-    wanted = (spec.get("placement") or {}).get("node")
-    why = (
-        f"the job is pinned to node {wanted}" if wanted else "no node of the cluster was found here"
-    )
+    placement = spec.get("placement") or {}
+    why = "no node of the cluster was found here"
+    if placement.get("pool"):
+        why = f"the job runs in pool {placement['pool']}"
+    elif placement.get("node"):
+        why = f"the job is pinned to node {placement['node']}"
     return Failure(
         f"the working directory {spec['cwd']!r} is a path on this machine, but {why}",
         remedy="Send the directory with --send or `files`, or use an absolute path on the node.",

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import asyncio
 import os
+from collections.abc import Callable
 from pathlib import Path
 
 from actors import addresses, limits
+from actors.core.scheduling.pool_report import PoolReport
 from actors.errors import Unavailable
 from jobd.api.views.cluster_views import ClusterView
 from jobd.api.views.diagnosis_views import Diagnosis, NodeLogLine
@@ -21,17 +23,25 @@ from jobd.node.wiring.actors import PinnedActors
 class NodeDiagnostics:
     """Implements `Diagnostics`. Concurrent requests share one run of the checks."""
 
-    def __init__(self, config: Config, log_folder: Path, actors: PinnedActors) -> None:
+    def __init__(
+        self,
+        config: Config,
+        log_folder: Path,
+        actors: PinnedActors,
+        pools: Callable[[], list[PoolReport]],
+    ) -> None:
         self._config = config
         self._log_folder = log_folder
         self._actors = actors
+        self._pools = pools
         self._examining: asyncio.Future[Diagnosis] | None = None
 
     async def diagnose(self, node: NodeView, cluster: ClusterView) -> Diagnosis:
         """Run the checks in a thread. Raises Unavailable if they hang."""
         if self._examining is None or self._examining.done():
             cgroups = self._actors[addresses.supervisor("command")].cgroups
-            subject = Subject(self._config, dict(os.environ), Running(node, cluster, cgroups))
+            running = Running(node, cluster, cgroups, self._pools())
+            subject = Subject(self._config, dict(os.environ), running)
             self._examining = asyncio.ensure_future(asyncio.to_thread(examine, subject))
         try:
             return await asyncio.wait_for(asyncio.shield(self._examining), limits.DOCTOR_S)

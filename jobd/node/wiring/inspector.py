@@ -3,17 +3,21 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Iterator
 from typing import Any
 
 from actors import addresses, limits
 from actors.core.cluster.peers import Peers
+from actors.core.cluster.pool_lease import attempts_in
 from actors.core.consensus.group import GroupStatus
 from actors.core.recurrence.zone_data import ZONE_DATA
 from actors.core.scheduling.explain import explain, forecast
 from actors.core.scheduling.load import Load, load_of
+from actors.core.scheduling.pool_report import PoolReport, report_pools
 from actors.core.storage.ports import StateStore
 from actors.core.store.state import State
 from actors.execution.agent import NodeAgent
+from actors.execution.pool_link import PoolLink
 from actors.execution.scheduler import Scheduler
 from actors.model.spec import JobSpec
 from actors.runtime import Clock
@@ -109,6 +113,17 @@ class NodeInspector:
     def load(self) -> Load:
         """Return how busy the cluster is."""
         return load_of(self.scheduler.rooms, self.scheduler.queue_depth)
+
+    def pools(self) -> list[PoolReport]:
+        """Report on the cluster's pools."""
+        return report_pools(self._state, self.scheduler.rooms, list(self.scheduler.queued))
+
+    def pool_waits(self, pool: str) -> Iterator[tuple[str, str]]:
+        """Yield the attempts that wait in a pool of this node, each with what it waits for."""
+        link: PoolLink = self._actors[addresses.pool(pool)]
+        for attempt in attempts_in(self._state, pool):
+            if (text := link.waits_for(attempt)) is not None:
+                yield attempt, text
 
     def group(self) -> GroupStatus:
         """Return the status of its consensus."""

@@ -80,6 +80,7 @@ from jobd.node.telemetry.hook_metrics import HookMetrics
 from jobd.node.telemetry.job_traces import JobTraces
 from jobd.node.telemetry.metrics import NodeMetrics
 from jobd.node.telemetry.otlp import open_export
+from jobd.node.telemetry.pool_metrics import PoolMetrics
 from jobd.node.telemetry.sampling import Sampler
 from jobd.node.wiring.actors import PinnedActors
 from jobd.node.wiring.backup import backups_of
@@ -384,6 +385,7 @@ class Node:
             GpuMetrics(lambda: self._inspector.scheduler.room.cards, lambda: self._gpus.readings)
         )
         register(HookMetrics(actors.present, self.gateway.webhooks.outcomes))
+        register(PoolMetrics(self._inspector.pools))
         register(FileMetrics(self.files))
         register(GroupMetrics(lambda: actors[addresses.GROUP_LAGS].lags))
         register(ClusterMetrics(self.gateway.cluster.view))
@@ -419,12 +421,16 @@ class Node:
                 group=inspector.group,
                 rooms=lambda: inspector.scheduler.rooms,
                 load=inspector.load,
+                pools=inspector.pools,
+                pool_waits=inspector.pool_waits,
                 usage_of=usage_of,
                 join_keys=partial(join_keys, self.keys),
                 new_authority=self.tls.new_authority,
                 check_module=check_module,
                 files=self.files,
-                diagnostics=NodeDiagnostics(self._config, self._directory.run, self._actors),
+                diagnostics=NodeDiagnostics(
+                    self._config, self._directory.run, self._actors, inspector.pools
+                ),
             ),
         )
 

@@ -84,6 +84,8 @@ class Door:
                 group=inspector.group,
                 rooms=lambda: inspector.scheduler.rooms,
                 load=inspector.load,
+                pools=inspector.pools,
+                pool_waits=inspector.pool_waits,
                 usage_of=lambda _: None,
                 join_keys=lambda _: (b"", ""),
                 new_authority=cast(Any, None),

@@ -83,6 +83,8 @@ COMMANDS = {
     **dict.fromkeys(["list_results", "read_job_chunks"], "job download"),
     "list_jobs": "job list",
     "list_gpus": "gpu list",
+    "list_pools": "pool list",
+    "get_pool": "pool get",
     "list_modules": "module list",
     "list_nodes": "node list",
     "list_pipeline_runs": "pipeline runs",

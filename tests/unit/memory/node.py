@@ -25,6 +25,7 @@ from actors.core.job import Ending, claim, finish
 from actors.core.placement import NodeCapacity, NodeRoom
 from actors.core.scheduling.explain import explain, forecast
 from actors.core.scheduling.load import Load, load_of
+from actors.core.scheduling.pool_report import report_pools
 from actors.core.security.sealing import Vault
 from actors.core.storage.ports import EventPage
 from actors.core.storage.result_copies import ReadOutputCopy
@@ -197,6 +198,8 @@ class MemoryNode:
                 group=lambda: replace(self.group, epoch=self.order.epoch),
                 rooms=lambda: self._now()[0],
                 load=self._load,
+                pools=lambda: report_pools(self.state, self._now()[0], ()),
+                pool_waits=lambda _: (),
                 usage_of=lambda _: None,
                 join_keys=lambda _: (b"", ""),
                 check_module=self._check_module,

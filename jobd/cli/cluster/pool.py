@@ -1,0 +1,110 @@
+"""`jobctl pool`: show the Ray and Kubernetes clusters in which jobs can run."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+import click
+
+from jobd.cli.base.complete import POOL
+from jobd.cli.base.output import (
+    Column,
+    field_lines,
+    note,
+    output_option,
+    print_items,
+    print_lines,
+    print_one,
+    table_lines,
+)
+from jobd.cli.base.session import Session, pass_session
+from jobd.cli.base.watch import watch, watch_option
+
+_POOLS: Final[tuple[Column, ...]] = (
+    ("NAME", lambda item: item["name"]),
+    ("KIND", lambda item: item["kind"]),
+    ("HOLDER", lambda item: item["holder_name"]),
+    ("STATE", lambda item: item["problem"]["code"] if item["problem"] else "ready"),
+    ("SLOTS", lambda item: _slots(item)),
+    ("RUNNING", lambda item: str(item["running"]) if item["kind"] else ""),
+    ("WAITING", lambda item: str(item["waiting"]) if item["kind"] else ""),
+    ("QUEUED", lambda item: str(item["queued"])),
+)
+_WIDE: Final[tuple[Column, ...]] = (
+    ("AHEAD", lambda item: str(item["ahead"] or "")),
+    ("LARGEST", lambda item: _largest(item["largest"])),
+    ("VERSION", lambda item: item["version"]),
+)
+_WAITS: Final[tuple[Column, ...]] = (
+    ("JOB", lambda item: item["job"]),
+    ("TASK", lambda item: str(item["task"])),
+    ("WAITING FOR", lambda item: item["message"]),
+)
+
+
+@click.group()
+def pool() -> None:
+    """Show the Ray and Kubernetes clusters in which jobs can run."""
+
+
+@pool.command("list")
+@watch_option
+@output_option
+@pass_session
+def list_(session: Session, watching: bool, form: str) -> None:
+    """List the pools, their attempts and their problems.
+
+    WAITING attempts have been handed over to the pool, which has not started them yet. QUEUED
+    attempts are still in JobD's queue.
+    """
+    columns = [*_POOLS, *_WIDE] if form == "wide" else _POOLS
+    if watching:
+        rows = lambda body: [*table_lines(columns, body["items"]), *_remarks(body)]  # noqa: E731
+        watch(session.client, form, "/pools", {}, lines=rows)
+        return
+    body = session.client.get("/pools")
+    print_items(form, body, kind="pool", columns=columns, key="name")
+    if form in ("table", "wide") and (remarks := _remarks(body)):
+        note(*remarks)
+
+
+@pool.command()
+@click.argument("name", type=POOL)
+@output_option
+@pass_session
+def get(session: Session, name: str, form: str) -> None:
+    """Show a pool, and what each of its waiting attempts is waiting for."""
+    body = session.client.get(f"/pools/{name}")
+    if form not in ("table", "wide"):
+        print_one(form, body, name=f"pool/{name}")
+        return
+    waits, problem = body.pop("waits"), body["problem"]
+    body |= {
+        "holder": body.pop("holder_name"),
+        "largest": _largest(body["largest"]),
+        "problem": problem and problem["message"],
+    }
+    print_lines([*field_lines(form, body), *(["", *table_lines(_WAITS, waits)] if waits else [])])
+
+
+def _slots(item: dict[str, Any]) -> str:
+    return f"{item['running'] + item['waiting']}/{item['slots']}" if item["kind"] else ""
+
+
+def _largest(most: dict[str, Any]) -> str:
+    memory = most["memory_bytes"]
+    amounts = {"cpu": most["cpu"], "GiB": memory and memory / 2**30, "gpu": most["gpu"]}
+    return ", ".join(f"{amount:g} {unit}" for unit, amount in amounts.items() if amount is not None)
+
+
+def _remarks(body: dict[str, Any]) -> list[str]:
+    lines = []
+    for item in body["items"]:
+        if item["problem"]:
+            lines.append(f"pool {item['name']}: {item['problem']['message']}")
+        if item["unfit"]:
+            lines.append(
+                f"pool {item['name']}: {item['unfit']} of the queued attempts can never run there; "
+                "`jobctl job why` gives the reason"
+            )
+    return lines
