@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from typing import Any, Literal
+from typing import Any, Final, Literal
 
 import msgspec
 
@@ -36,6 +36,11 @@ ShownState = Literal[
     "skipped",
     "omitted",
 ]
+_WAITS: Final = {
+    "pending": "its job is waiting for a node",
+    "waiting": "its job is waiting for a concurrency key",
+    "scheduled": "its job is waiting for its next attempt",
+}
 
 
 class PipelineView(msgspec.Struct, frozen=True, kw_only=True):
@@ -172,7 +177,7 @@ def run_detail(view: View, summary: RunSummary) -> RunDetail:
     """Return a run with its steps."""
     run = summary.run
     graph = [
-        _with_gate_details(view, run, step) if step.kind == "gate" else step
+        _with_gate_details(view, run, step) if step.kind == "gate" else _with_wait(view, step)
         for step in _graph(summary)
     ]
     return RunDetail(
@@ -194,6 +199,13 @@ def _with_gate_details(view: View, run: Run, step: StepView) -> StepView:
         description=gate.description if gate is not None else "",
         answered_by_name=token.noun.name if token is not None else "",
     )
+
+
+def _with_wait(view: View, step: StepView) -> StepView:
+    """Return a step whose detail says so if the step is running but its job is not."""
+    job = view.get(keys.job(step.job)) if step.job and step.state == "running" else None
+    wait = _WAITS.get(job.noun.state) if job is not None else None
+    return msgspec.structs.replace(step, detail=wait) if wait else step
 
 
 def _graph(summary: RunSummary) -> list[StepView]:

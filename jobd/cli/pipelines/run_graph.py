@@ -109,6 +109,9 @@ def _corner(column: int, own: int, *, ends: bool) -> str:
     return "╯" if ends else "┤"
 
 
+_EXPLAINED: Final = ("failed", "omitted", "waiting", "running")
+
+
 def _label(step: dict[str, Any]) -> str:
     words: list[str] = [step["name"]]
     items: dict[str, int] | None = step["items"]
@@ -122,8 +125,8 @@ def _label(step: dict[str, Any]) -> str:
         words.append("(reused from the earlier run)")
     if note := gate_note(step):
         words.append(f"— {one_line(note)}")
-    elif step["state"] in ("failed", "omitted", "waiting") and (step["detail"] or step["reason"]):
-        words.append(f"— {step['detail'] or step['reason']}")
+    elif step["state"] in _EXPLAINED and (why := step["detail"] or step["reason"]):
+        words.append(f"— {why}")
     return " ".join(words)
 
 

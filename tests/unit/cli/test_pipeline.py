@@ -1,4 +1,4 @@
-"""What `jobctl pipeline trigger --input K=V` makes of V."""
+"""The inputs that `jobctl pipeline trigger` sends, and the steps that `jobctl runs` shows."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import pytest
 
 from tests.unit.cli.conftest import Jobctl
 from tests.unit.http.facade import Facade
-from tests.unit.pipelines.test_routes import YAML
+from tests.unit.pipelines.test_routes import YAML, advance
 
 SPEC = b"""
 name: p
@@ -49,3 +49,11 @@ def test_an_input_is_read_by_its_type(
     assert ran.code == 0, ran.err
     run = served.api("GET", f"/runs/{ran.out.decode().strip()}").json
     assert run["inputs"] == {given.partition("=")[0]: value}
+
+
+def test_a_step_says_that_its_job_is_still_waiting(served, jobctl):
+    served.api("PUT", "/pipelines/p", SPEC, headers=YAML)
+    run = jobctl("pipeline", "trigger", "p").out.decode().strip()
+    served.do(advance, served, run)
+    for command in ("get", "graph"):
+        assert b"its job is waiting for a node" in jobctl("runs", command, run).out
