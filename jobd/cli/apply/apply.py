@@ -186,12 +186,12 @@ def plan(session: Session, files: tuple[str, ...], form: str) -> None:
     requirements each node fails to meet, and the normalized spec.
     """
     session.is_dry_run = True
-    plans = each_of(read_documents(files), lambda each: _plan(session, each))
+    plans = each_of(read_documents(files), lambda each: (_plan(session, each), noun_of(each)))
     if form == "table":
-        for item in plans:
-            print_lines(_plan_lines(item))
+        for item, noun in plans:
+            print_lines(_plan_lines(item, noun))
         return
-    named = [{"name": item["spec"]["name"], **item} for item in plans]
+    named = [{"name": item["spec"]["name"], **item} for item, _ in plans]
     print_items(form, {"items": named}, kind="job", columns=_PLANNED, key="name")
 
 
@@ -331,10 +331,11 @@ def _compared(old: list[str], spec: Any, before: str, document: Document) -> lis
 _COLOURS: Final = {"+": "green", "-": "red", "@": "cyan"}
 
 
-def _plan_lines(item: dict[str, Any]) -> Iterator[str]:
+def _plan_lines(item: dict[str, Any], noun: str) -> Iterator[str]:
     spec = item["spec"]
     kind = item.get("kind", "job")
-    yield f"{item['file']}: {kind} {spec['name']} would be {item['state']}"
+    subject = kind if noun == kind else f"the next job of {noun}"
+    yield f"{item['file']}: {subject} {spec['name']} would be {item['state']}"
     for reason in item["reasons"]:
         yield f"  {because(reason)}"
     for node in item["nodes"]:

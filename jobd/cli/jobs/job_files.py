@@ -120,7 +120,7 @@ def get_after_end(client: Client, job: dict[str, Any], paths: Sequence[str]) -> 
         note(f"jobctl: {failure.cause}")
     else:
         for path in unmatched:
-            note(f"jobctl: warning: the job left nothing that matches {path}")
+            note(f"jobctl: warning: the job left no file that matches {path!r}")
 
 
 def fetch_files(

@@ -26,6 +26,7 @@ from jobd.cli.specs.job_spec import read_spec
 
 _KEPT: Final = 1024  # documents that are asked about again and again, and read once
 SUFFIXES: Final = (".json", ".yaml", ".yml")
+_BROADCAST_KEYS: Final = ("$.broadcast", "$.reduce")
 _KINDS: Final = {"jobs": "pipeline", "on": "hook", "emit": "trigger", "pipeline": "trigger"}
 _TRIGGERS: Final = (
     (("cron", "every", "every_secs", "every_ms"), "schedule"),
@@ -197,6 +198,8 @@ def is_valid(document: Document, *, warns: bool) -> bool:
             settled = relative_paths(values_of(document)) if kind == "job" else {}
         problems = [each._asdict() for each in e.problems if each.path not in settled]
         note_problems(document.file, problems)
+        if any(each["path"] in _BROADCAST_KEYS for each in problems):
+            note(f"  To start a broadcast, use `jobctl broadcast run -f {document.file}`.")
         return not problems
     except TooLarge as e:
         note(f"{document.place}: {e.message}")

@@ -356,3 +356,15 @@ def test_what_is_not_yaml_is_said_in_a_line(jobctl: Jobctl, tmp_path: Path) -> N
     for command in ("validate", "apply", "plan", "diff"):
         ran = jobctl(command, "-f", str(file))
         assert (ran.code, ran.err.startswith(f"{file}:")) == (78, True), ran.err
+
+
+def test_plan_describes_a_cron_spec_as_a_schedule(jobctl, file):
+    file.write_text("name: nightly\ntype: command\ncmd: date\ntrigger: {cron: '0 3 * * *'}\n")
+    first = jobctl("plan", "-f", str(file)).out.decode().splitlines()[0]
+    assert first == f"{file}: the next job of schedule nightly would be scheduled"
+
+
+def test_a_broadcast_spec_is_pointed_to_its_command(jobctl, file):
+    file.write_text("name: b\ntype: command\ncmd: date\nreduce: {strategy: sum}\n")
+    ran = jobctl("validate", "-f", str(file))
+    assert (ran.code, f"jobctl broadcast run -f {file}" in ran.err) == (78, True)
