@@ -61,7 +61,7 @@ class Field(NamedTuple):
 
 
 def text(pattern: str = "", wanted: str = "text", *, lines: bool = False, most: int = 0) -> Kind:
-    """Text without control characters; `lines` lets tabs and line ends through."""
+    """Text without control characters. `lines` allows tabs and line breaks."""
     refused = _TEXT if lines else _LINE
     full = re.compile(pattern) if pattern else None
     schema: dict[str, Any] = {"type": "string"}
@@ -141,9 +141,9 @@ BOOLEAN: Final = Kind({"type": "boolean"}, _read_boolean)
 
 
 def choice(*words: str, prefix: str = "", also: Mapping[str, str] = {}) -> Kind:
-    """One of some words, each with or without the prefix: `TERM`, `SIGTERM`.
+    """One of several words, with or without a prefix, such as `TERM` or `SIGTERM`.
 
-    `also` has other words for some of them.
+    `also` maps aliases to these words.
     """
     known = frozenset(words)
     schema = {"enum": [*words, *(prefix + word for word in words if prefix), *also]}
@@ -181,7 +181,7 @@ def duration(least_ms: int) -> Kind:
 def durations(
     name: str, target: str, doc: str, *, least_ms: int = 1, default: str = "none"
 ) -> dict[str, Field]:
-    """`name: 1h30m`, `name_secs: 5400` and `name_ms: 5400000` say the same."""
+    """Return three equivalent keys: `name: 1h30m`, `name_secs: 5400` and `name_ms: 5400000`."""
     seconds = integer(-(-least_ms // 1000), DURATION_MS // 1000)
     return {
         name: Field(target, duration(least_ms), doc, default),
@@ -224,7 +224,7 @@ MOMENT: Final = Kind({"title": "moment", "type": "string", "pattern": MOMENT_PAT
 
 
 def list_of(kind: Kind, least: int = 0, most: int = 0) -> Kind:
-    """A list of one kind, as a tuple; `most` 0 leaves its length to the limits of the spec."""
+    """A list of one kind, as a tuple. If `most` is 0, only the spec's limits bound its length."""
     schema: dict[str, Any] = {"type": "array", "items": kind.schema}
     if least:
         schema["minItems"] = least
@@ -297,9 +297,9 @@ def record(
     required: tuple[str, ...] = (),
     elsewhere: Mapping[str, str] | None = None,
 ) -> Kind:
-    """A mapping with known keys; `make` gets the normal forms by their targets.
+    """A mapping with known keys. `make` gets their normalized values, named by their targets.
 
-    `elsewhere` says where other keys belong.
+    `elsewhere` has the error messages for keys that belong somewhere else.
     """
     schema = {
         "type": "object",
@@ -341,7 +341,7 @@ def read_fields(
     problems: Problems,
     elsewhere: Mapping[str, str] | None = None,
 ) -> dict[str, Any]:
-    """Read a mapping's known keys into their targets; `elsewhere` says where others belong."""
+    """Read a mapping's known keys into their targets. `elsewhere` has messages for other keys."""
     found: dict[str, Any] = {}
     said: dict[str, str] = {}
     for key, item in value.items():
@@ -377,7 +377,7 @@ def _quote_hint(value: Any) -> str:
 
 
 def _read_json(value: Any, path: Path, problems: Problems) -> Any:
-    """Check that a value is JSON's: finite, in range, shallow, with text keys."""
+    """Check that a value is valid JSON: finite, in range, not too deep, and with text keys."""
     kind = type(value)
     if kind is dict or kind is list:
         if len(path) >= SPEC_DEPTH:

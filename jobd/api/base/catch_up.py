@@ -26,10 +26,10 @@ Barrier = Callable[[], Awaitable[None]]  # returns once all that was acknowledge
 
 
 class CatchUp:
-    """`is_done` once this node has applied all that was acknowledged before the request came.
+    """Tracks whether this node has applied every write acknowledged before a request arrived.
 
-    `credentials`: the keys of the token and of the browser session that ask, if any.
-    `script`: the call of a script that the request is made for, if any.
+    `credentials` are the keys of the request's token and browser session, if any. `script` is the
+    call of a JavaScript job for which the request is made, if any.
     """
 
     def __init__(
@@ -40,13 +40,13 @@ class CatchUp:
         self.script = script
 
     async def by(self, barrier: Barrier) -> None:
-        """Catch up, unless that is done. Raises what the barrier does."""
+        """Pass the barrier, unless this request has already caught up. Raises its errors."""
         if not self.is_done:
             await barrier()
             self.is_done = True
 
     def __enter__(self) -> Self:
-        """Have all that is done within share it: it is one request."""
+        """Make this the CatchUp of the current request."""
         self._before = _OF_REQUEST.set(self)
         return self
 
@@ -58,12 +58,12 @@ _OF_REQUEST: Final[ContextVar[CatchUp | None]] = ContextVar("catch_up", default=
 
 
 def catch_up_of_request() -> CatchUp:
-    """Return that of the present request, or a new one outside of a request."""
+    """Return the current request's CatchUp, or a new one outside a request."""
     return _OF_REQUEST.get() or CatchUp()
 
 
 class StrangersBarrier:
-    """A barrier that all who wait share: one begins each STRANGER_CATCH_UP_MS at most."""
+    """A barrier that its callers share. It starts at most once every STRANGER_CATCH_UP_MS."""
 
     def __init__(self, barrier: Barrier) -> None:
         self._barrier = barrier
@@ -71,7 +71,7 @@ class StrangersBarrier:
         self._free_s = 0.0
 
     async def wait(self) -> None:
-        """Return once all that was acknowledged before is applied. Raises what the barrier does."""
+        """Wait until every write acknowledged so far is applied. Raises the barrier's errors."""
         if self._next is None:
             self._next = asyncio.ensure_future(self._begin())
             self._next.add_done_callback(_look_at)
@@ -85,6 +85,6 @@ class StrangersBarrier:
 
 
 def _look_at(task: asyncio.Task[None]) -> None:
-    """Take note of an error that nobody waits for any more."""
+    """Retrieve a task's error, so that asyncio doesn't log it if every waiter has left."""
     if not task.cancelled():
         task.exception()

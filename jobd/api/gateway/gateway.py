@@ -59,7 +59,7 @@ from jobd.api.gateway.writer import Writer
 
 
 class Gateway:
-    """What the doors of this node ask of it. Every method may raise an error of `actors.errors`."""
+    """The API's access to its node. Every method may raise an error of `actors.errors`."""
 
     def __init__(
         self,
@@ -130,11 +130,11 @@ class Gateway:
 
     @property
     def view(self) -> View:
-        """What is applied here; read it within one turn of the loop."""
+        """The applied state. It stays consistent only until your next `await`."""
         return self._state
 
     def newest_jobs(self, before: str = "") -> Iterator[tuple[str, Entry[Job]]]:
-        """Yield jobs with ids below `before`, the newest first, within one turn of the loop."""
+        """Yield jobs with ids below `before`, newest first. Don't `await` while you iterate."""
         start = keys.job(before) if before else ""
         for key, entry in self._state.newest(keys.JOBS, start):
             yield keys.last(key), entry
@@ -151,7 +151,7 @@ class Gateway:
         return self._state.revision
 
     async def wait_job(self, job_id: str, until: Until, timeout_s: float) -> None:
-        """Return once the job runs or has ended, once it has ended, or at the timeout."""
+        """Wait until a job has reached `until` or is gone, or until the timeout."""
 
         def there() -> bool:
             entry = self._state.get(keys.job(job_id))
@@ -172,7 +172,7 @@ class Gateway:
         request: RequestKey,
         cause: Cause | None = None,
     ) -> Written:
-        """Emit a custom event once; it is the first of the returned revision.
+        """Emit a custom event once. It is the first event of the returned revision.
 
         Raises IdempotencyMismatch, InFlight.
         """
@@ -191,10 +191,7 @@ class Gateway:
         return self._explain(job_id)
 
     async def stage_backup(self) -> StagedBackup:
-        """Copy all that a backup needs.
-
-        Raises Conflict, ReadOnly, ConfigError.
-        """
+        """Copy everything that a backup needs. Raises Conflict, ReadOnly, ConfigError."""
         with suppress(Unavailable):
             await self.barrier()
         return await self._stage_backup()
@@ -207,9 +204,10 @@ class Gateway:
         query: tuple[tuple[str, str], ...],
         takes_s: float = 0.0,
     ) -> bytes:
-        """Return the body of what another node answers to an operation that only looks.
+        """Perform a read-only operation at another node, and return the body of its response.
 
-        `takes_s` is how long the operation itself may take. Raises its refusal, NodeUnreachable.
+        `takes_s` is how long the operation itself may take. Raises the other node's error, or
+        NodeUnreachable.
         """
         if self._state.get(keys.session(node)) is None:
             raise NotFound(f"no node {node!r}", remedy="`jobctl node list` lists the nodes")

@@ -31,7 +31,10 @@ class _Replayed(NamedTuple):
 
 
 class Repeats:
-    """Makes each keyed write once; with what it writes by, for who also writes without a key."""
+    """Makes each write with an idempotency key take effect once.
+
+    Services also get their state, writer, clock and ids from it.
+    """
 
     def __init__(
         self, state: State, writer: Writer, *, clock: Clock, new_id: Callable[[], str]
@@ -44,9 +47,10 @@ class Repeats:
     async def write(
         self, decide: Callable[[], Txn], request: RequestKey, *, made: str = ""
     ) -> tuple[Written, str]:
-        """Write what `decide` says, or replay: return it with the id of what was made.
+        """Write the transaction from `decide`, unless the request is a repeat.
 
-        Raises IdempotencyMismatch, InFlight, Busy (too many keys), and what a write raises.
+        Returns the write and the id of the object that it created. Raises IdempotencyMismatch,
+        InFlight, Busy if there are too many keys, and the errors of `Writer.write`.
         """
         owner, key, ttl_s = request.owner, request.key, limits.IDEMPOTENCY_TTL_S
         if key is None:
@@ -74,7 +78,7 @@ class Repeats:
 
 
 def check_room(state: State, owner: str) -> None:
-    """Refuse one more key of an owner that has as many as it may. Raises Busy."""
+    """Raise Busy if an owner already has the maximum number of idempotency keys."""
     if state.count(f"idempotency/{owner}/") >= limits.IDEMPOTENCY_KEYS_PER_TOKEN:
         whose = "specs have" if owner == "spec" else "this token has"
         raise Busy(
@@ -84,7 +88,7 @@ def check_room(state: State, owner: str) -> None:
 
 
 def check_body(key: str, before: str, now: str) -> None:
-    """Refuse a key that came with another body before. Raises IdempotencyMismatch."""
+    """Raise IdempotencyMismatch if a key was used with a different body before."""
     if before != now:
         raise IdempotencyMismatch(
             f"the idempotency key {key!r} was already used with a different body",

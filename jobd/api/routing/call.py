@@ -33,9 +33,9 @@ B = TypeVar("B")
 
 
 class Call(msgspec.Struct, Generic[Q, B], frozen=True):
-    """An admitted request, with its parameters and its body in their types.
+    """An admitted request, with its query and its body decoded.
 
-    `params` are the segments of the path. `headers` are HTTP's, by HTTP's names at every door.
+    `params` are the parameters in the path. `headers` have their HTTP names on every transport.
     """
 
     gateway: Gateway
@@ -50,12 +50,12 @@ class Call(msgspec.Struct, Generic[Q, B], frozen=True):
     if_match: int | None = None  # the revision that it must be at; EXISTS: any
 
     def path(self, name: str) -> str:
-        """Return a segment of the path."""
+        """Return a parameter of the path."""
         return self.params[name]
 
     @property
     def if_none_match(self) -> bool:
-        """Whether `If-None-Match: *` asks that there be nothing yet. Raises InvalidInput."""
+        """Whether `If-None-Match: *` demands that the object is new. Raises InvalidInput."""
         text = self.headers.get("If-None-Match")
         if text not in (None, "*"):
             raise InvalidInput(f"If-None-Match must be * here, not {text!r}")
@@ -70,12 +70,12 @@ class Call(msgspec.Struct, Generic[Q, B], frozen=True):
         raise InvalidInput("Idempotency-Key must be 1 to 255 visible ASCII characters")
 
     def request_key(self, operation: str) -> RequestKey:
-        """What a repeat of this write is known by."""
+        """Return the values by which a repeat of this write is recognized."""
         said = hashlib.sha256(f"{operation} ".encode() + self.raw).hexdigest()
         return RequestKey(self.principal.token_id, self.idempotency_key, said)
 
     def knows(self, revision: int) -> bool:
-        """Return whether `If-None-Match` of a read names this revision: the caller has it."""
+        """Return whether `If-None-Match` names this revision, so the caller already has it."""
         text = self.headers.get("If-None-Match", "")
         tags = (tag.strip().removeprefix("W/") for tag in text.split(","))
         found = (_ETAG.fullmatch(tag) for tag in tags)
@@ -88,7 +88,7 @@ class Call(msgspec.Struct, Generic[Q, B], frozen=True):
 
 
 class Reply(msgspec.Struct, frozen=True):
-    """One value. `revision` becomes X-JobD-Revision, `etag` the object's ETag."""
+    """A response with one value. `revision` becomes X-JobD-Revision, and `etag` the ETag."""
 
     value: Any = None  # bytes go as they are, the rest as JSON, None is not a body
     status: int | None = None  # None: the route's own
@@ -98,7 +98,7 @@ class Reply(msgspec.Struct, frozen=True):
 
 
 class File(msgspec.Struct, frozen=True):
-    """The bytes of a file; `name` is what a browser would save it as."""
+    """A response with the bytes of a local file. A browser saves it as `name`."""
 
     path: Path
     content_type: str
@@ -106,7 +106,7 @@ class File(msgspec.Struct, frozen=True):
 
 
 class Pieces(msgspec.Struct, frozen=True):
-    """The bytes of a file that another node has, as they come. `size_bytes` is known before."""
+    """A response with the bytes of a file as they arrive. `size_bytes` is known in advance."""
 
     pieces: AsyncGenerator[bytes, None]
     content_type: str
@@ -115,7 +115,7 @@ class Pieces(msgspec.Struct, frozen=True):
 
 
 class Item(NamedTuple):
-    """One item of a stream; a listener that comes back names the last `id` it saw."""
+    """One item of a stream. A listener that reconnects sends the last `id` that it saw."""
 
     event: str
     data: Any
@@ -126,9 +126,10 @@ Items = AsyncGenerator[list[Item], None]
 
 
 class Stream(msgspec.Struct, frozen=True):
-    """Items as they come. An empty list says, after HEARTBEAT_S of silence, that it lives.
+    """A response with items as they arrive. After HEARTBEAT_S of silence, it yields an empty list.
 
-    The door pulls the items, so a slow listener only delays itself, and closes it at the end.
+    The transport pulls the items, so a slow listener delays only itself. The transport also closes
+    the generator.
     """
 
     items: Items
@@ -138,9 +139,9 @@ Answer = Reply | File | Pieces | Stream
 
 
 def revisions_to_match(text: str | None) -> list[int | None]:
-    """Return the revisions of which `If-Match` wants one: [None] without it, [EXISTS] for `*`.
+    """Return the revisions that `If-Match` accepts: [None] without it, and [EXISTS] for `*`.
 
-    Tags that no object of JobD has, and weak ones, match nothing (RFC 9110 13.1.1): [NEVER].
+    Weak tags, and tags that JobD never issues, match nothing (RFC 9110 13.1.1), which is [NEVER].
     Raises InvalidInput.
     """
     if text is None:
@@ -158,7 +159,7 @@ def revisions_to_match(text: str | None) -> list[int | None]:
 
 
 def once(made: Submitted | Written, value: Any, **more: Any) -> Reply:
-    """Return the reply of a write that is made once: the route's status, or 200 for a replay."""
+    """Return the reply to an idempotent write, with the status 200 if it was a repeat."""
     headers = {"Idempotency-Key": made.key} | more.pop("headers", {})
     if made.replayed:
         headers["Idempotent-Replayed"] = "true"

@@ -21,7 +21,7 @@ _Record = TypeVar("_Record")
 
 
 def make_cursor(last: str, query: ListQuery) -> str:
-    """Return the cursor that goes on after `last` in a list with these filters."""
+    """Return the cursor that continues after `last` in a list with these filters."""
     return base64.urlsafe_b64encode(msgspec.msgpack.encode((last, _filters(query)))).decode()
 
 

@@ -29,7 +29,7 @@ Scope = Literal["public", "read", "run", "write", "admin"]
 
 
 class Principal(msgspec.Struct, frozen=True):
-    """The token that a request came with, or that its browser session or its job stands in for."""
+    """The token of a request, or the token behind its browser session or its job."""
 
     token_id: str
     scopes: tuple[str, ...]
@@ -76,7 +76,7 @@ LOCAL: Final = Principal("local", SCOPES)  # who everyone is while authenticatio
 
 
 def authenticate(view: View, authorization: str | None, now_ms: int) -> Principal | None:
-    """Return the principal of an `Authorization: Bearer` header, None when there is no such."""
+    """Return the principal of an `Authorization: Bearer` header, or None if it is invalid."""
     parsed = _token_of(authorization)
     if parsed is None:
         return None
@@ -101,9 +101,9 @@ def _of_session(view: View, login_id: str, secret: str, now_ms: int) -> Principa
 async def authenticated(
     gateway: Gateway, authorization: str | None, clock: Callable[[], int]
 ) -> Principal | None:
-    """As `authenticate`; who shows a token that this node lacks waits until it has caught up.
+    """Authenticate a request, catching up first if this node doesn't know its token.
 
-    A browser session is renewed.
+    This also renews a browser session.
     """
     view = gateway.view
     principal = authenticate(view, authorization, clock())
@@ -116,7 +116,7 @@ async def authenticated(
 
 
 def may_be_new(view: View, authorization: str | None) -> bool:
-    """Return whether this node lacks the token: another node may have made it just now."""
+    """Return whether this node lacks the token, which another node may have just created."""
     shown = _token_of(authorization)
     if shown is None or view.get(keys.token(shown[0])) is not None:
         return False
@@ -130,7 +130,7 @@ def _token_of(authorization: str | None) -> tuple[str, str] | None:
 
 
 def is_valid(view: View, principal: Principal, now_ms: int) -> bool:
-    """Return whether the token of an earlier `authenticate` still is one."""
+    """Return whether a principal from an earlier `authenticate` is still valid."""
     if principal.token_id == LOCAL.token_id:
         return True
     if principal.attempt and view.get(principal.attempt) is None:

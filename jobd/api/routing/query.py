@@ -43,32 +43,33 @@ _BOOLEANS: Final = {"true": True, "1": True, "false": False, "0": False}
 
 
 class NoQuery(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_only=True):
-    """A route without parameters."""
+    """The query of a route without parameters."""
 
 
 class SenderQuery(NoQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
-    """Of a URL that somebody else's program calls: it may have anything there."""
+    """The query of a webhook's URL, which may have any parameters."""
 
 
 class ChangeQuery(NoQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
-    """What every change takes: with `min_revision` it waits until the node has applied that."""
+    """The parameters of every write. It waits until the node has applied `min_revision`."""
 
     min_revision: Revision | None = None
 
 
 class ReadQuery(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
-    """What every read takes: how fresh the answer must be.
+    """The parameters of every read, which say how fresh the response must be.
 
-    With `min_revision` it waits until the node has applied that. `consistency` is `local` (what is
-    applied here), `session` (as local, and `min_revision` must be there: the X-JobD-Revision that
-    the caller saw last) or `linearizable` (all that was acknowledged anywhere before the read).
+    The read waits until the node has applied `min_revision`. With the `consistency` `local`, it
+    sees this node's state. `session` is the same, but requires `min_revision`, which is the last
+    X-JobD-Revision that the caller saw. `linearizable` sees every write that any node acknowledged
+    before the read.
     """
 
     consistency: Literal["local", "session", "linearizable"] = "local"
 
 
 class ListQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
-    """What every list takes."""
+    """The parameters of every list."""
 
     cursor: str | None = None
     limit: PageSize = 50
@@ -82,7 +83,7 @@ class Page(msgspec.Struct, Generic[_T], frozen=True):
 
 
 def parse_query(pairs: Collection[tuple[str, str]], into: type[_Q]) -> _Q:
-    """Return the struct that the parameters make. Raises InvalidInput naming the parameter."""
+    """Convert parameters to a struct. Raises InvalidInput, which names the parameter."""
     if issubclass(into, SenderQuery) or (into is ChangeQuery and not pairs):
         return into()
     fields = _fields(into)
@@ -119,9 +120,9 @@ def wait_seconds(text: str) -> float:
 
 
 def moment_or_ago(name: str, text: str | None, now_ms: int) -> int:
-    """Return Unix milliseconds of a moment (RFC 3339) or of how long ago (`10m`), 0 without one.
+    """Convert a timestamp, or a duration before now, to Unix milliseconds. None becomes 0.
 
-    Raises InvalidInput naming the parameter.
+    Raises InvalidInput, which names the parameter.
     """
     if text is None:
         return 0
@@ -139,14 +140,14 @@ def period_of(since: str | None, until: str | None, now_ms: int) -> tuple[int, i
 
 @cache
 def _fields(struct: type[msgspec.Struct]) -> dict[str, inspect.Field]:
-    """Return the fields of a route's query by name; there are as many structs as routes."""
+    """Return the fields of a query by name. The number of routes bounds the cache."""
     info = inspect.type_info(struct)
     assert isinstance(info, inspect.StructType)
     return {field.encode_name: field for field in info.fields}
 
 
 def _in_words(error: str, fields: dict[str, inspect.Field]) -> str:
-    """Return what msgspec found, in terms of the query."""
+    """Rephrase an error of msgspec in terms of the query's parameters."""
     where = _PLACE.search(error)
     name = where[1] if where is not None else ""
     type_ = _without_none(fields[name].type) if name in fields else None

@@ -50,7 +50,7 @@ _BY_REASON: Final = {
 
 
 class Failure(Exception):
-    """Ends the command: one line of cause, one of remedy, an exit code."""
+    """Ends the command with a cause, a remedy and an exit code."""
 
     def __init__(self, cause: str, *, remedy: str = "", exit_code: int = SERVER_ERROR) -> None:
         super().__init__(cause)
@@ -60,12 +60,12 @@ class Failure(Exception):
 
 
 def of_problem(status: int, code: str) -> int:
-    """Return the exit code of an answer: a problem's code first, then its status."""
+    """Return the exit code for an error response, from its code or else from its status."""
     return _BY_CODE.get(code, _BY_STATUS.get(status, SERVER_ERROR))
 
 
 def of_job(job: Mapping[str, Any]) -> int:
-    """Return the exit code that stands for an ended job, as the API shows it."""
+    """Return the exit code for a finished job, as the API returns it."""
     state = job["state"]
     if state == "succeeded":
         return 0

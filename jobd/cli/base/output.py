@@ -55,7 +55,7 @@ def print_items(
     wide: Sequence[Column] = (),
     key: str = "id",
 ) -> None:
-    """Print a list as the API gave it; `name` is `<kind>/<key>` a line."""
+    """Print a list from the API. The format `name` prints `<kind>/<key>` on each line."""
     items = body["items"]
     if form in ("json", "yaml"):
         _print_data(form, body)
@@ -67,7 +67,7 @@ def print_items(
 
 
 def print_one(form: str, body: dict[str, Any], *, name: str) -> None:
-    """Print one object: its fields a line each in a table."""
+    """Print one object. As a table, it has one field on each line."""
     if form in ("json", "yaml"):
         _print_data(form, body)
     elif form == "name":
@@ -83,9 +83,9 @@ def print_lines(lines: Iterable[str]) -> None:
 
 
 def field_lines(form: str, body: dict[str, Any]) -> list[str]:
-    """Return an object's fields, a line each; `wide` has those that are empty too.
+    """Return one line for each of an object's fields. Only `wide` includes empty fields.
 
-    Of a large value, such as a job's input, they have the size.
+    A large value, such as a job's input, is replaced by its size.
     """
     width = max(map(len, body))
     return [
@@ -96,7 +96,7 @@ def field_lines(form: str, body: dict[str, Any]) -> list[str]:
 
 
 def table_lines(columns: Sequence[Column], items: Sequence[dict[str, Any]]) -> list[str]:
-    """Return items as lines below their titles, in columns as wide as they need."""
+    """Return the lines of a table: the titles, and then one row for each item."""
     rows = [[title for title, _ in columns]]
     rows += [[one_line(value(item) or "") or "-" for _, value in columns] for item in items]
     return aligned(rows)
@@ -115,7 +115,7 @@ def aligned(rows: Sequence[Sequence[str]]) -> list[str]:
 
 
 def note_problems(file: str | None, problems: Iterable[dict[str, Any]], word: str = "") -> None:
-    """Say everything that is wrong with a spec, each with its place where that is known."""
+    """Print each problem of a spec, with its position if that is known."""
     for problem in problems:
         line, column = problem["line"], problem["column"]
         place = f"{file}:{line}:{column}: " if file and line else f"{file}: " if file else ""
@@ -128,7 +128,7 @@ def note_warnings(file: str | None, warnings: Iterable[dict[str, Any]]) -> None:
 
 
 def write_bytes(data: bytes) -> None:
-    """Write bytes to stdout as they are; a line's end is added for a terminal only."""
+    """Write bytes to stdout unchanged. Only on a terminal is a missing newline added."""
     sys.stdout.buffer.write(data)
     if data and not data.endswith(b"\n") and sys.stdout.isatty():
         sys.stdout.buffer.write(b"\n")
@@ -141,14 +141,14 @@ def note(*lines: str) -> None:
 
 
 def state(item: dict[str, Any]) -> str:
-    """Return a job's state, coloured where colours are wanted."""
+    """Return a job's state, in color if colors are on."""
     return coloured(str(item["state"]), _COLOURS.get(str(item["state"])))
 
 
 def coloured(text: str, colour: str | None) -> str:
-    """Return text for stdout, in this colour on a terminal.
+    """Return text for stdout, in this color on a terminal.
 
-    NO_COLOR takes the colours away (https://no-color.org), CLICOLOR_FORCE gives them to a pipe.
+    NO_COLOR turns colors off (https://no-color.org), and CLICOLOR_FORCE turns them on for a pipe.
     """
     if colour is None or os.environ.get("NO_COLOR"):
         return text
@@ -158,7 +158,7 @@ def coloured(text: str, colour: str | None) -> str:
 
 
 def age(stamp: str | None, unknown: str = "-") -> str:
-    """Return how long ago a moment of the API was: 42s, 5m, 3h, 2d."""
+    """Return the age of a timestamp from the API, such as 42s, 5m, 3h or 2d."""
     if not stamp:
         return unknown
     ms = 1000 * int(time.time() - datetime.fromisoformat(stamp).timestamp())
@@ -166,17 +166,17 @@ def age(stamp: str | None, unknown: str = "-") -> str:
 
 
 def heard(ms: int | None) -> str:
-    """Return how long ago a node was heard: 0.4s, or - when it was not."""
+    """Return the time since a node was heard, such as 0.4s, or - if it never was."""
     return "-" if ms is None else f"{ms / 1000:.1f}s"
 
 
 def moment(ms: int) -> str:
-    """Return a moment of the API (Unix milliseconds) in local time with its offset."""
+    """Format Unix milliseconds as local time with its offset."""
     return datetime.fromtimestamp(ms / 1000).astimezone().isoformat(timespec="seconds")
 
 
 def because(reason: dict[str, Any]) -> str:
-    """Return what the API says something waits for, and until when if it knows."""
+    """Return the message of a reason for waiting, and when the wait ends if that is known."""
     until = f" ({moment(reason['due_ms'])})" if "due_ms" in reason else ""
     return f"{reason['message']}{until}"
 
@@ -191,7 +191,7 @@ def _print_data(form: str, body: dict[str, Any]) -> None:
 
 
 def cell(value: Any) -> str:
-    """Return a value as a table has it: JSON, with the size of each large part."""
+    """Format a value for a table: as JSON, with each large part replaced by its size."""
     return _text(_brief(value))
 
 

@@ -30,7 +30,7 @@ _STATES: Final[dict[tuple[str, bool | None], tuple[str, ...]]] = {  # (noun, whe
 
 
 class Session:
-    """One run of jobctl. The node is looked for when a command first needs it."""
+    """One run of jobctl. It looks for the node when a command first needs it."""
 
     def __init__(self, given: Given) -> None:
         self.given = given
@@ -44,7 +44,7 @@ class Session:
 
     @cached_property
     def current(self) -> Client:
-        """The same, once the node has caught up: for a change that is decided by what it shows."""
+        """The API, after its node has caught up. Use it for reads on which a change is based."""
         self.client.get("/status", consistency="linearizable")
         return self.client
 
@@ -57,9 +57,9 @@ class Session:
         return (self._node_names.get(node) or node) if node else ""
 
     def job_id(self, reference: str) -> str:
-        """Return the id that an id, a unique id prefix or a name (the newest job's) stands for.
+        """Resolve an id, a unique id prefix or a name to a job's id. A name means the newest job.
 
-        RUN/STEP is the job of a step, RUN/STEP/0 that of a map's item.
+        RUN/STEP is the job of a step, and RUN/STEP/0 the job of a map's first item.
         """
         if "/" in reference:
             return self._job_of_step(reference, self.run_id)
@@ -86,11 +86,11 @@ class Session:
         return str(begun[0]["id"])
 
     def one_job(self, reference: str, *, ended: bool | None = None) -> str:
-        """Return the id of the one job that is meant, for a command that changes it.
+        """Resolve a reference to exactly one job, for a command that changes the job.
 
-        Of the jobs of a name only those count that have ended, or have not; None: all. Raises
-        Failure when they are several, and lists them. When none counts it is the newest, of which
-        the node says how it stands.
+        `ended` restricts a name to finished or to unfinished jobs. If several jobs match, they are
+        listed and Failure is raised. If none matches, the result is the newest job of that name, so
+        that the node can report its state.
         """
         if "/" in reference:
             return self._job_of_step(reference, partial(self.one_run, ended=ended))
@@ -99,13 +99,13 @@ class Session:
         return self._only("job", ended, name=reference) or self.job_id(reference)
 
     def one_run(self, reference: str, *, ended: bool | None = None) -> str:
-        """Return the id of the one run that is meant, as `one_job` does."""
+        """Resolve a reference to exactly one run, as `one_job` does for jobs."""
         if is_id(reference) or not reference:
             return self.run_id(reference)
         return self._only("run", ended, pipeline=reference) or self.run_id(reference)
 
     def run_id(self, reference: str) -> str:
-        """Return the id that an id, a unique prefix or a pipeline (its newest run) stands for."""
+        """Resolve an id, a unique id prefix or a pipeline's name (its newest run) to a run's id."""
         if is_id(reference):
             return reference
         if not reference:
@@ -175,7 +175,7 @@ class Session:
         )
 
     def _remedy(self, reference: str) -> str:
-        """What to do about a job that isn't there: a schedule's may not have come yet."""
+        """Return the remedy for a missing job, which a schedule may not have started yet."""
         upcoming = self.client.get("/schedules", prefix=reference, limit=1)["items"]
         if upcoming and upcoming[0]["name"] == reference:
             return (
