@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import time
 from contextlib import suppress
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, cast, get_args
 
 from msgspec.structs import replace
 
@@ -31,6 +31,18 @@ class Stop(NamedTuple):
     cause: ExitReason
     reason: str
     grace_s: float
+
+    @property
+    def text(self) -> str:
+        """The cause and the reason as one text, which the pool keeps for any later supervisor."""
+        return f"{self.cause}:{self.reason}"
+
+
+def _cause_in(text: str) -> tuple[ExitReason, str]:
+    """Return the cause and the reason of a kill. A pool's own kills have only a reason."""
+    cause, colon, reason = text.partition(":")
+    is_ours = colon and cause in get_args(ExitReason)
+    return (cast("ExitReason", cause), reason) if is_ours else ("killed", text)
 
 
 class Pooled:
@@ -116,8 +128,7 @@ class Pooled:
         """Report its end."""
         attempt = self.attempt
         if end.reason == "killed":
-            stop = self.stop or Stop("killed", end.kill_reason, 0)
-            attempt.blame(stop.cause, stop.reason)
+            attempt.blame(*_cause_in(end.kill_reason or (self.stop.text if self.stop else "")))
         elif end.reason in ("timeout", "idle_timeout"):
             attempt.blame(end.reason, "")
         if not self._has_launch and end.reason != "lost":

@@ -150,7 +150,7 @@ class Pools:
             return
         self._pool.attach(handover._replace(may_start=handover.may_start and not pooled.stop))
         if pooled.stop is not None:
-            self._pool.kill(key, pooled.stop.reason, pooled.stop.grace_s)
+            self._pool.kill(key, pooled.stop.text, pooled.stop.grace_s)
 
     def terminate(self, attempt: Attempt, cause: ExitReason, reason: str, grace_s: float) -> None:
         """End an attempt. If it has ended in the pool by itself, it keeps its own result."""
@@ -164,7 +164,7 @@ class Pools:
         if not pooled.may_have_run:
             self.ended(attempt.key, End("killed"))
         elif self._pool is not None:
-            self._pool.kill(attempt.key, pooled.stop.reason, pooled.stop.grace_s)
+            self._pool.kill(attempt.key, pooled.stop.text, pooled.stop.grace_s)
 
     def signal(self, attempt: Attempt, number: int) -> None:
         """Send a signal to an attempt."""
