@@ -5,12 +5,16 @@
     scripts/soak --cluster --hours H [--nodes N]
     scripts/soak --containers N [--seed S]
     scripts/soak --files N [--seed S]
+    scripts/soak --pool ENGINE [--jobs N] [--seed S]
     scripts/soak [--cluster] --report FILE
 
 With --containers N container jobs of all kinds run while the node, its job supervisor and the
 engine are killed; it needs what scripts/engine does, and keeps no samples.
 
 With --files jobs send files and keep artifacts while nodes and clients are killed N times.
+
+With --pool N jobs of all kinds run in a real pool, while the node, its job supervisor, the link and
+a worker are killed. It needs root.
 
 With --cluster one node of three, or up to two of five, is broken every few seconds, see cluster.py;
 --out names a journal that is gone on with. Otherwise every ten seconds a line of JSON goes to the
@@ -45,8 +49,11 @@ from tests.bench.soak.verdict import judge, read
 from tests.integration.containers.campaign import Campaign
 from tests.integration.containers.conftest import Engine
 from tests.integration.node_process import NodeProcess, running
+from tests.pools.campaign import soak_pool
+from tests.pools.ray_engine import Ray
 
 _ROOT = Path(__file__).parents[3]
+_ENGINES = {"ray": Ray}
 _HOURS = 2.0
 _SAMPLE_S = 10.0
 _FAULT_S = 30.0  # between two faults of --containers
@@ -214,7 +221,9 @@ def main() -> int:
     parser.add_argument("--nodes", type=int, default=3, help="of --cluster")
     parser.add_argument("--containers", type=int, metavar="N", help="container jobs under faults")
     parser.add_argument("--files", type=int, metavar="N", help="kills while files travel")
-    parser.add_argument("--seed", type=int, default=1, help="of --containers and --files")
+    parser.add_argument("--pool", choices=_ENGINES, help="jobs in a pool under faults")
+    parser.add_argument("--jobs", type=int, default=1000, help="of --pool")
+    parser.add_argument("--seed", type=int, default=1, help="of --containers, --files and --pool")
     parser.add_argument("--idle", action="store_true", help="submit nothing")
     parser.add_argument("--data", type=Path, help="where the node's data lies, kept afterwards")
     parser.add_argument("--out", type=Path, help="by default in bench-results/")
@@ -222,6 +231,8 @@ def main() -> int:
     asked = parser.parse_args()
     if asked.containers:
         return _run_containers(asked)
+    if asked.pool:
+        return soak_pool(_ENGINES[asked.pool](), asked.jobs, asked.seed)
     if asked.files:
         return soak_files(asked.files, asked.seed)
     asked.cluster = asked.cluster or asked.hours is not None

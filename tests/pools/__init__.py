@@ -1,0 +1,1 @@
+"""Pools against their real engines: scenarios for any pool, and a campaign with faults."""
