@@ -17,7 +17,6 @@ from jobd.api.cluster import (
     gpus,
     health,
     join_tokens,
-    pools,
 )
 from jobd.api.files import file_sets
 from jobd.api.history import sql
@@ -30,6 +29,7 @@ from jobd.api.jobs import (
     job_usage,
     jobs,
     modules,
+    pools,
 )
 from jobd.api.overview import changes, series, sources, why
 from jobd.api.pipelines import pipelines, runs

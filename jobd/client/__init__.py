@@ -30,6 +30,7 @@ from jobd.api.jobs.job_files import JobFileView, ResultView
 from jobd.api.jobs.job_logs import LogLine
 from jobd.api.jobs.job_plan import Plan
 from jobd.api.jobs.jobs import Accepted, BatchItem
+from jobd.api.jobs.pools import PoolDetail, PoolLargest, PoolProblem, PoolView, PoolWait
 from jobd.api.kv import KvItem
 from jobd.api.overview.causes import CauseLink
 from jobd.api.overview.why import AttemptOutcome, JobStory, RunStory, StepOutcome
@@ -158,6 +159,11 @@ __all__ = [
     "Place",
     "Placed",
     "Plan",
+    "PoolDetail",
+    "PoolLargest",
+    "PoolProblem",
+    "PoolView",
+    "PoolWait",
     "PreviewedFire",
     "ProblemDetails",
     "Producer",

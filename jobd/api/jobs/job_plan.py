@@ -19,7 +19,7 @@ from jobd.api.views.job_views import normal_form
 class Plan(msgspec.Struct, frozen=True):
     """A normalized spec, and what would happen if it were submitted now.
 
-    `fits` is true if some node has enough free capacity for an attempt. `due_at` is null for a
+    `fits` is true if some node, or the job's pool, has room for an attempt. `due_at` is null for a
     schedule that would never run. `reasons` and `nodes` are the same as in a job's explanation.
     `cron` is null unless the spec has a cron trigger.
     """
@@ -42,12 +42,18 @@ async def plan_job(call: Call[ReadQuery, bytes]) -> Reply:
             spec=normal_form(spec),
             state=outlook["state"],
             due_at=stamp_or_none(outlook["due_ms"]),
-            fits=any(not node["reasons"] for node in outlook["nodes"]),
+            fits=_fits(spec, outlook),
             reasons=outlook["reasons"],
             nodes=outlook["nodes"],
             cron=await cron_preview(spec.trigger.recurrence, spec.name, call.clock()),
         )
     )
+
+
+def _fits(spec: JobSpec, outlook: dict[str, Any]) -> bool:
+    if spec.placement.pool is not None:
+        return not any("pool" in reason for reason in outlook["reasons"])
+    return any(not node["reasons"] for node in outlook["nodes"])
 
 
 ROUTES: Final = (

@@ -12,8 +12,8 @@ from actors.core.scheduling.waiting import spec_of
 from actors.core.store.view import View
 from actors.errors import NotFound
 from actors.model import keys
-from jobd.api.cluster.pools import waits_in
 from jobd.api.history.past_jobs import view_of
+from jobd.api.jobs.pools import waits_in
 from jobd.api.routing.call import Call, File, Pieces, Reply
 from jobd.api.routing.cursor import make_cursor, read_number
 from jobd.api.routing.query import ListQuery, Page, ReadQuery, TaskIndex

@@ -36,8 +36,9 @@ from jobd.api.gateway import Submitted, Until
 from jobd.api.history.past_jobs import add_past_jobs, check_present, sorted_jobs, view_of
 from jobd.api.history.past_pages import IN_PAST
 from jobd.api.history.sorted_pages import order_at
-from jobd.api.jobs.gpu_fit import gpu_fit_warnings
+from jobd.api.jobs.fit import fit_warnings
 from jobd.api.jobs.job_filter import SortedJobList, matching_jobs, past_filter
+from jobd.api.jobs.pools import with_pool_waits
 from jobd.api.routing.call import Call, Reply, once
 from jobd.api.routing.cursor import make_cursor, read_cursor
 from jobd.api.routing.query import ChangeQuery, Page, ReadQuery, Wait, wait_seconds
@@ -114,7 +115,7 @@ async def submit_job(call: Call[ChangeQuery, bytes]) -> Reply:
     found: list[Problem] = []
     spec = await read_spec(call.body, call.clock(), found)
     spec = with_source(call.gateway.view, spec, call.body)
-    warnings = [Place(*warning) for warning in found + gpu_fit_warnings(call.gateway, spec)]
+    warnings = [Place(*warning) for warning in found + fit_warnings(call.gateway, spec)]
     if spec.trigger.defines:
         return await _define(call, spec, warnings)
     made = await call.gateway.jobs.submit(
@@ -156,7 +157,7 @@ async def submit_batch(call: Call[ChangeQuery, BatchBody]) -> Reply:
                 raise
             return BatchItem(problem=problem_of(e))
         replayed += made.replayed
-        unfit = [Place(*warning) for warning in gpu_fit_warnings(call.gateway, specs[i])]
+        unfit = [Place(*warning) for warning in fit_warnings(call.gateway, specs[i])]
         return BatchItem(made.job_id, made.key, warnings=warnings[i] + unfit)
 
     # The first stands for all: its key says whether this very batch was sent before.
@@ -173,7 +174,7 @@ async def list_jobs(call: Call[SortedJobList, None]) -> Reply:
     page_of = _newest_first if query.sort == NEWEST_FIRST else _sorted
     items, place = await page_of(call, read_cursor(query))
     next_cursor = make_cursor(place, query) if place is not None else None
-    return Reply(JobPage(items, next_cursor), revision=as_of)
+    return Reply(JobPage(await with_pool_waits(call.gateway, items), next_cursor), revision=as_of)
 
 
 async def _sorted(call: Call[SortedJobList, None], start: str) -> tuple[list[JobView], str | None]:
@@ -227,7 +228,9 @@ async def get_job(call: Call[JobGet, None]) -> Reply:
     if call.query.wait is not None and view is call.gateway.view:
         await call.gateway.wait_job(job_id, call.query.until, wait_seconds(call.query.wait))
         view = await view_of(call.gateway, job_id)
-    return _detail(view, job_id)
+    detail = detail_of(view, job_id, find_job(view, job_id))
+    (shown,) = await with_pool_waits(call.gateway, [detail])
+    return Reply(shown, etag=shown.revision)
 
 
 async def delete_job(call: Call[ChangeQuery, None]) -> Reply:

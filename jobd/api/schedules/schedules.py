@@ -18,7 +18,7 @@ from actors.model import keys
 from actors.model.spec import JobSpec
 from jobd.api.base.problem import Place
 from jobd.api.base.stamp import Stamp
-from jobd.api.jobs.gpu_fit import gpu_fit_warnings
+from jobd.api.jobs.fit import fit_warnings
 from jobd.api.jobs.jobs import YAML, read_spec
 from jobd.api.routing.call import Call, Reply, once
 from jobd.api.routing.cursor import page_of
@@ -105,7 +105,7 @@ async def put_schedule(call: Call[ChangeQuery, bytes]) -> Reply:
         if_match=call.if_match,
         if_none_match=call.if_none_match,
     )
-    return _detail(call, name, revision, found + gpu_fit_warnings(call.gateway, spec))
+    return _detail(call, name, revision, found + fit_warnings(call.gateway, spec))
 
 
 async def delete_schedule(call: Call[ChangeQuery, None]) -> Reply:

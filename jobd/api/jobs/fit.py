@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from jobd.api.gateway.gateway import Gateway
 
 
-def gpu_fit_warnings(gateway: Gateway, spec: JobSpec) -> list[Problem]:
+def fit_warnings(gateway: Gateway, spec: JobSpec) -> list[Problem]:
     """Return a warning if the job would wait even with everything idle and every node up."""
     if spec.placement.pool is None:
         return _gpu_warnings(gateway, spec)
