@@ -25,6 +25,6 @@ def pools(subject: Subject) -> Iterator[Finding]:
             remedy = "Its jobs wait until you have fixed this; `jobctl pool list` shows its state."
             yield problem(check, report.detail, remedy)
         else:
-            engine = f"{KINDS[settings.kind].title} {report.room.version}".strip()
+            engine = report.room.version or KINDS[settings.kind].title
             holder = "this node" if report.holder == running.node.id else "another node"
             yield ok(check, f"{holder} holds it, and is connected to {engine}")

@@ -7,6 +7,7 @@ from typing import Any, Final
 import msgspec
 
 from actors.core.spec import job_schema
+from actors.model.spec import JobSpec
 from jobd.api.base.stamp import Stamp, stamp_or_none
 from jobd.api.jobs.jobs import EXAMPLE, YAML, read_spec
 from jobd.api.routing.call import Call, Reply

@@ -98,7 +98,7 @@ def _largest(most: dict[str, Any]) -> str:
 
 
 def _remarks(body: dict[str, Any]) -> list[str]:
-    lines = []
+    lines = [] if body["items"] else ["no node has a pool in execution.pools of its configuration"]
     for item in body["items"]:
         if item["problem"]:
             lines.append(f"pool {item['name']}: {item['problem']['message']}")
