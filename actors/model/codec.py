@@ -93,7 +93,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Invite: lambda _: 5,
     JobSpec: _schema_of_spec,
     Login: lambda _: 3,
-    Module: lambda _: 3,
+    Module: lambda module: 5 if module.set else 3,
     NodeRecord: lambda node: 5 if node.gpus_paused_until_ms or node.profile or node.kafka else 1,
     NodeCertificate: lambda _: 5,
     Receipt: lambda _: 3,

@@ -11,3 +11,4 @@ class Module(msgspec.Struct, frozen=True, array_like=True):
     digest: str  # of its code and what that imports, as JSON
     size_bytes: int
     updated_ms: int
+    set: str = ""  # the file set that holds the code of a large module
