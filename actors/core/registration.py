@@ -143,7 +143,7 @@ def _owned(view: View, name: str) -> Registration | None:
             raise Conflict(
                 f"{name} is an existing {keys.kind(key)} that was not registered by a JavaScript "
                 "job",
-                remedy="take another name",
+                remedy="choose another name",
             )
     return entry.noun if entry is not None else None
 

@@ -65,7 +65,8 @@ def curve_for(address: str, env: Mapping[str, str] = os.environ) -> Curve | None
     own = read_key_file(Path(file))
     if own is None:
         raise ConfigError(
-            f"{file} is gone", remedy="create a new key with `jobd keys new --client FILE`"
+            f"the key file {file} does not exist",
+            remedy="create a new key with `jobd keys new --client FILE`",
         )
     return own.to(key_of_text(key_part(address)))
 

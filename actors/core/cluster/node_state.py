@@ -102,7 +102,7 @@ def _record(view: View, node: str) -> NodeRecord:
         return entry.noun
     session = view.get(keys.session(node))
     if session is None:
-        raise NotFound(f"no node {node!r}", remedy="`jobctl node list` lists the nodes")
+        raise NotFound(f"there is no node {node!r}", remedy="`jobctl node list` lists the nodes")
     return NodeRecord(session.noun.name)
 
 

@@ -53,7 +53,7 @@ def define_schedule(
         if view.count("schedule/") >= limits.SCHEDULES:
             raise Busy(
                 f"the limit of {limits.SCHEDULES} schedules (SCHEDULES) has been reached",
-                remedy="delete some",
+                remedy="delete the schedules that you no longer need",
             )
         timed = _anchored(recurrence, None, now_ms)
         made = Schedule(

@@ -147,6 +147,6 @@ def _claim(view: View, name: str, key: str) -> Check:
         what = "path" if keys.kind(key) == "webhook" else "group"
         raise Conflict(
             f"the {what} {keys.last(key)} belongs to the trigger {held.noun}",
-            remedy=f"take another {what}",
+            remedy=f"choose another {what}",
         )
     return at(key, held.revision)

@@ -93,7 +93,7 @@ def node_in_path(call: Call[Any, Any]) -> NodeView:
     for node in call.gateway.cluster.nodes():
         if node.id == wanted:
             return node
-    raise NotFound(f"no node {wanted!r}", remedy="`GET /nodes` lists the nodes.")
+    raise NotFound(f"there is no node {wanted!r}", remedy="`GET /nodes` lists the nodes.")
 
 
 ROUTES: Final = (

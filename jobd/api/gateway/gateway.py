@@ -210,5 +210,7 @@ class Gateway:
         NodeUnreachable.
         """
         if self._state.get(keys.session(node)) is None:
-            raise NotFound(f"no node {node!r}", remedy="`jobctl node list` lists the nodes")
+            raise NotFound(
+                f"there is no node {node!r}", remedy="`jobctl node list` lists the nodes"
+            )
         return (await self._others.perform(node, operation, params, query, takes_s=takes_s)).body

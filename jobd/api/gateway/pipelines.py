@@ -79,7 +79,7 @@ class Pipelines:
             if entry is None and self._state.count("pipeline") >= limits.PIPELINES:
                 raise Busy(
                     f"the limit of {limits.PIPELINES} pipelines has been reached",
-                    remedy="delete some",
+                    remedy="delete the pipelines that you no longer need",
                 )
             now_ms = self._clock.now_ms()
             record = Pipeline(

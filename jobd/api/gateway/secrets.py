@@ -73,7 +73,8 @@ class Secrets:
             entry = check_place(self._state, key, if_match, if_none_match)
             if entry is None and self._state.count("secret") >= limits.SECRETS:
                 raise Busy(
-                    f"the limit of {limits.SECRETS} secrets has been reached", remedy="delete some"
+                    f"the limit of {limits.SECRETS} secrets has been reached",
+                    remedy="delete the secrets that you no longer need",
                 )
             now_ms = self._clock.now_ms()
             sealed = self._vault.seal(name, value, now_ms)

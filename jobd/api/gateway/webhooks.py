@@ -81,7 +81,7 @@ class Webhooks:
                 self._refused.add(request)
                 self.outcomes["refused"] += 1
                 why = error.why if isinstance(error, _UnprovenError) else error.message
-                _log.warning("webhook %s was refused: %s", path, why)
+                _log.warning("a request to the webhook %s was rejected: %s", path, why)
                 self.counts.refuse(name, why)
             raise
 

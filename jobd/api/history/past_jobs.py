@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 
 async def view_of(gateway: Gateway, job_id: str) -> View:
-    """Return the view that has a job: what is applied, else the history. Raises NotFound."""
+    """Return a view that has a job: the applied state, or else the history. Raises NotFound."""
     if is_id(job_id):
         if gateway.view.get(keys.job(job_id)) is not None:
             return gateway.view
@@ -35,7 +35,7 @@ async def view_of(gateway: Gateway, job_id: str) -> View:
 
 
 async def check_present(gateway: Gateway, job_id: str) -> None:
-    """Refuse a change of a job that only the history has. Raises NotFound, Conflict."""
+    """Reject a change to a job that is only in the history. Raises NotFound, Conflict."""
     if await view_of(gateway, job_id) is not gateway.view:
         raise Conflict(
             f"job {job_id} has moved to the history", remedy="Submit its spec as a new job."
@@ -49,9 +49,9 @@ async def add_past_jobs(
     place: str,
     ask: Callable[[str, int], ListJobs],
 ) -> str | None:
-    """Fill a page of jobs up from the history; return where the list goes on, None at its end.
+    """Fill a page with jobs from the history. Return where to continue, or None at the end.
 
-    `ask(before, limit)` makes the question.
+    `ask(before, limit)` builds the request to the history.
     """
 
     async def page_of(before: str, left: int) -> tuple[list[tuple[str, JobView | None]], bool]:
@@ -102,7 +102,7 @@ async def events_of(
     types: tuple[str, ...] = (),
     subject: str | None = None,
 ) -> EventPage:
-    """Return events above a place: of the event log, and of the history before what that has."""
+    """Return the events after a position, using the history for those that the log lacks."""
     page = await gateway.reads.events(after, limit, types, subject)
     if not page.gap:
         return page

@@ -29,7 +29,7 @@ async def summary_of(gateway: Gateway, run_id: str) -> RunSummary:
         run = dag.summary_of(gateway.view, run_id) or await gateway.past.find_run(run_id)
         if run is not None:
             return run
-    raise NotFound(f"no run {run_id!r}", remedy="`jobctl runs list` lists the runs.")
+    raise NotFound(f"there is no run {run_id!r}", remedy="`jobctl runs list` lists the runs.")
 
 
 async def check_present(gateway: Gateway, run_id: str) -> None:

@@ -105,7 +105,7 @@ async def get_pool(call: Call[PoolQuery, None]) -> Reply:
     gateway, name = call.gateway, call.path("name")
     report = next((each for each in gateway.pools() if each.name == name), None)
     if report is None:
-        raise NotFound(f"no pool {name!r}", remedy="`jobctl pool list` lists the pools.")
+        raise NotFound(f"there is no pool {name!r}", remedy="`jobctl pool list` lists the pools.")
     waits = await _waits(gateway, report, call.query.job)
     return Reply(PoolDetail(**_fields(gateway.view, report), waits=waits))
 

@@ -70,7 +70,7 @@ def freeze(session: Session, node: str) -> None:
 def thaw(session: Session, node: str) -> None:
     """Resume a frozen node."""
     _ask(session, "thaw", node=node)
-    note(f"{node} goes on")
+    note(f"resumed {node}")
 
 
 @dev.command()

@@ -268,7 +268,11 @@ def consume(
             exit_code=USAGE,
         )
     if group is None and follow:
-        raise Failure("--follow needs --group", remedy="Or use `tail`.", exit_code=USAGE)
+        raise Failure(
+            "--follow needs --group",
+            remedy="Add --group, or use `jobctl stream tail`.",
+            exit_code=USAGE,
+        )
     client, path = session.client, path_of("stream", topic)
     if group is not None:
         consume_in_group(client, topic, group, limit, follow=follow)

@@ -104,7 +104,10 @@ def _parsed(path: Path) -> tuple[AllowedKey, ...]:
     try:
         text = path.read_text()
     except (OSError, UnicodeDecodeError) as error:
-        raise ConfigError(f"{path} can't be read: {error}", remedy="fix it") from None
+        raise ConfigError(
+            f"{path} can't be read: {error}",
+            remedy="make it a UTF-8 text file that the node's user can read",
+        ) from None
     for number, line in enumerate(text.splitlines(), 1):
         stripped = line.partition("#")[0].strip()
         if not stripped:

@@ -121,7 +121,7 @@ class _Admission:
         if found is None or found.session:  # a browser session is for HTTP only
             remedy = "use a token from this cluster: set JOBD_TOKEN, or run `jobctl token create`"
             if not hello.token:
-                raise Unauthenticated("no token", remedy=remedy)
+                raise Unauthenticated("the client sent no token", remedy=remedy)
             what = "the token is unknown, revoked or expired"
             if api.may_be_new(view, shown):
                 raise NotKnownYet(what, remedy=remedy, catch_up=self._gateway.strangers_barrier)

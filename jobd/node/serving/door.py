@@ -160,7 +160,7 @@ class ApiDoor(LoopActor):
         route = self._routes.get(message.operation)
         if route is None:
             raise NotFound(
-                f"no operation {message.operation[:64]!r}",
+                f"there is no operation {message.operation[:64]!r}",
                 remedy="openapi.json lists the operations.",
             )
         if not caller.may(route.scope):
