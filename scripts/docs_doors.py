@@ -193,7 +193,7 @@ so that it can continue on another node with the same idempotency key.
 ## Output
 
 Data is printed to stdout, and messages to stderr. Choose the format with
-`-o table|wide|json|yaml|name`. `json` prints the API response unchanged. Colour is used only on a
+`-o table|wide|json|yaml|name`. `json` prints the API response unchanged. Color is used only on a
 terminal, and never if `NO_COLOR` is set.
 
 ## Job names

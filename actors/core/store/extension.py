@@ -24,7 +24,7 @@ _MOST_BYTES: Final = limits.TXN_BYTES // 2  # of values: the rest is for keys, c
 
 
 class ViewAfter:
-    """A view as it will be when a transaction has committed, and no other one."""
+    """The view that results if one transaction commits and nothing else changes."""
 
     def __init__(self, view: View, txn: Txn) -> None:
         self._view = view
@@ -50,7 +50,7 @@ class ViewAfter:
         return heapq.merge(kept, put, key=itemgetter(0))
 
     def count(self, prefix: str) -> int:
-        """Return how many keys have this kind, or this prefix when it goes on after the kind."""
+        """Return the number of keys of a kind, or with a prefix that is longer than the kind."""
         begin = prefix if "/" in prefix else f"{prefix}/"
         return self._view.count(prefix) + sum(
             (value is not None) - (self._view.get(key) is not None)
@@ -59,16 +59,16 @@ class ViewAfter:
         )
 
     def size_bytes(self, kind: str) -> int:
-        """Return how many bytes the values of a kind take at most: what goes still counts."""
+        """Return an upper bound for the bytes of a kind's values. Replaced values still count."""
         put = (len(value or b"") for key, value in self._values.items() if keys.kind(key) == kind)
         return self._view.size_bytes(kind) + sum(put)
 
     def changes(self, after: int, limit: int, kinds: Iterable[str] = ()) -> list[Change] | None:
-        """Return None: it has no feed."""
+        """Return None, because this view has no change feed."""
         return None
 
     def extend(self, second: Txn) -> Txn | None:
-        """Return the transaction with a decision made from this view; None if they can't be one."""
+        """Merge in a transaction that was decided from this view, or return None if impossible."""
         first = self._txn
         checks = list(first.checks)
         for key, wanted in second.checks:

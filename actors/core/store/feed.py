@@ -14,7 +14,10 @@ from actors.core.store.view import Change
 
 
 class Feed:
-    """The last `size` commits. Revisions are dense, so a commit's place is its revision."""
+    """The last `size` commits.
+
+    Revisions have no gaps, so the revision gives a commit's position.
+    """
 
     def __init__(self, revision: int = 0, size: int = limits.FEED_COMMITS) -> None:
         self._size = size
@@ -40,9 +43,10 @@ class Feed:
         return {kind for kind, latest in self._latest.items() if latest > revision}
 
     def after(self, revision: int, limit: int, kinds: Iterable[str] = ()) -> list[Change] | None:
-        """Return changes above a revision, whole commits, about `limit`; None below the floor.
+        """Return about `limit` changes after a revision, in whole commits.
 
-        Nothing when none of them is of these kinds; () is all.
+        Returns None if the feed no longer reaches back that far. If `kinds` is given and no change
+        has one of them, the list is empty.
         """
         if revision < max(self._first - 1, self._revision - self._size):
             return None

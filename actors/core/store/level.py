@@ -29,7 +29,7 @@ def level_of(view: View) -> int:
 
 
 def raise_level(view: View, voters: Iterable[str], now_ms: int) -> Txn | None:
-    """Return the transaction that raises the level, None when some node reads no more than it."""
+    """Return the transaction that raises the level, or None if it can't be raised yet."""
     up = {keys.last(key) for key, entry in view.scan(keys.SESSIONS) if entry.noun.state == "up"}
     records = {key: view.get(key) for key in map(keys.node, sorted({*voters, *up}))}
     level = min(entry.noun.level if entry is not None else _FIRST for entry in records.values())
@@ -47,7 +47,7 @@ def raise_level(view: View, voters: Iterable[str], now_ms: int) -> Txn | None:
 
 
 def not_yet(view: View, txn: Txn) -> Conflict | None:
-    """Return why a transaction is refused that puts what not every node can read yet (V2)."""
+    """Return the error for a transaction that writes a value that some node can't read (V2)."""
     level = level_of(view)
     if level >= SCHEMA or _needed(txn) <= level:
         return None
@@ -78,7 +78,7 @@ def _older(view: View, txn: Txn) -> list[str]:
 
 
 def check_level(view: View, reads: int = SCHEMA) -> None:
-    """Raise DataDirectory when a node that reads this schema can't read what is written (V3)."""
+    """Raise DataDirectory if the data is newer than the schema version `reads` (V3)."""
     level = level_of(view)
     if level > reads:
         raise DataDirectory(

@@ -22,7 +22,7 @@ _MADE: Final = ("broadcast", "job")  # a broadcast may come with jobs of its own
 
 
 class ScriptWrite(NamedTuple):
-    """One try of a call; `after` is the revision of the receipt before it."""
+    """One try of a script's call. `after` is the revision of the previous receipt."""
 
     attempt: str
     fence: int
@@ -45,7 +45,7 @@ class ScriptWrite(NamedTuple):
 
 
 def next_write(view: View, attempt: str, fence: int, call: int) -> ScriptWrite:
-    """Return a try of a call that has no receipt in this view."""
+    """Return a new try for a call that has no receipt in this view."""
     last = view.get(keys.receipt(attempt))
     return ScriptWrite(attempt, fence, call, last.revision if last is not None else ABSENT)
 

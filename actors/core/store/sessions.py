@@ -22,15 +22,15 @@ class _Table(msgspec.Struct, array_like=True):
 
 
 class SessionTables:
-    """What each open session was answered."""
+    """The results that each open session has been given."""
 
     def __init__(self) -> None:
         self._tables: dict[str, _Table] = {}
 
     def recall(self, ref: SessionRef, current: int) -> Result | None:
-        """Return the answer to repeat, Stale, or None when the transaction is to be judged.
+        """Return the stored result, `Stale`, or None if the transaction must be evaluated.
 
-        `current` is the revision of the node's session key, 0 when there is none.
+        `current` is the revision of the node's session key, or 0 if there is none.
         """
         if ref.number != current:
             return Stale()
@@ -47,19 +47,19 @@ class SessionTables:
         return answer
 
     def remember(self, ref: SessionRef, result: Result) -> None:
-        """Keep an answer. A session that its own transaction ended has no table any more."""
+        """Store a result, unless the transaction has ended its own session."""
         table = self._tables.get(ref.node)
         if table is not None and table.number == ref.number:
             table.answers[ref.seq] = result
 
     def drop(self, node: str) -> None:
-        """Forget a node's table: its session key changed."""
+        """Forget a node's table, because its session key has changed."""
         self._tables.pop(node, None)
 
     def dump(self) -> bytes:
-        """Return the tables as bytes for the image."""
+        """Encode the tables for the on-disk state."""
         return msgspec.msgpack.encode(self._tables)
 
     def load(self, data: bytes) -> None:
-        """Take the tables of an image."""
+        """Load the tables from the on-disk state."""
         self._tables = msgspec.msgpack.decode(data, type=dict[str, _Table]) if data else {}

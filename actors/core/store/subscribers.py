@@ -19,17 +19,20 @@ class _Subscriber(msgspec.Struct):
 
 
 class Subscribers:
-    """Actors by address, in the order in which they came."""
+    """The addresses of the subscribed actors, in the order in which they subscribed."""
 
     def __init__(self) -> None:
         self._by_address: dict[str, _Subscriber] = {}
 
     def add(self, address: str, kinds: Iterable[str], revision: int) -> None:
-        """Have one follow commits above a revision; a restarted one subscribes again."""
+        """Subscribe an actor to the commits after a revision.
+
+        It subscribes again after a restart.
+        """
         self._by_address[address] = _Subscriber(frozenset(kinds), revision)
 
     def concerned(self, kinds: set[str], revision: int) -> list[str]:
-        """Return whom to tell that keys of these kinds were committed up to a revision."""
+        """Return whom to notify of commits up to a revision that changed these kinds of keys."""
         addresses = []
         for address, each in self._by_address.items():
             is_behind = revision - each.told >= limits.FEED_TAKE

@@ -15,9 +15,9 @@ if TYPE_CHECKING:
 
 
 class ActorAsk:
-    """The ReplyTo of an `Ask` effect.
+    """The `ReplyTo` of an `Ask` effect.
 
-    An answer counts for the incarnation that asked: the next one has no such question.
+    Only the incarnation that asked waits for the response. A restarted actor has no such request.
     """
 
     __slots__ = ("_cell", "_engine", "_incarnation", "_tag", "_target", "bucket", "done", "trace")
@@ -49,7 +49,7 @@ class ActorAsk:
         self.fail(error if error is not None else RuntimeError("no exception"))
 
     def settle(self, value: Any, error: BaseException | None) -> None:
-        """Take the answer into the asker's mailbox, unless there was one."""
+        """Put the response into the asker's mailbox. Only the first response counts."""
         if self.done:
             return
         self.done = True
@@ -64,7 +64,7 @@ class ActorAsk:
 
 
 class SharedAsk:
-    """The ReplyTo of a `PassOn` effect with a tag: each of those who wait gets the answer."""
+    """The `ReplyTo` of a `PassOn` effect with a tag. Every waiting party gets the response."""
 
     __slots__ = ("_replies",)
 

@@ -17,17 +17,17 @@ _ERROR_CHARS: Final = 256  # of an error, as an actor's row shows it
 
 
 class TimerHandle(Protocol):
-    """An armed timer, or a coroutine under way."""
+    """A timer that is set, or a coroutine that is running."""
 
     def cancel(self) -> object:
-        """Have it not happen."""
+        """Cancel the timer or the coroutine."""
 
 
 class Closing(Protocol):
-    """What ends with the actor that it was asked of."""
+    """A stream that must end when the actor that produces it stops."""
 
     def lose(self, error: BaseException) -> None:
-        """Tell who waits for it."""
+        """End the stream with an error for its reader."""
 
 
 class ActorRow(NamedTuple):
@@ -46,7 +46,7 @@ class ActorRow(NamedTuple):
 
 
 class Cell:
-    """One address: its mailbox, its present actor and its place in the supervision tree."""
+    """One address, with its mailbox, its current actor and its place in the supervision tree."""
 
     __slots__ = (
         "actor",
@@ -107,14 +107,14 @@ class Cell:
         return list(self.children.values()) if self.children else []
 
     def subtree(self) -> list[Cell]:
-        """Return the cell and all below it, parents before children, in start order."""
+        """Return the cell and its descendants in start order, with parents before children."""
         cells = [self]
         for child in self.offspring():
             cells.extend(child.subtree())
         return cells
 
     def is_idle(self) -> bool:
-        """Return whether nothing is under way here: no message, timer, ask or child."""
+        """Return whether the actor has no message, timer, request, stream or child."""
         return (
             self.state == "running"
             and not (self.busy or self.timers or self.asking or self.children or self.streams)
@@ -122,12 +122,12 @@ class Cell:
         )
 
     def note_error(self, error: BaseException, subject: str = "") -> None:
-        """Keep an error for the actor's row, with the subject that it occurred for."""
+        """Record an error and its subject for the actor's row."""
         text = ": ".join(filter(None, (subject, type(error).__name__, str(error))))
         self.last_error = text[:_ERROR_CHARS]
 
     def row(self) -> ActorRow:
-        """Return what an operator sees of it."""
+        """Return the row that `inspect()` shows for this actor."""
         return ActorRow(
             address=self.address,
             cls=type(self.actor).__name__ if self.actor is not None else "",

@@ -9,7 +9,7 @@ from actors import limits
 
 
 class DeadLetterRow(NamedTuple):
-    """One message that nobody handled; `detail` is the traceback when it crashed its actor."""
+    """An unhandled message. If it crashed its actor, `detail` is the traceback."""
 
     time_ms: int
     to: str
@@ -20,7 +20,7 @@ class DeadLetterRow(NamedTuple):
 
 
 class DeadLetters:
-    """The last of them, oldest first; `count` is of all, `by_reason` of each reason."""
+    """The latest dead letters, oldest first. `count` and `by_reason` also include older ones."""
 
     def __init__(self) -> None:
         self._ring: deque[DeadLetterRow] = deque(maxlen=limits.DEAD_LETTERS_KEPT)
@@ -28,14 +28,14 @@ class DeadLetters:
 
     @property
     def count(self) -> int:
-        """How many there have been."""
+        """The total number of dead letters."""
         return sum(self.by_reason.values())
 
     def add(self, row: DeadLetterRow) -> None:
-        """Keep a row; the oldest goes when the ring is full."""
+        """Add a row, and drop the oldest one if the buffer is full."""
         self._ring.append(row)
         self.by_reason[row.reason] = self.by_reason.get(row.reason, 0) + 1
 
     def rows(self) -> list[DeadLetterRow]:
-        """Return the ring."""
+        """Return the rows in the buffer, oldest first."""
         return list(self._ring)

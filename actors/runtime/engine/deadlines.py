@@ -13,13 +13,13 @@ BUCKET_MS: Final = 50  # an ask expires at most this much after its deadline
 
 
 class Expiring(Protocol):
-    """What waits for an answer; it leaves its bucket by itself when the answer comes."""
+    """A pending request. It removes itself from its bucket when the response arrives."""
 
     bucket: dict[Any, None] | None
 
 
 class Deadlines:
-    """Who waits until when. `call_at(ms, function, number)` arms one timer for a whole bucket."""
+    """The deadlines of pending requests. `call_at(ms, function, number)` sets a bucket's timer."""
 
     def __init__(
         self,
@@ -31,7 +31,7 @@ class Deadlines:
         self._expire = expire
 
     def add(self, waiting: Expiring, deadline_ms: int) -> None:
-        """Expire it at the end of the bucket that the deadline falls into."""
+        """Expire a request at the end of the bucket that contains its deadline."""
         number = deadline_ms // BUCKET_MS + 1
         bucket = self._buckets.get(number)
         if bucket is None:

@@ -47,7 +47,7 @@ OnFatal = Callable[[str, BaseException | None], None]
 
 
 class Engine(ABC):
-    """Actors by address, and what happens between them. Both hosts are engines."""
+    """A directory of actors and the delivery of their messages. Both hosts are subclasses."""
 
     def __init__(self, clock: Clock, rng: random.Random, on_fatal: OnFatal | None = None) -> None:
         self.clock = clock
@@ -73,7 +73,7 @@ class Engine(ABC):
 
     @abstractmethod
     def schedule(self, cell: Cell) -> None:
-        """Have `turn(cell)` run soon. The cell is not queued yet."""
+        """Arrange for `turn(cell)` to run soon. The cell is not in the run queue yet."""
 
     @abstractmethod
     def offload(
@@ -102,17 +102,17 @@ class Engine(ABC):
         return future
 
     def on_host(self, call: Callable[[], T]) -> T:
-        """Make a call on the host's thread and return, or raise, what it does."""
+        """Make a call on the host's thread, and return its result or raise its error."""
         return self.submit(call).get()
 
     def transmit(self, source: str, target: str, letter: Letter) -> None:
-        """Carry a letter from actor to actor."""
+        """Send a letter from one actor to another."""
         self.deliver(target, letter)
 
     def carry_answer(
         self, ask: ActorAsk, source: str, target: str, value: Any, error: BaseException | None
     ) -> None:
-        """Carry an answer back to who asked."""
+        """Send a response back to the actor that asked."""
         ask.settle(value, error)
 
     # -- the door: for the host's thread
@@ -125,11 +125,11 @@ class Engine(ABC):
         restart: Restart = "permanent",
         parent: str | None = None,
     ) -> ActorRef:
-        """Start an actor at an address. Raises what its constructor or `on_start` raises.
+        """Start an actor at an address, and raise any error of its constructor or `on_start`.
 
-        The parent, an address, supervises it: its `strategy` says who restarts with whom, and it
-        stops after its children. Raises ValueError when the address is taken, KeyError for an
-        unknown parent.
+        `parent` is the address of its supervisor, whose `strategy` decides which children restart
+        together. A parent stops after its children. Raises ValueError if the address is taken, and
+        KeyError if the parent is unknown.
         """
         if address in self.cells:
             raise ValueError(f"{address} is taken")
@@ -145,14 +145,14 @@ class Engine(ABC):
     def entities(
         self, prefix: str, factory: Callable[[str], AnyActor], *, idle_s: float = 60.0
     ) -> None:
-        """Start an actor of this kind for any address with this prefix on its first message.
+        """Start an actor for any address with this prefix when its first message arrives.
 
-        It is stopped (`on_stop`, no restart) when it had no message, timer or ask for `idle_s`.
+        The actor is stopped, without a restart, after `idle_s` with no message, timer or request.
         """
         self.entity_kinds.register(prefix, factory, idle_s)
 
     def tell(self, address: str, message: Any, *, trace: str | None = None) -> None:
-        """Send a message from outside; one that can't be delivered is a dead letter."""
+        """Send a message from outside the engine. If it can't be delivered, it is a dead letter."""
         self.deliver(address, Letter(message, None, None, 0, trace))
 
     def ask(
@@ -163,9 +163,10 @@ class Engine(ABC):
         timeout_s: float = limits.ASK_TIMEOUT_S,
         trace: str | None = None,
     ) -> LoopFuture[Any]:
-        """Send a message from outside and return the future of its answer.
+        """Send a request from outside the engine, and return a future of the response.
 
-        It fails with AskTimeout, DeadLetter, MailboxFull or ActorDied, or as the actor says.
+        The future fails with AskTimeout, DeadLetter, MailboxFull, ActorDied or the actor's own
+        error.
         """
         future: LoopFuture[Any] = LoopFuture()
         self.ask_into(future, address, message, timeout_s, trace)
@@ -179,7 +180,7 @@ class Engine(ABC):
         timeout_s: float | None,
         trace: str | None,
     ) -> None:
-        """Ask, with a future that exists already (a foreign thread holds it)."""
+        """Send a request whose future already exists, because another thread created it."""
         deadline_ms = 0
         if timeout_s is not None:
             deadline_ms = self.now_ms() + int(timeout_s * 1000)
@@ -195,9 +196,10 @@ class Engine(ABC):
         credit_bytes: int = limits.STREAM_BYTES,
         trace: str | None = None,
     ) -> Stream[Any]:
-        """Ask for an answer of many items, and return the stream of them. It has no deadline.
+        """Request a response of many items, and return them as a stream without a deadline.
 
-        The producer is never further ahead than the credit: see `Stream` and `Outlet`.
+        The producer is never ahead of the reader by more than the credit. See `Stream` and
+        `Outlet`.
         """
         stream: Stream[Any] = Stream(self, credit_items, credit_bytes)
         self.deliver(address, Letter(message, stream.outlet, None, 0, trace))
@@ -205,7 +207,7 @@ class Engine(ABC):
         return stream
 
     def stop(self, address: str, reason: str = "shutdown") -> LoopFuture[None]:
-        """End an actor and its children for good; the future is done when they have ended."""
+        """Stop an actor and its children permanently. The future is done when all have stopped."""
         future: LoopFuture[None] = LoopFuture()
         cell = self.cells.get(address)
         if cell is None:
@@ -219,17 +221,17 @@ class Engine(ABC):
         return [cell.row() for cell in self.cells.values()]
 
     def now_ms(self) -> int:
-        """Return milliseconds of the monotonic clock, the measure of deadlines."""
+        """Return the monotonic time in milliseconds, which is the unit of deadlines."""
         return int(self.clock.monotonic_s() * 1000)
 
     # -- delivery
 
     def nobody_at(self, address: str) -> JobdError:
-        """Return what is refused with where no actor is."""
+        """Return the error for a message to an address that has no actor."""
         return DeadLetter(f"no actor at {address}")
 
     def deliver(self, address: str, letter: Letter) -> None:
-        """Put a letter into a mailbox, starting an entity for it if need be."""
+        """Put a letter into a mailbox, and start the entity at that address if necessary."""
         if self._is_strict:
             try:
                 letter.message = as_from_the_wire(letter.message)
@@ -255,19 +257,19 @@ class Engine(ABC):
             self.refuse(address, letter, MailboxFull(f"the mailbox of {address} is full"))
 
     def route_of(self, address: str) -> Route | None:
-        """Return the way to the process of an address, None when it is here or unknown."""
+        """Return the route to an address's process, or None if it is local or unknown."""
         if not self.routes and self.default_route is None:
             return None
         process = node_of(address)
         return self.routes.get(process) or (self.default_route if process else None)
 
     def put(self, cell: Cell, message: Any, sender: str, trace: str | None = None) -> None:
-        """Put what the actor asked for itself (an answer, a timer, a signal) into its mailbox."""
+        """Deliver a response, timer or signal to an actor, regardless of its mailbox's limit."""
         if cell.mailbox.offer(Letter(message, None, sender, 0, trace), bounded=False):
             self.wake(cell)
 
     def wake(self, cell: Cell) -> None:
-        """Have a cell's turn run, unless it will anyway or can't now."""
+        """Schedule a turn for a cell, unless one is already scheduled or the cell can't run."""
         if not cell.queued and not cell.busy:
             if cell.state == "running":
                 cell.queued = True
@@ -276,7 +278,7 @@ class Engine(ABC):
                 self.supervision.start(cell)
 
     def refuse(self, address: str, letter: Letter, error: BaseException, detail: str = "") -> None:
-        """Fail an ask; a tell becomes a dead letter, and so does all that has a `detail`."""
+        """Fail a request. A tell, or any message with a `detail`, is recorded as a dead letter."""
         letter.fail(error)
         if letter.reply_to is None or detail:
             self.dead_letters.add(
@@ -293,7 +295,7 @@ class Engine(ABC):
     # -- turns
 
     def turn(self, cell: Cell, budget: int = limits.MESSAGES_PER_TURN) -> None:
-        """Run up to `budget` messages of a cell, then let others run."""
+        """Handle up to `budget` messages of a cell, then let other cells run."""
         cell.queued = False
         actor = cell.actor
         mailbox = cell.mailbox
@@ -323,7 +325,7 @@ class Engine(ABC):
             CURRENT.set(None)
 
     def _run(self, cell: Cell, actor: AnyActor, letter: Letter) -> None:
-        """Hand one letter to its actor and carry out what it decides."""
+        """Pass one letter to its actor, and carry out the effects that the actor returns."""
         cell.handled += 1
         if actor.blocks:
             cell.busy = True
@@ -360,7 +362,7 @@ class Engine(ABC):
         effects: Effects,
         error: BaseException | None,
     ) -> None:
-        """Carry out what a thread or a coroutine has decided."""
+        """Carry out the effects that a thread or a coroutine has returned."""
         if cell.actor is not actor:
             ended = f"{cell.address} stopped before it responded"
             letter.fail(ActorUnavailable(ended, maybe_executed=True))
@@ -380,7 +382,7 @@ class Engine(ABC):
             self.wake(cell)
 
     def apply(self, cell: Cell, letter: Letter, effects: list[Effect]) -> None:
-        """Carry out effects in order. Raises TypeError for what is none."""
+        """Carry out effects in order. Raises TypeError for a value that is not an effect."""
         for effect in effects:
             carry_out = CARRY_OUT.get(effect.__class__)
             if carry_out is None:
@@ -390,7 +392,7 @@ class Engine(ABC):
     # -- ends
 
     def fatal(self, reason: str, error: BaseException | None) -> None:
-        """Report that the root has no one to escalate to."""
+        """Report a failure of the root supervisor, which has no supervisor to escalate to."""
         if self._on_fatal is not None:
             self._on_fatal(reason, error)
         else:

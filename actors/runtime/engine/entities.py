@@ -41,18 +41,21 @@ class Entities:
         self._kinds: dict[str, _Kind] = {}
 
     def register(self, prefix: str, factory: Callable[[str], AnyActor], idle_s: float) -> None:
-        """Make addresses with this prefix entities. Raises ValueError for a bad or taken one."""
+        """Register a kind of entity. Raises ValueError if the prefix is invalid or taken."""
         if not prefix.endswith("/") or prefix in self._kinds:
             raise ValueError(f"{prefix} is taken, or doesn't end with a slash")
         self._kinds[prefix] = _Kind(factory, idle_s, {})
 
     def unregister(self, prefix: str) -> None:
-        """Forget the kinds whose prefix begins so; their active entities stay."""
+        """Forget the kinds whose prefix starts with `prefix`.
+
+        Their active entities keep running.
+        """
         for known in [each for each in self._kinds if each.startswith(prefix)]:
             del self._kinds[known]
 
     def activate(self, address: str) -> Cell | None:
-        """Return a new cell for an address, not yet started, or None when it is of no kind."""
+        """Return a new, unstarted cell for an address, or None if no kind has its prefix."""
         prefix = address[: address.rfind("/") + 1]
         kind = self._kinds.get(prefix)
         if kind is None or len(prefix) == len(address):
@@ -76,7 +79,7 @@ class Entities:
         self._engine.call_later(pause_s, self._sweep, prefix, None)
 
     def _sweep(self, prefix: str, left: list[str] | None) -> None:
-        """Look at some entities of a kind, then let others run."""
+        """Stop the idle entities among the next few of a kind, then let other work run."""
         kind = self._kinds.get(prefix)
         if kind is None:
             return

@@ -22,7 +22,7 @@ _FIRST: Final = threading.Lock()
 
 
 class LoopFuture(pykka.Future[T]):
-    """A value or an error that the host's thread sets once; a second one is ignored."""
+    """A value or an error that the host's thread sets once. Later results are ignored."""
 
     __slots__ = ("_callbacks", "_error", "_value", "bucket", "done")
 
@@ -48,7 +48,7 @@ class LoopFuture(pykka.Future[T]):
         self.settle(None, error if error is not None else RuntimeError("no exception"))
 
     def settle(self, value: Any, error: BaseException | None) -> None:
-        """Take the answer, unless there is one, and wake who waits."""
+        """Store the result unless there already is one, and wake the waiters."""
         if self.done:
             return
         self._value = value
@@ -63,9 +63,9 @@ class LoopFuture(pykka.Future[T]):
                 callback()
 
     def add_done_callback(self, callback: Callable[[], object]) -> None:
-        """Call this when the answer is there, in the thread that sets it; at once if it is.
+        """Call a function in the thread that sets the result, or at once if it is already set.
 
-        When the answer comes from another thread in this very moment it may be called twice.
+        The function may be called twice if another thread sets the result at the same moment.
         """
         callbacks = self._callbacks
         if callbacks is None:
@@ -78,14 +78,17 @@ class LoopFuture(pykka.Future[T]):
             callback()
 
     def remove_done_callback(self, callback: Callable[[], object]) -> None:
-        """Have a callback not called any more, if it hasn't been: who polls leaves none behind."""
+        """Remove a callback that has not run yet, so that polling doesn't accumulate callbacks."""
         callbacks = self._callbacks
         if callbacks is not None:
             with contextlib.suppress(ValueError):
                 callbacks.remove(callback)
 
     def get(self, *, timeout: float | None = None) -> T:
-        """Wait in another thread than a loop's. Raises the error, or AskTimeout."""
+        """Wait for the result in a thread without an event loop.
+
+        Raises its error, or AskTimeout.
+        """
         if not self.done:
             if asyncio._get_running_loop() is not None:
                 raise RuntimeError("get() would block the event loop: await the future")
@@ -99,7 +102,7 @@ class LoopFuture(pykka.Future[T]):
         return self._result()
 
     def set_get_hook(self, func: Any) -> None:
-        """Refuse: the answer comes from the host, nothing can be computed at get()."""
+        """Raise NotImplementedError: only the host sets the result, so `get` computes nothing."""
         raise NotImplementedError("a LoopFuture has no get hook")
 
     def __await__(self) -> Generator[Any, None, T]:

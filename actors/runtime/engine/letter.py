@@ -16,10 +16,10 @@ _CALLS: Final = Vocabulary([])
 
 
 class Letter(Envelope[Any]):
-    """Pykka's envelope, and who sent it, until when, as part of what. It is a handler's `Context`.
+    """Pykka's envelope with a sender, a deadline and a trace. Handlers get it as their `Context`.
 
-    `deadline_ms`: on the host's monotonic clock, 0 for none. `crashes`: how often it crashed its
-    actor.
+    `deadline_ms` is on the host's monotonic clock, and 0 means no deadline. `crashes` counts how
+    often the message has crashed its actor.
     """
 
     __slots__ = ("crashes", "deadline_ms", "sender", "trace")
@@ -44,17 +44,17 @@ class Letter(Envelope[Any]):
 
     @property
     def reply(self) -> ReplyTo | None:
-        """Where an answer goes; None for a tell."""
+        """The recipient of the response, or None for a tell."""
         return self.reply_to  # type: ignore[return-value]  # see __init__
 
     def fail(self, error: BaseException) -> None:
-        """Tell the asker, if there is one."""
+        """Send an error to the asker, if there is one."""
         if self.reply_to is not None:
             self.reply_to.fail(error)  # type: ignore[attr-defined]
 
 
 class RemoteLetter(Letter):
-    """A letter from another process, with what that process may do."""
+    """A letter from another process, with that process's permissions."""
 
     __slots__ = ("principal",)
     principal: Principal | None

@@ -16,7 +16,7 @@ from pykka._envelope import Envelope
 
 
 class _SystemLane(dict[type, bool]):
-    """Whether messages of a type overtake the others: they have `system_lane = True`."""
+    """A cache of the message types that overtake others, by setting `system_lane = True`."""
 
     def __missing__(self, kind: type) -> bool:
         self[kind] = getattr(kind, "system_lane", False) is True
@@ -27,7 +27,7 @@ _SYSTEM_LANE: Final = _SystemLane()
 
 
 class Mailbox:
-    """A bounded queue with a system lane; a Pykka inbox."""
+    """A Pykka inbox: a bounded queue, with a second queue for system messages."""
 
     __slots__ = ("_system", "_user", "closed", "limit")
 
@@ -41,7 +41,7 @@ class Mailbox:
         return len(self._user) + (len(self._system) if self._system is not None else 0)
 
     def offer(self, letter: Envelope[Any], bounded: bool = True) -> bool:
-        """Take a letter in, or say False: the mailbox is full or closed."""
+        """Add a letter, or return False if the mailbox is full or closed."""
         if self.closed:
             return False
         if _SYSTEM_LANE[letter.message.__class__]:
@@ -55,7 +55,7 @@ class Mailbox:
         return True
 
     def put(self, letter: Envelope[Any], /) -> None:
-        """Take a letter in regardless of the bound (Pykka's inbox protocol)."""
+        """Add a letter regardless of the limit, as Pykka's inbox protocol requires."""
         self.offer(letter, bounded=False)
 
     def put_back(self, letter: Envelope[Any]) -> None:
@@ -76,15 +76,15 @@ class Mailbox:
         return lane.popleft() if lane else None
 
     def next_is(self, kind: type) -> bool:
-        """Return whether the next letter is of this type, but for those of the system lane."""
+        """Return whether the next letter, apart from system messages, has this type."""
         return bool(self._user) and self._user[0].message.__class__ is kind
 
     def empty(self) -> bool:
-        """Return whether nothing waits."""
+        """Return whether the mailbox is empty."""
         return not self._user and not self._system
 
     def drain(self) -> list[Envelope[Any]]:
-        """Close and return what was still waiting."""
+        """Close the mailbox, and return the letters that were still in it."""
         self.closed = True
         left = [*(self._system or ()), *self._user]
         self._user.clear()

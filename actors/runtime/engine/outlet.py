@@ -25,17 +25,17 @@ if TYPE_CHECKING:
 
 
 class Sink(Protocol):
-    """The reader's end of a stream, or the way to it."""
+    """The reader's end of a stream, or the link that leads to it."""
 
     def item(self, number: int, value: Any) -> int:
-        """Take an item (the first is 1) and return its size in bytes. Raises TypeError, TooLarge"""
+        """Receive an item, numbered from 1, and return its bytes. Raises TypeError or TooLarge."""
 
     def end(self, sent: int, value: Any, error: BaseException | None) -> None:
-        """Take the end, behind so many items."""
+        """Receive the end of the stream, which follows `sent` items."""
 
 
 class Outlet:
-    """The producer's end of a stream; a `ReplyTo` that takes items first."""
+    """The producer's end of a stream: a `ReplyTo` that accepts items before the response."""
 
     __slots__ = (
         "_bytes",
@@ -63,7 +63,7 @@ class Outlet:
         self._waiting: LoopFuture[bool] | None = None
 
     def bind(self, cell: Cell | None) -> None:
-        """Let it end with the actor that it was asked of, which hears of credit and of the end."""
+        """Tie the stream to its producer, which is notified of new credit and of the closing."""
         if cell is not None and not self.done:
             self._cell = cell
             if cell.streams is None:
@@ -74,7 +74,7 @@ class Outlet:
 
     @property
     def items(self) -> int:
-        """How many items may be sent now; 0 without room."""
+        """The number of items that may be sent now."""
         return 0 if self.done or self._held or self._bytes <= 0 else max(0, self._items)
 
     @property
@@ -104,11 +104,11 @@ class Outlet:
         self._send_held()
 
     def set(self, value: Any = None) -> None:
-        """End the stream, behind its items."""
+        """End the stream after the items that are still held."""
         self._stop(value, None)
 
     def fail(self, error: BaseException) -> None:
-        """End the stream with an error, behind its items."""
+        """End the stream with an error, after the items that are still held."""
         self._stop(None, error)
 
     def set_exception(self, exc_info: Any = None) -> None:
@@ -130,7 +130,7 @@ class Outlet:
                 self._engine.put(self._cell, StreamCredit(self), self._cell.address)
 
     def cancel(self) -> None:
-        """Tell the producer that nobody reads."""
+        """Tell the producer that the reader has closed the stream."""
         cell = self._cell
         self._release()
         if cell is not None:

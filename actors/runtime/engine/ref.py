@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 class ActorRef(pykka.ActorRef[Any]):
-    """A Pykka ref that names an address of a host instead of one actor object."""
+    """A Pykka reference to an address on a host, rather than to one actor object."""
 
     def __init__(self, host: Engine, address: str) -> None:
         self._host = host
@@ -25,7 +25,7 @@ class ActorRef(pykka.ActorRef[Any]):
 
     @property
     def address(self) -> str:
-        """Where it sends to."""
+        """The address that this reference sends to."""
         return self.actor_urn
 
     def is_alive(self) -> bool:
@@ -33,7 +33,7 @@ class ActorRef(pykka.ActorRef[Any]):
         return self.actor_urn in self._host.cells
 
     def tell(self, message: Any) -> None:
-        """Send a message; what can't be delivered is a dead letter."""
+        """Send a message. If it can't be delivered, it is a dead letter."""
         self._host.tell(self.actor_urn, message)
 
     def ask(  # type: ignore[override]
@@ -46,7 +46,7 @@ class ActorRef(pykka.ActorRef[Any]):
     def stop(  # type: ignore[override]
         self, *, block: bool = False, timeout: float = limits.ASK_TIMEOUT_S
     ) -> LoopFuture[None]:
-        """End the actor for good."""
+        """Stop the actor permanently."""
         future = self._host.stop(self.actor_urn)
         if block:
             future.get(timeout=timeout)

@@ -8,10 +8,10 @@ from actors.runtime.engine.letter import Letter
 
 
 class Route(Protocol):
-    """The way to the actors of another process."""
+    """The connection to the actors of another process."""
 
     def carry(self, address: str, letter: Letter) -> None:
-        """Send a letter there, or refuse it."""
+        """Send a letter to the other process, or fail it."""
 
     def watch(self, address: str, watcher: str) -> None:
-        """Have `Terminated` come for an address there, also when the process is lost."""
+        """Send `Terminated` to the watcher when a remote actor stops or its process is lost."""

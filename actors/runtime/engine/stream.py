@@ -28,21 +28,23 @@ _NOMINAL_BYTES: Final = 64  # of an item that is neither text nor bytes, in one 
 
 
 class Upstream(Protocol):
-    """The way to the producer."""
+    """The reader's connection to the producer."""
 
     def grant(self, items: int, size: int) -> None:
-        """Let it send more."""
+        """Give the producer more credit."""
 
     def cancel(self) -> None:
-        """Tell it that nobody reads."""
+        """Tell the producer that the reader has closed the stream."""
 
 
 class Stream(Generic[T]):
-    """The items of an answer: `async for` on a loop, `for` in a thread without one; one reader.
+    """The items of a response, for one reader.
 
-    Both raise what ended the stream, if that was an error: what the producer says, Busy, or
-    ActorUnavailable when the producer or the link to it was lost. Close it unless it has been read
-    to its end: `async with contextlib.aclosing(stream)`, or `with contextlib.closing(stream)`.
+    Use `async for`, or `for` in a thread without a loop.
+
+    If the stream ends with an error, iterating raises it: the producer's own error, Busy, or
+    ActorUnavailable if the producer or the link to it was lost. Close a stream that you don't read
+    to its end, with `contextlib.aclosing` or `contextlib.closing`.
     """
 
     def __init__(self, engine: Engine, items: int, size: int) -> None:
@@ -93,15 +95,18 @@ class Stream(Generic[T]):
         return self.batch.popleft()
 
     async def aclose(self) -> None:
-        """Read no more, and have the producer know."""
+        """Stop reading, and notify the producer."""
         await self._engine.submit(self.stop_reading)
 
     def close(self) -> None:
-        """Read no more, and have the producer know; from any thread."""
+        """Stop reading, and notify the producer. You can call this from any thread."""
         self._engine.on_host(self.stop_reading)
 
     def stop_reading(self) -> None:
-        """Take no more, and have the producer know; on the host's thread, as all that follows."""
+        """Stop reading, and notify the producer.
+
+        This and later methods run on the host's thread.
+        """
         if not self.is_over:
             self._over(None)
             self.upstream.cancel()
@@ -114,9 +119,9 @@ class Stream(Generic[T]):
         return self._waiting
 
     def next_batch(self) -> LoopFuture[None] | None:
-        """Give back the last batch's credit and take the next; None when there will be no more.
+        """Return the last batch's credit to the producer, and take the next batch.
 
-        The future is done when there is something to take.
+        The result is a future that is done when items are available, or None at the stream's end.
         """
         self._give_back()
         if not self._items:
@@ -142,7 +147,7 @@ class Stream(Generic[T]):
     # -- the producer, or the link
 
     def item(self, number: int, value: Any, size: int | None = None) -> int:
-        """Take an item of a size in bytes, by default what it says of itself; return the size."""
+        """Receive an item and return its size in bytes, which is estimated if it isn't given."""
         if size is None:
             size = len(value) if isinstance(value, bytes | bytearray | str) else _NOMINAL_BYTES
         if self.is_over or number < self._next:
@@ -162,7 +167,7 @@ class Stream(Generic[T]):
         return size
 
     def end(self, sent: int, value: Any, error: BaseException | None) -> None:
-        """Take the end, behind so many items; a few of them may still be on their way."""
+        """Receive the end, which follows `sent` items. Some of those may still be in transit."""
         if self.is_over:
             return
         self.value = value

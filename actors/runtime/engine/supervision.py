@@ -42,7 +42,7 @@ _log: Final = logging.getLogger(__name__)
 
 
 class Supervision:
-    """The tree of a host's cells and its rules."""
+    """The tree of a host's cells, and the rules for restarting them."""
 
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
@@ -61,7 +61,10 @@ class Supervision:
         return cell
 
     def start(self, cell: Cell, *, first: bool = False) -> None:
-        """Make the next incarnation. A failure is a crash, unless it is the first: it is raised."""
+        """Start the next incarnation.
+
+        An error counts as a crash, but is raised if `first` is set.
+        """
         engine = self._engine
         cell.state = "starting"
         cell.incarnation += 1
@@ -112,7 +115,7 @@ class Supervision:
     # -- ending
 
     def crashed(self, cell: Cell, letter: Letter, error: BaseException) -> None:
-        """Deal with an exception that a message caused."""
+        """Handle an exception that a message caused."""
         letter.crashes += 1
         if letter.crashes >= limits.CRASHES_PER_MESSAGE:
             detail = "".join(traceback.format_exception(error))
@@ -125,9 +128,9 @@ class Supervision:
     def ended(
         self, cell: Cell, reason: str, error: BaseException | None, *, counts: bool = True
     ) -> None:
-        """Deal with the end of an incarnation: restart, escalate or let go.
+        """Handle the end of an incarnation: restart the actor, escalate or remove it.
 
-        A restart that `counts` is charged to the restart budget.
+        A restart is charged to the restart budget only if `counts` is set.
         """
         if error is not None:
             _log.error("%s crashed", cell.address, exc_info=error)
@@ -148,7 +151,7 @@ class Supervision:
             self._restart(self._group(parent, cell))
 
     def terminate(self, cell: Cell, reason: str, then: Callable[[], object] | None = None) -> None:
-        """End a cell and all below it for good, children first, then call `then`."""
+        """Stop a cell and its descendants permanently, children first, then call `then`."""
         gone = cell.subtree()[::-1]
 
         def forget() -> None:
@@ -171,7 +174,7 @@ class Supervision:
         self._halt(gone, forget)
 
     def kill(self, cell: Cell, error: BaseException) -> None:
-        """Have a cell gone at once, as by kill -9 of its process: no on_stop, no restart."""
+        """Remove a cell at once, without `on_stop` or a restart, as if its process were killed."""
         self._discard(cell)
         self._forget(cell, "killed", error)
 
@@ -198,7 +201,7 @@ class Supervision:
         return True
 
     def _group(self, parent: Cell, cell: Cell) -> list[Cell]:
-        """Return who restarts when a child ends, in start order (entities keep out of it)."""
+        """Return the cells that restart when a child ends, in start order and without entities."""
         strategy: Strategy = parent.actor.strategy if parent.actor is not None else "one_for_one"
         if strategy == "one_for_one":
             return [cell]
@@ -249,7 +252,7 @@ class Supervision:
                 go_on()
 
     def _discard(self, cell: Cell) -> None:
-        """Drop the present incarnation with its timers, watches and asks."""
+        """Drop the current incarnation with its timers, watches and requests."""
         actor, cell.actor = cell.actor, None
         cell.state = "stopped"
         cell.busy = False
@@ -263,7 +266,7 @@ class Supervision:
             timer.cancel()
         cell.timers = None
         for stream in list(cell.streams or ()):
-            stream.lose(ActorUnavailable(f"{cell.address} ended meanwhile", maybe_executed=True))
+            stream.lose(ActorUnavailable(f"{cell.address} has stopped", maybe_executed=True))
         for address in cell.watching or ():
             watched = self._engine.cells.get(address)
             if watched is not None and watched.watchers:
@@ -271,7 +274,7 @@ class Supervision:
         cell.watching = None
 
     def _forget(self, cell: Cell, reason: str, error: BaseException | None = None) -> None:
-        """Take a stopped cell out of the directory; fail or keep what still waits in it."""
+        """Remove a stopped cell from the directory, and fail or redeliver its waiting letters."""
         engine = self._engine
         if engine.cells.get(cell.address) is not cell:
             return
@@ -309,7 +312,7 @@ def _failure_of(function: Callable[[], object]) -> BaseException | None:
 
 
 def _report(cell: Cell, error: BaseException | None) -> None:
-    """Log a failed on_stop: it must not keep the others from stopping, nor be silent."""
+    """Log an error of `on_stop`. Raising it would keep the other actors from stopping."""
     if error is not None:
         _log.error("on_stop of %s failed", cell.address, exc_info=error)
 

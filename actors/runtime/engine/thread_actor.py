@@ -41,12 +41,12 @@ class ThreadActor(Behaviour, _PykkaThreadingActor):
         super()._start_actor_loop()
 
     def _actor_loop(self) -> None:
-        """Run what the host hands over, until it hands over None."""
+        """Run the work that the host queues, until it queues None."""
         for work in iter(self._work.get, None):
             work()
 
     def hand_over(self, work: Callable[[], None] | None) -> None:
-        """Queue work for the thread, which the first work starts; None ends the thread."""
+        """Queue work for the thread, and start the thread if necessary. None ends the thread."""
         if not hasattr(self, "_work"):
             if work is None:
                 return  # a simulation has no threads
