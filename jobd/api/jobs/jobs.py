@@ -51,7 +51,7 @@ YAML: Final = ("application/yaml", "application/x-yaml", "text/yaml")
 
 
 class JobGet(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
-    """`wait` holds the answer back until the job is as far as `until`, or the time is over."""
+    """With `wait`, the response is delayed until the job reaches `until` or the time is up."""
 
     wait: Wait | None = None
     until: Until = "terminal"
@@ -196,7 +196,7 @@ async def _newest_first(
 async def _add_present_jobs(
     call: Call[SortedJobList, None], items: list[JobView], place: str
 ) -> str | None:
-    """Fill a page up from the store; return where to go on, None when there is nothing more."""
+    """Fill a page with jobs from the store. Return where to continue, or None at the end."""
     query, view = call.query, call.gateway.view
     async with aclosing(matching_jobs(call.gateway, query, call.clock(), place)) as jobs:
         async for job_id, entry in jobs:
@@ -281,7 +281,7 @@ def _detail(view: View, job_id: str) -> Reply:
 
 
 async def _define(call: Call[ChangeQuery, bytes], spec: JobSpec, warnings: list[Place]) -> Reply:
-    """Define what a spec with a trigger that recurs stands for."""
+    """Create or update the schedule or trigger that a spec defines."""
     if not call.principal.may("write"):
         raise Forbidden(
             "this spec creates a schedule or a trigger, which needs the scope write",
@@ -307,12 +307,12 @@ def _accepted(made: Submitted, warnings: Sequence[Place] = ()) -> Reply:
 
 
 async def read_spec(body: bytes, now_ms: int, warnings: list[Problem] | None = None) -> JobSpec:
-    """Return the spec of a body, and add its warnings. Raises InvalidSpec, TooLarge, Busy."""
+    """Parse a body, and append to `warnings`. Raises InvalidSpec, TooLarge, Busy."""
     return await read_text(lambda: parse_job(body, now_ms=now_ms, warnings=warnings), len(body))
 
 
 def _parse_all(bodies: list[bytes], now_ms: int) -> tuple[list[JobSpec], list[list[Place]]]:
-    """Return the specs of a batch, and what is valid and hardly meant in each."""
+    """Parse the specs of a batch, and return them with the warnings of each."""
     specs, warnings, problems = [], [], []
     for i, body in enumerate(bodies):
         found: list[Problem] = []
