@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import socket
 from typing import Final, NamedTuple
 
@@ -96,4 +97,7 @@ def cause(error: Exception) -> InvalidInput:
         if isinstance(inner, InvalidInput):
             return inner
         inner = inner.__cause__ or inner.__context__
+    if type(error) is aiohttp.ClientConnectorError and error.errno:
+        why = os.strerror(error.errno).lower()
+        return InvalidInput(f"cannot connect to {error.host}:{error.port}: {why}")
     return InvalidInput(f"{type(error).__name__}: {error}")

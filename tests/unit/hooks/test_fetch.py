@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import gzip
+import re
 from ipaddress import ip_network
 
 from actors.backends.fetch.posts import HttpFetch
@@ -17,7 +18,7 @@ TOKEN = "s3cret-of-mine"
 
 
 def answered(
-    answer: bytes, *, timeout_ms: int = 10_000, hangs_up: bool = False, target: str = "/"
+    answer: bytes | None, *, timeout_ms: int = 10_000, hangs_up: bool = False, target: str = "/"
 ) -> tuple[Received, list[bytes]]:
     """Return what came of a POST to a receiver that says this and no more; and the heads it got."""
 
@@ -33,6 +34,8 @@ def answered(
 
         server = await asyncio.start_server(receive, "127.0.0.1", 0)
         url = f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}{target}"
+        if answer is None:
+            server.close()
         fetch = HttpFetch((ip_network("127.0.0.1/32"),), version="0")
         came: asyncio.Future[Received] = asyncio.get_running_loop().create_future()
         sending = Sending(
@@ -67,6 +70,11 @@ def test_a_status_stands_though_the_rest_does_not_come() -> None:
 
 def test_no_status_is_no_answer() -> None:
     assert answered(b"HTTP/1.1 ", timeout_ms=50)[0] == Received(0, "no response within 50 ms")
+
+
+def test_a_closed_port_is_reported_in_plain_words():
+    detail = answered(None)[0].detail
+    assert re.fullmatch(r"cannot connect to 127\.0\.0\.1:\d+: connection refused", detail)
 
 
 def test_what_is_shown_of_an_answer_is_text_without_the_secrets_it_repeats() -> None:
