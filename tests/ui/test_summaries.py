@@ -96,6 +96,7 @@ def test_a_dead_voter_missed_runs_and_failed_deliveries_are_shown(memory_tab):
     tab.go("Hooks")
     expect(tab.row("pager")).to_contain_text("✘ failing")
     tab.link("pager").click()
+    tab.sees("The latest delivery attempt failed: 502 No upstream")
     expect(tab.main.get_by_role("cell", name="502 No upstream", exact=True)).to_be_visible()
     tab.go("Overview")
     expect(tab.main.get_by_role("listitem", name="pager")).to_contain_text("is failing 502")

@@ -39,7 +39,7 @@ export function Failure({ error, retry }: { error: Error; retry?: () => unknown 
     <div className="notice bad" role="alert">
       {places.length ? <Places places={places} /> : <p>{prose(error.message)}</p>}
       {remedy && <p className="mute">{prose(remedy)}</p>}
-      {retry && (
+      {retry && !places.length && (
         <button type="button" onClick={() => retry()}>
           Try again
         </button>

@@ -93,6 +93,11 @@ export default function Hook() {
               <p className="mute">To enable the hook again, save its definition.</p>
             </div>
           )}
+          {hook.failure && !hook.disabled && (
+            <div className="notice bad">
+              <p>The latest delivery attempt failed: {hook.failure}</p>
+            </div>
+          )}
           <Tabs
             tabs={{
               Deliveries: !hook.starts && <Deliveries name={name} />,

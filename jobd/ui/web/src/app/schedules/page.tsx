@@ -37,7 +37,12 @@ export default function Schedules() {
       }
       columns={[
         { title: "State", cell: (row) => <ScheduleState schedule={row} /> },
-        { title: "When", minor: true, cell: (row) => <Value mono text={rhythm(row)} /> },
+        {
+          title: "When",
+          minor: true,
+          width: 216,
+          cell: (row) => <Value mono text={rhythm(row)} />,
+        },
         numberColumn("Latest results", (row) => <LatestResults {...row} />, 144),
         countColumn("Started", (row) => row.fires, 80),
         countColumn("Missed", (row) => row.missed, 80),
