@@ -55,5 +55,6 @@ def test_the_waiting_tasks_of_a_fan_out_are_listed(memory_tab):
     tab.log_in()
     item = tab.main.get_by_role("listitem", name="sweep")
     expect(item).to_contain_text("cannot start: no node meets the job's requirements")
+    expect(tab.row("sweep")).to_contain_text("○ tasks waiting")
     tab.go("GPUs")
     expect(item).to_contain_text("3 pending")

@@ -10,6 +10,7 @@ from tests.integration.node_process import NodeProcess, until
 from tests.integration.wasm.conftest import run
 from tests.integration.wasm.guests import program
 from tests.ui.tab import Tab
+from tests.unit.pipelines.test_routes import advance
 
 LATER = {"type": "command", "shell": "true", "trigger": {"delay": "1h"}}
 
@@ -117,3 +118,31 @@ def test_runs_are_sorted_and_filtered_by_day(memory_tab):
         tab.main.get_by_label(bound, exact=True).fill(alpha["created_at"][:10])
     expect(rows).to_have_count(1)
     expect(rows).to_contain_text("alpha")
+
+
+def test_a_job_names_its_pipeline_and_item_and_is_found_by_its_short_id(memory_tab):
+    tab, served = memory_tab, memory_tab.node
+    steps = {"resize": {"type": "command", "cmd": "true", "map": {"over": ["a", "b"]}}}
+    served.call("PUT", "/pipelines/photos", {"name": "photos", "jobs": steps})
+    served.do(advance, served, served.call("POST", "/pipelines/photos/trigger", {})["run_id"])
+    (job,) = served.call("GET", "/jobs?step=resize/1")["items"]
+    tab.log_in("/jobs")
+    expect(tab.row("resize")).to_have_count(2)
+    tab.main.get_by_label("Name or id").fill(job["id"][-6:])
+    expect(tab.row("resize")).to_have_count(1)
+    expect(tab.row("resize")).to_contain_text("photos, item 1")
+
+
+def test_a_step_whose_job_has_not_started_does_not_look_as_if_it_ran(memory_tab):
+    tab, served = memory_tab, memory_tab.node
+    steps = {"train": {"type": "command", "cmd": "true"}}
+    served.call("PUT", "/pipelines/p", {"name": "p", "jobs": steps})
+    run = served.call("POST", "/pipelines/p/trigger", {})["run_id"]
+    served.do(advance, served, run)
+    (step,) = served.call("GET", f"/runs/{run}")["graph"]
+    assert step["state"] == "running"
+    tab.log_in(f"/run?id={run}")
+    box = tab.main.get_by_label("Graph").locator(".step")
+    expect(box).to_contain_text("○ pending")
+    served.do(served.node.start, step["job"])
+    expect(box).to_contain_text("● running")

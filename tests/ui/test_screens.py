@@ -37,6 +37,7 @@ SCREENS = {
     "SQL": ("Run query",),
     "Cluster": ("Consensus on node1", "node1", "Job types"),
     "GPUs": ("GiB free",),
+    "Pools": ("There are no pools",),
     "Actors": ("Mailbox",),
     "Secrets": ("orders-key",),
     "Tokens": ("never",),

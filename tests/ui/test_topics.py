@@ -74,6 +74,8 @@ def test_a_group_is_reset_with_a_dry_run_and_skips(tab: Tab) -> None:
     tab.sees("1 record behind")
     tab.link("bills").click()
     expect(tab.row("billing")).to_contain_text("◔ no consumers, 1 record behind")
+    tab.go("Topics")
+    expect(tab.row("bills")).to_contain_text("◔ no consumers, 1 record behind")
 
 
 def test_a_failed_batch_leads_to_its_group_which_redrives_it(tab: Tab, tmp_path: Path) -> None:
@@ -88,9 +90,11 @@ def test_a_failed_batch_leads_to_its_group_which_redrives_it(tab: Tab, tmp_path:
     tab.sees("carts, partition 0, offset 0")
     tab.button("Open consumer group").click()
     tab.sees("1 dead letter")
-    tab.go("Overview")
-    tab.sees("1 dead letter")
-    tab.page.go_back()
+    for screen in ("Overview", "Triggers"):
+        tab.go(screen)
+        tab.sees("◔ 1 dead letter")
+        tab.page.go_back()
+        expect(tab.button("Redrive")).to_be_visible()
     (tmp_path / "mended").touch()
     tab.button("Redrive").click()
     tab.confirm()

@@ -5,7 +5,7 @@ import { RunAgain } from "@/components/job/run-again";
 import { Link } from "@/components/link";
 import { Rerun } from "@/components/pipeline/run-actions";
 import { failsItsRun, Results, RunState, State } from "@/components/state";
-import { Cut, Time } from "@/components/text";
+import { Time } from "@/components/text";
 import { pageOf } from "@/lib/address";
 import { hasRecovered, SINCE, type Attention, type Breakage } from "@/lib/attention";
 import { count, ending } from "@/lib/format";
@@ -101,14 +101,10 @@ function Warned({ name, href, state, text, detail, at }: Warning) {
   return (
     <li aria-label={name}>
       <Link href={href}>{name}</Link>
-      <span>
+      <div>
         <State state={state}>{text}</State> {at && <Time at={at} />}
-        {detail && (
-          <span className="mute">
-            <Cut text={detail} />
-          </span>
-        )}
-      </span>
+        {detail && <p className="mute">{detail}</p>}
+      </div>
     </li>
   );
 }
@@ -172,7 +168,7 @@ export function AttentionList({
         ))}
         {shown.filter((failure) => !hasRecovered(failure)).map(broken)}
         {warnings.map((warning) => (
-          <Warned key={warning.href} {...warning} />
+          <Warned key={warning.href + warning.name} {...warning} />
         ))}
         {shown.filter(hasRecovered).map(broken)}
       </ul>

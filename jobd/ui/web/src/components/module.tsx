@@ -15,7 +15,7 @@ import { Loaded } from "./feedback";
 import { Log } from "./job/log";
 import { Subject } from "./link";
 import { Section } from "./page";
-import { JobState } from "./state";
+import { JobState } from "./job/state";
 import { Json } from "./text";
 
 function Result({ id }: { id: string }) {

@@ -3,10 +3,9 @@
 import type { ReactNode } from "react";
 import { pageOf, type Kind } from "@/lib/address";
 import { exact, words } from "@/lib/format";
-import { useApi } from "@/lib/queries";
-import type { JobView, RunView, StepView } from "@/lib/schema";
+import type { RunView, StepView } from "@/lib/schema";
 import { Link } from "./link";
-import { Elapsed, Time } from "./text";
+import { Elapsed } from "./text";
 
 const LOOKS: [sign: string, tone: string, states: string[]][] = [
   [
@@ -63,7 +62,7 @@ export function State({ state, children }: { state: string; children?: ReactNode
       words(state)
     );
   return (
-    <span className={tone}>
+    <span className={`state ${tone}`}>
       <span className="sign" aria-hidden>
         {sign}
       </span>{" "}
@@ -72,32 +71,12 @@ export function State({ state, children }: { state: string; children?: ReactNode
   );
 }
 
-function Running({ since, stopping }: { since: string | null; stopping?: boolean }) {
+export function Running({ since, stopping }: { since: string | null; stopping?: boolean }) {
   return (
     <State state="running">
       {stopping ? "stopping" : <>running {since && <Elapsed from={since} />}</>}
     </State>
   );
-}
-
-function Queued({ id }: { id: string }) {
-  const reasons = useApi("/jobs/{id}/explain", { id }, { live: false }).data?.reasons as
-    { key?: string }[] | undefined;
-  const key = reasons?.[0]?.key;
-  return <State state="waiting">queued{key && ` behind ${key}`}</State>;
-}
-
-export function JobState({ job }: { job: JobView }) {
-  const { state } = job;
-  if (state === "running") return <Running since={job.since} stopping={job.cancel_requested} />;
-  if (state === "waiting") return <Queued id={job.id} />;
-  if (state === "scheduled" && job.attempt)
-    return (
-      <State state={state}>
-        retries <Time at={job.due_at} />
-      </State>
-    );
-  return <State state={state} />;
 }
 
 export const runState = (run: RunView) =>

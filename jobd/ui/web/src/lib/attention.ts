@@ -129,7 +129,9 @@ async function readAttention() {
 
 export type Attention = Awaited<ReturnType<typeof readAttention>>;
 
-export const useAttention = () => useRead(["attention"], readAttention, { background: true });
+// Pools and topics can get into trouble, and recover, without a write to the store.
+export const useAttention = () =>
+  useRead(["attention"], readAttention, { background: true, everyMs: 10_000 });
 
 export const AttentionContext = createContext<Source<Attention>>({
   data: undefined,

@@ -81,7 +81,7 @@ interface Options {
 
 const settings = ({ enabled, live = true, everyMs, background }: Options) => ({
   enabled,
-  refetchInterval: everyMs ?? (background && 60_000),
+  refetchInterval: () => (background && (document.hidden || !everyMs) ? 60_000 : everyMs),
   refetchIntervalInBackground: background,
   meta: { live },
 });

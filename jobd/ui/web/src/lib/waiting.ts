@@ -6,6 +6,7 @@ import type { JobView } from "./schema";
 
 const REASONS_MS = 10_000;
 const NAMES = 20;
+const NEVER_STARTS = ["no_node", "executor", "pool_unknown", "pool_unfit"];
 const LISTED = 500;
 const INSPECTED_JOBS = 50;
 
@@ -13,6 +14,7 @@ export type Reason = {
   code?: string;
   message: string;
   due_ms?: number;
+  key?: string;
   tasks?: Record<string, number>;
 };
 
@@ -49,7 +51,7 @@ async function candidates(limit: number) {
   };
 }
 
-/** Return the jobs that no node could run even if it were idle: the oldest of each name. */
+/** Return the jobs that no node or pool could run even if idle: the oldest of each name. */
 export async function unplaceableJobs() {
   const { jobs } = await candidates(LISTED);
   const oldest = [...Map.groupBy(jobs, (job) => job.name).values()]
@@ -57,7 +59,7 @@ export async function unplaceableJobs() {
     .map(([job]) => job as JobView);
   const found = oldest.map(async (job) => {
     const reasons = await reasonsOf(job.id);
-    const reason = reasons.find(({ code }) => code === "no_node" || code === "executor");
+    const reason = reasons.find(({ code }) => NEVER_STARTS.includes(code ?? ""));
     return reason ? [{ job, reason: reason.message }] : [];
   });
   return (await Promise.all(found)).flat();
@@ -82,7 +84,7 @@ const hasPendingTasks = async ({ id, state }: JobView) =>
 export async function jobsWaitingForGpus() {
   const { jobs, hasMore } = await candidates(INSPECTED_JOBS);
   const waits = await Promise.all(
-    jobs.map(async (job) => (await needsGpu(job.id)) && hasPendingTasks(job)),
+    jobs.map(async (job) => !job.pool && (await needsGpu(job.id)) && hasPendingTasks(job)),
   );
   return { jobs: jobs.filter((_, at) => waits[at]), hasMore };
 }

@@ -1,9 +1,11 @@
-// Problems that no failed job or run reveals: with nodes, topics, hooks, schedules and the queue.
+// Problems that no failed job or run reveals: with nodes, pools, topics, hooks, schedules and the
+// queue.
 
 import { pageOf } from "./address";
 import { get } from "./api";
 import { openDeadLetters } from "./dead-letters";
 import { count } from "./format";
+import { troubleOf } from "./pools";
 import { cache } from "./queries";
 import type { TopicView } from "./schema";
 import { unplaceableJobs } from "./waiting";
@@ -37,6 +39,14 @@ async function nodes(): Promise<Warning[]> {
   return members
     .filter(({ state, alive }) => state === "up" && !alive)
     .map(({ id, name }) => ({ name, href: pageOf("node", id), state: "silent", text: "silent" }));
+}
+
+async function pools(): Promise<Warning[]> {
+  const { items } = await get("/pools");
+  return items.flatMap((pool) => {
+    const trouble = troubleOf(pool);
+    return trouble ? { name: pool.name, href: "/pools", ...trouble } : [];
+  });
 }
 
 async function topics(): Promise<Warning[]> {
@@ -113,6 +123,7 @@ const checked = (name: string, href: string, check: Promise<Warning[]>) =>
 export async function readWarnings(sinceMs: number) {
   const found = await Promise.all([
     checked("Nodes", "/cluster", nodes()),
+    checked("Pools", "/pools", pools()),
     checked("Topics", "/topics", recentTopics()),
     checked("Hooks", "/hooks", hooks()),
     checked("Pending jobs", "/jobs?state=pending", queue()),

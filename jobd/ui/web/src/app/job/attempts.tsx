@@ -1,4 +1,5 @@
 import { Empty } from "@/components/feedback";
+import { IfStartedInPool } from "@/components/job/state";
 import { State } from "@/components/state";
 import { linkColumn, ListTable, numberColumn, timeColumn } from "@/components/table";
 import { Elapsed, useNodeName, Value } from "@/components/text";
@@ -7,6 +8,16 @@ import { pageOf } from "@/lib/address";
 import { bytes, duration, ending } from "@/lib/format";
 import { useList } from "@/lib/queries";
 import type { AttemptView, JobView } from "@/lib/schema";
+
+function AttemptState({ job, attempt }: { job: JobView; attempt: AttemptView }) {
+  const state = <State state={attempt.outcome} />;
+  if (!job.pool || attempt.outcome !== "running") return state;
+  return (
+    <IfStartedInPool name={job.pool} job={job.id} task={attempt.task} attempts={1}>
+      {state}
+    </IfStartedInPool>
+  );
+}
 
 export function Attempts({ job }: { job: JobView }) {
   const list = useList("/jobs/{id}/attempts", { id: job.id });
@@ -23,7 +34,7 @@ export function Attempts({ job }: { job: JobView }) {
         linkColumn("Attempt", name, ({ task, attempt }) =>
           pageOf("job", job.id, { attempt, task: job.tasks > 1 ? task : null }),
         ),
-        { title: "State", width: 112, cell: (row) => <State state={row.outcome} /> },
+        { title: "State", width: 136, cell: (row) => <AttemptState job={job} attempt={row} /> },
         { title: "Reason", minor: true, cell: (row) => <Value text={ending(row)} /> },
         {
           title: "Timeline",
@@ -38,7 +49,7 @@ export function Attempts({ job }: { job: JobView }) {
           ),
         },
         {
-          title: "Node",
+          title: job.pool ? "Held by" : "Node",
           minor: true,
           width: 88,
           cell: (row) => <Value text={nodeName(row.node)} />,

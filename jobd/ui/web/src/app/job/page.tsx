@@ -9,7 +9,8 @@ import { WhyItWaits } from "@/components/job/reasons";
 import { RunAgain } from "@/components/job/run-again";
 import { Link, Subject } from "@/components/link";
 import { Facts, ObjectPage, Page, Tabs } from "@/components/page";
-import { JobState, Results } from "@/components/state";
+import { JobState } from "@/components/job/state";
+import { Results } from "@/components/state";
 import { Elapsed, Id, Snippet, Time, useNodeName, Value } from "@/components/text";
 import { RecordsLink } from "@/components/topic/consumer";
 import { Trend } from "@/components/trend";
@@ -52,11 +53,11 @@ function Actions({ job }: { job: JobDetail }) {
 }
 
 function JobFacts({ job }: { job: JobDetail }) {
-  const running = job.state === "running";
+  const runsHere = job.state === "running" && !job.pool;
   const usage = useApi(
     "/jobs/{id}/usage",
     { id: job.id, task: useParams().task },
-    { enabled: running, live: false, everyMs: 2000 },
+    { enabled: runsHere, live: false, everyMs: 2000 },
   ).data;
   const namesakes = useApi("/jobs/summary", { name: job.name, since: "30d" }).data?.groups[0];
   const nodeName = useNodeName();
@@ -65,13 +66,16 @@ function JobFacts({ job }: { job: JobDetail }) {
       facts={{
         Id: <Id id={job.id} />,
         Command: <Value mono text={job.command} />,
-        Node: job.node && <Link href={pageOf("node", job.node)}>{nodeName(job.node)}</Link>,
+        Pool: job.pool && <Link href="/pools">{job.pool}</Link>,
+        [job.pool ? "Held by" : "Node"]: job.node && (
+          <Link href={pageOf("node", job.node)}>{nodeName(job.node)}</Link>
+        ),
         Submitted: <Time at={job.submitted_at} />,
         Duration: job.finished_at && <Elapsed from={job.started_at} to={job.finished_at} />,
         "Typical duration":
           namesakes?.p50_ms != null && namesakes.total > 1 && duration(namesakes.p50_ms),
-        CPU: running && duration(usage?.cpu_ms),
-        Memory: running && bytes(usage?.memory_bytes),
+        CPU: runsHere && duration(usage?.cpu_ms),
+        Memory: runsHere && bytes(usage?.memory_bytes),
         Tasks: job.tasks > 1 && tally(job.task_states),
         Addresses: job.addresses?.join(", "),
         Labels: pairs(job.labels),

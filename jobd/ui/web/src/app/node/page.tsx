@@ -18,6 +18,7 @@ import { useMissingScope } from "@/lib/session";
 
 function NodeFacts({ node }: { node: NodeView }) {
   const gpus = useApi("/gpus").data?.items.filter((gpu) => gpu.node === node.id) ?? [];
+  const pools = useApi("/pools").data?.items.filter((pool) => pool.holder === node.id) ?? [];
   const meter = (free: number, total: number, format?: (value: number) => string) =>
     node.state === "up" && <Meter used={total - free} total={total} format={format} />;
   return (
@@ -28,6 +29,9 @@ function NodeFacts({ node }: { node: NodeView }) {
         "CPUs reserved": meter(node.cpu_milli_free / 1000, node.cpu_milli_total / 1000),
         "Memory reserved": meter(node.memory_bytes_free, node.memory_bytes_total, gib),
         GPUs: gpus.length > 0 && <Link href="/gpus">{gpus.map((gpu) => gpu.name).join(", ")}</Link>,
+        Pools: pools.length > 0 && (
+          <Link href="/pools">{pools.map((pool) => pool.name).join(", ")}</Link>
+        ),
         "Job types": node.executors.join(", "),
         Labels: pairs(node.labels),
         Addresses: pairs(node.addresses),
@@ -47,7 +51,7 @@ function RunningJobs({ node }: { node: NodeView }) {
   return (
     <ListTable
       label="Jobs"
-      list={rowsOf(running, (jobs) => jobs.filter((job) => job.node === node.id))}
+      list={rowsOf(running, (jobs) => jobs.filter((job) => job.node === node.id && !job.pool))}
       columns={useJobColumns().filter(({ title }) => title !== "Node")}
       keyOf={(job) => job.id}
       empty={

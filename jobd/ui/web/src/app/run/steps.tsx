@@ -4,6 +4,7 @@ import { Loaded } from "@/components/feedback";
 import { useJobColumns } from "@/components/job/columns";
 import { Log } from "@/components/job/log";
 import { WhyItWaits } from "@/components/job/reasons";
+import { JobState } from "@/components/job/state";
 import { Subject } from "@/components/link";
 import { Facts, Section } from "@/components/page";
 import { Graph } from "@/components/pipeline/graph";
@@ -45,6 +46,16 @@ function MapJobs({ run, step }: { run: string; step: string }) {
   );
 }
 
+const UNFINISHED = ["running", "pending", "waiting", "scheduled"];
+
+/** A step is running as soon as its job exists, so the job's own state says more. */
+function StateOfStep({ run, step }: { run: string; step: StepView }) {
+  const isOpen = step.state === "running" && Boolean(step.job);
+  const jobs = useApi("/jobs", { run, state: UNFINISHED, limit: 500 }, { enabled: isOpen }).data;
+  const job = isOpen && jobs?.items.find(({ id }) => id === step.job);
+  return job ? <JobState job={job} /> : <StepState step={step} />;
+}
+
 function Step({ run, step }: { run: RunDetail; step: StepView }) {
   const { name, state } = step;
   const owner = step.reused ?? run.id;
@@ -62,7 +73,7 @@ function Step({ run, step }: { run: RunDetail; step: StepView }) {
       <Description step={step} />
       <Facts
         facts={{
-          State: <StepState step={step} />,
+          State: <StateOfStep run={run.id} step={step} />,
           Reason: step.detail || (!["succeeded", "waiting"].includes(state) && words(step.reason)),
           Needs: step.needs.join(", "),
           Items: step.items && tally(step.items),
@@ -144,7 +155,7 @@ export function Steps({ run }: { run: RunDetail }) {
       <Graph
         steps={run.graph}
         chosen={chosen}
-        caption={(step) => <StepState step={step} />}
+        caption={(step) => <StateOfStep run={run.id} step={step} />}
         onChoose={(step) => choose(step.name)}
         focusKey={name}
         controls={<StepChoice steps={run.graph} chosen={chosen} onChoose={choose} />}

@@ -4,14 +4,17 @@ import { Empty } from "@/components/feedback";
 import { ListPage } from "@/components/list-page";
 import { REACTION_COLUMNS } from "@/components/reaction";
 import { State } from "@/components/state";
-import { isStopped } from "@/components/topic/consumer";
+import { isStopped, useDeadLetters } from "@/components/topic/consumer";
+import { count } from "@/lib/format";
 import { useList } from "@/lib/queries";
 import type { TriggerView } from "@/lib/schema";
 
 function TriggerState({ stream, refused_at, last_at }: TriggerView) {
+  const letters = useDeadLetters(stream);
   if (stream?.paused) return <State state="paused" />;
   if (stream && isStopped(stream)) return <State state="degraded">partitions paused</State>;
   if (stream?.waits) return <State state="degraded">not reading</State>;
+  if (letters) return <State state="degraded">{count(letters, "dead letter")}</State>;
   const lastWasRejected = refused_at && refused_at > (last_at ?? "");
   return lastWasRejected ? (
     <State state="degraded">last input rejected</State>

@@ -6,7 +6,7 @@ import { useDebounced } from "@/lib/debounce";
 import { useApi } from "@/lib/queries";
 import { Dialog } from "../dialog";
 import { mayNavigate, useGo } from "../link";
-import { JobState } from "../state";
+import { JobState } from "../job/state";
 import { Cut, Time } from "../text";
 import { SCREENS } from "./screens";
 

@@ -15,6 +15,6 @@ export const SCREENS: Record<string, string>[] = [
     Topics: "/topics",
   },
   { Modules: "/modules", "Key-value": "/kv", SQL: "/sql" },
-  { Cluster: "/cluster", GPUs: "/gpus", Actors: "/actors" },
+  { Cluster: "/cluster", GPUs: "/gpus", Pools: "/pools", Actors: "/actors" },
   { Secrets: "/secrets", Tokens: "/tokens", Audit: "/audit" },
 ];

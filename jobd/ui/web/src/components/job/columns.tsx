@@ -4,7 +4,7 @@ import { useApi } from "@/lib/queries";
 import type { JobView } from "@/lib/schema";
 import { Empty } from "../feedback";
 import { Link } from "../link";
-import { JobState } from "../state";
+import { JobState } from "./state";
 import { durationColumn, linkColumn, timeColumn, type Column } from "../table";
 import { Cut, Id, useNodeName, Value } from "../text";
 
@@ -42,7 +42,7 @@ export function useJobColumns(): Column<JobView>[] {
       title: "Node",
       minor: true,
       width: 96,
-      cell: (job) => <Value text={job.node && nodeName(job.node)} />,
+      cell: ({ pool, node }) => <Value text={pool ? `pool ${pool}` : node && nodeName(node)} />,
     },
     { title: "Id", minor: true, width: 72, cell: (job) => <Id id={job.id} /> },
     durationColumn(),

@@ -8,7 +8,8 @@ import { parseJson } from "@/lib/json";
 import { useApi } from "@/lib/queries";
 import { store, stored, useStored } from "@/lib/storage";
 import { Link, useGo } from "../link";
-import { JobState, lookOf } from "../state";
+import { JobState } from "./state";
+import { lookOf } from "../state";
 import { Time } from "../text";
 
 /** Following one more drops the oldest. */

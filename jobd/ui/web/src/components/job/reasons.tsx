@@ -50,8 +50,9 @@ function Reasons({ reasons = [], nodes = [] }: Explanation) {
 
 export function WhyItWaits({ job }: { job: JobView }) {
   const explanation = useApi("/jobs/{id}/explain", { id: job.id }, { everyMs: 2000 });
-  const running = job.state === "running";
-  if (running && !(explanation.data as Explanation | undefined)?.reasons?.length) return null;
+  const reasons = (explanation.data as Explanation | undefined)?.reasons ?? [];
+  const running = job.state === "running" && reasons[0]?.code !== "pool_wait";
+  if (running && !reasons.length) return null;
   const title = running ? "What this job is doing" : "Why this job is waiting";
   return (
     <section className="notice" aria-label={title}>

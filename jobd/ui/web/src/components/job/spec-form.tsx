@@ -5,6 +5,9 @@ import { useState } from "react";
 import type { Draft } from "@/lib/draft";
 import { inputsOf, jsonOf, type Input } from "@/lib/inputs";
 import { isMapping } from "@/lib/json";
+import { kindOf } from "@/lib/pools";
+import { useApi } from "@/lib/queries";
+import type { PoolView } from "@/lib/schema";
 import { readSpec, valueAt, withValue } from "@/lib/spec-text";
 import { Fields, type Field } from "../fields";
 import { Section } from "../page";
@@ -20,7 +23,16 @@ interface Entry {
 
 const CRONS = ["0 2 * * *", "0 * * * *", "*/15 * * * *", "0 9 * * mon-fri", "0 0 1 * *"];
 
-function commonEntries(spec: Spec): Entry[] {
+function poolField(pools: PoolView[], chosen: unknown): Field | false {
+  const options = new Map([["", "None: run on a JobD node"]]);
+  // A name that no pool has stays visible, and the forecast says what is wrong with it.
+  if (typeof chosen === "string") options.set(chosen, chosen);
+  for (const pool of pools)
+    options.set(pool.name, [pool.name, kindOf(pool)].filter(Boolean).join(" · "));
+  return options.size > 1 && { label: "Pool", options: Object.fromEntries(options) };
+}
+
+function commonEntries(spec: Spec, pools: PoolView[]): Entry[] {
   const has = (...keys: string[]) =>
     keys.some((key) => valueAt(spec, key.split(".")) !== undefined);
   const isCron = has("trigger.cron");
@@ -42,6 +54,7 @@ function commonEntries(spec: Spec): Entry[] {
       placeholder: "UTC",
       suggestions: Intl.supportedValuesOf("timeZone"),
     },
+    "placement.pool": poolField(pools, valueAt(spec, ["placement", "pool"])),
     timeout: !has("timeout_secs", "timeout_ms") && { label: "Timeout", help: "Such as 30s or 2h" },
     "retry.max_attempts": { label: "Maximum attempts" },
   };
@@ -103,10 +116,11 @@ export function SpecForm({ draft }: { draft: Draft }) {
       />
     );
   }
+  const pools = useApi("/pools", {}, { live: false }).data?.items ?? [];
   const inputs = inputEntries(spec);
   return (
     <fieldset className="stack" disabled={!isValid}>
-      {commonEntries(spec).map(show)}
+      {commonEntries(spec, pools).map(show)}
       {inputs.length > 0 && <Section title="Input">{inputs.map(show)}</Section>}
       {refused?.yaml === draft.text && (
         <p className="ask" role="alert">

@@ -68,8 +68,9 @@ export function Standstill({ paused, paused_partitions, waits }: StreamView) {
   );
 }
 
-/** The dead letters that a trigger's group has not processed again, if there are any. */
-export function DeadLetters({ topic, group, dead_letters: name }: StreamView) {
+/** Return how many dead letters a stream trigger has yet to process again. */
+export function useDeadLetters(stream?: StreamView | null) {
+  const { group = "", dead_letters: name } = stream ?? {};
   async function read() {
     const { items } = await get("/streams", { prefix: name, limit: 1 });
     return openDeadLetters(
@@ -77,7 +78,12 @@ export function DeadLetters({ topic, group, dead_letters: name }: StreamView) {
       group,
     );
   }
-  const letters = useRead(["dead letters", name], read, POLLED).data;
+  return useRead(["dead letters", name], read, { ...POLLED, enabled: Boolean(stream) }).data;
+}
+
+export function DeadLetters(stream: StreamView) {
+  const { topic, group, dead_letters: name } = stream;
+  const letters = useDeadLetters(stream);
   if (!letters) return null;
   return (
     <div className="notice ask row spread">
