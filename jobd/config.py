@@ -289,14 +289,16 @@ def _file(path: Path) -> dict[str, Any]:
     import yaml
 
     class Loader(yaml.CSafeLoader):
-        """A key that stands twice would silently be the last one."""
+        """Rejects duplicate keys, of which YAML would silently keep the last."""
 
         def construct_mapping(self, node: Any, deep: bool = False) -> dict[Any, Any]:
             names = [key.value for key, _ in node.value]
             for i, name in enumerate(names):
                 if name in names[:i]:
                     mark = node.value[i][0].start_mark
-                    raise yaml.MarkedYAMLError(problem=f"{name} stands twice", problem_mark=mark)
+                    raise yaml.MarkedYAMLError(
+                        problem=f"the key {name} appears twice", problem_mark=mark
+                    )
             return super().construct_mapping(node, deep)
 
     try:

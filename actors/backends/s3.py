@@ -158,7 +158,7 @@ class S3Objects:
             from botocore.exceptions import BotoCoreError, ClientError
         except ImportError:
             raise InvalidInput(
-                "its node lacks the library for S3; run: pip install 'jobd-cluster[s3]'"
+                "this node lacks the S3 library; run `pip install 'jobd-cluster[s3]'`"
             ) from None
         try:
             yield

@@ -326,7 +326,7 @@ def _wrong_node(spec: JobSpec, node: NodeCapacity) -> list[Reason]:
     reasons = []
     has_executor = spec.executor in node.executors
     if not has_executor and spec.placement.pool is None:
-        reasons.append(Reason("executor", f"no executor for {spec.type} jobs", True))
+        reasons.append(Reason("executor", f"the node can't run {spec.type} jobs", True))
     if not node.ready or not (has_executor or reasons):
         reasons.append(Reason("not_ready", "the node is not ready to run jobs", False))
     if node.cordoned:

@@ -206,7 +206,7 @@ class Incoming(ThreadActor):
         assert self._wanted is not None, "there is something to fetch"
         self._close()
         others = self._others()
-        _log.warning("no snapshot from %s: %s", self._donor, error)
+        _log.warning("could not fetch a snapshot from %s: %s", self._donor, error)
         self._donor = others[0] if others else self._donor
         self._tries = 0
         pause_s, self._pause_s = self._pause_s, min(2 * self._pause_s, _LONGEST_PAUSE_S)

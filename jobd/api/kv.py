@@ -69,7 +69,7 @@ async def get_value(call: Call[ReadQuery, None]) -> Reply:
     namespace, key = _place(call.path("namespace"), call.path("key"))
     entry = call.gateway.view.get(keys.kv(namespace, key))
     if entry is None:
-        raise NotFound(f"no key {key!r} in {namespace}")
+        raise NotFound(f"there is no key {key!r} in the namespace {namespace}")
     return Reply(entry.noun, etag=entry.revision)
 
 

@@ -171,7 +171,7 @@ class Guard:
             return
         if "Content-Type" not in request.headers or request.content_type not in route.accepts:
             raise _UnsupportedMediaType(
-                f"this route takes {' or '.join(route.accepts or (JSON,))},"
+                f"this route needs the Content-Type {' or '.join(route.accepts or (JSON,))},"
                 f" not {request.headers.get('Content-Type', 'a body without a type')}"
             )
 

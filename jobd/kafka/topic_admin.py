@@ -74,7 +74,10 @@ def _fields(new: NewTopic) -> dict[str, Any]:
         message = f"the name of a topic must match {TOPIC_RE.pattern}"
         raise Rejected(Code.INVALID_TOPIC_EXCEPTION, message)
     if new.placements:
-        raise Rejected(Code.INVALID_REPLICA_ASSIGNMENT, "JobD places the replicas by itself")
+        raise Rejected(
+            Code.INVALID_REPLICA_ASSIGNMENT,
+            "you can't assign replicas, because JobD chooses their nodes",
+        )
     if not (new.partitions == _DEFAULT or 1 <= new.partitions <= limits.TOPIC_PARTITIONS):
         message = f"a topic has 1 to {limits.TOPIC_PARTITIONS} partitions (TOPIC_PARTITIONS)"
         raise Rejected(Code.INVALID_PARTITIONS, message)

@@ -136,7 +136,7 @@ async def _follow(
                 yield hop.url, response, redirects > 0
                 return
         hop = _next_hop(hop, response.status, location)
-    raise InvalidInput(f"redirected more than {SCRIPT_REDIRECTS} times")
+    raise InvalidInput(f"the request was redirected more than {SCRIPT_REDIRECTS} times")
 
 
 def _first_hop(wanted: Request, upload: AsyncIterator[bytes] | None) -> tuple[_Hop, list[str]]:

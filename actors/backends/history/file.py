@@ -55,7 +55,9 @@ def refusing(what: str) -> Iterator[None]:
     except duckdb.Error as error:
         text = str(error).splitlines()[0]
         if any(sign in text for sign in _NO_ROOM):
-            raise ReadOnly(f"{what}: {text}", remedy="free some space on its disk") from error
+            raise ReadOnly(
+                f"{what}: {text}", remedy="free some space on the disk of the data directory"
+            ) from error
         raise StorageFailed(f"{what}: {text}") from error
     except MemoryError as error:
         raise Unavailable(f"{what}: its process is out of memory") from error
@@ -135,7 +137,10 @@ class HistoryFile:
             return self._checked(self._connect())
         except duckdb.Error as error:
             if any(sign in str(error) for sign in _NO_ROOM):
-                raise ReadOnly(f"history: {error}", remedy="free some space on its disk") from error
+                raise ReadOnly(
+                    f"the history can't be opened: {error}",
+                    remedy="free some space on the disk of the data directory",
+                ) from error
             self._move_aside(str(error).splitlines()[0])
         except _Foreign as error:
             self._move_aside(str(error))

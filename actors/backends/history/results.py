@@ -32,7 +32,10 @@ def load_results(connection: duckdb.DuckDBPyConnection, rows: str) -> None:
 def rows_as_json(result: QueryResult) -> bytes:
     """Return rows as an array of objects, decimals as numbers. Raises InvalidInput, TooLarge."""
     if result.truncated:
-        raise TooLarge("the query returns more than QUERY_ROWS or QUERY_BYTES allow")
+        raise TooLarge(
+            "the query's result is too large (QUERY_ROWS, QUERY_BYTES); select fewer "
+            "rows or columns"
+        )
     if len(set(result.columns)) < len(result.columns):
         raise InvalidInput("two columns of the query have the same name; rename one with AS")
     rows = [

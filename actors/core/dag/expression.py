@@ -98,7 +98,9 @@ def _tokens(text: str) -> Iterator[tuple[str, str, int]]:
 def parse_expression(text: str) -> Expression:
     """Read an expression. Raises ExpressionError."""
     if len(text.encode()) > EXPRESSION_BYTES:
-        raise ExpressionError(0, f"longer than {EXPRESSION_BYTES} bytes (EXPRESSION_BYTES)")
+        raise ExpressionError(
+            0, f"the expression is longer than {EXPRESSION_BYTES} bytes (EXPRESSION_BYTES)"
+        )
     reader = _Reader(text)
     found = _chain(reader, 0, "||")
     if not reader.at_end():
@@ -122,7 +124,8 @@ def _chain(reader: _Reader, depth: int, sign: str) -> Expression:
 def _negation(reader: _Reader, depth: int) -> Expression:
     if depth > EXPRESSION_DEPTH:
         raise ExpressionError(
-            reader.offset, f"nested deeper than {EXPRESSION_DEPTH} (EXPRESSION_DEPTH)"
+            reader.offset,
+            f"the expression is nested deeper than {EXPRESSION_DEPTH} (EXPRESSION_DEPTH)",
         )
     if reader.peek() == "!":
         reader.take()

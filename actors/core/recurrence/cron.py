@@ -156,7 +156,9 @@ def _stepper(expression: str) -> croniter:
 def plain_cron(text: str, name: str, *, check: bool = False) -> str:
     """Return an expression in croniter's language. Raises CronError; checked, for any fault."""
     if len(text) > _MOST_CHARACTERS:
-        raise CronError(_MOST_CHARACTERS, f"longer than {_MOST_CHARACTERS} characters")
+        raise CronError(
+            _MOST_CHARACTERS, f"the expression is longer than {_MOST_CHARACTERS} characters"
+        )
     if text.startswith("@"):
         if text.lower() not in _ALIASES:
             if text.lower().startswith("@every"):
@@ -211,7 +213,9 @@ def _unhashed(token: _Token, name: str) -> str:
         return str(_number(name, token.field, low, high))
     every = int(step[1:])
     if not 0 < every <= field.most:
-        raise CronError(token.offset, f"a step of {every} in {json.dumps(token.text)}")
+        raise CronError(
+            token.offset, f"the step {every} in {json.dumps(token.text)} is out of range"
+        )
     start = _number(name, token.field, low, min(low + every - 1, high))
     # a range of one number would be the whole field to croniter
     return str(start) if start + every > high else f"{start}-{high}/{every}"
@@ -256,7 +260,7 @@ def _check(token: _Token, plain: str) -> None:
     from croniter import CroniterError, croniter
 
     if not plain:
-        raise CronError(token.offset, f"{_FIELDS[token.field].name}: an empty item in a list")
+        raise CronError(token.offset, f"{_FIELDS[token.field].name}: the list has an empty item")
     alone = ["*"] * 6
     alone[token.field] = plain
     try:

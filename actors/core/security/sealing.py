@@ -155,7 +155,9 @@ class Vault:
         """Return a secret's value. Raises NotFound, SealingKeyLost, Unavailable."""
         entry = self._view.get(keys.secret(name))
         if entry is None:
-            raise NotFound(f"there is no secret {name}", remedy=f"`jobctl secret put {name}`")
+            raise NotFound(
+                f"there is no secret {name}", remedy=f"create it with `jobctl secret put {name}`"
+            )
         secret = entry.noun
         key = self._unwrapped(secret.generation)
         context = _secret_context(name, secret.generation)

@@ -72,7 +72,9 @@ class Reading:
     def enter(self, path: Path, offset: int) -> None:
         """Check the depth of a list or a mapping. Raises UnreadableError."""
         if len(path) >= SPEC_DEPTH:
-            raise UnreadableError(offset, f"nested deeper than SPEC_DEPTH ({SPEC_DEPTH})")
+            raise UnreadableError(
+                offset, f"the spec is nested deeper than SPEC_DEPTH ({SPEC_DEPTH})"
+            )
 
     def place(self, path: Path) -> tuple[int, int]:
         """Return line and column, from 1, of the nearest value on a path."""

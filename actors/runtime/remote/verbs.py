@@ -123,5 +123,5 @@ def _checked(refs: Iterable[Ref[T]]) -> list[Ref[T]]:
     several = list(refs) if isinstance(refs, Iterable) else [refs]
     for ref in several:
         if not isinstance(ref, Ref):
-            raise TypeError(f"not a ref: {ref!r}")
+            raise TypeError(f"expected the Ref of a call, but got {ref!r}")
     return several

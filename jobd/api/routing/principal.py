@@ -67,7 +67,8 @@ class Principal(msgspec.Struct, frozen=True):
         """Raise Forbidden unless the principal may decide what jobs run and where secrets go."""
         if not self.may("run"):
             raise Forbidden(
-                "this changes what jobs run or where secrets are sent, so it needs the scope run",
+                "this request needs the scope run, because it can change which jobs run or "
+                "where secrets are sent",
                 remedy="Use a token with the scopes write and run.",
             )
 

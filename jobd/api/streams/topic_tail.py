@@ -95,7 +95,10 @@ async def tail_topic(call: Call[Any, None]) -> Stream:
         raise InvalidInput("last can't be combined with since", remedy="Give one of them.")
     resumed = call.last_event_id and _ID.fullmatch(call.last_event_id)
     if resumed is None and call.last_event_id:
-        raise InvalidInput("Last-Event-ID is not an id of this stream", remedy="Start without it.")
+        raise InvalidInput(
+            "Last-Event-ID is not an id of this stream",
+            remedy="Repeat the request without Last-Event-ID.",
+        )
     topic = topic_of(call, resumed[1] if resumed else None)
     numbers = sorted(set(query.partition)) or list(range(topic.partitions))
     check_partition(topic, numbers[-1])
@@ -113,7 +116,9 @@ async def tail_topic(call: Call[Any, None]) -> Stream:
 
 def _wanted(query: TailQuery) -> _Wanted:
     if len(query.header) > limits.EVENT_FILTERS:
-        raise InvalidInput(f"more than {limits.EVENT_FILTERS} headers (EVENT_FILTERS)")
+        raise InvalidInput(
+            f"you can filter by at most {limits.EVENT_FILTERS} headers (EVENT_FILTERS)"
+        )
     headers = []
     for text in query.header:
         name, equals, value = text.partition("=")
@@ -151,7 +156,7 @@ class _Tail:
         if len(offsets) != len(self._offsets):
             raise InvalidInput(
                 "Last-Event-ID belongs to a tail of different partitions",
-                remedy="Start without it.",
+                remedy="Repeat the request without Last-Event-ID.",
             )
         for number, text in zip(self._offsets, offsets, strict=True):
             self._offsets[number] = int(text) if text else None

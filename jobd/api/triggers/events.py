@@ -247,7 +247,7 @@ def _items(events: Iterable[Event], where: Where) -> list[Item]:
 def read_filters(texts: Sequence[str]) -> Where:
     """Read filters of the form path=value. Raises InvalidInput."""
     if len(texts) > limits.EVENT_FILTERS:
-        raise InvalidInput(f"more than {limits.EVENT_FILTERS} filters (EVENT_FILTERS)")
+        raise InvalidInput(f"you can give at most {limits.EVENT_FILTERS} filters (EVENT_FILTERS)")
     found = []
     for text in texts:
         path, equals, value = text.partition("=")

@@ -61,7 +61,7 @@ _APPLIED: Final[tuple[Column, ...]] = (
 
 def _set_name(_: click.Context, __: click.Parameter, value: str | None) -> str:
     if value and not NAME_RE.fullmatch(value):
-        raise click.BadParameter("a name of up to 63 characters from a-z, 0-9, `.`, `_`, `-`")
+        raise click.BadParameter("use a name of up to 63 characters from a-z, 0-9, `.`, `_`, `-`")
     return value or ""
 
 

@@ -215,7 +215,7 @@ def check(documents: Iterable[Document], *, warns: bool = True) -> None:
     if wrong:
         raise Failure(
             f"{wrong} spec{'s are' if wrong > 1 else ' is'} invalid",
-            remedy="`docs/reference` lists every key: job-spec.md, pipeline-spec.md, hook-spec.md.",
+            remedy="See job-spec.md, pipeline-spec.md and hook-spec.md in `docs/reference`.",
             exit_code=INVALID_SPEC,
         )
 

@@ -159,7 +159,7 @@ def _decode(proof: bytes) -> Lineage:
     try:
         lineage = msgspec.msgpack.decode(proof, type=Lineage)
     except (msgspec.DecodeError, RecursionError) as error:
-        raise InvalidInput(f"the hello has no valid lineage: {error}") from None
+        raise InvalidInput(f"the other node's proof of identity is invalid: {error}") from None
     if not lineage.starts:
-        raise InvalidInput("the hello has no valid lineage: it lists no start")
+        raise InvalidInput("the other node's proof of identity is invalid: it is empty")
     return lineage

@@ -115,7 +115,7 @@ def _parsed(path: Path) -> tuple[AllowedKey, ...]:
         parts = _LINE.fullmatch(stripped)
         try:
             if parts is None or parts["role"] not in _ROLES:
-                raise InvalidInput("it is not `node|client NAME KEY`")
+                raise InvalidInput("the line must have the form `node|client NAME KEY`")
             found.append(
                 AllowedKey(cast(Role, parts["role"]), parts["name"], key_of_text(parts["key"]))
             )

@@ -46,7 +46,7 @@ def start_workspaces(
 
 def _open_objects(settings: S3Section, vault: Vault, check: Callable[[], None]) -> S3Objects:
     if not settings.endpoint:
-        raise InvalidInput("it has an s3:// URL, but its node has no execution.s3.endpoint")
+        raise InvalidInput("the job uses an s3:// URL, but its node has no execution.s3.endpoint")
 
     def credential(name: str) -> str:
         try:

@@ -73,8 +73,12 @@ SPEC = b'"type": "command", "cmd": "x"'
     ("body", "path", "message"),
     [
         (ALIAS_BOMB, "$.a", "the anchor &a is not supported; write the value out in full"),
-        (b"[" * 100_000 + b"]" * 100_000, "$", "nested deeper than SPEC_DEPTH (32)"),
-        (b'{"a":' * 100_000 + b"1" + b"}" * 100_000, "$", "nested deeper than SPEC_DEPTH (32)"),
+        (b"[" * 100_000 + b"]" * 100_000, "$", "the spec is nested deeper than SPEC_DEPTH (32)"),
+        (
+            b'{"a":' * 100_000 + b"1" + b"}" * 100_000,
+            "$",
+            "the spec is nested deeper than SPEC_DEPTH (32)",
+        ),
         (b"name: !!python/object/apply:os.system [id]", "$.name", "YAML tags are not supported"),
         (b"\xff\xfe", "$", "invalid UTF-8 at byte 0"),
         (b"", "$", "expected a mapping with name and type, got null"),
@@ -166,7 +170,7 @@ def test_kv_keys_are_no_paths(node: NodeProcess) -> None:
 @pytest.mark.parametrize(
     ("method", "path", "body", "headers", "status", "detail"),
     [
-        ("POST", "/jobs", b"name=a", {"Content-Type": "text/plain"}, 415, "this route takes"),
+        ("POST", "/jobs", b"name=a", {"Content-Type": "text/plain"}, 415, "this route needs"),
         ("POST", "/jobs", GOOD, {"Idempotency-Key": "a b"}, 400, "Idempotency-Key must be 1 to"),
         ("POST", "/jobs/batch", {"jobs": []}, {}, 400, "invalid request body"),
         ("POST", "/jobs/batch", {"jobs": [1]}, {}, 400, "invalid request body"),

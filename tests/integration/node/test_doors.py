@@ -145,7 +145,7 @@ def test_a_batch_is_accepted_whole_or_not_at_all(node: NodeProcess) -> None:
 
 def test_kv_with_if_match(node: NodeProcess) -> None:
     path = "/kv/app/config/main"
-    assert refused(node, "GET", path) == (404, "no key 'config/main' in app")
+    assert refused(node, "GET", path) == (404, "there is no key 'config/main' in the namespace app")
     status, headers, made = send(node, "PUT", path, {"a": 1}, If_None_Match="*")
     assert (status, made["revision"]) == (200, int(headers["ETag"].strip('"')))
     assert send(node, "PUT", path, {"a": 2}, If_None_Match="*")[0] == 412

@@ -50,9 +50,18 @@ def test_it_means(text: str, wanted: bool) -> None:
         ("", "expected a name, a literal or a parenthesis, got the end (at character 1)"),
         ("a = b", 'can\'t read "= b" (at character 3)'),
         ("f(1)", "expected &&, || or the end (at character 2)"),
-        ("a" * 5_000, "longer than 4096 bytes (EXPRESSION_BYTES) (at character 1)"),
-        ("(" * 40 + "a" + ")" * 40, "nested deeper than 32 (EXPRESSION_DEPTH) (at character 34)"),
-        ("!" * 1000 + "a", "nested deeper than 32 (EXPRESSION_DEPTH) (at character 34)"),
+        (
+            "a" * 5_000,
+            "the expression is longer than 4096 bytes (EXPRESSION_BYTES) (at character 1)",
+        ),
+        (
+            "(" * 40 + "a" + ")" * 40,
+            "the expression is nested deeper than 32 (EXPRESSION_DEPTH) (at character 34)",
+        ),
+        (
+            "!" * 1000 + "a",
+            "the expression is nested deeper than 32 (EXPRESSION_DEPTH) (at character 34)",
+        ),
     ],
 )
 def test_what_is_none_is_refused_with_its_place(text: str, message: str) -> None:

@@ -364,7 +364,7 @@ def test_a_large_one_is_refused_in_one_sentence() -> None:
     ]
     deep = f"name: x\njobs: {{a: {{type: command, cmd: a, if: '{'(' * 99}x{')' * 99}'}}}}"
     (found,) = problems(deep)
-    assert found[3].startswith("nested deeper than 32 (EXPRESSION_DEPTH)")
+    assert found[3].startswith("the expression is nested deeper than 32 (EXPRESSION_DEPTH)")
 
 
 def test_a_chain_of_all_steps_is_read_in_time() -> None:

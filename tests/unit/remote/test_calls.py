@@ -242,7 +242,7 @@ def test_who_polls_a_ref_leaves_nothing_behind() -> None:
 
 
 def test_what_is_no_ref_is_said_so() -> None:
-    with pytest.raises(TypeError, match="not a ref: 3"):
+    with pytest.raises(TypeError, match="expected the Ref of a call, but got 3"):
         actors.get(3)  # type: ignore[call-overload]
-    with pytest.raises(TypeError, match="not a ref: 3"):
+    with pytest.raises(TypeError, match="expected the Ref of a call, but got 3"):
         actors.wait([3])  # type: ignore[arg-type]

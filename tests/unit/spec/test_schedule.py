@@ -105,7 +105,10 @@ def test_keys_of_what_recurs_are_filled_when_it_starts() -> None:
         ({"cron": "0 0 30 2 *"}, "$.trigger.cron character 5: never matches: no date is day 30 of"),
         ({"cron": "0 0 * 13 *"}, "$.trigger.cron character 7: month: expected 1 to 12"),
         ({"cron": "0 0 * jan,xyz *"}, "$.trigger.cron character 11: month: expected 1 to 12"),
-        ({"cron": "0,,5 * * * *"}, "$.trigger.cron character 3: minute: an empty item in a list"),
+        (
+            {"cron": "0,,5 * * * *"},
+            "$.trigger.cron character 3: minute: the list has an empty item",
+        ),
         ({"cron": "0 0 1,15W * *"}, "$.trigger.cron character 5: day of the month: the items of"),
         (
             {"cron": "0 0 3,LW * *"},
@@ -118,7 +121,10 @@ def test_keys_of_what_recurs_are_filled_when_it_starts() -> None:
             "$.trigger.cron character 1: R is not supported because it changes each time",
         ),
         ({"cron": "50~70 * * * *"}, "$.trigger.cron character 1: minute: expected 0 to 59"),
-        ({"cron": "H/0 * * * *"}, '$.trigger.cron character 1: a step of 0 in "H/0"'),
+        (
+            {"cron": "H/0 * * * *"},
+            '$.trigger.cron character 1: the step 0 in "H/0" is out of range',
+        ),
         ({"cron": "@dayly"}, '$.trigger.cron character 1: unknown word "@dayly"; did you mean @d'),
         ({"cron": "x" * 300}, "$.trigger.cron longer than 256 characters"),
         ({"cron": ["* * * * *", "x"]}, "$.trigger.cron[1] character 2: expected 5 fields"),

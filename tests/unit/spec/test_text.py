@@ -101,7 +101,9 @@ def test_both_loaders_read_alike(loader: str, monkeypatch: pytest.MonkeyPatch) -
         "2:1 $.b the anchor &x is not supported; write the value out in full"
     ]
     assert problems("a: [1\nb: 2")[0].startswith("2:")
-    assert problems("- " * 100) == [f"1:65 $ nested deeper than SPEC_DEPTH ({SPEC_DEPTH})"]
+    assert problems("- " * 100) == [
+        f"1:65 $ the spec is nested deeper than SPEC_DEPTH ({SPEC_DEPTH})"
+    ]
 
 
 @pytest.mark.parametrize(

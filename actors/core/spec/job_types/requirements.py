@@ -34,7 +34,9 @@ class Needs(NamedTuple):
 def checked_dependencies(texts: tuple[str, ...]) -> tuple[str, ...]:
     """Return the requirements to install. JobD itself is left out, because the node supplies it."""
     if len(texts) > PYTHON_DEPENDENCIES:
-        raise ValueError(f"more than {PYTHON_DEPENDENCIES} dependencies (PYTHON_DEPENDENCIES)")
+        raise ValueError(
+            f"there are more than {PYTHON_DEPENDENCIES} dependencies (PYTHON_DEPENDENCIES)"
+        )
     names = [_name_of(text) for text in texts]
     if "jobd" in names:
         raise ValueError(
