@@ -4,6 +4,8 @@ Afterwards, every job must have ended as it would have without faults, no attemp
 twice, every log must be exact, and nothing may be left in the pool.
 """
 
+# ruff: noqa: T201 - it is a program for the terminal
+
 from __future__ import annotations
 
 import random

@@ -70,6 +70,11 @@ class PoolNode(NodeProcess):
         lines = ledger.read_text().splitlines() if ledger.exists() else []
         return [(job, int(attempt)) for job, attempt in map(str.split, lines)]
 
+    def why(self, job_id: str) -> str:
+        """Return the reasons that `jobctl job why` gives for a job that waits."""
+        reasons = self.call("GET", f"/jobs/{job_id}/explain")["reasons"]
+        return "; ".join(each["message"] for each in reasons)
+
     def problem(self) -> dict[str, str] | None:
         """Return the pool's problem, as `jobctl pool list` shows it."""
         return self.call("GET", f"/pools/{POOL}")["problem"]

@@ -57,7 +57,7 @@ class Jobs:
     def test_a_request_that_nothing_fits_says_so_and_expires(self, node):
         waiting = node.run("true", resources={"gpu": 64})
         expiring = node.run("true", resources={"gpu": 64}, schedule_timeout="2s")
-        until(lambda: "gpu" in (node.job(waiting)["pool_wait"] or "").lower(), 120)
+        until(lambda: "gpu" in node.why(waiting).lower())
         node.call("POST", f"/jobs/{waiting}/cancel", {})
         assert node.ended(waiting)["state"] == "cancelled"
         assert node.ended(expiring)["reason"] == "schedule_timeout"

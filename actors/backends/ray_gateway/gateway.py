@@ -22,7 +22,15 @@ from actors.backends.ray_gateway.cluster import Cluster
 from actors.backends.ray_gateway.record import Record
 from actors.backends.ray_gateway.reporter import Reporter
 from actors.backends.ray_gateway.storage import Blob
-from actors.backends.ray_gateway.wire import PROTOCOL, Channel, Failed, Message, Watchdog, in_time
+from actors.backends.ray_gateway.wire import (
+    PROTOCOL,
+    Channel,
+    Failed,
+    Message,
+    Watchdog,
+    cancel,
+    in_time,
+)
 from actors.limits import RAY_GATEWAY_IDLE_S, RAY_GATEWAY_KEEP_S
 
 _FIRST_BYTES: Final = 4096  # of the message that precedes authentication
@@ -122,7 +130,7 @@ class Gateway:
         self._holder, self._epoch = holder, epoch
         keys = list(self.attempts.records)
         channel.post("welcome", protocol=PROTOCOL, version=self._version, keys=keys)
-        helpers = asyncio.gather(holder.run(), watchdog.run(), return_exceptions=True)
+        helpers = [asyncio.create_task(holder.run()), asyncio.create_task(watchdog.run())]
         try:
             while True:
                 message, data = await channel.receive()
@@ -131,9 +139,9 @@ class Gateway:
                 watchdog.heard()
                 self._obey(holder, message, data)
         finally:
-            helpers.cancel()
             if self._holder is holder:
                 self._holder, self._held_at = None, time.monotonic()
+            await cancel(*helpers)
 
     def _obey(self, holder: Reporter, message: Message, data: bytes) -> None:
         record = self.attempts.records.get(message.get("key", ""))

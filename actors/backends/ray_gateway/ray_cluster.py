@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Sequence
+from contextlib import suppress
 
 import ray  # type: ignore[import-not-found]
 
@@ -19,6 +20,7 @@ class RayCluster:
         ray.init(address="auto", log_to_driver=False)
         self.version: str = ray.__version__
         self._address = (ray.util.get_node_ip_address(), port)
+        self._nodes: Sequence[Resources] = ()
         # Retries are JobD's. Ray would replace its worker process after each task that had a GPU.
         self._task = ray.remote(max_retries=0, max_calls=0)(run_attempt)
 
@@ -52,7 +54,10 @@ class RayCluster:
 
     async def nodes(self) -> Sequence[Resources]:
         """Return the total resources of each living node."""
-        return [node["Resources"] for node in await asyncio.to_thread(ray.nodes) if node["Alive"]]
+        with suppress(ray.exceptions.RayError):  # the last answer is good enough meanwhile
+            nodes = await asyncio.to_thread(ray.nodes)
+            self._nodes = [node["Resources"] for node in nodes if node["Alive"]]
+        return self._nodes
 
 
 def _summary(error: Exception) -> str:

@@ -181,6 +181,13 @@ async def in_time(step: Awaitable[T]) -> T:
         raise Broken(f"no answer within {RAY_SILENT_S} s") from None
 
 
+async def cancel(*tasks: asyncio.Task[Any]) -> None:
+    """End tasks, wait for them, and ignore their errors."""
+    for task in tasks:
+        task.cancel()
+    await asyncio.gather(*tasks, return_exceptions=True)
+
+
 def pinning(certificate: str) -> ssl.SSLContext:
     """Return a client's context that accepts only this certificate. Raises ssl.SSLError."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)

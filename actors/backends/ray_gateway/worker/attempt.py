@@ -29,6 +29,7 @@ from actors.backends.ray_gateway.wire import (
     Launch,
     Message,
     Python,
+    cancel,
 )
 from actors.backends.ray_gateway.worker import python_command
 from actors.backends.ray_gateway.worker.archives import pack_artifacts, unpack_files
@@ -106,9 +107,7 @@ class Attempt:
             await asyncio.wait((running, obeying), return_when=asyncio.FIRST_COMPLETED)
             (running if running.done() else obeying).result()
         finally:
-            running.cancel()
-            obeying.cancel()
-            await asyncio.gather(running, obeying, return_exceptions=True)
+            await cancel(running, obeying)
 
     async def _obey(self) -> None:
         while True:

@@ -16,7 +16,7 @@ from contextlib import suppress
 from functools import partial
 from typing import IO, Final
 
-from actors.backends.ray_gateway.wire import PIECE_BYTES, Launch
+from actors.backends.ray_gateway.wire import PIECE_BYTES, Launch, cancel
 from actors.backends.ray_gateway.worker.family import signal_family
 
 _KILL_AGAIN_S: Final = 0.05
@@ -96,14 +96,14 @@ class Process:
     async def wait(self, wrote: Wrote) -> None:
         """Pass on its output until none of its processes is left. They don't outlive an error."""
         pipes = zip(_STREAMS, (self._leader.stdout, self._leader.stderr), strict=True)
-        copies = asyncio.gather(*(_copy(*pipe, wrote) for pipe in pipes))
+        copies = [asyncio.create_task(_copy(*pipe, wrote)) for pipe in pipes]
         try:
             await self._wait_for_all()
-            await copies
+            await asyncio.gather(*copies)
         finally:
-            copies.cancel()
             self.stop(0)
             await self._wait_for_all()
+            await cancel(*copies)
 
     async def _wait_for_all(self) -> None:
         while self._reap():
