@@ -64,11 +64,12 @@ _STOP_JOBS_S: Final = 30.0
 
 
 class Options(NamedTuple):
-    """What is wished of one run of a node.
+    """The options of one start of a node.
 
-    `stop_jobs`: end what runs before the node stops. `join`: nodes of the cluster to join, with a
-    one-time `token`, which is asked for when the node does join: later its file may be gone. An
-    `invite` replaces both, and is asked for in the same way.
+    With `stop_jobs`, the node cancels its running jobs before it stops. `join` lists nodes of the
+    cluster to join, and `token` returns the join token. It is called only if the node does join,
+    because its file may be gone at later starts. An `invite` replaces both, and is called in the
+    same way.
     """
 
     stop_jobs: bool = False
@@ -78,7 +79,7 @@ class Options(NamedTuple):
 
 
 def run(config: Config, options: Options) -> None:
-    """Run a node until it is told to stop. Raises JobdError when it can't start or go on."""
+    """Run a node until it is told to stop. Raises JobdError if it can't start or continue."""
     sys.setswitchinterval(_SWITCH_INTERVAL_S)
     gc.set_threshold(_YOUNG_OBJECTS, _YOUNG_ROUNDS)
     allow_more()
@@ -135,7 +136,7 @@ async def _main(config: Config, directory: NodeDirectory, options: Options) -> N
 
 
 async def _enter(config: Config, directory: NodeDirectory, options: Options) -> None:
-    """Have an empty directory be of a cluster, where there are peers for one."""
+    """Form or join a cluster, if the data directory is empty and there are peers."""
     keys = open_keys(directory.path, config.cluster, SystemClock())
     joins = bool(options.join) or options.invite is not None
     forms = len(config.cluster.bootstrap_peers) > 1
@@ -202,9 +203,9 @@ async def _form_or_join(
 async def _serve(
     config: Config, directory: NodeDirectory, stopping: asyncio.Event, *, stop_jobs: bool
 ) -> Config:
-    """Run a node until it stops, or is to restart in place, with the configuration returned.
+    """Run a node until it stops or has to restart in place, and return its configuration.
 
-    Raises what it can't go on with.
+    Raises the error that made it stop, if any.
     """
     gc.disable()  # recovery makes a million objects and no garbage
     node = Node(config, directory)
@@ -272,7 +273,7 @@ def _at_ports(config: Config, bound: dict[str, str]) -> Config:
 
 
 async def _before(stopping: asyncio.Event, work: Coroutine[Any, Any, None]) -> bool:
-    """Return whether work was done before the node was told to stop, or couldn't go on."""
+    """Run `work` until it is done or `stopping` is set, and return whether it was done."""
     task, told = asyncio.ensure_future(work), asyncio.ensure_future(stopping.wait())
     await asyncio.wait((task, told), return_when=asyncio.FIRST_COMPLETED)
     told.cancel()
@@ -388,7 +389,7 @@ def _address(key: str, flag: str, text: str) -> tuple[str, int]:
 async def _announce(
     config: Config, directory: NodeDirectory, node: Node, http: str, metrics: str | None
 ) -> None:
-    """Mint the admin token at the first start, and say where this node is found."""
+    """Create the admin token on the first start, and record where this node can be reached."""
     token_file = directory.path / "admin.token"
     node.audit.note(node.audit.own("start_node", f"/nodes/{directory.node_id}"))
     await ensure_token(node, token_file)
@@ -409,7 +410,7 @@ async def _announce(
 
 
 def _point_to(data: Path) -> None:
-    """Note for this user's other programs where the node's data are, and those of older nodes."""
+    """Record this node's data directory, and those of older nodes, for the user's programs."""
     runtime = os.environ.get("XDG_RUNTIME_DIR")
     if not runtime:
         return
@@ -428,7 +429,7 @@ def _point_to(data: Path) -> None:
 
 
 async def _stop_jobs(node: Node) -> None:
-    """End what runs, as long as that takes no longer than _STOP_JOBS_S; what waits is kept."""
+    """Cancel the running jobs, and wait up to _STOP_JOBS_S for them. Waiting jobs are kept."""
     node.claim_no_more()
     try:
         async with asyncio.timeout(_STOP_JOBS_S):
@@ -441,14 +442,14 @@ async def _stop_jobs(node: Node) -> None:
 
 
 def _running(node: Node) -> set[str]:
-    """Return the jobs that have an attempt here; those of other nodes are none of its business."""
+    """Return the jobs that have an attempt on this node."""
     attempts, here = node.state.scan(keys.ATTEMPTS), node.peers.node
     return {attempt_parts(key)[0] for key, entry in attempts if entry.noun.node == here}
 
 
 async def _stop_job(node: Node, job_id: str) -> None:
     try:
-        await node.gateway.jobs.cancel(job_id, "the node stops", None)
+        await node.gateway.jobs.cancel(job_id, "the node was stopped with --stop-jobs", None)
     except JobdError as error:
         _log.warning("job %s was not cancelled: %s", job_id, error)
     await node.gateway.wait_job(job_id, "terminal", _STOP_JOBS_S)

@@ -57,10 +57,10 @@ def advance(
     new_id: Callable[[], str],
     standing: Standing | None = None,
 ) -> Txn | None:
-    """Return the next transaction of a run, None while there is nothing to do.
+    """Return a run's next transaction, or None if there is nothing to do.
 
-    `standing` is that of this very view, if the caller keeps one; else it is read. `new_id` mints
-    ids of jobs and sub-runs.
+    If the caller keeps a `standing`, it must be that of this view. Otherwise it is read from the
+    view. `new_id` creates the ids of jobs and sub-runs.
     """
     entry = view.get(keys.run(run_id))
     if entry is None or entry.noun.state in RUN_TERMINAL:
@@ -82,7 +82,7 @@ def advance(
 
 
 def _time_out(draft: Draft) -> None:
-    """Ask for the end of a run whose time is over, as a cancel would."""
+    """Request the stop of a run that has exceeded its timeout, as a cancel would."""
     timeout_ms = draft.plan.spec.timeout_ms
     if not timeout_ms or draft.run.stop_ms or draft.now_ms < draft.run.started_ms + timeout_ms:
         return
@@ -101,7 +101,7 @@ def _is_stopped(draft: Draft, name: str) -> bool:
 
 
 def _take_ends(draft: Draft) -> None:
-    """Take in what has ended, and have maps go on (V2)."""
+    """Record the steps that have finished, and continue the mapped steps (V2)."""
     for name, step in list(draft.steps.items()):
         if draft.is_full:
             return
@@ -137,7 +137,10 @@ def _take_members(draft: Draft, name: str, step: Step) -> None:
 
 
 def _go_on(draft: Draft, reuse: dict[str, Step]) -> None:
-    """Start what is ready, first of the main steps, then of `finally`; then end the run."""
+    """Start the ready steps, first the main ones and then those of `finally`.
+
+    Then finish the run.
+    """
     if draft.run.stop_ms:
         _end_open(draft)
     graph = draft.plan.graph
@@ -149,7 +152,7 @@ def _go_on(draft: Draft, reuse: dict[str, Step]) -> None:
 
 
 def _start_ready(draft: Draft, names: Iterable[str], reuse: dict[str, Step]) -> None:
-    """Start each step that all it waits for has ended; in this order one pass finds them all."""
+    """Start each step whose dependencies have finished. In this order, one pass finds them all."""
     for name in names:
         if name in draft.steps:
             continue
@@ -168,7 +171,7 @@ def _start_ready(draft: Draft, names: Iterable[str], reuse: dict[str, Step]) -> 
 
 
 def _end_open(draft: Draft) -> None:
-    """Have what runs of a stopped run end (V4), as much of it as a transaction takes."""
+    """Stop the open steps of a stopped run (V4), as many as fit into the transaction."""
     for name, step in list(draft.steps.items()):
         if step.state in STEP_TERMINAL or not _is_stopped(draft, name):
             continue

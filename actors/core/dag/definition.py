@@ -34,7 +34,7 @@ _DECODER: Final = msgspec.msgpack.Decoder(PipelineSpec)
 
 
 class Plan(NamedTuple):
-    """What a run follows."""
+    """A pipeline's definition together with its graph."""
 
     spec: PipelineSpec
     graph: Graph
@@ -45,7 +45,7 @@ _plans: OrderedDict[str, Plan] = OrderedDict()
 
 
 def define(spec: PipelineSpec) -> tuple[str, tuple[Op, ...]]:
-    """Return the digest of a definition, and what puts it. Raises TooLarge."""
+    """Return a definition's digest, and the ops that store the definition. Raises TooLarge."""
     data = _encoded(spec)
     if len(data) > limits.PIPELINE_BYTES:
         raise TooLarge(
@@ -80,7 +80,7 @@ def _encoded(spec: PipelineSpec) -> bytes:
 
 
 def refer(view: View, digest: str) -> tuple[Check, Op] | None:
-    """Return what makes a new reference to a definition safe, None when it is not there."""
+    """Return the check and op for a new reference to a definition, or None if it is missing."""
     return content.refer(view, keys.definition(digest))
 
 
@@ -112,7 +112,7 @@ def unreferred(view: View) -> Iterator[str]:
 
 
 def collect(view: View, digest: str, now_ms: int) -> Txn | None:
-    """Return the transaction that deletes a definition, at the head that the caller saw."""
+    """Return the transaction that deletes a definition, unless its head has changed since."""
     key = keys.definition(digest)
     head = view.get(key)
     if head is None:

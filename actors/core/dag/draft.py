@@ -29,11 +29,11 @@ _WORDS = {"succeeded": "completed", "running": "started"}
 
 
 class FullError(Exception):
-    """What was to begin is for the next transaction."""
+    """The job or sub-run doesn't fit into this transaction, and has to start in the next one."""
 
 
 class Draft:
-    """Collects checks, ops and events; `steps` and `members` are ahead of the view by them."""
+    """Collects checks, ops and events. `steps` and `census` already include their effect."""
 
     def __init__(
         self,
@@ -65,7 +65,7 @@ class Draft:
 
     @property
     def is_full(self) -> bool:
-        """Whether the rest is for the next transaction."""
+        """Whether the remaining work must wait for the next transaction."""
         return (
             len(self._ops) >= limits.ADVANCE_OPS
             or self._bytes >= limits.ADVANCE_BYTES
@@ -74,7 +74,7 @@ class Draft:
 
     @contextmanager
     def checking(self) -> Iterator[None]:
-        """Count what the checks within take."""
+        """Count the effort of the validations inside the block toward `ADVANCE_STEPS`."""
         with Effort(_NO_BOUND) as own:
             try:
                 yield
@@ -87,14 +87,14 @@ class Draft:
         return not self._ops
 
     def census(self, name: str) -> Census:
-        """The members of a mapped step, to be counted on with."""
+        """Return the draft's own census of a mapped step's members."""
         if name not in self._members:
             known = self._standing.members.get(name)
             self._members[name] = known.copy() if known is not None else Census()
         return self._members[name]
 
     def values(self, state: str = "") -> Values:
-        """What the run's names stand for now; `state` is what the run comes to so far."""
+        """Return the current values of the run's names. `state` is the run's outcome so far."""
         return Values(self.view, self.run_id, self.run, self.plan, self.steps, state)
 
     def has_ended(self, name: str) -> bool:
@@ -105,11 +105,11 @@ class Draft:
     # -- what is decided
 
     def rest_on(self, name: str, index: int | None = None) -> None:
-        """Hold only while a step, or a member, is what the standing has, or lacks."""
+        """Add a check that a step or member is unchanged from the standing, or still absent."""
         self._checks[self._standing.check(keys.step(self.run_id, name, index))] = None
 
     def put_step(self, name: str, step: Step, index: int | None = None) -> None:
-        """Put the record of a step, or of a member, under a check of what it was."""
+        """Write the record of a step or member, with a check of its previous revision."""
         self.rest_on(name, index)
         self._add(keys.step(self.run_id, name, index), encode(step))
         if index is None:
@@ -120,7 +120,7 @@ class Draft:
         self._events.append(self._step_event(name, step, index))
 
     def put_run(self, run: Run, word: str = "") -> None:
-        """Put the run itself, and tell of it."""
+        """Write the run's record, and emit an event if `word` names one."""
         self.run = run
         self._add(keys.run(self.run_id), encode(run))
         if word:
@@ -128,14 +128,14 @@ class Draft:
             self._events.append(run_event(word, self.run_id, run, **more))
 
     def merge(self, txn: Txn) -> None:
-        """Have what another decision would do done by this one."""
+        """Add the checks, ops and events of another transaction to this one."""
         self._checks.update(dict.fromkeys(txn.checks))
         for key, value in txn.ops:
             self._add(key, value)
         self._events.extend(txn.events)
 
     def begin(self, txn: Txn) -> None:
-        """Have a job or a sub-run begin. Raises FullError where it is too large beside the rest."""
+        """Add the start of a job or sub-run. Raises FullError if it doesn't fit."""
         size = sum([len(key) + len(value or b"") for key, value in txn.ops])
         has_too_many = len(txn.ops) > _MANY and len(self._ops) + len(txn.ops) > limits.ADVANCE_OPS
         if len(self._ops) > _OWN and (self._bytes + size > limits.ADVANCE_BYTES or has_too_many):
@@ -143,7 +143,7 @@ class Draft:
         self.merge(txn)
 
     def take(self, key: str, noun: object) -> None:
-        """Put something that nobody has."""
+        """Write a key, with a check that it is absent."""
         self._checks[absent(key)] = None
         self._add(key, encode(noun))
 
@@ -152,7 +152,7 @@ class Draft:
         self._add(key, None)
 
     def txn(self) -> Txn:
-        """The transaction: all of it rests on the run as it was, so that a stop wins over it."""
+        """Return the transaction. It checks the run's revision, so a concurrent stop wins."""
         checks = (at(keys.run(self.run_id), self._revision), *self._checks)
         ops: tuple[Op, ...] = tuple(self._ops.items())
         return Txn(tuple(checks), ops, tuple(self._events), self.now_ms)
@@ -173,7 +173,7 @@ class Draft:
 
 
 def run_event(word: str, run_id: str, run: Run, **data: object) -> EventDraft:
-    """An event of a run, about `run/<id>`, with what started it: what it starts is behind that."""
+    """Return an event about `run/<id>`. It carries the run's cause, to continue the chain."""
     return EventDraft(
         f"jobd:pipeline:{word}",
         keys.run(run_id),

@@ -26,7 +26,7 @@ _WORDS: dict[RunState, str] = {
 
 
 def end_run(draft: Draft) -> None:
-    """Put the end of a run whose steps have all ended."""
+    """Write the final record of a run whose steps have all finished."""
     state, reason, detail = verdict(draft, draft.plan.graph.nodes)
     run, held = draft.run, Change()
     if state in ("succeeded", "succeeded_with_warnings") and draft.plan.spec.outputs:

@@ -41,7 +41,7 @@ STATUSES: Final[dict[str, frozenset[str]]] = {
 
 
 class Mention(NamedTuple):
-    """A step that another one names: where in its spec, and what for."""
+    """A reference from one step to another, with its place in the spec and its purpose."""
 
     path: Path
     step: str
@@ -61,12 +61,12 @@ class Node(NamedTuple):
 
     @property
     def kind(self) -> StepKind:
-        """What the step is."""
+        """Whether the step is a gate, a sub-pipeline or a job."""
         return "gate" if self.spec.gate is not None else "pipeline" if self.spec.pipeline else "job"
 
 
 class Graph(NamedTuple):
-    """All steps of a pipeline: `nodes` in the order of the text, the others as they may begin."""
+    """A pipeline's steps: `nodes` in written order, `main` and `final` in dependency order."""
 
     nodes: dict[str, Node]
     main: tuple[str, ...]
@@ -90,7 +90,7 @@ def graph_of(spec: PipelineSpec) -> Graph:
 
 
 def _in_order(nodes: dict[str, Node]) -> list[str]:
-    """Return the steps so that each comes behind all that it waits for."""
+    """Sort the steps so that each one comes after all of its dependencies."""
     missing = {name: len(node.waits_for) for name, node in nodes.items()}
     behind: dict[str, list[str]] = {}
     for name, node in nodes.items():
@@ -119,13 +119,13 @@ def _node(step: StepSpec) -> Node:
 
 
 def split_status(name: str) -> tuple[str, str]:
-    """Return (step, status) of a name in `depends`; the status is empty where none is asked for."""
+    """Split a name in `depends` into its step and its status, which may be empty."""
     step, _, status = name.rpartition(".")
     return (step, status) if step else (name, "")
 
 
 def mentions(step: StepSpec) -> Iterator[Mention]:
-    """Yield what a step names, with what is wrong in its templates and expressions."""
+    """Yield a step's references to other steps, and the errors in its templates and expressions."""
     for i, need in enumerate(step.needs):
         yield Mention(("needs", i), need, "needs")
     if step.depends:
@@ -189,7 +189,7 @@ def _of_template(found: Iterator[tuple[Path, Ref | str]], *, in_map: bool) -> It
 
 
 def cycle(waits_for: dict[str, Any]) -> list[str]:
-    """Return a cycle as the steps that it leads through, its first one again at the end, or []."""
+    """Return the steps of a cycle, with the first repeated at the end, or [] if there is none."""
     done: set[str] = set()
     for start in waits_for:
         trail: dict[str, Iterator[str]] = {}

@@ -24,7 +24,7 @@ class Census:
         self.failed: tuple[int, Step] | None = None  # the first that was seen, to tell why
 
     def copy(self) -> Census:
-        """Return one to count on with."""
+        """Return a copy that can be changed independently."""
         other = Census()
         other.states, other.open = self.states.copy(), dict(self.open)
         other.warned, other.failed = self.warned, self.failed
@@ -32,11 +32,11 @@ class Census:
 
     @property
     def made(self) -> int:
-        """Members that exist: they are made in the order of their list."""
+        """The number of members that exist. They are created in the order of their list."""
         return self.states.total()
 
     def take(self, index: int, before: Step | None, after: Step) -> None:
-        """Take in one change of a member; `before` is None for a new one."""
+        """Apply one change of a member. `before` is None for a new member."""
         if before is not None:
             self.states[before.state] -= 1
         self.states[after.state] += 1
@@ -59,11 +59,11 @@ class Standing:
         self._revisions: dict[str, int] = {}  # of open records; an ended one is never put again
 
     def check(self, key: str) -> Check:
-        """Return what holds while a record is as it is known here."""
+        """Return a check that a record still has the revision known here."""
         return key, self._revisions.get(key, ABSENT)
 
     def take(self, key: str, entry: Entry[Step]) -> None:
-        """Take in a record as it is now. A member that has ended stays so, however often told."""
+        """Apply a record's current value. A finished member is counted only once."""
         step = entry.noun
         if step.state in STEP_TERMINAL:
             self._revisions.pop(key, None)
@@ -82,7 +82,7 @@ class Standing:
 
 
 def standing_of(view: View, run_id: str) -> Standing:
-    """Read where a run stands in a view."""
+    """Read a run's progress from a view."""
     standing = Standing()
     for key, entry in view.scan(keys.steps_of(run_id)):
         standing.take(key, entry)

@@ -16,7 +16,7 @@ from actors.model.run import RUN_TERMINAL, Step, StepState
 
 
 def end_of_step(view: View, spec: StepSpec, step: Step, now_ms: int) -> Step | None:
-    """Return the record of a step or member that has come to its end, None while it has not."""
+    """Return the final record of a step or member, or None if it hasn't finished."""
     if step.state == "waiting":
         return _timed_out(spec, step, now_ms)
     if step.job:
@@ -79,13 +79,13 @@ def _timed_out(spec: StepSpec, step: Step, now_ms: int) -> Step | None:
 
 
 def is_hopeless(spec: StepSpec, step: Step, census: Census) -> bool:
-    """Return whether too many members failed for success: then no more are made."""
+    """Return whether so many members have failed that the step can no longer succeed."""
     failed = census.states["failed"] + census.states["cancelled"]
     return failed > step.members - needed_of(spec, step.members)
 
 
 def end_of_map(draft: Draft, name: str, step: Step, *, stopped: bool) -> Step | None:
-    """Return the record of a mapped step of which nothing is open, None while there is more."""
+    """Return the final record of a mapped step, or None if it has open or future members."""
     spec, census = draft.plan.graph.nodes[name].spec, draft.census(name)
     over = stopped or is_hopeless(spec, step, census)
     if census.open or (census.made < step.members and not over):

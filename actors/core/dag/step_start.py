@@ -39,7 +39,7 @@ from actors.model.run import Step
 
 
 class _Unstartable(Exception):
-    """Why a step has failed before anything of it began (P3)."""
+    """The reason why a step failed before it could start (P3)."""
 
     def __init__(self, reason: str, detail: str) -> None:
         super().__init__(detail)
@@ -47,7 +47,7 @@ class _Unstartable(Exception):
 
 
 def start_step(draft: Draft, node: Node) -> None:
-    """Start a step that all it waits for has ended, or decide that it does not run."""
+    """Start a step whose dependencies have finished, or decide that it doesn't run."""
     name, now_ms = node.spec.name, draft.now_ms
     unmet = _unmet(draft, node)
     if unmet:
@@ -70,7 +70,7 @@ def start_step(draft: Draft, node: Node) -> None:
 
 
 def is_satisfied(draft: Draft, name: str) -> bool:
-    """Return whether a step that has ended lets those go on that need it."""
+    """Return whether a finished step allows the steps that need it to start."""
     step = draft.steps.get(name)
     if step is None:
         return False
@@ -80,7 +80,7 @@ def is_satisfied(draft: Draft, name: str) -> bool:
 
 
 def _unmet(draft: Draft, node: Node) -> str:
-    """Return what keeps a step from running, "" for nothing (G3)."""
+    """Return the reason why a step can't run, or "" if it can (G3)."""
     for name in node.requires:
         if not is_satisfied(draft, name):
             return f"it needs {name}, which is {draft.steps[name].state}"
@@ -100,7 +100,7 @@ def _holds(draft: Draft, depends: Expression) -> bool:
 
 
 def _begin(draft: Draft, spec: StepSpec, values: Values) -> Step:
-    """Return the record that a step begins with. Raises _Unstartable."""
+    """Return the first record of a step. Raises _Unstartable."""
     now_ms = draft.now_ms
     if spec.gate is not None:
         due_ms = now_ms + spec.gate.timeout_ms if spec.gate.timeout_ms else 0
@@ -146,7 +146,7 @@ def needed_of(spec: StepSpec, count: int) -> int:
 
 
 def grow(draft: Draft, name: str) -> None:
-    """Make the next members of a mapped step, in the order of its list, as many as may go."""
+    """Create a mapped step's next members in list order, as far as its parallelism allows."""
     node, step, census = draft.plan.graph.nodes[name], draft.steps[name], draft.census(name)
     spec = node.spec
     if step.state != "running" or census.made >= step.members or draft.is_full:
@@ -188,7 +188,7 @@ def grow(draft: Draft, name: str) -> None:
 
 
 def _work(draft: Draft, spec: StepSpec, values: Values) -> Step:
-    """Make the job or the sub-run of a step or a member (P2). Raises _Unstartable."""
+    """Create the job or the sub-run of a step or a member (P2). Raises _Unstartable."""
     try:
         given = _input(spec, values)
         written = {key: item for key, item in spec.job.items() if key not in ("input", *CODE)}
@@ -260,9 +260,10 @@ def _first_problems(error: InvalidSpec) -> str:
 
 
 def _as_text(mapping: dict[str, Any], written: dict[str, Any]) -> None:
-    """Have what a lone hole put where a job spec wants text be text.
+    """Convert the values of templates to text wherever a job spec expects text.
 
-    So a variable is a secret's only where that is written: data that looks like it stays data.
+    A variable is then a secret only if the pipeline says so. Data that looks like a reference to a
+    secret stays data.
     """
     for key in ("args", "command", "entrypoint"):
         if isinstance(mapping.get(key), list):
@@ -280,9 +281,9 @@ def _as_text(mapping: dict[str, Any], written: dict[str, Any]) -> None:
 
 
 def _place_stored(mapping: dict[str, Any], written: dict[str, Any]) -> None:
-    """Start a relative `cwd` of a stored definition at `/`, as it did when one was accepted.
+    """Resolve a stored definition's relative `cwd` from `/`, as earlier releases did.
 
-    No definition is accepted with one any more; what a template makes relative is refused.
+    New definitions can't have a relative `cwd`, and one that results from a template is rejected.
     """
     cwd = mapping.get("cwd")
     if cwd and cwd == written["cwd"] and not cwd.startswith("/"):

@@ -22,7 +22,7 @@ TIMEOUT = "timeout"
 
 
 def asked_to_stop(run: Run, reason: str, now_ms: int) -> Run | None:
-    """Return a run that was asked to end, None when there is nothing left to ask for."""
+    """Return the run with a stop request, or None if another request would change nothing."""
     if run.state in RUN_TERMINAL or run.stop_finally:
         return None
     if run.stop_ms:
@@ -31,9 +31,9 @@ def asked_to_stop(run: Run, reason: str, now_ms: int) -> Run | None:
 
 
 def stop(view: View, run_id: str, reason: str, now_ms: int, *, again: bool = False) -> Txn | None:
-    """Return the transaction that asks for a run's end, None when there is nothing to ask for.
+    """Return the transaction that requests a run's stop, or None if it would change nothing.
 
-    Only with `again` a second request counts.
+    A second request takes effect only with `again`.
     """
     key = keys.run(run_id)
     entry = view.get(key)

@@ -38,7 +38,7 @@ _PROBLEMS = 5
 
 
 class NotBegun(NamedTuple):
-    """Why no run was begun: a word (`pipeline`, `inputs`, `busy`, `rerun`), and a sentence."""
+    """Why no run started: a reason (`pipeline`, `inputs`, `busy` or `rerun`) and a sentence."""
 
     reason: str
     detail: str
@@ -57,9 +57,10 @@ def trigger(
     body_hash: str = "",
     of: tuple[str, str] = ("", ""),
 ) -> Txn | NotBegun:
-    """Return the transaction that begins a run of a pipeline; `of` is the run and step it is for.
+    """Return the transaction that starts a run of a pipeline.
 
-    `inputs` is a mapping, or None for none. Raises Busy while there is no room for them.
+    For a sub-run, `of` is the parent run and its step. `inputs` is a mapping or None. Raises Busy
+    if the store has no room for the inputs.
     """
     place = keys.pipeline(name)
     entry = view.get(place)
@@ -99,9 +100,9 @@ def takes_input(view: View, name: str, key: str) -> bool:
 
 
 def begin(view: View, run_id: str, run: Run, now_ms: int) -> Txn | NotBegun:
-    """Return the transaction that puts a new run (B1, B2, B3).
+    """Return the transaction that writes a new run (B1, B2, B3).
 
-    Raises Busy while there is no room for its inputs.
+    Raises Busy if the store has no room for the run's inputs.
     """
     if view.count("run") >= limits.RUNS:
         return NotBegun(
@@ -127,7 +128,7 @@ def begin(view: View, run_id: str, run: Run, now_ms: int) -> Txn | NotBegun:
 
 
 def inputs_of(spec: PipelineSpec, given: Any) -> dict[str, Any] | NotBegun:
-    """Return the inputs of a run: what was given, defaults filled in, held against the schema."""
+    """Return a run's inputs with their defaults filled in, after validating them."""
     if given is None:
         given = {}
     if not isinstance(given, dict):
@@ -158,7 +159,7 @@ def inputs_of(spec: PipelineSpec, given: Any) -> dict[str, Any] | NotBegun:
 
 
 def _is_closed(schema: dict[str, Any]) -> bool:
-    """Return whether a pipeline has the inputs that it names and no others."""
+    """Return whether a pipeline accepts only the inputs that its schema names."""
     if not schema or "patternProperties" in schema:
         return not schema
     return not schema.get("additionalProperties", "properties" not in schema)

@@ -34,12 +34,12 @@ def iso(ms: int) -> str:
 
 
 class Values:
-    """Resolves names for one run in one view; outputs that were read are kept."""
+    """Resolves names for one run in one view, and caches the outputs that it reads."""
 
     def __init__(
         self, view: View, run_id: str, run: Run, plan: Plan, steps: dict[str, Step], state: str = ""
     ) -> None:
-        """`steps` may be ahead of the view by what is decided now; `state` is the run's so far."""
+        """`steps` may include uncommitted decisions. `state` is the run's outcome so far."""
         self._view = view
         self._run_id = run_id
         self._run = run
@@ -51,7 +51,7 @@ class Values:
         self.index = -1
 
     def lookup(self, name: str) -> Any:
-        """Return what a name in `if` stands for; null where there is nothing (V3)."""
+        """Return the value of a name in `if`, or null if it has none (V3)."""
         ref = read_ref(name)
         assert ref is not None, "names are checked when a definition is read"
         try:
@@ -60,7 +60,7 @@ class Values:
             return None
 
     def resolve(self, ref: Ref) -> Any:
-        """Return what a hole stands for. Raises TemplateError."""
+        """Return the value of a reference in a template. Raises TemplateError."""
         match ref.root:
             case "inputs":
                 found = follow(whole(self._view, self._run).inputs, ref.path)
@@ -98,7 +98,7 @@ class Values:
         return self.part_of(ref.name, ref.path)
 
     def part_of(self, name: str, path: Path) -> Any:
-        """Return what is at a path of a step's output. Raises TemplateError."""
+        """Return the value at a path in a step's output. Raises TemplateError."""
         step = self._steps.get(name)
         if step is None or step.state != "succeeded":
             return None
@@ -121,10 +121,10 @@ class Values:
         return self._of_job(name, step.job)
 
     def _of_member(self, name: str, step: Step, index: int) -> Any:
-        """The output of one item, null where it did not succeed.
+        """Return the output of one item, or null if the item didn't succeed.
 
-        The record may be behind: that its work has ended is perhaps taken in only now. What did not
-        succeed has no output.
+        The member's record may still say `running`, because this transaction may be the one that
+        finishes it. So the state isn't checked: work that didn't succeed has no output anyway.
         """
         entry = self._view.get(keys.step(step.reused or self._run_id, name, index))
         return self._read(name, entry.noun) if entry is not None else None

@@ -10,14 +10,14 @@ from actors.model.run import RunState, Step
 
 
 def so_far(draft: Draft) -> RunState:
-    """Return what the run comes to as far as its main steps have gone."""
+    """Return the run's outcome according to the main steps that have started."""
     return verdict(draft, [name for name in draft.plan.graph.main if name in draft.steps])[0]
 
 
 def verdict(draft: Draft, names: Iterable[str]) -> tuple[RunState, str, str]:
-    """Return (state, reason, detail) by these steps, in their order.
+    """Return the state, reason and detail that result from these steps, in their order.
 
-    A stop counts only if it kept a step from its own end.
+    A stop counts only if it kept a step from finishing by itself.
     """
     nodes, steps, run = draft.plan.graph.nodes, draft.steps, draft.run
     names = list(names)

@@ -16,7 +16,7 @@ _COUNTED: Final = 100  # fires of cron expressions are counted one by one
 
 
 class Fires(NamedTuple):
-    """Fires in a row; `number` 0 is more than were counted."""
+    """Consecutive runs. A `number` of 0 means that there were too many to count."""
 
     first_ms: int
     last_ms: int

@@ -37,13 +37,14 @@ def define_schedule(
     principal: str,
     takes_over: bool = False,
 ) -> Parts:
-    """Return checks, ops and events that make or change a schedule; no ops when it is so already.
+    """Return the checks, ops and events that create or change a schedule.
 
-    Other times than before begin now: what they would have been until now is not made up for, and
-    what was due by the old ones and hasn't fired is recorded as missed.
-    With `takes_over` the principal answers for it from now on, even if its times stay the same.
-    Raises Conflict for a name whose schedule is another target's, Busy for one too many, and
-    InvalidInput for the one name that no schedule can have.
+    There are no ops if nothing changes. New times apply from now on, and their past is not caught
+    up. Runs that were due at the old times but haven't started are recorded as missed. With
+    `takes_over`, the schedule runs as `principal` from now on, even if its times stay the same.
+
+    Raises Conflict if the name belongs to the schedule of another target, Busy at the limit of
+    schedules, and InvalidInput for the reserved name.
     """
     if name == _UPCOMING:
         raise InvalidInput(f"{name} can't be the name of a schedule", remedy="choose another name")
@@ -82,14 +83,14 @@ def define_schedule(
 
 
 def delete_schedule(view: View, name: str) -> Parts:
-    """Return what deletes a schedule; what it started goes on. Raises NotFound."""
+    """Return the parts that delete a schedule. Its jobs keep running. Raises NotFound."""
     entry = _entry(view, name)
     key = keys.schedule(name)
     return (at(key, entry.revision),), ((key, None),), ()
 
 
 def pause(view: View, name: str, now_ms: int) -> Txn | None:
-    """Return what pauses a schedule, None when it is paused. Raises NotFound."""
+    """Return the transaction that pauses a schedule, or None if it is paused. Raises NotFound."""
     entry = _entry(view, name)
     if entry.noun.paused:
         return None
@@ -99,9 +100,9 @@ def pause(view: View, name: str, now_ms: int) -> Txn | None:
 
 
 def resume(view: View, name: str, now_ms: int) -> Txn | None:
-    """Return what has a paused schedule go on from now, None when it isn't paused.
+    """Return the transaction that resumes a schedule from now, or None if it isn't paused.
 
-    What it would have fired meanwhile is recorded as missed. Raises NotFound.
+    The runs that were due during the pause are recorded as missed. Raises NotFound.
     """
     entry = _entry(view, name)
     schedule = entry.noun
@@ -125,9 +126,9 @@ def fire_now(
     cause: Cause | None = None,
     trace: str = "",
 ) -> Txn | Refused:
-    """Return what starts a schedule's job or run now, whatever its times and its overlap policy.
+    """Return the transaction that starts a schedule's job or run now, despite its overlap policy.
 
-    `cause` is the job that asks for it, None where somebody does. Raises NotFound.
+    `cause` is the job that made the request, or None for a person. Raises NotFound.
     """
     turn = Turn(view, name, _entry(view, name), now_ms)
     started = turn.start(
@@ -156,9 +157,9 @@ def backfill(
     at_once: bool,
     now_ms: int,
 ) -> Txn:
-    """Return what has a schedule fire for its nominal times of [from, to].
+    """Return the transaction that starts a backfill of the nominal times in [from, to].
 
-    Raises NotFound, InvalidInput for a range without one, Busy for one backfill too many.
+    Raises NotFound, InvalidInput if the range has no nominal time, and Busy at the backfill limit.
     """
     entry = _entry(view, name)
     schedule = entry.noun
@@ -192,9 +193,9 @@ def _entry(view: View, name: str) -> Entry[Schedule]:
 
 
 def _anchored(recurrence: Recurrence, before: Recurrence | None, now_ms: int) -> Recurrence:
-    """Give an interval its anchor: as it was while the interval is the same, else this second.
+    """Fix the anchor of an interval, or the end of a delay.
 
-    So is a delay's moment.
+    The previous value is kept if the interval or delay is unchanged. Otherwise it counts from now.
     """
     if recurrence.delay_ms:
         at_ms = now_ms + recurrence.delay_ms
@@ -209,7 +210,7 @@ def _anchored(recurrence: Recurrence, before: Recurrence | None, now_ms: int) ->
 
 
 def _miss_until(turn: Turn, name: str, reason: str, now_ms: int) -> None:
-    """Record the fires up to now that nobody will decide any more."""
+    """Record as missed the runs that were due up to now but were never decided."""
     schedule = turn.schedule
     if schedule.next_ms and schedule.next_ms <= now_ms:
         times, _ = latest(schedule.recurrence, name, schedule.cursor_ms, now_ms, _LOOKED_AT)
@@ -235,7 +236,7 @@ def _redefine(turn: Turn, name: str, recurrence: Recurrence, now_ms: int) -> Non
 
 
 def _when(recurrence: Recurrence) -> tuple[Any, ...]:
-    """Return what its nominal times depend on."""
+    """Return the settings that determine a schedule's nominal times."""
     asked = recurrence
     bounds = (asked.not_before_ms, asked.not_after_ms)
     regular = (asked.cron, asked.every_ms, asked.anchor_ms, asked.timezone, asked.dst)

@@ -37,7 +37,7 @@ _LOOKED_AT: Final = 64  # nominal times in one decision
 
 
 def due_at(view: View, key: str) -> int | None:
-    """When a schedule has something due next (Unix milliseconds), None when nothing is ahead."""
+    """Return the Unix milliseconds at which a schedule next needs a decision, or None for never."""
     entry = view.get(key) if keys.is_under(key, keys.SCHEDULES) else None
     if entry is None or entry.noun.paused:
         return None
@@ -58,7 +58,7 @@ def waits_for(schedule: Schedule) -> tuple[str, ...]:
 
 
 def due(view: View, key: str, *, now_ms: int) -> Txn | None:
-    """Return what is due for a schedule now, or None."""
+    """Return the transaction that is due for a schedule now, or None."""
     entry = view.get(key) if keys.is_under(key, keys.SCHEDULES) else None
     if entry is None or entry.noun.paused:
         return None
@@ -77,9 +77,10 @@ def due(view: View, key: str, *, now_ms: int) -> Txn | None:
 
 
 def retimed(view: View, key: str, *, now_ms: int) -> Txn | None:
-    """Return what corrects the next time of a schedule, None where it is right.
+    """Return the transaction that corrects a schedule's next time, or None if it is right.
 
-    It was recorded by the zone data of then. What is due by either is left to `due` (F6).
+    The time zone data may have changed since the time was recorded. A run that is already due
+    according to the old or the new data is left to `due` (F6).
     """
     entry = view.get(key) if keys.is_under(key, keys.SCHEDULES) else None
     if entry is None or entry.noun.paused or not entry.noun.recurrence.cron:
@@ -97,7 +98,7 @@ def retimed(view: View, key: str, *, now_ms: int) -> Txn | None:
 
 
 def _is_later(turn: Turn, name: str, now_ms: int) -> bool:
-    """Take the next time by today's zone data, if that is later; say whether it is still ahead."""
+    """Adopt a later next time from the current zone data. Return whether it is still ahead."""
     schedule = turn.schedule
     ahead_ms = next_ms(schedule.recurrence, name, schedule.cursor_ms) or 0
     if ahead_ms > schedule.next_ms:
@@ -146,7 +147,7 @@ def _decide_one(turn: Turn, name: str, now_ms: int) -> None:
 
 
 def _missed(schedule: Schedule, name: str, nominal_ms: int, left: int, now_ms: int) -> str:
-    """Return why a fire that is due is missed, "" when it isn't (F2, F3)."""
+    """Return why a due run is missed, or "" if it isn't (F2, F3)."""
     recurrence = schedule.recurrence
     late_ms = now_ms - due_ms(recurrence, name, nominal_ms)
     catchup, deadline_ms = recurrence.catchup, recurrence.starting_deadline_ms
@@ -164,7 +165,7 @@ def _missed(schedule: Schedule, name: str, nominal_ms: int, left: int, now_ms: i
 
 
 def _run_or_wait(turn: Turn, name: str, nominal_ms: int, now_ms: int) -> bool:
-    """Apply the overlap policy to a fire; say whether something starts."""
+    """Apply the overlap policy to a due run, and return whether it starts."""
     schedule, policy = turn.schedule, turn.schedule.recurrence.overlap
     if policy == "cancel_previous":
         turn.cancel_running()
@@ -200,7 +201,7 @@ def _start(turn: Turn, name: str, nominal_ms: int, reason: str) -> bool:
 
 
 def _start_queued(turn: Turn, name: str, now_ms: int) -> None:
-    """Start the first that waits, unless it has waited past its deadline (F3)."""
+    """Start the first queued run, unless it has waited past its deadline (F3)."""
     nominal_ms, *rest = turn.schedule.queued
     turn.change(queued=tuple(rest))
     late_ms = now_ms - due_ms(turn.schedule.recurrence, name, nominal_ms)
@@ -223,7 +224,7 @@ def _may_go_on(view: View, schedule: Schedule, each: Backfill) -> bool:
 
 
 def _go_on(turn: Turn, name: str, each: Backfill) -> None:
-    """Start the next fire of a backfill; one that has none left goes."""
+    """Start the next run of a backfill, or remove the backfill if it has none left."""
     others = tuple(other for other in turn.schedule.backfills if other.id != each.id)
     nominal_ms = next_ms(turn.schedule.recurrence, name, each.cursor_ms)
     if nominal_ms is None or nominal_ms > each.to_ms:

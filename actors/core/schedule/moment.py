@@ -32,9 +32,9 @@ def fire_name(schedule: str, nominal_ms: int) -> str:
 
 
 def nominal_time(view: View, cause: Cause | None) -> str:
-    """Return the nominal time that a job is for: its fire's, or that of the run that it belongs to.
+    """Return the nominal time of a job, or of the run that the job belongs to.
 
-    It is "" where no schedule began the chain. What is run again is for the time that it was for.
+    It is "" if no schedule started the chain. A rerun keeps the nominal time of the original.
     """
     for _ in range(limits.CAUSE_DEPTH):
         if cause is None or cause.kind not in ("schedule", "backfill", "run", "retry"):
@@ -48,10 +48,10 @@ def nominal_time(view: View, cause: Cause | None) -> str:
 
 
 def fire_id(view: View, of: str, nominal_ms: int, now_ms: int) -> str:
-    """Return the id of what a fire makes; `of` names the schedule's generation, or a backfill.
+    """Return the id of a scheduled job or run. `of` names the schedule's generation or a backfill.
 
-    All nodes come to the same one, as long as it is of the nominal time; of a time whose ids are
-    accepted no more, or of long ago, it can't be: then of the first moment that is.
+    The id normally contains the nominal time, so all nodes derive the same one. If that time is
+    long past, or its ids are no longer accepted, the id contains a later time that is accepted.
     """
     wanted_ms = nominal_ms if now_ms - nominal_ms < _RECENT_MS else now_ms
     digest = hashlib.blake2b(f"{of}\0{nominal_ms}".encode(), digest_size=10, person=b"jobd-fire")

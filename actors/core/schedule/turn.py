@@ -25,12 +25,12 @@ _TRACKED: Final = 64  # of what was started by hand beside the schedule's own
 
 
 def fires_left(schedule: Schedule) -> int:
-    """Return how often it may fire yet, without the fires that wait."""
+    """Return how many more runs a schedule may start, apart from those that are queued."""
     return (schedule.recurrence.max_fires or _NO_END) - schedule.fires - len(schedule.queued)
 
 
 class Turn:
-    """Everything in it is at(schedule): of two that decide the same, one conflicts."""
+    """A transaction that checks at(schedule). If two nodes decide alike, only one commits."""
 
     def __init__(self, view: View, name: str, entry: Entry[Schedule], now_ms: int) -> None:
         self._view = view
@@ -63,10 +63,10 @@ class Turn:
         cause: Cause | None = None,
         trace: str = "",
     ) -> str | Refused:
-        """Start the target for a nominal time; return the id of what starts.
+        """Start the target for a nominal time, and return the id of the job or run.
 
-        `of` is the backfill that asks for it; `new_id` another id than the fire's own; `cause` what
-        else than the schedule has asked.
+        `of` is the id of the backfill, if there is one. `new_id` overrides the derived id, and
+        `cause` replaces the schedule as the cause.
         """
         schedule, name = self.schedule, self._name
         of = of or f"{name}\0{schedule.created_ms}"
@@ -97,11 +97,11 @@ class Turn:
         return new_id
 
     def track(self, started: str) -> None:
-        """Have what was started counted as running, for the overlap policy."""
+        """Count a job or run as running, for the overlap policy."""
         self.running = (*self.running, started)[-_TRACKED:]
 
     def cancel_running(self) -> None:
-        """Ask for the end of what still runs (cancel_previous)."""
+        """Request the stop of the jobs or runs that are still open (`cancel_previous`)."""
         for each in self.running:
             txn = end(self._view, self.schedule.target, each, self._now_ms)
             if txn is not None:
@@ -111,7 +111,7 @@ class Turn:
     def miss(
         self, nominal_ms: int, reason: str, *, until_ms: int = 0, count: int = 1, detail: str = ""
     ) -> None:
-        """Record a fire that doesn't happen, or several in a row."""
+        """Record a missed run, or several consecutive ones."""
         if self._missing and self.schedule.recent[-1].reason == reason and until_ms == 0:
             self._extend(nominal_ms)
             return
@@ -121,14 +121,14 @@ class Turn:
         self._missing = True
 
     def skip(self, nominal_ms: int, reason: str) -> None:
-        """Record a fire that the overlap policy leaves out."""
+        """Record a run that the overlap policy skips."""
         by = self.running[-1] if self.running else ""
         self.change(skipped=self.schedule.skipped + 1)
         fire = Fire(nominal_ms, self._now_ms, "skipped_overlap", reason, detail=by)
         self._note(fire, running=by)
 
     def _extend(self, nominal_ms: int) -> None:
-        """Several in a row of one turn are one record and one event."""
+        """Add a missed run to the previous one, so that both share a record and an event."""
         last = self.schedule.recent[-1]
         fire = msgspec.structs.replace(last, count=last.count + 1, until_ms=nominal_ms)
         self.change(missed=self.schedule.missed + 1, recent=(*self.schedule.recent[:-1], fire))
@@ -152,7 +152,7 @@ class Turn:
         self._events += txn.events
 
     def move_cursor(self, cursor_ms: int, known_ms: int | None = None) -> None:
-        """Everything up to here is decided; find what comes next, unless that is known."""
+        """Mark all times up to the cursor as decided, and find the next one unless it is given."""
         schedule = self.schedule
         if fires_left(schedule) <= 0:
             ahead_ms = 0

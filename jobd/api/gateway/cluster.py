@@ -155,7 +155,9 @@ class Cluster:
     def _with(self, node: str) -> ChangeEpoch:
         entry = self._state.get(keys.node(node))
         if entry is None:
-            raise NotFound(f"no node {node!r}", remedy="`jobctl node list` lists the nodes")
+            raise NotFound(
+                f"there is no node {node!r}", remedy="`jobctl node list` lists the nodes"
+            )
         record = entry.noun
         if record.worker:
             raise Conflict(
@@ -208,7 +210,9 @@ class Cluster:
         names = (keys.session(node), keys.node(node))
         known = [(name, entry) for name in names if (entry := self._state.get(name)) is not None]
         if not known:
-            raise NotFound(f"no node {node!r}", remedy="`jobctl node list` lists the nodes")
+            raise NotFound(
+                f"there is no node {node!r}", remedy="`jobctl node list` lists the nodes"
+            )
         session = self._state.get(keys.session(node))
         if session is not None and session.noun.state == "up":
             raise Conflict(f"node {node} is a worker that is still running", remedy="stop it first")
