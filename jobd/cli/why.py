@@ -113,7 +113,7 @@ def _step(item: dict[str, Any]) -> _Branch:
 
 def _ended(item: dict[str, Any]) -> str:
     why = item.get("detail") or item.get("reason")
-    if item.get("exit_code"):
+    if item.get("exit_code") and not item.get("detail"):
         why = f"exit code {item['exit_code']}"
     shown = coloured(item["state"], COLOURS.get(item["state"]))
     return f"{shown} ({why})" if why and item["state"] != "succeeded" else shown

@@ -284,7 +284,8 @@ def _failures(view: View, work: Work) -> Iterable[dict[str, Any]]:
         last = record.last[-1] if record.last else None
         if last is None or (last.detail and last.detail == work.job.detail):
             continue
-        how = f"exit code {last.exit_code}" if last.reason == "exit" else last.detail or last.reason
+        exited = f"exit code {last.exit_code}" if last.reason == "exit" else last.reason
+        how = last.detail or exited
         yield _reason("failed", f"{whose}attempt {last.n}: {how}", exit_code=last.exit_code)
     if work.spec.retry.max_attempts == 1 and work.spec.retry != Retry():
         text = "the job was not retried because `retry.max_attempts` is 1"

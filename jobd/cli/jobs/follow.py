@@ -168,7 +168,7 @@ def exit_as(*ended: dict[str, Any], was_followed: bool = False) -> None:
     for job, code in zip(ended, codes, strict=True):
         exited = job.get("reason") in (None, "exit")
         if code and not (exited and was_followed):
-            why = f"exit code {code}" if exited else job.get("detail") or job["reason"]
+            why = job.get("detail") or (f"exit code {code}" if exited else job["reason"])
             note(f"jobctl: job {job['id']} {job['state']}: {why}")
             if exited and len(ended) == 1:
                 note(f"  `jobctl job logs {job['id']}` shows its log.")
