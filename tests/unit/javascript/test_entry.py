@@ -71,3 +71,9 @@ def test_code_without_any_effect_succeeds_with_a_warning(code):
 def test_top_level_scripts_and_registrations_succeed_without_a_warning(code):
     result = ran(code, answer=lambda call: {"value": {}}, job=JOB)
     assert (result.end.how, result.log) == ("done", "")
+
+
+def test_a_warning_about_the_input_does_not_count_as_work():
+    result = ran("export function handler() {}", input=2**64 + 1)
+    assert "is too large" in result.log
+    assert "nothing ran" in result.end.error

@@ -30,7 +30,7 @@
   host.log = (...values) => host.send("o", host.line(values)); // to stdout
   host.warn = (...values) => host.send("e", host.line(values)); // to stderr
   host.warnOnce = (text) => {
-    if (!warned[text]) host.warn(`warning: ${text}`);
+    if (!warned[text]) host.send("j", `warning: ${text}`);
     warned[text] = true;
   };
 }
