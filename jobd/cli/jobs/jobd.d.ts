@@ -5,26 +5,29 @@ declare namespace JobD {
   /** A duration such as "30s" or "1h". */
   type Duration = string;
 
-  /** The argument of a job's function. */
+  /** The context object, which JobD passes to your job's function. */
   interface Context<Input = any> {
+    /** The job's input. */
     input: Input;
     /** The job's environment variables, including its secrets. */
     env: Record<string, string>;
+    /** The job's labels. */
     labels: Record<string, string>;
-    /** `attempt` is counted from 1. */
+    /** Identifies the job and its node. The first attempt has the number 1. */
     job: { id: string; name: string; attempt: number; nodeId: string };
     /** The `context` of the registration that started the job, or `{}`. */
     context: any;
     /** Writes a line to the job's log. */
     log(...values: unknown[]): void;
-    /** Sets the job's output, unless the function returns a value. */
+    /** Sets the job's output. If your function returns a value, that value is used instead. */
     setOutput(value: unknown): void;
-    /** Resets the job's `idle_timeout`. */
+    /** Resets the job's `idle_timeout`, as writing to the log would. */
     heartbeat(): void;
-    /** Aborted when the job is cancelled. If you use it, your code gets time to finish. */
+    /** A signal that is aborted when the job is cancelled. If you use it, your code gets time to finish. */
     readonly signal: AbortSignal;
-    /** For a job that consumes a topic. */
+    /** Lets a job that consumes a topic commit its progress. */
     readonly streams: {
+      /** Identifies the job's batch. It is undefined unless a stream trigger started the job. */
       token: string | undefined;
       /** Commits the whole batch, or the records up to and including `last`. */
       commit(last?: { offset: number } | number): Promise<void>;
@@ -68,6 +71,7 @@ declare namespace JobD {
     [key: string]: any;
   }
 
+  /** A record that you write to a topic. */
   interface NewRecord {
     key?: string | null;
     data?: unknown;
@@ -75,11 +79,13 @@ declare namespace JobD {
     [key: string]: unknown;
   }
 
+  /** The place of a record in its topic. */
   interface Position {
     partition: number;
     offset: number;
   }
 
+  /** A record that you have read from a topic. */
   interface StoredRecord extends Position {
     key: string | null;
     data: any;
@@ -89,9 +95,12 @@ declare namespace JobD {
   interface HttpOptions {
     method?: string;
     headers?: HeadersInit;
-    /** Strings and bytes are sent as they are, `URLSearchParams` as a form, and the rest as JSON. */
+    /**
+     * A string, a byte array or a `Blob` is sent as it is. `URLSearchParams` and `FormData` are sent
+     * as forms. Any other value is sent as JSON.
+     */
     body?: unknown;
-    /** In milliseconds. The default is 30 seconds. */
+    /** The time limit in milliseconds. The default is 30 seconds. */
     timeout?: number;
     redirect?: "follow" | "error" | "manual";
     signal?: AbortSignal;
@@ -100,29 +109,34 @@ declare namespace JobD {
   interface HttpResponse {
     status: number;
     ok: boolean;
-    /** The names are in lowercase. */
+    /** The response's headers, with lowercase names. */
     headers: Record<string, string>;
     /** The final URL, after any redirects. */
     url: string;
     /** The parsed body if the content type is JSON, and otherwise its text. */
     body: any;
+    /** Parses the body as JSON, whatever its content type. */
     json(): any;
+    /** Returns the body's bytes. Use this for binary data. */
     bytes(): Uint8Array;
   }
 
-  /** Give `function` or `entrypoint`, and exactly one of `cron`, `events` and `stream`. */
+  /** Says which function JobD calls, and when. Set exactly one of `cron`, `events` and `stream`. */
   interface Registration {
     name: string;
     /** The name of a function in this module. */
     function?: string;
+    /** Another name for `function`. */
     entrypoint?: string;
-    /** Cron expressions in UTC. */
+    /** Calls the function on a schedule: one or more cron expressions, in UTC. */
     cron?: string | string[];
+    /** Calls the function for each event of these types. */
     events?: string | string[] | { type: string | string[]; filter?: Record<string, unknown> };
+    /** Calls the function for batches of a topic's records. */
     stream?: { topic: string; [setting: string]: unknown };
     /** The function receives this value as `ctx.context`. */
     context?: unknown;
-    /** With `cron`: what happens when a run is due while the previous one is still active. */
+    /** Decides what happens if a scheduled run is due while the previous run is still active. */
     overlap?: "skip" | "queue_one" | "queue_all" | "cancel_previous" | "allow";
     /** Whether a run may start again on another node if its node is lost. */
     idempotent?: boolean;
@@ -157,42 +171,50 @@ declare namespace JobD {
     jobs: {
       /** Submits a job and returns its id. */
       submit(spec: JobSpec): Promise<string>;
+      /** Returns the job as it is now. */
       get(id: string): Promise<Job>;
-      /** Waits until the job has finished. */
+      /** Waits until the job has finished, and then returns it. */
       wait(id: string): Promise<Job>;
+      /** Cancels the job and returns it. */
       cancel(id: string, reason?: string): Promise<Job>;
     };
     cluster: {
+      /** Returns all nodes of the cluster. */
       nodes(): Promise<Node[]>;
       /** Returns the node that runs this job. */
       self(): Promise<Node | undefined>;
     };
-    /** Runs a broadcast and waits for it. */
+    /** Runs a job on every node, waits for all of them, and returns the combined result. */
     broadcast(spec: JobSpec): Promise<Broadcast>;
     /** Emits an event and returns its id. */
     emit(type: string, data?: unknown): Promise<string>;
     /** The key-value store. Write keys as NAMESPACE/KEY. */
     store: {
-      /** Returns null if the key does not exist. */
+      /** Returns a key's value, or null if the key does not exist. */
       get<Value = any>(key: string): Promise<Value | null>;
+      /** Sets a key to a JSON value. */
       put(key: string, value: unknown): Promise<void>;
+      /** Deletes a key, if it exists. */
       delete(key: string): Promise<void>;
       /** Sets the key only if its value equals `expected`, and returns whether it did. */
       cas(key: string, expected: unknown, value: unknown): Promise<boolean>;
+      /** Returns the keys that start with NAMESPACE/PREFIX. */
       list(prefix: string): Promise<string[]>;
     };
-    /** Calls `work` unless a job has completed it for this key, and returns its saved result. */
+    /** Calls `work` and saves its result. If a job has already done so for this key, returns that result instead. */
     once<Result>(key: string, work: () => Result | Promise<Result>): Promise<Result>;
     streams: {
+      /** Writes records to a topic and returns their positions. */
       produce(topic: string, records: NewRecord[], options?: { idempotencyKey?: string }): Promise<Position[]>;
+      /** Writes a record to a topic and returns its position. */
       produce(topic: string, record: NewRecord, options?: { idempotencyKey?: string }): Promise<Position>;
-      /** Reads records without moving any consumer group. */
+      /** Reads records from a partition. This doesn't change the offset of any consumer group. */
       read(
         topic: string,
         options?: { partition?: number; offset?: number | string; since?: string; limit?: number; wait?: Duration },
       ): Promise<{ events: StoredRecord[]; nextOffset: number; start: number; end: number }>;
     };
-    /** Has a function of this module called later: on a schedule, for events or for records. */
+    /** Tells JobD to call a function of this module on a schedule, for events, or for a topic's records. */
     register(registration: Registration): Promise<void>;
     /** Deletes a registration and returns whether it existed. */
     deregister(name: string): Promise<boolean>;
