@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from actors.errors import Conflict, InvalidSpec, TooLarge
+from actors.limits import SPEC_BYTES
 from jobd.client.flow import Call, Flow, Work
 from jobd.client.json_value import json_of
 from jobd.client.operation import Spec, document, nothing, operation, reads_as
@@ -41,7 +42,7 @@ def sent_values(values: Any, start: Path = Path(), *, uploads: bool = True) -> F
 def _values(spec: Spec) -> Any:
     if isinstance(spec, Mapping):
         return dict(spec)
-    if b"files" in (text := document(spec)) or b"wasm" in text:
+    if b"files" in (text := document(spec)) or b"wasm" in text or len(text) > SPEC_BYTES // 2:
         from actors.core.spec.document import read_document
         from actors.core.spec.form import AS_WRITTEN
 

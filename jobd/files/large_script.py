@@ -13,11 +13,12 @@ from actors.model.ids import MODULE_RE
 
 # Code stays in its spec for as long as it fits, because nodes of 0.1.0 know no files.
 _INLINE_BYTES: Final = SPEC_BYTES - 512  # a stored spec also has the defaults of its other keys
+_UNNAMED: Final = "main.js"  # the file for code without a `module`
 
 
 def large_modules(job: dict[str, Any]) -> dict[str, str]:
     """Return the sources that have to leave a job's spec, by name; none if they all fit."""
-    module, imported = job.get("module"), job.get("modules") or {}
+    module, imported = job.get("module") or _UNNAMED, job.get("modules") or {}
     is_script = job.get("type") in ("js", "javascript") and isinstance(imported, dict)
     if not is_script or not isinstance(module, str) or not MODULE_RE.fullmatch(module):
         return {}
@@ -39,7 +40,7 @@ def with_modules_sent(job: dict[str, Any], send: Callable[[str, Path], str]) -> 
     """
     if not (sources := large_modules(job)):
         return job
-    module = job["module"]
+    module = job.get("module") or _UNNAMED
     if (size := _size(sources)) > SCRIPT_FILES_BYTES:
         raise TooLarge(
             f"{module} and its imports have {size} bytes; the limit is {SCRIPT_FILES_BYTES} "
@@ -53,7 +54,7 @@ def with_modules_sent(job: dict[str, Any], send: Callable[[str, Path], str]) -> 
     kept = {name: text for name, text in (job.get("modules") or {}).items() if name not in sources}
     others = {key: value for key, value in job.items() if key not in ("code", "modules")}
     files = [*(job.get("files") or ()), sent]
-    return others | {"files": files} | ({"modules": kept} if kept else {})
+    return others | {"module": module, "files": files} | ({"modules": kept} if kept else {})
 
 
 def _write(file: Path, text: str, name: str) -> None:

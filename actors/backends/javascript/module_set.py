@@ -14,6 +14,8 @@ from actors.core.typescript import TypeScriptError, to_javascript
 
 _javascript: Final = lru_cache(maxsize=32)(to_javascript)  # of jobs that a worker runs again
 _PLACE: Final = re.compile(r"(?m)^(    at (?:.* \()?)([^\s()]+):(\d{1,9}):(\d{1,9})")  # of a stack
+_PACKAGE: Final = re.compile(r"(?!.*\.(?:m?[jt]s|json)$)[\w@][\w./-]*")
+_BUNDLE: Final = "to use an npm package, submit or store the module's file with jobctl"
 _API: Final = Module(
     "jobd:api",
     "export default jobd; export const { log, http, jobs, cluster, emit, store, once, broadcast,"
@@ -51,9 +53,9 @@ class ModuleSet:
         for name in names_of(base, specifier):
             if name in self._sources:
                 return self[name]
-        raise ScriptError(
-            "ReferenceError", f"{base} imports {specifier}, which this job does not have"
-        )
+        problem = f"{base} imports {specifier}, which this job does not have"
+        is_package = _PACKAGE.fullmatch(specifier)
+        raise ScriptError("ReferenceError", f"{problem}; {_BUNDLE}" if is_package else problem)
 
     def with_origins(self, text: str) -> str:
         """Return a text whose stack traces name the original files instead of their bundles."""

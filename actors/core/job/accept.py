@@ -101,9 +101,9 @@ def keep_content(
     view: View, job_id: str, spec: JobSpec, *, is_step: bool = False
 ) -> tuple[JobSpec, Change]:
     """Return the spec as its record has it, and what puts or keeps its content (A3, A4)."""
+    spec, module = keep_module(view, job_id, spec)
     spec, files = keep_files(view, keys.spec(job_id), spec)
     spec, large = keep_input(view, job_id, spec, is_step=is_step)
-    spec, module = keep_module(view, job_id, spec)
     checks = files.checks + large.checks + module.checks
     return spec, Change(checks, files.ops + large.ops + module.ops)
 

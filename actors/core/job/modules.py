@@ -4,6 +4,8 @@ Rules:
 M1  A module's code is a blob, to which its record and each of its jobs refer. So every attempt runs
     the code from when the job was accepted, even if the module is later updated or deleted.
 M2  A module is stored with its imports. Stored modules are independent of each other.
+M3  The code of a large module is a file set instead, in which the module has its own name. That set
+    becomes the `files` of each job.
 """
 
 from __future__ import annotations
@@ -13,6 +15,7 @@ from typing import Any
 import msgspec
 
 from actors import limits
+from actors.core.files.references import drop, gain
 from actors.core.records.content import Change, hold, hold_again, release, value_of
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.txn import Txn, absent, at
@@ -20,14 +23,15 @@ from actors.core.store.view import View
 from actors.errors import Busy, NotFound
 from actors.model import keys
 from actors.model.codec import encode
+from actors.model.job_files import FileSource
 from actors.model.module import Module
 from actors.model.spec import JobSpec
 
 
 def put_module(view: View, name: str, code: dict[str, Any], now_ms: int) -> Txn:
-    """Return what puts a module: its `code`, and the `modules` that this imports.
+    """Return the transaction that puts a module: its `code` and `modules`, or its `set` (M3).
 
-    Raises TooLarge, and Busy when there are too many, or too much content.
+    Raises TooLarge, NotFound for an unknown set, and Busy when there are too many modules or blobs.
     """
     key = keys.module(name)
     entry = view.get(key)
@@ -41,10 +45,17 @@ def put_module(view: View, name: str, code: dict[str, Any], now_ms: int) -> Txn:
     old = Change()
     if entry is not None and entry.noun.digest != digest:
         old = release(view, key, entry.noun.digest, ())
-    record = encode(Module(digest, len(data), now_ms))
+    file_set: str = code.get("set", "")
+    files = gain(view, key, filter(None, [file_set]), sent=True)
+    stored = view.get(keys.file_set(file_set)) if file_set else None
+    size_bytes = len(data) if stored is None else stored.noun.size_bytes
+    record = encode(Module(digest, size_bytes, now_ms, file_set))
+    dropped = drop(key, {entry.noun.set} - {"", file_set}) if entry is not None else ()
     seen = absent(key) if entry is None else at(key, entry.revision)
     return Txn(
-        (seen, *held.checks, *old.checks), (*held.ops, *old.ops, (key, record)), now_ms=now_ms
+        (seen, *held.checks, *old.checks, *files.checks),
+        (*held.ops, *old.ops, *files.ops, *dropped, (key, record)),
+        now_ms=now_ms,
     )
 
 
@@ -55,7 +66,8 @@ def delete_module(view: View, name: str, now_ms: int) -> Txn:
     if entry is None:
         raise NotFound(f"there is no module {name}")
     old = release(view, key, entry.noun.digest, ())
-    return Txn((at(key, entry.revision), *old.checks), (*old.ops, (key, None)), now_ms=now_ms)
+    ops = (*old.ops, *drop(key, filter(None, [entry.noun.set])), (key, None))
+    return Txn((at(key, entry.revision), *old.checks), ops, now_ms=now_ms)
 
 
 def code_of(view: View, name: str) -> dict[str, Any]:
@@ -70,13 +82,17 @@ def code_of(view: View, name: str) -> dict[str, Any]:
 def keep_module(view: View, job_id: str, spec: JobSpec) -> tuple[JobSpec, Change]:
     """Return a job's spec with the module that it names as it is now, and what keeps that.
 
-    One that isn't there is told when the job starts.
+    A missing module is reported when the job starts. The caller must keep the spec's files (M3).
     """
     if not JOB_TYPES[spec.type].has_modules or "code" in spec.backend or spec.files:
         return spec, Change()
     digest = spec.module_digest
     if not digest or view.get(keys.content(digest)) is None:  # of a job that is long gone
-        entry = view.get(keys.module(spec.backend.get("module", "")))
+        name = spec.backend.get("module", "")
+        entry = view.get(keys.module(name))
+        if entry is not None and entry.noun.set:
+            files = (FileSource(set=entry.noun.set, source=name),)
+            return msgspec.structs.replace(spec, module_digest="", files=files), Change()
         digest = entry.noun.digest if entry is not None else ""
     kept = hold_again(view, keys.spec(job_id), digest) if digest else Change()
     return msgspec.structs.replace(spec, module_digest=digest), kept

@@ -123,9 +123,11 @@ def check_size(spec: JobSpec) -> None:
         size, whose = len(encode(msgspec.structs.replace(spec, input=None))), "the spec"
         fitting = "the job's input, or in files that the job reads"
     if size > SPEC_BYTES:
+        remedy = f"Put large data in {fitting}."
+        if spec.type == "js" and len(encode(spec.backend)) > size // 2:
+            remedy = "Store the code with `jobctl module put FILE`, and give only its `module`."
         raise TooLarge(
-            f"{whose} is {size} bytes; the limit is {SPEC_BYTES} (SPEC_BYTES)",
-            remedy=f"Put large data in {fitting}.",
+            f"{whose} is {size} bytes; the limit is {SPEC_BYTES} (SPEC_BYTES)", remedy=remedy
         )
 
 

@@ -33,10 +33,15 @@ class ModulePage(Page[ModuleView], frozen=True):
 
 
 class ModuleCode(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """A module's source code, and the source code of the modules that it imports, by path."""
+    """A module's source code, and the source code of the modules that it imports, by path.
+
+    For a module above 1 MiB, `code` is empty and `set` is the digest of a file set. That set holds
+    the imports, and the module itself under its name.
+    """
 
     code: str
     modules: dict[str, str] = {}
+    set: str = ""
 
 
 class ModulePut(msgspec.Struct, frozen=True):
@@ -80,9 +85,14 @@ async def put_module(call: Call[ChangeQuery, ModuleCode]) -> Reply:
     name = call.path("module")
     if not MODULE_RE.fullmatch(name):
         raise InvalidInput(f"{name!r} is not a valid name for a module, such as process_data.js")
+    code = msgspec.to_builtins(call.body)
+    if not call.body.set:
+        del code["set"]  # so that the code has the digest that earlier releases gave to it
+    elif call.body.code or call.body.modules:
+        raise InvalidInput("a module with a `set` must have an empty `code` and no `modules`")
     revision = await call.gateway.modules.put(
         name,
-        msgspec.to_builtins(call.body),
+        code,
         check_defines=call.principal.check_defines,
         if_match=call.if_match,
         if_none_match=call.if_none_match,
@@ -129,7 +139,7 @@ ROUTES: Final = (
         "Create or update a module",
         body=ModuleCode,
         returns=ModulePut,
-        errors=("invalid_spec", "conflict"),
+        errors=("invalid_spec", "not_found", "conflict"),
         etag=True,
         conditional=True,
     ),

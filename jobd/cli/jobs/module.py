@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+import json
 import sys
 from pathlib import Path
 from typing import Any, Final
 
 import click
 
+from actors.limits import CONTENT_BYTES
 from jobd.cli.base.client import path_of
-from jobd.cli.base.failure import Failure
+from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.options import (
     conditions,
     create_option,
@@ -20,7 +22,9 @@ from jobd.cli.base.options import (
 from jobd.cli.base.output import Column, age, note, output_option, print_items, write_bytes
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.specs.module_files import module_files
+from jobd.cli.specs.working_directory import with_sent_files
 
+_INLINE_BYTES: Final = CONTENT_BYTES - len(',"modules":{}')
 _TYPES: Final = "jobd.d.ts"
 _COLUMNS: Final[tuple[Column, ...]] = (
     ("NAME", lambda item: item["name"]),
@@ -52,9 +56,26 @@ def put_module(
     headers = conditions(if_match, create)
     given: dict[str, Any] = module_files(Path(file))
     own = given.pop("module")
+    if len(json.dumps(given, ensure_ascii=False, separators=(",", ":")).encode()) > _INLINE_BYTES:
+        given = {"code": "", "set": _sent_as_files(session, name or own, given)}
     path = path_of("module", name or own)
     answer = session.client.request("PUT", path, body=given, headers=headers)
     click.echo(answer.json["revision"])
+
+
+def _sent_as_files(session: Session, name: str, code: dict[str, Any]) -> str:
+    """Upload a large module and return the digest of its file set."""
+    job = with_sent_files(session, {"type": "js", "module": name, **code}, Path.cwd())
+    if "files" not in job:
+        raise Failure(f"{name!r} is not a valid name for a module", exit_code=USAGE)
+    if "modules" in job:
+        raise Failure(
+            f"{name} is too large to import {min(job['modules'])} from outside its folder",
+            remedy="Move the module into a folder that contains all of its imports.",
+            exit_code=USAGE,
+        )
+    digest: str = job["files"][0]["set"]
+    return digest
 
 
 @module.command("get")
@@ -62,7 +83,13 @@ def put_module(
 @pass_session
 def get_module(session: Session, name: str) -> None:
     """Print a module's source code."""
-    code = session.client.get(path_of("module", name))["code"]
+    found = session.client.get(path_of("module", name))
+    if found.get("set"):
+        raise Failure(
+            f"{name} is too large to print; it is stored as the file set {found['set']}",
+            remedy="Jobs can run it by its name. To change it, put its source file again.",
+        )
+    code = found["code"]
     if sys.stdout.isatty():
         click.echo(code, nl=False)
     else:

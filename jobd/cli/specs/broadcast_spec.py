@@ -11,6 +11,7 @@ from typing import Any, Final, TypeVar
 import click
 
 from actors.errors import InvalidSpec, TooLarge
+from actors.limits import SPEC_BYTES
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.session import Session
 from jobd.cli.specs.documents import Document, values_of
@@ -135,8 +136,20 @@ def _reduce(options: dict[str, Any]) -> dict[str, Any]:
     if given.count(None) < 2:
         raise Failure("give one of --reduce, --reduce-js and --reduce-sql", exit_code=USAGE)
     if module is not None:
-        return {"strategy": "js", **what_runs("js", (), None, module)}
+        reducer = {"strategy": "js", **what_runs("js", (), None, module)}
+        _check_size(reducer)
+        return reducer
     return {"strategy": strategy} if query is None else {"strategy": "sql", "query": query}
+
+
+def _check_size(reducer: Any) -> None:
+    """Raise Failure if a reducer's code doesn't fit into a spec, since it can't have files."""
+    if isinstance(reducer, dict) and len(str(reducer.get("code"))) > SPEC_BYTES:
+        raise Failure(
+            f"the code of the reducer is larger than {SPEC_BYTES} bytes (SPEC_BYTES)",
+            remedy="Store it with `jobctl module put FILE --name NAME`, and give that name.",
+            exit_code=USAGE,
+        )
 
 
 def _from_file(session: Session, file: str) -> bytes:
@@ -147,6 +160,7 @@ def _from_file(session: Session, file: str) -> bytes:
         whole = with_sent_files(session, with_module_files(spec, start), start)
         if isinstance(whole, dict) and "reduce" in whole:
             whole = whole | {"reduce": with_module_files(whole["reduce"], start)}
+            _check_size(whole["reduce"])
         if whole != spec:
             return json.dumps(whole).encode()
     return text

@@ -82,7 +82,7 @@ def bundled(file: Path, package: str) -> str:
     problems = [f"{place or file.name}: {text}" for text, place in _PROBLEM.findall(said)]
     if done.returncode != 0:
         raise Failure(
-            "\n  ".join([f"{file.name} can't be bundled:", *(problems or [said.strip()])]),
+            "\n".join([f"{file.name} can't be bundled:", *(problems or [said.strip()])]),
             remedy="Install missing packages with `npm install`. The modules of Node.js, such as "
             "`fs`, are not available to jobs."
             if "Could not resolve" in said

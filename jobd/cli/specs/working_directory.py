@@ -18,6 +18,7 @@ from typing import Any, Final
 
 from actors.core.supervisor.volume import is_name, volumes_of
 from actors.errors import InvalidSpec, TooLarge
+from actors.limits import SPEC_BYTES
 from jobd.cli.base.failure import INVALID_SPEC, Failure
 from jobd.cli.base.output import note
 from jobd.cli.base.session import Session
@@ -53,7 +54,8 @@ def settle_document(session: Session, document: Document) -> Document:
     if whole == values and not relative_paths(values) and not _has_local_files(values):
         _warn_of_names(values, start)
         return document
-    if "name" in values:  # `hook put` may give it apart from the file
+    # `hook put` may give the name apart from the file, and large code has yet to become a file.
+    if "name" in values and len(document.text) <= SPEC_BYTES:
         check([document], warns=False)  # while its lines are those of the file
     return document._replace(text=json.dumps(settle(session, whole, start)).encode())
 

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from actors.limits import SPEC_BYTES
+from actors.limits import CONTENT_BYTES, SPEC_BYTES
 from jobd.client import Client
 from tests.integration.doors.conftest import Laptop
 from tests.integration.scripts.test_register import outputs
@@ -65,6 +65,35 @@ def test_a_large_module_in_a_hook_and_in_a_registration(node, laptop):
     assert outputs(node, "early", 1) == [33_000]
     node.call("POST", "/events", {"type": "large:again", "data": {}})
     assert outputs(node, "late", 1) == [33_000]
+
+
+def test_large_code_needs_no_name(node, laptop):
+    spec = {"name": "unnamed", "type": "js", "code": LARGE + RUN}
+    write(laptop, {"job.json": json.dumps(spec)})
+    assert laptop("job", "create", "-f", "job.json").code == 0
+    assert outputs(node, "unnamed", 1) == [33_000]
+
+
+def test_a_stored_module_of_several_mib_runs_as_a_job_and_as_a_reducer(node, laptop):
+    text = f"export const text = '{'x' * 3 * CONTENT_BYTES}'"
+    write(laptop, {"text.js": text, "main.js": f"import {{ text }} from './text.js'; {RUN}"})
+    reducing = ("broadcast", "run", "--code", "1", "--wait", "--reduce-js")
+    write(laptop, {"one.js": f"{text}; {RUN}"})
+    assert "jobctl module put" in laptop(*reducing, "one.js").err
+    assert laptop("module", "put", "main.js", "--name", "huge.js").code == 0
+    assert "file set" in laptop("module", "get", "huge.js").err
+    node.call("POST", "/jobs", {"name": "huge", "type": "js", "module": "huge.js"})
+    assert outputs(node, "huge", 1) == [3 * CONTENT_BYTES]
+    assert str(3 * CONTENT_BYTES).encode() in laptop(*reducing, "huge.js").out
+
+
+def test_waiting_for_a_failed_job_shows_its_error(laptop):
+    spec = {"name": "bare", "type": "js", "code": "import 'zod'"}
+    write(laptop, {"job.json": json.dumps(spec)})
+    ran = laptop("job", "create", "-f", "job.json", "--wait")
+    assert ran.code == 1
+    assert "failed: ReferenceError: bare.js imports zod" in ran.err
+    assert "with jobctl" in ran.err
 
 
 @pytest.mark.parametrize(

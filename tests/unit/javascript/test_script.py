@@ -70,7 +70,9 @@ def test_modules_from_the_jobs_own_set() -> None:
 @pytest.mark.parametrize("specifier", ["./other.js", "/etc/passwd", "../../etc/passwd", "fs"])
 def test_modules_come_from_nowhere_else(specifier: str) -> None:
     end = ran(f"import x from '{specifier}'").end
-    assert end.error == f"ReferenceError: main.js imports {specifier}, which this job does not have"
+    problem, _, remedy = end.error.partition("; ")
+    assert problem == f"ReferenceError: main.js imports {specifier}, which this job does not have"
+    assert ("npm package" in remedy) == (specifier == "fs")
 
 
 def test_errors_name_module_and_line() -> None:

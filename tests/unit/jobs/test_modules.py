@@ -6,6 +6,7 @@ import msgspec
 import pytest
 
 from actors.core import job
+from actors.core.files.references import is_referenced
 from actors.core.job.modules import code_of, delete_module, put_module
 from actors.core.store.txn import Txn
 from actors.errors import NotFound
@@ -13,6 +14,7 @@ from actors.model import keys
 from actors.model.codec import SCHEMA, encode
 from actors.model.level import Level
 from tests.unit.jobs.given import Given
+from tests.unit.jobs.test_files import A, B, store
 from tests.unit.jobs.test_input import contents, eviction
 
 
@@ -72,6 +74,31 @@ def test_nothing_is_left_once_nobody_needs_it(given: Given) -> None:
     assert contents(given) > 0
     given.commit(eviction(given, job_id))
     assert contents(given) == 0
+
+
+def test_the_files_of_a_large_module_are_kept_while_it_or_a_job_needs_them(given):
+    def put_set(digest):
+        given.commit(put_module(given.state, "a.js", {"code": "", "set": digest}, given.now))
+
+    def referenced():
+        return [digest for digest in (A, B) if is_referenced(given.state, digest)]
+
+    with pytest.raises(NotFound, match="no file set"):
+        put_set(A)
+    store(given, A)
+    store(given, B)
+    put_set(A)
+    put_set(A)
+    assert referenced() == [A]
+    job_id = accepted(given)
+    put_set(B)
+    assert referenced() == [A, B]
+    assert [each.set for each in given.state.get(keys.spec(job_id)).noun.files] == [A]
+    given.finish(given.claim(job_id))
+    given.commit(eviction(given, job_id))
+    assert referenced() == [B]
+    given.commit(delete_module(given.state, "a.js", given.now))
+    assert (referenced(), contents(given)) == ([], 0)
 
 
 def test_what_comes_with_the_job_needs_no_module(given: Given) -> None:

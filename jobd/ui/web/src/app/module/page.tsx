@@ -15,7 +15,8 @@ async function read(name: string): Promise<ModuleCode & { revision: number }> {
   return { ...parseJson<ModuleCode>(await response.text()), revision: revisionIn(response) };
 }
 
-function summary({ code, modules = {} }: ModuleCode) {
+function summary({ code, modules = {}, set }: ModuleCode) {
+  if (set) return "Stored as files";
   const imports = Object.keys(modules).join(", ");
   return count(code.trimEnd().split("\n").length, "line") + (imports && `, stored with ${imports}`);
 }
@@ -26,7 +27,13 @@ export default function Module() {
     <ObjectPage noun="Module" source={useRead(["/modules/{name}", name], () => read(name))}>
       {(module) => (
         <Page title={name} summary={summary(module)} actions={<Delete noun="module" name={name} />}>
-          <ModuleEditor name={name} {...module} />
+          {module.set ? (
+            <p className="mute">
+              This module is too large to edit here. To replace it, use jobctl module put.
+            </p>
+          ) : (
+            <ModuleEditor name={name} {...module} />
+          )}
         </Page>
       )}
     </ObjectPage>
