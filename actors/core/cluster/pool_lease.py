@@ -28,7 +28,8 @@ from actors.model.keys import Key
 from actors.model.pool import LeaseReason, PoolLease
 
 TURN_MS: Final = 500  # that a node waits for each node that is before it in line
-HAND_OVER_MS: Final = 60_000  # that a cordoned holder waits for attempts on their way to the pool
+SETTLE_MS: Final = 2_000  # that a cordoned holder waits for its last claims
+HAND_OVER_MS: Final = 60_000  # likewise, while attempts are on their way to the pool
 UNREACHABLE_MS: Final = 30_000  # before a holder that can't use the pool lets the next node try
 UNREACHABLE_AGAIN_MS: Final = 300_000  # likewise, if the holder before it couldn't either
 
@@ -54,10 +55,8 @@ class Move(NamedTuple):
 
 
 def node_of(view: View, attempt: Attempt) -> str:
-    """Return the node that is responsible for an attempt, or "" if nobody holds its pool (P1)."""
-    if not attempt.pool:
-        return attempt.node
-    return lease_of(view, attempt).noun.node
+    """Return the node of an attempt: the holder of its pool (P1), or else its claimant."""
+    return (attempt.pool and lease_of(view, attempt).noun.node) or attempt.node
 
 
 def lease_of(view: View, attempt: Attempt) -> Entry[PoolLease]:
@@ -67,10 +66,11 @@ def lease_of(view: View, attempt: Attempt) -> Entry[PoolLease]:
     return lease
 
 
-def epoch_of(view: View, pool: str, node: str) -> int:
-    """Return the epoch of a pool if this node holds it, and otherwise 0."""
+def held_epoch(view: View, pool: str, node: str, place: str | None) -> int:
+    """Return the epoch of a pool if this node holds it at this place, and otherwise 0."""
     lease = view.get(keys.pool(pool))
-    return lease.revision if lease is not None and lease.noun.node == node else 0
+    is_held = lease is not None and (lease.noun.node, lease.noun.place) == (node, place)
+    return lease.revision if lease is not None and is_held else 0
 
 
 def is_adopted(view: View, attempt: Entry[Attempt]) -> bool:
@@ -173,7 +173,7 @@ def _pass_on(
     elif successor is None:
         return None
     elif _is_cordoned(view, me.node):
-        reason, after_ms = "cordoned", HAND_OVER_MS if me.is_handing_over else 0
+        reason, after_ms = "cordoned", HAND_OVER_MS if me.is_handing_over else SETTLE_MS
     elif me.has_problem and all(is_adopted(view, e) for e in attempts_in(view, pool).values()):
         # If the pool itself is gone, only the node that started an attempt still has its log.
         is_again = lease.noun.reason == "unreachable"

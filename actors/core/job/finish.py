@@ -22,7 +22,7 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.cluster.absence import loss_wait_ms, pool_wait_ms
 from actors.core.cluster.node_names import name_of
-from actors.core.cluster.pool_lease import is_adopted, lease_of, node_of
+from actors.core.cluster.pool_lease import lease_of, node_of
 from actors.core.job import retry
 from actors.core.job.output import keep_output
 from actors.core.job.results import keep_result
@@ -31,7 +31,7 @@ from actors.core.job.work import Work, brief, load, part_of, put
 from actors.core.records.content import Change
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.txn import Check, Op, Txn, at
-from actors.core.store.view import Entry, View
+from actors.core.store.view import View
 from actors.model import keys
 from actors.model.event import EventDraft
 from actors.model.job import TERMINAL, Attempt, Job, Outcome, Output, Summary, Task
@@ -95,7 +95,7 @@ def lose(view: View, attempt_key: Key[Attempt], *, now_ms: int, rand: float) -> 
         return None
     attempt = view.get(attempt_key)
     assert attempt is not None, "what is due is in the view"
-    node = node_of(view, attempt.noun)
+    node = _owner_of(view, attempt.noun)
     session_key = keys.session(node)
     session = view.get(session_key)
     if session is None:
@@ -115,7 +115,7 @@ def loss_due_at(view: View, attempt_key: Key[Attempt]) -> int | None:
     attempt = view.get(attempt_key)
     if attempt is None:
         return None
-    node = node_of(view, attempt.noun)
+    node = _owner_of(view, attempt.noun)
     session = view.get(keys.session(node))
     if session is not None and session.noun.state != "up":
         since_ms = session.noun.since_ms
@@ -130,6 +130,11 @@ def loss_due_at(view: View, attempt_key: Key[Attempt]) -> int | None:
         wait_ms = pool_wait_ms(view, attempt.noun, work.spec, is_stopping=work.stopping)
         return None if wait_ms is None else since_ms + wait_ms
     return since_ms + (0 if work.stopping else loss_wait_ms(view, node, work.spec))
+
+
+def _owner_of(view: View, attempt: Attempt) -> str:
+    """Return the node whose session keeps an attempt alive, or "" if nobody holds its pool."""
+    return lease_of(view, attempt).noun.node if attempt.pool else attempt.node
 
 
 def after_attempt(work: Work, summary: Summary, *, now_ms: int, rand: float) -> Job | Task:
@@ -189,7 +194,7 @@ def _end(
     assert work is not None, "an attempt has its job and spec (I-h)"
     assert work.record.state == "running" and work.record.n == n, "running is one attempt (I-h)"
     attempt = entry.noun
-    summary = _summary(view, n, entry, ending, now_ms)
+    summary = _summary(view, n, attempt, ending, now_ms)
     record = after_attempt(work, summary, now_ms=now_ms, rand=rand)
     if attempt.pool:
         extra = (*extra, at(keys.pool(attempt.pool), lease_of(view, attempt).revision))
@@ -224,22 +229,22 @@ def _is_kept(output: Output | None, record: Job | Task) -> bool:
     return record.state == "failed" and output is not None and output.digest is not None
 
 
-def adoption_note(view: View, entry: Entry[Attempt]) -> str:
+def adoption_note(view: View, attempt: Attempt) -> str:
     """Return the words by which an attempt's history shows a takeover, or ""."""
-    if not is_adopted(view, entry) or node_of(view, entry.noun) in ("", entry.noun.node):
+    if node_of(view, attempt) == attempt.node:
         return ""
-    return f"adopted from node {name_of(view, entry.noun.node)}"
+    return f"adopted from node {name_of(view, attempt.node)}"
 
 
-def _summary(view: View, n: int, entry: Entry[Attempt], ending: Ending, now_ms: int) -> Summary:
-    attempt, detail = entry.noun, ending.detail
-    if note := adoption_note(view, entry):
+def _summary(view: View, n: int, attempt: Attempt, ending: Ending, now_ms: int) -> Summary:
+    detail = ending.detail
+    if note := adoption_note(view, attempt):
         detail = f"{detail} ({note})" if detail else note
     return Summary(
         n=n,
         outcome=ending.outcome,
         reason=ending.reason,
-        node=node_of(view, attempt) or attempt.node,
+        node=node_of(view, attempt),
         started_ms=attempt.started_ms,
         ended_ms=now_ms,
         exit_code=ending.exit_code,

@@ -14,10 +14,11 @@ L4  The supervisor forgets an attempt only once its exit is recorded and the cha
 L5  When a drain requires it, a node kills its attempts just as it does for a stop.
 L6  An attempt whose GPU is lost or reclaimed ends as if its node were draining.
 L7  An isolated node starts nothing, and stops the attempts that have `on_isolation: stop`.
-L8  A node does nothing about an attempt in a pool that it no longer holds, until the attempt is
-    gone from the store. Above all, it doesn't acknowledge an exit that the new holder still needs.
+L8  A node does nothing about an attempt in a pool unless its supervisor has the current epoch,
+    or the attempt is gone. Above all, it doesn't acknowledge an exit that a new holder still needs.
 L9  An attempt in a pool outlives job supervisors. If this instance doesn't know one that another
     may have handed over, it is told to adopt it, even before a kill, which has to reach the pool.
+    So is an inherited attempt before its kill, because its log can't be masked without its launch.
 L10 A drain doesn't stop the attempts of a pool that can be passed on.
 """
 
@@ -28,7 +29,7 @@ from typing import Final, Literal
 import msgspec
 
 from actors.core.cluster.node_state import drain_ends
-from actors.core.cluster.pool_lease import heir, is_adopted, node_of
+from actors.core.cluster.pool_lease import heir, is_adopted, lease_of, node_of
 from actors.core.job.finish import Ending
 from actors.core.job.work import load
 from actors.core.store.view import View
@@ -92,7 +93,7 @@ def slot_action(
     instance: str,
     *,
     now_ms: int,
-    node: str = "",
+    epoch: int = 0,
     is_cut_off: bool = False,
     gives_way: str = "",
 ) -> SlotAction:
@@ -100,7 +101,8 @@ def slot_action(
 
     `held` is the supervisor's word, None when it does not know the attempt: it includes the exit
     records that a dead instance left. `instance` is the supervisor that runs now. `gives_way` says
-    why it is to make room on its GPUs, if it is. Only attempts in a pool need this `node`'s id.
+    why it is to make room on its GPUs, if it is. `epoch` is that under which the supervisor holds
+    the attempt's pool, or 0.
     """
     entry = view.get(attempt_key)
     if entry is None:
@@ -108,7 +110,7 @@ def slot_action(
             return Leave()
         return SendAck() if held.phase == "exited" else SendKill("superseded")
     pool = entry.noun.pool
-    if pool and node_of(view, entry.noun) != node:
+    if pool and lease_of(view, entry.noun).revision != epoch:
         return Leave()
     if held is not None and held.ending is not None:
         return Finish(held.ending)
@@ -117,15 +119,17 @@ def slot_action(
     job_id, index, _ = keys.attempt_parts(attempt_key)
     work = load(view, job_id, index)
     assert work is not None, "an attempt has its job and spec (I-h)"
+    is_left, kill = held is not None and held.phase == "left", ""
     if work.stopping:
-        return SendKill(work.job.cancel_reason or "stop")
-    if is_cut_off:
-        stop = held is not None and work.spec.on_isolation == "stop"
-        return SendKill(ISOLATED) if stop else Leave()
-    if drain_ends(view, node or entry.noun.node, now_ms) and not (pool and heir(view, pool)):
-        return SendKill(DRAINED)
-    if gives_way:
-        return SendKill(EVICTED + gives_way)
-    if held is None or held.phase == "left":
-        return SendStart(adopts=is_adopted(view, entry))
-    return Leave()
+        kill = work.job.cancel_reason or "stop"
+    elif is_cut_off:
+        if held is None or work.spec.on_isolation != "stop":
+            return Leave()
+        kill = ISOLATED
+    elif drain_ends(view, node_of(view, entry.noun), now_ms) and not (pool and heir(view, pool)):
+        kill = DRAINED
+    elif gives_way:
+        kill = EVICTED + gives_way
+    if kill:
+        return SendStart(adopts=True) if pool and is_left else SendKill(kill)
+    return SendStart(adopts=is_adopted(view, entry)) if held is None or is_left else Leave()

@@ -14,7 +14,7 @@ Invariants (R4 and R6 in `docs/internals/job-lifecycle.md`)
 3. After a newer `Hello`, frames from an older incarnation or connection have no effect.
 4. A `Kill` of an unknown attempt registers it as killed, so a `Start` in flight finds it killed.
 5. Only `Ack` removes an attempt, and only after it has exited. The supervisor runs until then. The
-   exception is `LetGo`, after which the attempts of a pool are another node's.
+   exception is `LetGo`, after which the unfinished attempts of a pool are another node's.
 6. An attempt exits once: its first exit record is final.
 7. A call is kept until it is answered or its attempt has finished.
 8. An attempt left by an earlier instance is continued, never spawned again. Continuing it waits for
@@ -233,8 +233,7 @@ class AttemptRegistry:
         if isinstance(frame, Configure):
             return [frame]
         if isinstance(frame, LetGo):
-            abandoned, self._held, self._status = tuple(self._held), {}, None
-            return [Abandon(abandoned)]
+            return [self._let_go()]
         held = self._held.get(frame.attempt)
         if held is None:
             return []
@@ -272,6 +271,14 @@ class AttemptRegistry:
         self._node_id, self._incarnation, self._owner = hello.node_id, hello.incarnation, peer
         self._owner_answers = hello.answers
         return [*effects, Send(peer, self._welcome)]
+
+    def _let_go(self) -> Abandon:
+        """Keep only the attempts that have exited: their logs may not be archived yet."""
+        abandoned = tuple(key for key, held in self._held.items() if held.exit is None)
+        for key in abandoned:
+            del self._held[key]
+        self._status = None
+        return Abandon(abandoned)
 
     def _open_calls(self, peer: Peer) -> list[Effect]:
         if not self._owner_answers:
