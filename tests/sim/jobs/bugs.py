@@ -50,7 +50,7 @@ NONE = Bug()
 # -- cuts
 
 
-def _without(*prefixes: str) -> Cut:
+def without(*prefixes: str) -> Cut:
     """Drop the checks of these kinds of keys."""
 
     def cut(txn: Txn) -> Txn:
@@ -71,12 +71,12 @@ def _without_members(txn: Txn) -> Txn:
 def _without_record(txn: Txn) -> Txn:
     """Drop at(job), or for a task at(task), but not a task's at(job)."""
     task = any(key.startswith("task/") for key, _ in txn.checks)
-    return _without("task/" if task else "job/")(txn)
+    return without("task/" if task else "job/")(txn)
 
 
 def _without_parent(txn: Txn) -> Txn:
     task = any(key.startswith("task/") for key, _ in txn.checks)
-    return _without("job/")(txn) if task else txn
+    return without("job/")(txn) if task else txn
 
 
 def _not_behind(txn: Txn) -> Txn:
@@ -179,24 +179,24 @@ def _flag(name: str, what: str) -> Bug:
     return Bug(name, what, flags=frozenset((name,)))
 
 
-_NO_SESSION = {"claim": _without("session/")}
-_NO_BUCKET = {kind: _without("closed/") for kind in ("accept", "claim")}
+_NO_SESSION = {"claim": without("session/")}
+_NO_BUCKET = {kind: without("closed/") for kind in ("accept", "claim")}
 
 _ALL = (
     Bug("claim_no_at_session", "claim without at(session)", _NO_SESSION),
     Bug("no_stale", "the store judges a transaction of an ended session", tables=_NoStale),
     Bug("claim_no_at_session+no_stale", "both of the above", _NO_SESSION, tables=_NoStale),
     Bug("claim_no_at_job", "claim without at(job or task)", {"claim": _without_record}),
-    Bug("claim_no_absent", "claim without absent(attempt)", {"claim": _without("attempt/")}),
+    Bug("claim_no_absent", "claim without absent(attempt)", {"claim": without("attempt/")}),
     Bug("n_reused", "a requeue gives the attempt number back", _ends(_number_back)),
     Bug("claim_no_at_parent", "claim of a task without at(job)", {"claim": _without_parent}),
     _flag("finish_no_fence", "finish at(job) only, under whatever attempt runs now"),
-    Bug("finish_no_at_job", "finish at(attempt) only", _ends(_without("job/", "task/"))),
+    Bug("finish_no_at_job", "finish at(attempt) only", _ends(without("job/", "task/"))),
     Bug("permits_kept", "requeue does not free the permits", _ends(_keep_permits)),
-    Bug("permit_no_absent", "claim without absent(permit)", {"claim": _without("permit/")}),
+    Bug("permit_no_absent", "claim without absent(permit)", {"claim": without("permit/")}),
     _flag("loss_one_shot", "a loss is handled once, by its proposer, on the reply"),
     _flag("loss_hearsay", "attempts are requeued without the lost session record"),
-    Bug("loss_no_at_session", "loss without at(session, lost)", {"lost": _without("session/")}),
+    Bug("loss_no_at_session", "loss without at(session, lost)", {"lost": without("session/")}),
     _flag("spawn_first", "the supervisor spawns, then registers"),
     _flag("list_before_session", "store and supervisor compared before the own session is applied"),
     _flag("ack_on_reply", "ack on the reply, before the feed shows the finish"),
@@ -213,7 +213,7 @@ _ALL = (
     _flag("inc_not_durable", "a new session without reboot has an incarnation that is not durable"),
     _flag("no_resession", "a node found lost by mistake takes no new session"),
     Bug("members_unchecked", "members without absent(member)", {"tasks": _without_members}),
-    Bug("parent_unchecked", "a fan-out is changed without at(job)", {"tasks": _without("job/")}),
+    Bug("parent_unchecked", "a fan-out is changed without at(job)", {"tasks": without("job/")}),
     Bug("cancel_forgotten", "retry and requeue ignore a requested stop", after_attempt=_forgetful),
     Bug("never_spawned_ignored", "known to the store only: not started", slot=_not_started),
     Bug("sup_lost_ignored", "attempts of a dead supervisor are left to others", slot=_lost_left),
@@ -226,14 +226,14 @@ _ALL = (
     Bug("bucket_unchecked", "accept without absent(closed/...)", _NO_BUCKET),
     Bug("hour_split", "fine keys are deleted without their hour's", {"compact": _split_hour}),
     Bug(
-        "due_no_at_job", "a timer fires without at(job or task)", {"due": _without("job/", "task/")}
+        "due_no_at_job", "a timer fires without at(job or task)", {"due": without("job/", "task/")}
     ),
     Bug(
         "late_unchecked",
         "a late result without at(job or task)",
-        {"late": _without("job/", "task/")},
+        {"late": without("job/", "task/")},
     ),
-    Bug("any_loss_any_time", "a loss without at(session)", {"session-lost": _without("session/")}),
+    Bug("any_loss_any_time", "a loss without at(session)", {"session-lost": without("session/")}),
 )
 BUGS = {bug.name: bug for bug in _ALL}
 

@@ -14,46 +14,47 @@ import sys
 import time
 from collections import Counter
 
-from tests.sim.jobs.bugs import BUGS, NONE, NOT_SEEN, Bug
-from tests.sim.jobs.search import draw, patched, run, shrink, sweep
+from tests.sim.jobs.bugs import NONE, Bug
+from tests.sim.jobs.search import JOBS, Model, draw, patched, run, shrink, sweep
 
 
-def main(argv: list[str] | None = None) -> int:
+def main(argv: list[str] | None = None, model: Model = JOBS) -> int:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0] if __doc__ else None)
     parser.add_argument("--seeds", type=int, default=2000, help="how many schedules")
     parser.add_argument("--first", type=int, default=0, help="the first seed")
-    parser.add_argument("--length", type=int, default=600, help="fault steps per schedule")
+    parser.add_argument("--length", type=int, default=model.length, help="fault steps per schedule")
     parser.add_argument("--seed", type=int, help="this schedule only")
-    parser.add_argument("--bug", default="", choices=["", *BUGS], help="plant this bug")
+    parser.add_argument("--bug", default="", choices=["", *model.bugs], help="plant this bug")
     parser.add_argument("--bugs", action="store_true", help="hunt every planted bug")
     parser.add_argument("--trace", action="store_true", help="print what happened")
     options = parser.parse_args(argv)
-    bug = BUGS.get(options.bug, NONE)
+    model = model._replace(length=options.length)
+    bug = model.bugs.get(options.bug, NONE)
     if options.bugs:
-        return _hunt_all(options.seeds)
+        return _hunt_all(model, options.seeds)
     if options.seed is not None:
-        return _one(options.seed, options.length, bug, options.trace)
-    return _sweep(options.first, options.seeds, options.length, bug)
+        return _one(model, options.seed, bug, options.trace)
+    return _sweep(model, options.first, options.seeds, bug)
 
 
-def _one(seed: int, length: int, bug: Bug, trace: bool) -> int:
-    steps = draw(seed, length)
+def _one(model: Model, seed: int, bug: Bug, trace: bool) -> int:
+    steps = draw(seed, model)
     with patched(bug):
-        _, found = run(seed, steps, bug)
+        _, found = run(seed, steps, bug, model=model)
         if found is not None:
-            steps = shrink(seed, steps, bug, found.invariant)
+            steps = shrink(seed, steps, bug, found.invariant, model=model)
             print(f"shrunk to {len(steps)} steps")
         lines: list[str] = []
-        _, found = run(seed, steps, bug, lines)
+        _, found = run(seed, steps, bug, lines, model)
     if trace or found is not None:
         print("\n".join(lines))
     print(found or "no violation")
     return int(found is not None)
 
 
-def _sweep(first: int, seeds: int, length: int, bug: Bug) -> int:
+def _sweep(model: Model, first: int, seeds: int, bug: Bug) -> int:
     begun = time.monotonic()
-    result = sweep(first, first + seeds, bug, length=length)
+    result = sweep(first, first + seeds, bug, model=model)
     took = time.monotonic() - begun
     print(
         f"{seeds} schedules from seed {first}, {result.steps} fault steps, "
@@ -67,18 +68,18 @@ def _sweep(first: int, seeds: int, length: int, bug: Bug) -> int:
     return int(bool(result.found))
 
 
-def _hunt_all(seeds: int) -> int:
+def _hunt_all(model: Model, seeds: int) -> int:
     """Find each bug's first seed, then what sees it in the next 300."""
     missed = 0
-    for bug in BUGS.values():
-        hunted = sweep(0, seeds, bug, stop=True).found
+    for bug in model.bugs.values():
+        hunted = sweep(0, seeds, bug, stop=True, model=model).found
         if not hunted:
-            why = NOT_SEEN.get(bug.name)
+            why = model.not_seen.get(bug.name)
             missed += why is None
             print(f"{bug.name}: not seen in {seeds} ({why or 'MISSED'})", flush=True)
             continue
         first = hunted[0].seed
-        after = sweep(first, first + 300, bug).found
+        after = sweep(first, first + 300, bug, model=model).found
         tally = Counter(found.invariant for found in after)
         seen = ", ".join(f"{letter} {count}" for letter, count in tally.most_common())
         print(f"{bug.name}: first seed {first}; in 300: {seen}", flush=True)

@@ -13,7 +13,7 @@ from unittest import mock
 
 from actors import limits
 from actors.core.records import buckets
-from tests.sim.jobs.bugs import NONE, Bug
+from tests.sim.jobs.bugs import BUGS, NONE, NOT_SEEN, Bug
 from tests.sim.jobs.world import World
 from tests.sim.violation import ViolationError
 
@@ -36,6 +36,19 @@ _MOODS: tuple[dict[str, float], ...] = (
     {"agent": 1 / 4, "detect": 3},
     {"exit": 1 / 10, "detect": 6, "home": 2, "cut": 3},
 )
+
+
+class Model(NamedTuple):
+    """A world, how often each kind of step is drawn for it, and its planted bugs."""
+
+    world: type[World]
+    weights: dict[str, float]
+    bugs: dict[str, Bug]
+    not_seen: dict[str, str]
+    length: int = 600  # fault steps per schedule
+
+
+JOBS = Model(World, _WEIGHTS, BUGS, NOT_SEEN)
 
 
 class Found(NamedTuple):
@@ -65,17 +78,17 @@ def patched(bug: Bug = NONE) -> Iterator[None]:
         yield
 
 
-def draw(seed: int, length: int = 600) -> list[Step]:
+def draw(seed: int, model: Model = JOBS) -> list[Step]:
     """The schedule of a seed."""
     r = random.Random(seed ^ 0x5EED)
-    weights = dict(_WEIGHTS)
+    weights = dict(model.weights)
     for kind in (*_VARIED, "resubmit"):
         weights[kind] *= r.choice((0, 0.5, 1, 2, 4))
     for mood in _MOODS:
         if r.random() < 0.3:
             for kind, factor in mood.items():
                 weights[kind] *= factor
-    kinds = r.choices(list(weights), list(weights.values()), k=length)
+    kinds = r.choices(list(weights), list(weights.values()), k=model.length)
     steps = []
     for kind in kinds:
         bits = r.getrandbits(30)
@@ -84,10 +97,14 @@ def draw(seed: int, length: int = 600) -> list[Step]:
 
 
 def run(
-    seed: int, steps: list[Step], bug: Bug = NONE, trace: list[str] | None = None
+    seed: int,
+    steps: list[Step],
+    bug: Bug = NONE,
+    trace: list[str] | None = None,
+    model: Model = JOBS,
 ) -> tuple[World, Found | None]:
     """Run one schedule and settle. A failed assertion of the product is a violation too."""
-    world = World(seed, bug, trace)
+    world = model.world(seed, bug, trace)
     try:
         for step in steps:
             world.step(*step)
@@ -102,13 +119,13 @@ def run(
 
 
 def sweep(
-    first: int, last: int, bug: Bug = NONE, *, length: int = 600, stop: bool = False
+    first: int, last: int, bug: Bug = NONE, *, stop: bool = False, model: Model = JOBS
 ) -> Sweep:
     """Run the schedules of these seeds; with `stop` only up to the first violation."""
     result = Sweep([], Counter(), 0, 0)
     with patched(bug):
         for seed in range(first, last):
-            world, found = run(seed, draw(seed, length), bug)
+            world, found = run(seed, draw(seed, model), bug, model=model)
             result.coverage.update(world.coverage)
             result = result._replace(
                 steps=result.steps + world.steps, commits=result.commits + len(world.store.log)
@@ -120,7 +137,9 @@ def sweep(
     return result
 
 
-def shrink(seed: int, steps: list[Step], bug: Bug, invariant: str, budget: int = 700) -> list[Step]:
+def shrink(
+    seed: int, steps: list[Step], bug: Bug, invariant: str, budget: int = 700, model: Model = JOBS
+) -> list[Step]:
     """Delete steps in halves, quarters, ... while the same invariant still breaks."""
     size = max(1, len(steps) // 2)
     while size and budget > 0:
@@ -128,7 +147,7 @@ def shrink(seed: int, steps: list[Step], bug: Bug, invariant: str, budget: int =
         while i < len(steps) and budget > 0:
             less = steps[:i] + steps[i + size :]
             budget -= 1
-            _, found = run(seed, less, bug)
+            _, found = run(seed, less, bug, model=model)
             if found is not None and found.invariant == invariant:
                 steps, cut = less, True
             else:

@@ -13,6 +13,7 @@ from typing import Any
 
 from actors.core.scheduling.room import cordoned
 from actors.core.store.txn import Committed, Result, Stale
+from actors.core.store.view import Entry
 from actors.model import keys
 from actors.model.ids import make_id
 from actors.model.job import TERMINAL
@@ -31,6 +32,9 @@ _ROUNDS = 200
 
 class World:
     """All of it, and what the checker remembers of it."""
+
+    host_type, node_type = Host, Node
+    lasting = ("session", "closed", "node")  # the kinds of keys that may outlast all jobs
 
     def __init__(self, seed: int, bugs: Bug = NONE, trace: list[str] | None = None) -> None:
         r = random.Random(seed)
@@ -58,8 +62,8 @@ class World:
         self.spawned: dict[str, int] = {}
         self.answers: dict[tuple[int, int, int], tuple[str, int, int]] = {}
         self.coverage: Counter[str] = Counter()
-        self.hosts = [Host(self, n) for n in NODES]
-        self.nodes = [Node(self, n) for n in NODES]
+        self.hosts = [self.host_type(self, n) for n in NODES]
+        self.nodes = [self.node_type(self, n) for n in NODES]
         self._warm_start()
 
     def _warm_start(self) -> None:
@@ -108,7 +112,10 @@ class World:
         if msg.session and not isinstance(result, Stale):
             self._one_answer(msg, result)
         if new:
-            invariants.check(self, msg, before)
+            self.judge(msg, before)
+
+    def judge(self, msg: Msg, before: dict[str, Entry | None]) -> None:
+        invariants.check(self, msg, before)
 
     def _one_answer(self, msg: Msg, result: Result) -> None:
         """I-s."""
@@ -209,7 +216,7 @@ class World:
 
     def _quiet(self) -> bool:
         held = any(self.hosts[x].regs for x in NODES if x not in self.gone)
-        rest = any(key[:2] not in ("se", "cl", "no") for key in self.store.truth.entries)
+        rest = any(keys.kind(key) not in self.lasting for key in self.store.truth.entries)
         return not self.net and not held and not rest
 
     def _nothing_left(self) -> None:
@@ -217,7 +224,7 @@ class World:
         for key, entry in entries.items():
             if keys.kind(key) in ("job", "task") and entry.noun.state not in TERMINAL:
                 raise ViolationError("I-c", f"{key} is {entry.noun.state} forever")
-        rest = [key for key in entries if keys.kind(key) not in ("session", "closed", "node")]
+        rest = [key for key in entries if keys.kind(key) not in self.lasting]
         if any(keys.kind(key) == "permit" for key in rest):
             raise ViolationError("I-d", f"leaked: {rest}")
         if rest:

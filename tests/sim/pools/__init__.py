@@ -1,0 +1,1 @@
+"""The model checker for pools: leases, takeovers and adoption."""
