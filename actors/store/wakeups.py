@@ -49,7 +49,7 @@ class Wakeups(StoreActor):
     """Wakes waiting requests. It follows all commits only while a request waits for ANYTHING."""
 
     mailbox_limit = 100_000
-    follows: ClassVar = ("job", "task", "attempt", "output", "run", "step", "broadcast")
+    follows: ClassVar = ("job", "task", "attempt", "output", "run", "step", "broadcast", "pool")
 
     def __init__(self, view: View) -> None:
         super().__init__(view)
@@ -94,7 +94,9 @@ class Wakeups(StoreActor):
         if not self._waiters:
             return None
         kind, _, rest = change.key.partition("/")
-        if kind in self.follows:
+        if kind == "pool":  # the logs of its attempts are at another node now
+            self.rescan()
+        elif kind in self.follows:
             self._wake(rest.partition("/")[0])
         if parent := parent_of(self.view, change.key):
             self._wake(keys.last(parent))

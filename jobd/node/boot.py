@@ -20,6 +20,7 @@ from typing import Any, Final, NamedTuple
 import msgspec
 
 from actors.core.cluster.node_state import running_on
+from actors.core.cluster.pool_lease import heir, node_of
 from actors.core.security.invite_text import NodeInvite
 from actors.core.security.url_policy import parse_networks
 from actors.errors import (
@@ -442,9 +443,14 @@ async def _stop_jobs(node: Node) -> None:
 
 
 def _running(node: Node) -> set[str]:
-    """Return the jobs that have an attempt on this node."""
-    attempts, here = node.state.scan(keys.ATTEMPTS), node.peers.node
-    return {attempt_parts(key)[0] for key, entry in attempts if entry.noun.node == here}
+    """Return the jobs that have an attempt here, unless another node will adopt the attempt."""
+    view, here = node.state, node.peers.node
+    return {
+        attempt_parts(key)[0]
+        for key, entry in view.scan(keys.ATTEMPTS)
+        if node_of(view, entry.noun) == here
+        and not (entry.noun.pool and heir(view, entry.noun.pool))
+    }
 
 
 async def _stop_job(node: Node, job_id: str) -> None:

@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterable
 from typing import Any, Final, NamedTuple
 
 from actors.core.cluster.node_names import name_of
+from actors.core.cluster.pool_lease import standbys
 from actors.core.placement import NodeRoom, PoolRoom, feasible
 from actors.core.store.view import View
 from actors.model import keys
@@ -96,4 +97,12 @@ def _report(view: View, nodes: Iterable[NodeRoom], name: str) -> PoolReport:
         return PoolReport(name, holder, None, "connecting", text)
     cause = f"its holder, node {name_of(view, holder)}, is down" if holder else "no node holds it"
     text = f"{cause}; start a node that has the pool in execution.pools of its configuration"
+    if lease is not None and holder and (places := standbys(view, name)):
+        others = ", ".join(name_of(view, node) for node in sorted(places))
+        text = (
+            f"{cause}; another node is about to take it over"
+            if lease.noun.place in places.values()
+            else f"{cause}, and its attempts can't be adopted by {others}: the pool must be "
+            f"configured there as on the holder ({lease.noun.place})"
+        )
     return PoolReport(name, "", None, "no_holder", text)

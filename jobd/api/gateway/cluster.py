@@ -193,7 +193,12 @@ class Cluster:
         """Drain a node that is away, so that its attempts don't wait for it any longer."""
         view, session = self._state, self._state.get(keys.session(node))
         is_away = session is not None and session.noun.state != "up"
-        if is_away and patience_ms(view, node) and node_state.running_on(view, node):
+        holds_pool = any(lease.noun.node == node for _, lease in view.scan(keys.POOLS))
+        if (
+            is_away
+            and (holds_pool or patience_ms(view, node))
+            and node_state.running_on(view, node)
+        ):
             now_ms = self._clock.now_ms()
             await self._write(
                 lambda: node_state.drain(view, node, "requeue", by_ms=0, now_ms=now_ms)

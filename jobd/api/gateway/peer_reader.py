@@ -28,6 +28,7 @@ from actors.cluster.peer_door import (
     ReadPeerLog,
     WatchPeerLog,
 )
+from actors.core.cluster.pool_lease import node_of
 from actors.core.history.event_search import EventSearch
 from actors.core.storage.ports import EventPage, LogPage
 from actors.core.storage.result_copies import OutputBytes, ReadOutputCopy
@@ -191,7 +192,7 @@ class PeerReader:
 
         def look() -> None:
             for _, entry in view.scan(keys.attempts_of(job_id)):
-                node = entry.noun.node
+                node = node_of(view, entry.noun)
                 if node != self._node and node not in tasks:
                     tasks[node] = self._host.beside(self._follow(node, job_id, wake))
 

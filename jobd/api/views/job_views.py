@@ -8,7 +8,9 @@ from typing import Annotated, Any, Final, Literal
 
 import msgspec
 
+from actors.core.cluster.pool_lease import node_of
 from actors.core.job import whole
+from actors.core.job.finish import adoption_note
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.spec.job_types.job_type import SUMMARY_CHARS
 from actors.core.store.view import Entry, View
@@ -185,8 +187,7 @@ def node_of_attempt(view: View, job_id: str, task: int, n: int) -> str | None:
     """Return the node where an attempt ran or runs, None when that is not known any more."""
     entry = view.get(keys.attempt(job_id, task, n))
     if entry is not None:
-        attempt = entry.noun
-        return attempt.node
+        return node_of(view, entry.noun)
     progress = progress_of(view, job_id, task)
     ended = progress.last if progress is not None else ()
     return next((summary.node for summary in ended if summary.n == n), None)
@@ -202,7 +203,7 @@ def attempts_of(view: View, job_id: str, job: Job, after: int) -> Iterator[Attem
         for summary in progress.last:
             yield _ended(task, summary)
         for n, entry in running.get(task, ()):
-            yield _open(task, n, entry)
+            yield _open(view, task, n, entry)
 
 
 def last_attempt_of(view: View, job_id: str, task: int) -> AttemptView | None:
@@ -212,7 +213,7 @@ def last_attempt_of(view: View, job_id: str, task: int) -> AttemptView | None:
         return None
     entry = view.get(keys.attempt(job_id, task, progress.n))
     if entry is not None:
-        return _open(task, progress.n, entry)
+        return _open(view, task, progress.n, entry)
     return _ended(task, progress.last[-1]) if progress.last else None
 
 
@@ -331,8 +332,7 @@ def node_of_job(view: View, job_id: str, job: Job) -> str | None:
     if job.state == "running":
         entry = view.get(keys.attempt(job_id, 0, job.n))
         if entry is not None:
-            attempt = entry.noun
-            return attempt.node
+            return node_of(view, entry.noun)
     return job.last[-1].node if job.last else None
 
 
@@ -354,15 +354,15 @@ def _ended(task: int, summary: Summary) -> AttemptView:
     )
 
 
-def _open(task: int, n: int, entry: Entry[Attempt]) -> AttemptView:
+def _open(view: View, task: int, n: int, entry: Entry[Attempt]) -> AttemptView:
     attempt = entry.noun
     return AttemptView(
         task=task,
         attempt=n,
         outcome="running",
         reason="",
-        detail="",
-        node=attempt.node,
+        detail=adoption_note(view, attempt),
+        node=node_of(view, attempt),
         started_at=stamp(attempt.started_ms),
         ended_at=None,
         exit_code=None,
