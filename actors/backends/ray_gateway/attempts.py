@@ -17,6 +17,9 @@ _TASKS: Final = 3  # for one attempt, if Ray loses them before they have claimed
 _RECORDS: Final = 2 * POOL_SLOTS  # ended attempts stay for a moment after their slots are free
 _EXPLAIN_S: Final = 0.5  # most attempts start sooner, and need no explanation
 _NODES_S: Final = 5.0  # between two looks at the cluster's nodes
+# The jobs of an earlier gateway may run on until their keepers notice its end. So an unknown
+# attempt is reported as lost, and retried, only when this gateway is this old.
+_SETTLE_S: Final = RAY_SILENT_S + 10
 _UNKNOWN: Final = (
     "the Ray pool doesn't know the attempt: "
     "its gateway has ended, or the attempt's node failed before handing it over"
@@ -24,23 +27,14 @@ _UNKNOWN: Final = (
 
 
 class Attempts:
-    """`changed` is called for each record that has something new for the holder.
+    """`changed` is called for each record that has something new for the holder."""
 
-    The jobs of an earlier gateway may run on until their keepers notice its end. So an unknown
-    attempt is reported as lost, and retried, only when this gateway is `settle_s` old.
-    """
-
-    def __init__(
-        self,
-        cluster: Cluster,
-        changed: Callable[[Record], None],
-        settle_s: float = RAY_SILENT_S + 10,
-    ) -> None:
+    def __init__(self, cluster: Cluster, changed: Callable[[Record], None]) -> None:
         self.records: dict[str, Record] = {}
         self.archives: WeakValueDictionary[str, Archive] = WeakValueDictionary()  # by digest
         self._cluster = cluster
         self._changed = changed
-        self._settled_at = time.monotonic() + settle_s
+        self._settled_at = time.monotonic() + _SETTLE_S
         self._queued: dict[str, tuple[Record, Resources]] = {}  # in Ray, and not yet claimed
         self._lives: set[asyncio.Task[None]] = set()  # the event loop doesn't keep them alive
 

@@ -41,9 +41,7 @@ _LOOK_S: Final = 30.0  # between two lists of its attempts, and two checks wheth
 class Gateway:
     """`identity` is the folder with its certificate, its key and the digest of its password."""
 
-    def __init__(
-        self, cluster: Cluster, identity: Path, idle_s: float = RAY_GATEWAY_IDLE_S
-    ) -> None:
+    def __init__(self, cluster: Cluster, identity: Path) -> None:
         self.attempts = Attempts(cluster, self._changed)
         self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         self.tls.minimum_version = ssl.TLSVersion.TLSv1_3
@@ -51,7 +49,6 @@ class Gateway:
         self.tls.load_cert_chain(identity / CERTIFICATE, identity / PRIVATE_KEY)
         self._password_digest = (identity / PASSWORD_DIGEST).read_text()
         self._version = cluster.version
-        self._idle_s = idle_s
         self._epoch = 0
         self._holder: Reporter | None = None
         self._held_at = time.monotonic()
@@ -65,7 +62,7 @@ class Gateway:
         try:
             while not (why := self._why_over()):
                 with suppress(asyncio.TimeoutError):
-                    await asyncio.wait_for(self._wakeup.wait(), min(_LOOK_S, self._idle_s))
+                    await asyncio.wait_for(self._wakeup.wait(), min(_LOOK_S, RAY_GATEWAY_IDLE_S))
                 if self._holder is not None:
                     self._holder.channel.post("listed", keys=list(self.attempts.records))
         finally:
@@ -79,7 +76,7 @@ class Gateway:
         records, alone_s = self.attempts.records.values(), time.monotonic() - self._held_at
         if self._holder is not None or any(record.keeper and not record.end for record in records):
             return ""
-        is_over = alone_s >= (RAY_GATEWAY_KEEP_S if records else self._idle_s)
+        is_over = alone_s >= (RAY_GATEWAY_KEEP_S if records else RAY_GATEWAY_IDLE_S)
         return f"no JobD node has used it for {alone_s:.0f} s" if is_over else ""
 
     def _changed(self, record: Record) -> None:

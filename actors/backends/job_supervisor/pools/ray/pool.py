@@ -30,9 +30,9 @@ class RayPool:
 
     enforces_timeouts = True
 
-    def __init__(self, frame: Configure, events: Events, locator: Locator | None = None) -> None:
+    def __init__(self, frame: Configure, events: Events) -> None:
         assert frame.settings.ray is not None, "the runner has chosen the engine by its settings"
-        self._locator = locator or Locator(frame, frame.settings.ray)
+        self._locator = Locator(frame, frame.settings.ray)
         self._epoch = frame.epoch
         self._events = events
         self._link: Link | None = None

@@ -1,0 +1,1 @@
+"""The gateway, its keepers and the link to it, with threads in the place of Ray."""

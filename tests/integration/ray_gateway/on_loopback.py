@@ -1,0 +1,46 @@
+"""`python -S on_loopback.py IDLE_S`, in an unpacked upload: a gateway whose tasks are threads.
+
+It prints its port. Without site-packages, it also shows that the upload is complete.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import sys
+
+from actors.backends.ray_gateway import ROOT, attempts, gateway, storage
+from actors.backends.ray_gateway.worker.task import Keeper
+
+
+class Threads:
+    version = "0"
+
+    def __init__(self):
+        self.port, self.idle = 0, []
+
+    async def run(self, key, ticket, demand):
+        if "GPU" in demand:
+            await asyncio.Event().wait()
+        keeper = self.idle.pop() if self.idle else Keeper()
+        detail = await asyncio.to_thread(keeper.run, "127.0.0.1", self.port, key, ticket)
+        self.idle += [keeper] * (not keeper.has_ended)
+        return {"reason": "lost", "detail": detail}
+
+    async def nodes(self):
+        return [{"CPU": 1}]
+
+
+async def main():
+    attempts._SETTLE_S = storage.RAY_GATEWAY_FREE_BYTES = 0
+    gateway.RAY_GATEWAY_IDLE_S = float(sys.argv[1])
+    cluster = Threads()
+    serving = gateway.Gateway(cluster, ROOT)
+    server = await asyncio.start_server(serving.serve, "127.0.0.1", 0, ssl=serving.tls)
+    cluster.port = server.sockets[0].getsockname()[1]
+    os.write(1, b"%d\n" % cluster.port)
+    os.write(1, (await serving.run()).encode())
+
+
+if __name__ == "__main__":
+    asyncio.run(main())

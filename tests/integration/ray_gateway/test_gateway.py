@@ -1,0 +1,178 @@
+"""The gateway runs each attempt once, for its rightful holder, and leaves no process behind."""
+
+from __future__ import annotations
+
+import json
+import random
+import signal
+import socket
+import struct
+from contextlib import closing, suppress
+
+import pytest
+
+from actors.backends.job_supervisor.pools.ray.locator import new_identity
+from actors.backends.ray_gateway import CERTIFICATE
+from actors.backends.ray_gateway.wire import pinning
+from actors.core.python import groups
+from actors.core.supervisor.supervisor_protocol import InPool, Launch, Python, SecretValues
+from tests.integration.node_process import until
+from tests.integration.ray_gateway.conftest import Gateway, shell
+from tests.integration.supervisor.node import is_alive, wait_gone
+
+DAEMON = "setsid sh -c 'echo $$; exec sleep 600' &"  # it leaves the job's group and session
+
+
+@pytest.mark.parametrize(
+    ("launch", "end", "log"),
+    [
+        (shell("cat; exit 3", input_json=b"[1]", stdin_input=True), {"code": 3}, b"[1]"),
+        (shell("kill -USR1 $$"), {"reason": "signal", "detail": "ended by SIGUSR1"}, b""),
+        (shell("umask; ulimit -n; echo $TOKEN", umask=0o27, nofile=50), {}, b"0027\n50\n\n"),
+        (shell("sleep 600", timeout_ms=50), {"reason": "timeout", "signal": 15}, b""),
+        (shell("sleep 600", idle_timeout_ms=50), {"reason": "idle_timeout"}, b""),
+        (shell("true", nofile=2**40), {"reason": "spawn"}, b""),
+        (shell("true", cwd="/nowhere"), {"reason": "spawn"}, b""),
+        (Launch(argv=("no-such-program",)), {"reason": "spawn"}, b""),
+    ],
+)
+def test_an_attempt_ends_as_a_command_does(holder, launch, end, log):
+    key = holder.attach(launch)
+    assert holder.end_of(key)._asdict().items() >= end.items()
+    assert holder.logs[key] == log
+
+
+def test_an_output_stays_recognisable_as_too_large_or_no_file(holder):
+    large = holder.attach(shell("seq 1000 > $JOBD_OUTPUT", output_bytes=100))
+    holder.end_of(large)
+    folder = holder.attach(shell("mkdir $JOBD_OUTPUT"))
+    holder.end_of(folder)
+    assert (holder.spool(large) / "output").stat().st_size == 101
+    assert (holder.spool(folder) / "output").is_dir()
+
+
+def test_a_python_job_needs_nothing_but_the_upload(holder):
+    code = "import jobd, os\n@jobd.job\ndef f(x): raise ValueError(os.environ['KEY'])"
+    launch = Launch(
+        argv=(),
+        python=Python(module="job.py", code=code, function="f"),
+        input_json=json.dumps(_group_of(1)).encode(),
+        secrets=SecretValues({"KEY": "swordfish"}),
+    )
+    key = holder.attach(launch)
+    assert holder.end_of(key).code == 0, holder.logs[key]
+    assert "ValueError: ***" in (holder.spool(key) / "output").read_text()
+
+
+def _group_of(*items):
+    return {groups.ITEMS: items, groups.RAISES: False, groups.SECONDS: 60}
+
+
+def test_a_new_holder_gets_the_whole_attempt_and_fences_the_old_one(gateway, tmp_path):
+    launch = shell(f"trap 'exit 5' USR1; echo ran | tee -a {tmp_path}/runs; sleep 600 & wait")
+    old = gateway.hold()
+    key = old.attach(launch)
+    old.line_of(key)
+    new = gateway.hold()
+    until(lambda: old.problems and old.problems[-1][0] == "fenced")
+    old.pool.kill(key, "too late", 0)
+    assert key in new.keys
+    new.attach(launch, key)
+    new.pool.signal(key, signal.SIGUSR1)
+    assert (new.end_of(key).reason, new.end_of(key).code) == ("exit", 5)
+    assert new.logs[key] == (tmp_path / "runs").read_bytes() == b"ran\n"
+
+
+@pytest.mark.parametrize("fields", [{"may_start": False}, {"instance": "an earlier gateway"}])
+def test_an_unknown_attempt_that_may_have_run_is_lost(holder, fields):
+    assert holder.end_of(holder.attach(shell("true"), **fields)).reason == "lost"
+
+
+def test_a_waiting_attempt_keeps_the_reason_of_its_kill(holder):
+    key = holder.attach(shell("true", pool=InPool(gpus=1), memory_bytes=2**31))
+    until(lambda: "no Ray node has 1 CPU, 1 GPU and 2 GiB of memory" in holder.waits.get(key, ""))
+    holder.pool.kill(key, "not needed", 10)
+    assert (holder.end_of(key).reason, holder.end_of(key).kill_reason) == ("killed", "not needed")
+
+
+def test_no_process_or_file_outlives_its_attempt(gateway, holder):
+    key = holder.attach(shell(f"{DAEMON} trap 'exit 0' USR1; mkdir -m 0 shut; wait"))
+    daemon = int(holder.line_of(key))
+    holder.pool.signal(key, signal.SIGUSR1)
+    holder.end_of(key)
+    assert not is_alive(daemon)
+    key = holder.attach(shell(f"{DAEMON} wait"))
+    daemon = int(holder.line_of(key))
+    holder.pool.forget(key)
+    wait_gone(daemon)
+    until(lambda: not list(gateway.directory.glob("jobd-*")))
+
+
+def test_the_task_ends_the_job_of_a_dead_keeper(holder):
+    key = holder.attach(shell(f"trap 'kill -9 $PPID' USR1; {DAEMON} wait; wait"))
+    daemon = int(holder.line_of(key))
+    holder.pool.signal(key, signal.SIGUSR1)
+    assert holder.end_of(key)[:2] == ("lost", "its keeper process on the Ray worker died")
+    assert not is_alive(daemon)
+
+
+def test_a_stranger_and_an_impostor_are_refused(gateway):
+    ((problem, detail),) = gateway.hold(password="guessed").problems
+    assert (problem, "refuses this cluster's password" in detail) == ("unusable", True)
+    other = pinning(new_identity("cluster", "salt")[CERTIFICATE])
+    assert "certificate verify failed" in gateway.hold(tls=other).problems[0][1]
+
+
+@pytest.mark.slow
+def test_malformed_connections_disturb_nobody(gateway, holder):
+    key, draw = holder.attach(shell("true", pool=InPool(gpus=1))), random.Random(1)
+    values = [None, 2**70, "", [], {}, "\ud800", key, "hold", "claim", "put", "get"]
+    frames = [b"\xff" * 8, struct.pack(">II", 4000, 0) + b"[" * 4000, draw.randbytes(100)]
+    for op in ("hold", "claim", "put", "get") * 4:
+        fields = {name: draw.choice(values) for name in ("key", "ticket", "password", "epoch")}
+        text = json.dumps({"op": op, **fields}).encode()
+        frames.append(struct.pack(">II", len(text), 0) + text)
+    text = json.dumps({"op": "claim", "key": key, "ticket": "0" * 32}).encode()
+    for frame in (*frames, struct.pack(">II", len(text), 0) + text):
+        plain = socket.create_connection(("127.0.0.1", gateway.found.port), 60)
+        with closing(gateway.found.tls.wrap_socket(plain)) as connection, suppress(ConnectionError):
+            connection.sendall(frame)
+            answer = connection.recv(4096)
+            assert not answer or b'"refused"' in answer
+    holder.pool.kill(key, "", 0)
+    assert (holder.end_of(key).reason, holder.problems) == ("killed", [])
+
+
+@pytest.mark.slow
+def test_jobs_end_with_their_gateway(tmp_path):
+    gateway = Gateway(tmp_path)
+    try:
+        holder = gateway.hold()
+        daemon = int(holder.line_of(holder.attach(shell(f"{DAEMON} wait"))))
+        gateway.process.kill()
+        wait_gone(daemon)
+        assert until(lambda: holder.problems)[0][0] == "unreachable"
+    finally:
+        gateway.end()
+
+
+@pytest.mark.slow
+def test_a_gateway_of_another_release_is_replaced_once_it_is_empty(tmp_path):
+    gateway = Gateway(tmp_path)
+    try:
+        earlier = gateway.hold()
+        key = earlier.attach(shell("true"), may_start=False)
+        earlier.end_of(key)
+        upgraded = gateway.hold(is_current=False)
+        assert upgraded.is_connected
+        upgraded.pool.forget(key)
+        upgraded.pool._ask(lambda link: link.channel.close())
+        assert b"another release" in gateway.process.communicate(timeout=60)[0]
+    finally:
+        gateway.end()
+
+
+@pytest.mark.slow
+def test_an_unused_gateway_exits(tmp_path):
+    gateway = Gateway(tmp_path, idle_s=0.05)
+    assert b"no JobD node has used it" in gateway.process.communicate(timeout=60)[0]

@@ -1,0 +1,187 @@
+"""The runner of pools: what it hands over, what it removes, and how it continues a log."""
+
+from __future__ import annotations
+
+import random
+from pathlib import Path
+from unittest import mock
+
+import pytest
+
+from actors.backends.job_supervisor.attempt import Attempt
+from actors.backends.job_supervisor.pools import pooled
+from actors.backends.job_supervisor.pools.port import End
+from actors.backends.job_supervisor.pools.runner import Pools
+from actors.backends.job_supervisor.runner import Left
+from actors.backends.job_supervisor.spool import chunks_of
+from actors.core.supervisor.log_record import STDERR, STDOUT, SUPERVISOR, decode_record
+from actors.core.supervisor.pools.ray import RaySettings
+from actors.core.supervisor.pools.settings import PoolSettings
+from actors.core.supervisor.supervisor_protocol import Configure, InPool, Launch, SecretValues
+
+KEY = "attempt/a/00000/0001"
+SECRET = "hunter2-hunter2"
+LAUNCH = Launch(argv=("true",), pool=InPool(), secrets=SecretValues({"KEY": SECRET}))
+
+
+class Supervisor:
+    """One life of a job supervisor. `pool` records what its runner asks of the pool."""
+
+    def __init__(self, directory, launch=LAUNCH, left=None):
+        self.pool, self.listener = mock.Mock(enforces_timeouts=False), mock.Mock()
+        self.runner = Pools(mock.Mock(), mock.Mock(), lambda *_: self.pool)
+        self.attempt = Attempt(KEY, launch, str(directory), self.listener)
+        self.runner.recover([left] if left else [])
+        self.configure(KEY)
+        if left:
+            self.attempt.log.chunks.resume()
+        self.runner.start(self.attempt)
+
+    def configure(self, *attempts, epoch=1):
+        settings = PoolSettings(ray=RaySettings(address="http://head"))
+        frame = Configure(cluster="c", pool="p", settings=settings, epoch=epoch, attempts=attempts)
+        self.runner.configure(frame, lambda _: None)
+
+    def connect(self, instance="one"):
+        """Return the handover that follows a connection."""
+        self.runner.connected("1.0", instance)
+        return self.pool.attach.call_args.args[0]
+
+    @property
+    def exit(self):
+        return self.listener.ended.call_args.args[1]
+
+
+def logged(directory: Path, stream: int) -> bytes:
+    found = []
+    for _, path in chunks_of(directory):
+        chunk, offset = path.read_bytes(), 0
+        while offset < len(chunk):
+            record, offset = decode_record(chunk, offset)
+            found += [record.data] * (record.stream == stream)
+    return b"".join(found)
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "was_restarted", "may_start"),
+    [
+        (None, "one", False, True),
+        ("one", "one", False, True),
+        ("one", "two", False, False),
+        ("", "", False, False),
+        (None, "one", True, False),
+    ],
+)
+def test_a_successor_starts_an_attempt_only_if_it_cannot_have_run(
+    tmp_path, first, second, was_restarted, may_start
+):
+    earlier = Supervisor(tmp_path)
+    assert first is None or earlier.connect(first).may_start
+    successor = Supervisor(tmp_path, left=Left(KEY, None, was_restarted))
+    assert successor.connect(second).may_start is may_start
+
+
+def test_an_adopted_attempt_is_never_started(tmp_path):
+    adopted = Launch(argv=("true",), pool=InPool(is_adopted=True))
+    assert not Supervisor(tmp_path, adopted).connect().may_start
+    assert not Supervisor(tmp_path, left=Left(KEY, None)).connect().may_start
+
+
+def test_an_attempt_that_has_left_the_store_is_not_handed_over_again(tmp_path):
+    supervisor = Supervisor(tmp_path)
+    assert supervisor.connect().may_start
+    supervisor.configure(epoch=3)  # another holder has finished it, and the pool has forgotten it
+    assert not supervisor.connect().may_start
+
+
+def test_the_pool_forgets_strays_but_keeps_an_attempt_until_it_is_acknowledged(tmp_path):
+    supervisor = Supervisor(tmp_path)
+    supervisor.configure(KEY, "stored")
+    supervisor.connect()
+    supervisor.runner.ended(KEY, End("exit", code=0))
+    supervisor.runner.listed([KEY, "stored", "stray"])
+    assert supervisor.pool.forget.call_args_list == [mock.call("stray")]
+    supervisor.runner.problem("unreachable", "")
+    supervisor.runner.acknowledged(KEY)
+    supervisor.runner.listed([KEY])
+    assert supervisor.pool.forget.call_args_list == [mock.call("stray"), mock.call(KEY)]
+
+
+def test_letting_go_changes_nothing_at_the_pool(tmp_path):
+    supervisor = Supervisor(tmp_path)
+    supervisor.connect()
+    supervisor.runner.let_go()
+    assert [call[0] for call in supervisor.pool.method_calls] == ["attach", "close"]
+
+
+def test_an_attempt_that_the_pool_never_got_is_cancelled_at_once(tmp_path):
+    supervisor = Supervisor(tmp_path)
+    supervisor.runner.terminate(supervisor.attempt, "killed", "cancelled", 10)
+    assert (supervisor.exit.reason, supervisor.exit.kill_reason) == ("killed", "cancelled")
+
+
+def test_a_late_kill_leaves_an_attempt_its_own_result(tmp_path):
+    supervisor = Supervisor(tmp_path)
+    supervisor.connect()
+    supervisor.runner.terminate(supervisor.attempt, "timeout", "", 10)
+    supervisor.runner.ended(KEY, End("exit", code=0))
+    assert (supervisor.exit.reason, supervisor.exit.code) == ("exit", 0)
+
+
+@pytest.mark.parametrize("cause", [("timeout", ""), ("killed", "timeout:by hand")])
+def test_a_kill_waits_for_the_pool_and_a_successor_learns_its_cause(tmp_path, cause):
+    earlier = Supervisor(tmp_path)
+    earlier.connect()
+    earlier.runner.problem("unreachable", "")
+    earlier.runner.terminate(earlier.attempt, *cause, 10)
+    earlier.pool.kill.assert_not_called()
+    earlier.connect()
+    successor = Supervisor(tmp_path, left=Left(KEY, None))
+    successor.runner.ended(KEY, End("killed", kill_reason=earlier.pool.kill.call_args.args[1]))
+    assert (successor.exit.reason, successor.exit.kill_reason) == cause
+
+
+def test_a_gap_in_the_pools_log_is_marked(tmp_path):
+    supervisor = Supervisor(tmp_path)
+    supervisor.connect()
+    supervisor.runner.wrote(KEY, 0, STDOUT, b"a\n")
+    supervisor.runner.wrote(KEY, 12, STDOUT, b"b\n")
+    assert logged(tmp_path, STDOUT) == b"a\nb\n"
+    assert b"10 bytes are missing" in logged(tmp_path, SUPERVISOR)
+
+
+def test_without_its_launch_nothing_of_an_attempt_is_logged(tmp_path):
+    supervisor = Supervisor(tmp_path, Launch(argv=()), Left(KEY, None))
+    supervisor.connect()
+    supervisor.runner.wrote(KEY, 0, STDOUT, SECRET.encode() + b"\n")
+    assert logged(tmp_path, STDOUT) == b""
+
+
+@pytest.mark.parametrize("seed", range(20))
+def test_the_log_is_exact_wherever_supervisors_are_killed(tmp_path, monkeypatch, seed):
+    monkeypatch.setattr(pooled, "_TRAIL_BYTES", 60)
+    draw = random.Random(seed)
+    words = [b"\n", b"\n", b"\xff\x00", b"word ", b"\r\n", b" " + SECRET.encode() + b" "]
+    streams = {stream: b"".join(draw.choices(words, k=200)) for stream in (STDOUT, STDERR)}
+    pieces, rest, position = [], dict(streams), 0
+    while left := [stream for stream in rest if rest[stream]]:
+        stream, size = draw.choice(left), draw.randint(1, 40)
+        pieces.append((position, stream, rest[stream][:size]))
+        position, rest[stream] = position + len(pieces[-1][2]), rest[stream][size:]
+    asked = []
+    for life, count in enumerate([*draw.sample(range(len(pieces)), 5), len(pieces)]):
+        supervisor = Supervisor(tmp_path, left=Left(KEY, None) if life else None)
+        asked.append(supervisor.connect().position)
+        tails = dict.fromkeys(streams, b"")
+        for position, stream, data in pieces[:count]:
+            supervisor.runner.wrote(KEY, position, stream, data)
+            tails[stream] = (tails[stream] + data)[-3:]
+            # A flush shows up to three bytes that may be the start of a secret.
+            if draw.random() < 0.3 and b"h" not in b"".join(tails.values()):
+                supervisor.attempt.flush()
+        supervisor.attempt.log.chunks.close()
+    supervisor.runner.ended(KEY, End("exit", code=0))
+    for stream, data in streams.items():
+        assert logged(tmp_path, stream) == data.replace(SECRET.encode(), b"***")
+    assert asked == sorted(asked)
+    assert asked[-1] > 0
