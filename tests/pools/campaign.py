@@ -24,7 +24,7 @@ from tests.pools.scenarios import FOREVER, numbers
 _OPEN_JOBS = 24
 _JOBS_PER_FAULT = 8
 _STUCK_S = 300.0  # without the end of any job
-_FAULTS = {"node": 6, "supervisor": 8, "node and supervisor": 3, "link": 8, "worker": 1}
+FAULTS = {"node": 6, "supervisor": 8, "node and supervisor": 3, "link": 8, "worker": 1}
 _SECRET = "campaign-secret-0815"
 _DATA = bytes(range(256)) * 1000
 
@@ -73,16 +73,16 @@ class Campaign:
         self._open: dict[str, str] = {}  # the kind of each job
         self._attempts: set[tuple[str, int]] = set()
 
-    def run(self, jobs: int) -> None:
-        """Run this many jobs, with a fault after every few of them."""
-        done, next_fault, moved_at = 0, _JOBS_PER_FAULT, time.monotonic()
-        while done < jobs:
-            while len(self._open) < min(_OPEN_JOBS, jobs - done):
+    def run(self, jobs: int, faults: int, weights: dict[str, int] = FAULTS) -> None:
+        """Run at least this many jobs, with this many faults spread among them."""
+        done, moved_at = 0, time.monotonic()
+        while self._open or done < jobs or self.faults.total() < faults:
+            wanted = jobs - done if self.faults.total() >= faults else _OPEN_JOBS
+            while len(self._open) < min(_OPEN_JOBS, wanted):
                 self._submit()
-            if done >= next_fault:
+            if self.faults.total() < min(faults, faults * done // jobs):
                 time.sleep(self._random.uniform(0, 0.05))
-                self._fault()
-                next_fault += _JOBS_PER_FAULT
+                self._fault(*self._random.choices(list(weights), list(weights.values())))
             if ended := sum(self._has_ended(job) for job in list(self._open)):
                 if (done + ended) // 100 > done // 100:
                     print(f"{done + ended} jobs, {self.faults.total()} faults", flush=True)
@@ -104,11 +104,10 @@ class Campaign:
         job = self._node.run(kind.script, node_lost="requeue", retry=retry, **kind.keys)
         self._open[job] = name
 
-    def _fault(self) -> None:
-        (fault,) = self._random.choices(list(_FAULTS), list(_FAULTS.values()))
+    def _fault(self, fault: str) -> None:
         node = self._node
-        if fault == "link" and not node.cut_link():
-            return
+        if node.problem() is not None or (fault == "link" and not node.cut_link()):
+            return  # the last fault still lasts, so this one would hit nothing
         self.faults[fault] += 1
         if "node" in fault:
             node.kill()
@@ -156,7 +155,7 @@ def soak_pool(engine: Engine, jobs: int, seed: int) -> int:
         pool_node(Path(name, "data"), engine) as node,
     ):
         campaign, began = Campaign(node, seed), time.monotonic()
-        campaign.run(jobs)
+        campaign.run(jobs, jobs // _JOBS_PER_FAULT)
         print(f"{jobs} jobs in {time.monotonic() - began:.0f} s; faults: {dict(campaign.faults)}")
         print(f"lost attempts, which were retried: {dict(campaign.lost)}")
         if campaign.wrong:

@@ -36,11 +36,10 @@ class Ray:
 
     has_two_streams = True
 
-    def __init__(self, cpus: int = 4, *, has_worker: bool = True) -> None:
+    def __init__(self, cpus: int = 14) -> None:
         self.directory = Path(tempfile.mkdtemp(prefix="ray", dir="/tmp"))  # sockets need it short
         self.shared = self.directory / "shared"
         self._cpus = cpus
-        self._has_worker = has_worker
         self._ports = itertools.count(7810)
 
     @property
@@ -53,8 +52,7 @@ class Ray:
         need("ray", installed.returncode == 0, installed.stderr[-2000:])
         self.shared.mkdir()
         self.script("start", "--num-cpus", str(self._cpus))
-        if self._has_worker:
-            self.script("worker", *_WORKER)
+        self.script("worker", *_WORKER)
 
     def stop(self) -> None:
         if (self.directory / "token").exists():
