@@ -12,11 +12,14 @@ from types import SimpleNamespace
 
 import pytest
 
+from actors.core.placement import PoolRoom
+from actors.core.scheduling.pool_report import PoolReport
 from actors.core.storage.ports import DiskUsage
 from jobd import config as configuration
 from jobd.api.views.node_views import Condition
 from jobd.doctor import containers, gpus, host, network
 from jobd.doctor.examination import examine
+from jobd.doctor.pools import pools
 from jobd.doctor.subject import Running, Subject
 from tests.integration.gpu.conftest import machine  # noqa: F401 - a fixture
 from tests.nvml.machine import RTX_4090
@@ -188,3 +191,21 @@ def test_the_driver_is_asked_for_its_gpus(subject, machine):  # noqa: F811
     assert "problem: card 0 is not responding: Unknown Error" in only(gpus.gpus(with_driver))
     machine.set(driver="")
     assert "problem: the GPUs can't be measured" in only(gpus.gpus(with_driver))
+
+
+@pytest.mark.parametrize(
+    ("problem", "found"),
+    [
+        (None, "warning: only a running node connects"),
+        ("", "ok: this node holds it, and is connected to Ray 2"),
+        ("connecting", "warning: the cause"),
+        ("credential", "problem: the cause"),
+    ],
+)
+def test_a_pool_is_as_its_holder_reports_it(subject, problem, found):
+    examined = subject({"execution.pools": {"big": {"ray": {"address": "http://head"}}}})
+    if problem is not None:
+        room = PoolRoom(kind="ray", slots=1, ahead=1, version="Ray 2")
+        reports = [PoolReport("big", "pc", room, problem, "the cause")]
+        examined = examined._replace(running=Running(SimpleNamespace(id="pc"), None, None, reports))
+    assert only(pools(examined)).startswith(found)

@@ -22,7 +22,7 @@ from actors.core.cluster.peers import Peers
 from actors.core.consensus.group import GroupStatus
 from actors.core.gpu.admission import card_rooms, choose
 from actors.core.job import Ending, claim, finish
-from actors.core.placement import NodeCapacity, NodeRoom
+from actors.core.placement import NodeCapacity, NodeRoom, PoolRoom
 from actors.core.scheduling.explain import explain, forecast
 from actors.core.scheduling.load import Load, load_of
 from actors.core.scheduling.pool_report import report_pools
@@ -44,6 +44,7 @@ from actors.model.event import LAST_K, Event
 from actors.model.gpu import Card
 from actors.model.ids import make_id
 from actors.model.session import Session
+from actors.model.spec import pool_executor
 from actors.model.token import SCOPES, Token, format_token, hash_secret
 from actors.runtime import Clock, Context, Effects, LoopActor, LoopHost, PassOn, Reply, handles
 from actors.runtime.engine.letter import Letter
@@ -156,6 +157,8 @@ class MemoryNode:
         self.vault = Vault(self.state, "n1", lambda: order.box)  # one key for all nodes
         self.asked: list[tuple[Any, ...]] = []  # of other nodes
         self.cards: tuple[Card, ...] = ()
+        self.pools: dict[str, PoolRoom] = {}
+        self.pool_waits: dict[str, str] = {}  # by attempt
         self._events: list[Event] = []
         self._tails = EventTails()
         self._data = Path(tempfile.mkdtemp(prefix="jobd-memory-node-"))
@@ -199,7 +202,7 @@ class MemoryNode:
                 rooms=lambda: self._now()[0],
                 load=self._load,
                 pools=lambda: report_pools(self.state, self._now()[0], ()),
-                pool_waits=lambda _: (),
+                pool_waits=lambda _: self.pool_waits.items(),
                 usage_of=lambda _: None,
                 join_keys=lambda _: (b"", ""),
                 check_module=self._check_module,
@@ -216,11 +219,11 @@ class MemoryNode:
         return Authority(os.urandom(32), ())
 
     def _now(self) -> tuple[list[NodeRoom], int]:
-        free = NodeCapacity(
-            self.name, 2, 2, 2000, 2000, 2**30, 2**30, frozenset(("command",)), name=self.name
-        )
+        executors = frozenset(("command", *map(pool_executor, self.pools)))
+        free = NodeCapacity(self.name, 2, 2, 2000, 2000, 2**30, 2**30, executors, name=self.name)
         grants = [grant for _, entry in self.state.scan("attempt/") for grant in entry.noun.gpus]
-        return [NodeRoom(free, card_rooms(self.cards, grants))], self.host.clock.now_ms()
+        room = NodeRoom(free, card_rooms(self.cards, grants), pools=self.pools)
+        return [room], self.host.clock.now_ms()
 
     def _load(self) -> Load:
         return load_of(self._now()[0], 0)
@@ -301,7 +304,8 @@ class MemoryNode:
         """Claim the next attempt; return its key."""
         session, spec = self.state.get(keys.session(self.name)), self.state.get(keys.spec(job_id))
         assert session is not None and spec is not None
-        gpu, cards = spec.noun.gpu, self._now()[0][0].cards
+        gpu, cards = spec.noun.local_gpu, self._now()[0][0].cards
+        pool = spec.noun.placement.pool or ""
         txn = claim(
             self.state,
             job_id,
@@ -311,6 +315,8 @@ class MemoryNode:
             slot=0,
             supervisor="s1",
             gpus=(choose(gpu, cards) or ()) if gpu is not None else (),
+            pool=pool,
+            epoch=held.revision if (held := self.state.get(keys.pool(pool))) else 0,
             now_ms=self.host.clock.now_ms(),
         )
         assert isinstance(txn, Txn), txn

@@ -1,0 +1,97 @@
+"""jobctl and the API show pools, and what jobs are waiting for in them."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+from msgspec.structs import replace
+
+from actors.core.placement import PoolRoom
+from actors.core.store.txn import Txn
+from actors.model import keys
+from actors.model.codec import encode
+from actors.model.pool import PoolLease
+from actors.model.resources import Resources
+
+BIG = PoolRoom(kind="ray", slots=10, ahead=4, largest=Resources(8000), used=3, waiting=1)
+
+
+def lease(served, holder):
+    put = (keys.pool("big"), encode(PoolLease(holder, "ray", 0)))
+    served.do(served.node.commit, Txn((), (put,)))
+
+
+@pytest.fixture(autouse=True)
+def pool(served):
+    served.node.pools["big"] = BIG
+    lease(served, served.node.name)
+
+
+def test_the_list_has_the_counts_and_each_problem(served, jobctl):
+    head, row = jobctl("pool", "list").out.decode().splitlines()
+    shown = dict(zip(head.split(), row.split(), strict=True))
+    assert [shown[key] for key in ("STATE", "SLOTS", "RUNNING", "WAITING")] == [
+        "ready",
+        "3/10",
+        "2",
+        "1",
+    ]
+    served.node.pools["big"] = replace(BIG, problem="credential", detail="store another token")
+    listed = jobctl("pool", "list")
+    assert b" credential " in listed.out
+    assert "pool big: store another token" in listed.err
+
+
+def test_a_pool_whose_holder_is_gone_is_still_listed(served, jobctl):
+    served.node.pools.clear()
+    lease(served, "gone")
+    (shown,) = json.loads(jobctl("pool", "list", "-o", "json").out)["items"]
+    assert (shown["holder"], shown["kind"], shown["problem"]["code"]) == (None, None, "no_holder")
+    jobctl("job", "create", "late", "--pool", "big", "--", "true")
+    assert b"its holder, node gone, is down; start a node" in jobctl("job", "why", "late").out
+
+
+@pytest.mark.parametrize(
+    ("options", "warning"),
+    [
+        (("--pool", "bgi"), "no node has a pool bgi"),
+        (("--pool", "big", "--cpu", "9"), "the pool's `largest` allows 8"),
+    ],
+)
+def test_a_job_that_would_wait_forever_is_accepted_with_a_warning(jobctl, options, warning):
+    made = jobctl("job", "create", "j", *options, "--", "true")
+    assert made.code == 0
+    assert warning in made.err
+    assert warning in jobctl("job", "why", "j").out.decode()
+
+
+def test_the_gpus_of_nodes_do_not_matter_in_a_pool(served, jobctl):
+    assert not jobctl("job", "create", "j", "--pool", "big", "--gpu", "8", "--", "true").err
+    spec = {"name": "j", "type": "command", "cmd": "true", "placement": {"pool": "big"}}
+    for cpu, fits in ((8, True), (9, False)):
+        plan = served.ask("POST", "/api/v1/jobs/plan", spec | {"resources": {"cpu": cpu}}).json
+        assert plan["fits"] is fits
+
+
+def test_a_job_that_waits_in_its_pool_says_why_until_it_starts(served, jobctl):
+    job_id = jobctl("job", "create", "j", "--pool", "big", "--", "true").out.decode().strip()
+    served.node.pool_waits[served.do(served.node.start, job_id)] = "no machine has a GPU"
+    assert b"waiting in pool big: no machine has a GPU" in jobctl("job", "why", "j").out
+    assert b"waiting in its pool" in jobctl("job", "list").out
+    assert b"no machine has a GPU" in jobctl("pool", "get", "big").out
+    shown = served.ask("GET", f"/api/v1/jobs/{job_id}").json
+    assert (shown["pool"], shown["pool_wait"]) == ("big", "no machine has a GPU")
+
+    served.node.pool_waits.clear()
+    assert served.ask("GET", f"/api/v1/jobs/{job_id}").json["pool_wait"] is None
+    assert served.ask("GET", f"/api/v1/jobs/{job_id}/explain").json["reasons"] == []
+
+
+def test_a_relative_directory_does_not_pin_a_job_of_a_pool_to_this_node(jobctl):
+    refused = jobctl("job", "create", "j", "--pool", "big", "--cwd", ".", "--", "true")
+    assert "but the job runs in pool big" in refused.err
+
+
+def test_an_unknown_pool_is_not_found(jobctl):
+    assert "no pool 'small'" in jobctl("pool", "get", "small").err

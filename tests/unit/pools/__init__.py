@@ -1,0 +1,1 @@
+"""Pools on the side of the node: specs, settings, scheduling and reports."""

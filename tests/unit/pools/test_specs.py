@@ -1,0 +1,102 @@
+"""`placement.pool` in specs, and `execution.pools` in the configuration."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from actors.core.dag.definition import define
+from actors.core.pipeline_spec import parse_pipeline
+from actors.core.spec import parse_job
+from actors.core.spec.broadcast import parse_broadcast
+from actors.errors import ConfigError, InvalidSpec
+from actors.model.codec import encode
+from jobd.api.jobs.written_job import written_job
+from jobd.config import load
+
+COMMAND = {"name": "j", "type": "command", "cmd": "true", "placement": {"pool": "big"}}
+CONTAINER = {"name": "j", "type": "container", "image": "busybox", "placement": {"pool": "big"}}
+
+
+def parsed(spec, parse=parse_job):
+    return parse(json.dumps(spec).encode(), now_ms=0)
+
+
+def test_a_pool_is_the_executor_and_needs_the_newest_schema():
+    spec = parsed(COMMAND | {"resources": {"gpu": 2}})
+    assert (spec.executor, spec.local_gpu, encode(spec)[0]) == ("pool/big", None, 5)
+    assert parsed(written_job(spec)) == spec
+    assert encode(parsed(COMMAND | {"placement": {}}))[0] == 1
+
+
+@pytest.mark.parametrize(("placement", "schema"), [({"pool": "big"}, 5), ({"node": "n"}, 1)])
+def test_a_pipeline_with_a_step_in_a_pool_needs_the_newest_schema(placement, schema):
+    step = {"type": "command", "cmd": "true", "placement": placement}
+    _, ((_, head), *_) = define(parsed({"name": "p", "jobs": {"a": step}}, parse_pipeline).spec)
+    assert head[0] == schema
+
+
+@pytest.mark.parametrize(
+    ("spec", "key"),
+    [
+        (COMMAND | {"placement": {"pool": "big", "node": "n"}}, "placement.node"),
+        (COMMAND | {"placement": {"pool": "big", "labels": {"a": "b"}}}, "placement.labels"),
+        (COMMAND | {"resources": {"gpu": {"memory": "1GiB"}}}, "resources.gpu.memory"),
+        (COMMAND | {"checkpoint": {}}, "checkpoint"),
+        (COMMAND | {"expires": "1h"}, "expires"),
+        (COMMAND | {"user": "ada"}, "user"),
+        (CONTAINER | {"volumes": ["/a:/b"]}, "volumes"),
+        (CONTAINER | {"resources": {"gpu": {"model": "A100"}}}, "resources.gpu.model"),
+    ],
+)
+def test_a_key_that_the_pool_cannot_honour_is_rejected_by_name(spec, key):
+    with pytest.raises(InvalidSpec) as caught:
+        parsed(spec)
+    (problem,) = caught.value.problems
+    assert problem.path == f"$.{key}"
+    assert f"pool does not support {key}: " in problem.message
+    parsed(spec | {"placement": spec["placement"] | {"pool": None}})
+
+
+def test_javascript_and_broadcasts_run_only_on_nodes():
+    with pytest.raises(InvalidSpec, match="a job of type js can't run in a pool"):
+        parsed({"name": "j", "type": "js", "code": "1", "placement": {"pool": "big"}})
+    with pytest.raises(InvalidSpec, match="a broadcast does not support placement"):
+        parsed(COMMAND, parse_broadcast)
+
+
+def configured(tmp_path, pools, environment=None):
+    (file := tmp_path / "jobd.yaml").write_text(f"execution:\n  pools: {pools}")
+    return load(file, environment or {}, {}).execution.pools
+
+
+def test_the_environment_sets_single_keys_of_a_pool(tmp_path):
+    prefix = "JOBD_CFG_EXECUTION__POOLS__BIG__"
+    environment = {f"{prefix}AHEAD": "3", f"{prefix}LARGEST__CPU": "0.5"}
+    ray = "{address: 'http://head', token: {secret: t}}"
+    pool = configured(tmp_path, f"{{big: {{ray: {ray}}}}}", environment)["big"]
+    assert (pool.kind, pool.secrets, pool.ahead, pool.largest.cpu) == ("ray", ("t",), 3, 0.5)
+
+
+@pytest.mark.parametrize(
+    ("pools", "cause", "remedy"),
+    [
+        ("5", "execution.pools (", "a mapping from each pool's name"),
+        ("{1: {kubernetes: {}}}", "execution.pools (", "a mapping from each pool's name"),
+        ("{Big: {kubernetes: {}}}", "'Big' is not a valid name", "lowercase"),
+        ("{big: 5}", "execution.pools.big (", "a mapping with the keys ray, kubernetes"),
+        ("{big: {}}", "execution.pools.big is", "exactly one of"),
+        ("{big: {ray: {}}}", "missing required field `address`", "the keys address"),
+        ("{big: {ray: {adress: x}}}", "big.ray.adress (", "mean execution.pools.big.ray.address?"),
+        ("{big: {ray: {address: 'http://h', token: x}}}", "big.ray.token (", "the keys secret"),
+        ("{big: {kubernetes: {}, slots: 0}}", "big.slots is", "from 1 to 10000"),
+        ("{big: {kubernetes: {}, largest: {cpu: a}}}", "big.largest.cpu (", "a number"),
+        ("{big: {kubernetes: {}, largest: {memory: a}}}", "big.largest.memory is", "a size"),
+    ],
+)
+def test_a_wrong_setting_is_named_with_its_pool(tmp_path, pools, cause, remedy):
+    with pytest.raises(ConfigError) as caught:
+        configured(tmp_path, pools)
+    assert cause in caught.value.message
+    assert remedy in caught.value.remedy
