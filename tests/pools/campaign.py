@@ -26,6 +26,7 @@ _JOBS_PER_FAULT = 8
 _STUCK_S = 300.0  # without the end of any job
 FAULTS = {"node": 6, "supervisor": 8, "node and supervisor": 3, "link": 8, "worker": 1}
 _SECRET = "campaign-secret-0815"
+_WIDE = "x" * 600
 _DATA = bytes(range(256)) * 1000
 
 
@@ -45,13 +46,14 @@ def _kinds(node: PoolNode) -> dict[str, Kind]:
     pieces = 'for n in $(seq 10); do printf "$n "; sleep 0.15; echo $KEY; done'
     secret = {"environment": {"KEY": {"secret": "campaign"}}}
     files = {"files": [upload(node, {"data": _DATA})], "artifacts": ["copy"]}
+    flood = numbers(1, 5000).replace(b"\n", f"{_WIDE}\n".encode())
     polite = f"trap 'exit 7' TERM; echo ready; {FOREVER}"
     return {
         "quick": Kind("echo 1", {}, good, b"1\n"),
         "failing": Kind("echo 1; exit 3", {}, {"state": "failed", "exit_code": 3}, b"1\n"),
         "talking": Kind(talk, {}, good, numbers(1, 3000)),
         "on the worker": Kind(talk, node.engine.on_worker(), good, numbers(1, 3000)),
-        "flooding": Kind("seq 400000", {}, good, numbers(1, 400000)),
+        "flooding": Kind(f"seq 5000 | sed 's/$/{_WIDE}/'", {}, good, flood),
         "secret": Kind(pieces, secret, good, numbers(1, 10).replace(b"\n", b" ***\n")),
         "files": Kind("cp data copy", files, good),
         "too slow": Kind("exec sleep 600", {"timeout": "1s"}, {"reason": "timeout"}),

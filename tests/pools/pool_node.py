@@ -13,6 +13,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
+from actors.limits import LIST_ITEMS
 from tests.integration.node_process import TERMINAL, NodeProcess, until
 from tests.pools.engine import Engine
 
@@ -57,7 +58,7 @@ class PoolNode(NodeProcess):
         """Return the bytes that a job has written to a stream."""
         return b"".join(
             each["text"].encode() if "text" in each else base64.b64decode(each["base64"])
-            for each in self.logs(job_id, **query)
+            for each in self.logs(job_id, limit=LIST_ITEMS, **query)
             if each["stream"] == stream
         )
 
