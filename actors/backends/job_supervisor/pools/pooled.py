@@ -97,11 +97,8 @@ class Pooled:
         if not self._has_launch:
             return
         if position > self._position:
-            self.attempt.log.end_repetition()
             missing = position - self._position
-            self.attempt.log_note(f"{missing} bytes are missing here: the pool didn't keep them")
-            self._position = position
-            self._advance_trail()
+            self.skipped(position, f"{missing} bytes are missing here: the pool didn't keep them")
         data = data[self._position - position :]
         assert self._trail is not None, "it was handed over"
         if self._position - self._trail.position >= _TRAIL_BYTES:
@@ -110,6 +107,13 @@ class Pooled:
             self._advance_trail()
             data = data[end:]
         self._feed(stream, data)
+
+    def skipped(self, position: int, text: str) -> None:
+        """Mark a gap in the log, which continues at a position."""
+        self.attempt.log.end_repetition()
+        self.attempt.log_note(text)
+        self._position = max(self._position, position)
+        self._advance_trail()
 
     def _feed(self, stream: int, data: bytes) -> None:
         if data:

@@ -84,6 +84,9 @@ class Events(Protocol):
         A jump in the positions is marked as a gap. This call blocks while the supervisor is behind.
         """
 
+    def skipped(self, key: str, position: int, text: str) -> None:
+        """An attempt's log continues at `position`, after a gap that `text` explains."""
+
     def noted(self, key: str, text: str) -> None:
         """Add a sentence of JobD's own to an attempt's log."""
 

@@ -74,6 +74,10 @@ class Reports:
         """Report a piece of an attempt's log."""
         self._put(partial(self._target.wrote, key, position, stream, data), len(data))
 
+    def skipped(self, key: str, position: int, text: str) -> None:
+        """Report a gap of unknown size in an attempt's log."""
+        self._put(partial(self._target.skipped, key, position, text))
+
     def noted(self, key: str, text: str) -> None:
         """Report a sentence for an attempt's log."""
         self._put(partial(self._target.noted, key, text))
