@@ -5,6 +5,8 @@ The job's type tells the kind of pool, so this needs no knowledge of the nodes' 
 
 from __future__ import annotations
 
+import re
+from collections.abc import Iterator
 from typing import Any, Final
 
 from actors.core.spec.job_types.job_type import Values
@@ -50,10 +52,25 @@ def check_pool(written: Values, type_: str, problems: Problems) -> None:
         runs = ", and ".join(each.description for each in KINDS.values())
         problems.add(("placement", "pool"), f"a job of type {type_} can't run in a pool: {runs}")
         return
+    refusal = f"a job in a {KINDS[kind].title} pool does not support"
     for key, why in (_IN_ANY_POOL | _REFUSED[kind]).items():
         if _at(written, key) is not None:
-            text = f"a job in a {KINDS[kind].title} pool does not support {key}: {why}"
-            problems.add(tuple(key.split(".")), text)
+            problems.add(tuple(key.split(".")), f"{refusal} {key}: {why}")
+    if kind == "kubernetes":
+        for key, text in _refused_in_pods(written):
+            problems.add((key,), f"{refusal} {text}")
+
+
+def _refused_in_pods(written: Values) -> Iterator[tuple[str, str]]:
+    """Yield the keys that a Pod supports with other values, each with its explanation."""
+    if written.get("stdin") == "input":
+        yield "stdin", "`stdin: input`: read the file $JOBD_INPUT instead"
+    if written.get("init") is False:
+        yield "init", "`init: false`: the Pod's own init process is always process 1"
+    if not re.fullmatch(r"[0-9]+(:[0-9]+)?", str(written.get("user") or 0)):
+        yield "user", 'a user or group by name: give their numbers, such as "1000:1000"'
+    if "host-gateway" in str(written.get("extra_hosts")):
+        yield "extra_hosts", "host-gateway: a Pod doesn't run on a JobD node, so give an address"
 
 
 def _at(value: Any, key: str) -> Any:

@@ -59,6 +59,22 @@ def test_a_key_that_the_pool_cannot_honour_is_rejected_by_name(spec, key):
     parsed(spec | {"placement": spec["placement"] | {"pool": None}})
 
 
+@pytest.mark.parametrize(
+    ("key", "rejected", "accepted"),
+    [
+        ("stdin", "input", "null"),
+        ("init", False, True),
+        ("user", "1000:staff", "1000:1000"),
+        ("extra_hosts", ["db:host-gateway"], ["db:10.0.0.5"]),
+    ],
+)
+def test_a_pod_supports_only_some_values_of_a_key(key, rejected, accepted):
+    parsed(CONTAINER | {"input": 1, key: accepted})
+    with pytest.raises(InvalidSpec) as caught:
+        parsed(CONTAINER | {"input": 1, key: rejected})
+    assert [problem.path for problem in caught.value.problems] == [f"$.{key}"]
+
+
 def test_javascript_and_broadcasts_run_only_on_nodes():
     with pytest.raises(InvalidSpec, match="a job of type js can't run in a pool"):
         parsed({"name": "j", "type": "js", "code": "1", "placement": {"pool": "big"}})
@@ -91,8 +107,16 @@ def test_the_environment_sets_single_keys_of_a_pool(tmp_path):
         ("{big: {ray: {adress: x}}}", "big.ray.adress (", "mean execution.pools.big.ray.address?"),
         ("{big: {ray: {address: 'http://h', token: x}}}", "big.ray.token (", "the keys secret"),
         ("{big: {kubernetes: {}, slots: 0}}", "big.slots is", "from 1 to 10000"),
-        ("{big: {kubernetes: {}, largest: {cpu: a}}}", "big.largest.cpu (", "a number"),
-        ("{big: {kubernetes: {}, largest: {memory: a}}}", "big.largest.memory is", "a size"),
+        (
+            "{big: {kubernetes: {in_cluster: true}, largest: {cpu: a}}}",
+            "big.largest.cpu (",
+            "a number",
+        ),
+        (
+            "{big: {kubernetes: {in_cluster: true}, largest: {memory: a}}}",
+            "big.largest.memory is",
+            "a size",
+        ),
     ],
 )
 def test_a_wrong_setting_is_named_with_its_pool(tmp_path, pools, cause, remedy):

@@ -31,6 +31,7 @@ from actors.core.supervisor.supervisor_protocol import (
 
 # Each engine is imported only by the supervisors that use it.
 _ENGINES: Final = {
+    "kubernetes": "actors.backends.job_supervisor.pools.kubernetes.pool:KubernetesPool",
     "ray": "actors.backends.job_supervisor.pools.ray.pool:RayPool",
 }
 
@@ -209,6 +210,11 @@ class Pools:
         """Log what an attempt wrote."""
         if (pooled := self._held.get(key)) is not None:
             pooled.wrote(position, stream, data)
+
+    def skipped(self, key: str, position: int, text: str) -> None:
+        """Mark a gap in an attempt's log."""
+        if (pooled := self._held.get(key)) is not None:
+            pooled.skipped(position, text)
 
     def noted(self, key: str, text: str) -> None:
         """Add a sentence to an attempt's log."""

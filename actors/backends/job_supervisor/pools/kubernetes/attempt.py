@@ -1,0 +1,327 @@
+"""The task that takes one attempt from the creation of its Pod to its result.
+
+The task looks at the Pod and takes the next step, so any holder can continue at any point.
+
+    the Pod                  next step
+    missing, never seen      create it with a scheduling gate, if this holder may start the attempt
+    gated                    create its Secret, confirm the epoch, release it; an adopter deletes it
+    waiting                  report why, and copy the files in; delete it if it can never start
+    running                  follow its log, and pass on a kill
+    its job has ended        read the rest of the log, fetch output and artifacts, report the result
+    deleted, evicted, gone   the attempt is lost
+
+Invariants
+1. A Pod is created only by the handover that may start the attempt, and never after one was seen.
+2. An attempt's end is reported only when its job can't run any more, or its node is lost.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from contextlib import suppress
+from pathlib import Path
+from typing import Final, NamedTuple
+
+from actors.backends.job_supervisor.attempt import NEVER
+from actors.backends.job_supervisor.pools.files import entries_of
+from actors.backends.job_supervisor.pools.kubernetes import outcome
+from actors.backends.job_supervisor.pools.kubernetes.api import Api
+from actors.backends.job_supervisor.pools.kubernetes.errors import PoolError, RejectedError
+from actors.backends.job_supervisor.pools.kubernetes.holding import Holding
+from actors.backends.job_supervisor.pools.kubernetes.log import LogConnections, PodLog
+from actors.backends.job_supervisor.pools.kubernetes.manifest import (
+    Holder,
+    Json,
+    pod_manifest,
+    secret_manifest,
+)
+from actors.backends.job_supervisor.pools.kubernetes.pod import INIT, JOB, PODS, SIDECAR, Pod
+from actors.backends.job_supervisor.pools.kubernetes.pods import Pods
+from actors.backends.job_supervisor.pools.kubernetes.sidecar import CopyError, Sidecars
+from actors.backends.job_supervisor.pools.port import End, Events, Handover
+from actors.core.files.listing import FileEntry
+from actors.core.supervisor.pools.kubernetes import KubernetesSettings
+from actors.errors import JobdError
+
+_SECRETS: Final = "/api/v1/namespaces/{}/secrets"
+_FIRST_PAUSE_S: Final = 0.5  # after a failed request; it doubles up to `_LOOK_S`
+_LOOK_S: Final = 10.0  # between two looks at something of which the watch says nothing
+_PATIENCE_S: Final = 30.0  # with failing requests, and with a sidecar that should have ended a job
+_LAST_LINES_S: Final = 3.0
+
+
+class Cluster(NamedTuple):
+    """The parts that all attempts of a pool share. `usable` is set while there is no problem."""
+
+    holder: Holder
+    settings: KubernetesSettings
+    events: Events
+    usable: asyncio.Event
+    api: Api
+    holding: Holding
+    pods: Pods
+    sidecars: Sidecars
+    logs: LogConnections
+
+
+class _Stop(NamedTuple):
+    reason: str
+    grace_s: float
+
+
+class PodAttempt:
+    """One attempt. Its steps return its end, or the seconds after which to look again."""
+
+    def __init__(self, cluster: Cluster, handover: Handover) -> None:
+        self.changed = asyncio.Event()
+        self._cluster = cluster
+        self._handover = handover
+        self._key, self._launch = handover.key, handover.launch
+        self._may_create = handover.may_start
+        self._is_created = self._is_released = self._has_files = False
+        self._stop: _Stop | None = None
+        self._sent_stop: _Stop | None = None
+        self._expire_at = NEVER  # then the kubelet has to stop the job
+        self._ended_as: End | None = None  # if this task has ended the Pod
+        self._seen: Pod | None = None
+        self._waits_for = ""
+        self._warnings_at = NEVER
+        self._failing_since = NEVER
+        self._has_complained = False
+        self._log: PodLog | None = None
+        self._following: asyncio.Task[None] | None = None
+
+    def kill(self, reason: str, grace_s: float) -> None:
+        """Have the attempt ended."""
+        self._stop = _Stop(reason, grace_s)
+        self.changed.set()
+
+    async def run(self) -> End:
+        """Take steps until the attempt has ended."""
+        pause_s = _FIRST_PAUSE_S
+        try:
+            while True:
+                if not self._cluster.usable.is_set():
+                    await self._cluster.usable.wait()
+                    self._failing_since = NEVER
+                self.changed.clear()
+                try:
+                    step = await self._step()
+                    pause_s, self._failing_since = _FIRST_PAUSE_S, NEVER
+                except (PoolError, RejectedError) as error:
+                    step = self._failed(error) or pause_s
+                    pause_s = min(2 * pause_s, _LOOK_S)
+                if isinstance(step, End):
+                    return step
+                with suppress(TimeoutError):
+                    await asyncio.wait_for(self.changed.wait(), None if step == NEVER else step)
+        finally:
+            await self._stop_following()
+
+    def _failed(self, error: PoolError | RejectedError) -> End | None:
+        """Explain requests that keep failing. They must not keep a kill from ending the attempt."""
+        self._failing_since = min(self._failing_since, time.monotonic())
+        if (
+            time.monotonic() < self._failing_since + _PATIENCE_S
+            or not self._cluster.usable.is_set()
+        ):
+            return None
+        if self._log is None:
+            self._wait_for(f"a request about its Pod keeps failing: {error}")
+        elif not self._has_complained:
+            self._has_complained = True
+            self._cluster.events.noted(self._key, f"a request about its Pod keeps failing: {error}")
+        if self._stop and self._seen and self._seen.container(JOB).state.terminated:
+            return End("killed", kill_reason=self._stop.reason)
+        return None
+
+    async def _step(self) -> End | float:
+        if self._may_create and not self._is_created:
+            return await self._create()
+        pod = await self._cluster.pods.find(self._key)
+        if pod is None:
+            return await self._lost(None)
+        self._seen = pod
+        job = pod.container(JOB).state
+        if (since := job.running or job.terminated) and since.started_at and self._log is None:
+            self._started(pod, since.started_at.timestamp())
+        if outcome.has_result(pod):
+            return await self._collect(pod)
+        if pod.is_over or job.terminated or outcome.is_overdue(pod, self._cluster.api.now()):
+            return await self._lost(pod)
+        if pod.metadata.deletion_timestamp is not None:
+            return _LOOK_S
+        return await self._supervise(pod) if job.running else await self._prepare(pod)
+
+    # -- before the job starts
+
+    async def _create(self) -> End | float:
+        if self._stop is not None:  # a Pod of a failed request stays gated until it is removed
+            return End("killed", kill_reason=self._stop.reason)
+        cluster = self._cluster
+        try:
+            entries = self._entries()
+        except OSError as error:
+            return End("spawn", f"its files can't be read: {error.strerror}", obstacle="files")
+        if not self._waits_for:
+            self._wait_for("its Pod is being created")
+        manifest = pod_manifest(cluster.holder, cluster.settings, self._key, self._launch, entries)
+        obstacle = await self._submit(PODS, manifest)
+        self._is_created = obstacle is None
+        return _FIRST_PAUSE_S if obstacle is None else obstacle
+
+    async def _submit(self, path: str, manifest: Json) -> End | float | None:
+        """Create an object, and return None if that has succeeded."""
+        try:
+            await self._cluster.pods.create(path, manifest)
+        except RejectedError as error:
+            verdict = outcome.rejection(error)
+            if isinstance(verdict, End):
+                return verdict
+            self._wait_for(verdict)
+            return _LOOK_S / 2
+        return None
+
+    async def _prepare(self, pod: Pod) -> End | float:
+        if self._stop is not None:
+            return await self._give_up(pod, End("killed", kill_reason=self._stop.reason))
+        if pod.is_gated and not self._is_released:
+            return await self._release(pod)
+        if (obstacle := outcome.obstacle(pod)) is not None:
+            return await self._give_up(pod, obstacle)
+        if not pod.spec.node_name:
+            self._wait_for(outcome.waiting_text(pod))
+            return NEVER
+        if pod.container(INIT).state.running and not self._has_files:
+            return await self._copy_in(pod)
+        self._warnings_at = min(self._warnings_at, time.monotonic() + _LOOK_S)
+        is_slow = time.monotonic() >= self._warnings_at
+        warning = await self._cluster.pods.warning(pod) if is_slow else ""
+        self._wait_for(": ".join(filter(None, (outcome.waiting_text(pod), warning))))
+        return _LOOK_S
+
+    async def _release(self, pod: Pod) -> End | float:
+        in_pool = self._launch.pool
+        is_own = in_pool is not None and not in_pool.is_adopted
+        if not self._may_create and not (
+            is_own and pod.metadata.epoch == self._cluster.holder.epoch
+        ):
+            lost = End("lost", "the pool changed its holder while the attempt was handed over")
+            return await self._give_up(pod, lost)
+        secret = secret_manifest(pod, self._launch)
+        if secret is not None and (obstacle := await self._submit(_SECRETS, secret)) is not None:
+            return obstacle
+        await self._cluster.holding.confirm()
+        await self._cluster.pods.release(pod)
+        self._is_released = True
+        return 0
+
+    async def _copy_in(self, pod: Pod) -> End | float:
+        try:
+            entries = self._entries()
+            if entries or self._launch.input_json is not None:
+                self._wait_for("its input and files are being copied into its Pod")
+                copying = self._cluster.sidecars.copy_in(pod, self._launch, entries)
+                if not await self._unless_stopped(asyncio.ensure_future(copying)):
+                    return 0
+        except (CopyError, JobdError, OSError) as error:
+            why = f"its files can't be copied into its Pod: {error}"
+            return await self._give_up(pod, End("spawn", why, obstacle="files"))
+        self._has_files = True
+        return 0
+
+    async def _unless_stopped(self, work: asyncio.Future[None]) -> bool:
+        """Wait for long work. Abandon it and return False if the attempt is killed meanwhile."""
+        try:
+            while self._stop is None and not work.done():
+                await asyncio.wait([work], timeout=_FIRST_PAUSE_S)
+            return work.done() and work.result() is None
+        finally:
+            work.cancel()
+
+    def _entries(self) -> list[FileEntry]:
+        return entries_of(self._launch.work) if self._launch.work is not None else []
+
+    async def _give_up(self, pod: Pod, end: End) -> float:
+        """Delete a Pod whose job hasn't started. The attempt ends when the Pod is gone."""
+        await self._cluster.holding.confirm()
+        self._ended_as = end
+        if not await self._cluster.pods.delete(pod, 1, if_unchanged=True):
+            self._ended_as = None
+        return _LOOK_S
+
+    def _wait_for(self, text: str) -> None:
+        if text != self._waits_for:
+            self._waits_for = text
+            self._cluster.events.waiting(self._key, text)
+
+    # -- while the job runs
+
+    def _started(self, pod: Pod, started_at: float) -> None:
+        cluster = self._cluster
+        ran_s = cluster.api.now() - started_at - 1  # the time of the start is rounded down
+        cluster.events.started(self._key, int(max(0, ran_s) * 1000))
+        self._log = PodLog(
+            cluster.api, cluster.logs, cluster.events, self._handover, pod, started_at
+        )
+        if pod.container(JOB).state.running:
+            self._following = asyncio.create_task(self._log.follow(cluster.usable))
+
+    async def _supervise(self, pod: Pod) -> float:
+        stop, now = self._stop, time.monotonic()
+        if stop is None:
+            return NEVER
+        sidecar = pod.container(SIDECAR).state
+        self._expire_at = min(self._expire_at, now + stop.grace_s + _PATIENCE_S)
+        if now >= self._expire_at or (sidecar.terminated and sidecar.terminated.exit_code):
+            await self._cluster.holding.confirm()
+            await self._cluster.pods.expire(pod)
+            self._ended_as = End("killed", kill_reason=stop.reason)
+            return NEVER
+        if stop != self._sent_stop and sidecar.running:
+            await self._cluster.holding.confirm()
+            cause = outcome.cause_of_kill(stop.reason)
+            await self._cluster.sidecars.stop(pod, self._launch, cause, stop.grace_s)
+            self._sent_stop = stop
+        return self._expire_at - now
+
+    async def _stop_following(self) -> None:
+        if self._following is not None:
+            self._following.cancel()
+            await asyncio.wait([self._following])
+
+    # -- after the job has ended
+
+    async def _collect(self, pod: Pod) -> End | float:
+        sidecar, sidecars = pod.container(SIDECAR).state, self._cluster.sidecars
+        if not sidecar.running and not sidecar.terminated:
+            return outcome.obstacle(pod) or NEVER
+        cause = artifacts_error = ""
+        if sidecar.running:
+            output = Path(self._handover.directory, "output")
+            try:
+                cause = await sidecars.fetch_result(pod, self._launch, output)
+            except (CopyError, OSError) as error:
+                await self._finish_log()
+                return End("lost", f"its output can't be copied out of its Pod: {error}")
+        if (work := self._launch.work) is not None and work.artifacts:
+            try:
+                if not sidecar.running:
+                    raise CopyError("its sidecar was killed")
+                await sidecars.fetch_artifacts(pod, work)
+            except (CopyError, OSError) as error:
+                artifacts_error = f"its artifacts can't be copied out of its Pod: {error}"
+        await self._finish_log()
+        return outcome.result(pod, self._launch, cause)._replace(artifacts_error=artifacts_error)
+
+    async def _finish_log(self) -> None:
+        await self._stop_following()
+        if self._log is not None:
+            await self._log.finish()
+
+    async def _lost(self, pod: Pod | None) -> End:
+        if self._log is not None:
+            with suppress(PoolError, RejectedError, TimeoutError):
+                await asyncio.wait_for(self._finish_log(), _LAST_LINES_S)
+        return self._ended_as or outcome.loss(pod or self._seen, is_gone=pod is None)

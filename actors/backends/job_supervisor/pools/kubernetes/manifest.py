@@ -1,0 +1,286 @@
+"""Build the Pod and the Secret of an attempt. This module does no I/O.
+
+    init container   creates /jobd, and waits until JobD has copied the input and the files
+    job              the job's own image and command
+    sidecar          stops the job, and keeps the Pod alive until JobD has fetched the results
+
+The init container also proves that the sidecar's image can be pulled, before the job starts.
+"""
+
+from __future__ import annotations
+
+import base64
+import hashlib
+import math
+import re
+from collections.abc import Mapping, Sequence
+from typing import Any, Final, NamedTuple
+
+import msgspec
+
+from actors.backends.job_supervisor.environment import JOB_DEFAULTS
+from actors.backends.job_supervisor.pools.kubernetes import sidecar
+from actors.backends.job_supervisor.pools.kubernetes.pod import (
+    EPOCH_ANNOTATION,
+    GATE,
+    INIT,
+    JOB,
+    KEY_ANNOTATION,
+    POOL_LABEL,
+    SIDECAR,
+    Pod,
+)
+from actors.core.files.layout import CONTAINER_WORK
+from actors.core.files.listing import FileEntry
+from actors.core.supervisor.pools.kubernetes import KubernetesSettings
+from actors.core.supervisor.supervisor_protocol import Container, Launch
+
+Json = dict[str, Any]
+
+_VOLUME: Final = "jobd"
+_NOBODY: Final = 65534
+_PULL_POLICIES: Final = {"always": "Always", "missing": "IfNotPresent", "never": "Never"}
+_SIDECAR_RESOURCES: Final = {
+    "requests": {"cpu": "10m", "memory": "16Mi"},
+    "limits": {"cpu": "500m", "memory": "128Mi"},
+}
+_DEFAULTS: Final = {  # a template can change these
+    "automountServiceAccountToken": False,
+    "enableServiceLinks": False,
+    "securityContext": {"seccompProfile": {"type": "RuntimeDefault"}},
+}
+_CONTAINER_DEFAULTS: Final = {"securityContext": {"allowPrivilegeEscalation": False}}
+
+
+class Holder(NamedTuple):
+    """The holder of a pool, as the objects that it creates name it."""
+
+    cluster: str
+    pool: str
+    epoch: int
+
+    @property
+    def label(self) -> str:
+        """The same for all holders of this pool, and different for any other pool."""
+        return _name(self.pool, self.cluster)
+
+    def name_of(self, key: str) -> str:
+        """Return the name of an attempt's Pod and Secret."""
+        return f"jobd-{_name(key, self.label)}"
+
+
+def pod_manifest(
+    holder: Holder,
+    settings: KubernetesSettings,
+    key: str,
+    launch: Launch,
+    entries: Sequence[FileEntry] = (),
+) -> Json:
+    """Return the Pod of an attempt with these files. A scheduling gate keeps it from starting."""
+    container = launch.container
+    assert container is not None, "a Kubernetes pool runs only containers"
+    name = holder.name_of(key)
+    template = _merged({"metadata": {}, "spec": _DEFAULTS}, settings.pod_template)
+    given = {each["name"]: each for each in template["spec"].pop("containers", ())}
+    spec = _merged(template["spec"], _pod_spec(name, launch, container))
+    job, helper = _confined(spec["securityContext"])
+    job = _merged(job, given.get(JOB, {}), _job(name, key, launch, container, entries))
+    helper = _merged(helper, _helper(settings), given.get(SIDECAR, {}))
+    waits = "yes" if entries or launch.input_json is not None else ""
+    init = helper | {"name": INIT, "command": _literal(sidecar.command("prepare", waits))}
+    guard = helper | {"name": SIDECAR, "command": _literal(_guard(launch))}
+    spec["initContainers"] = [*spec.get("initContainers", ()), init]
+    spec["containers"] = [job, guard]
+    own = {
+        "name": name,
+        "labels": {POOL_LABEL: holder.label, "app.kubernetes.io/managed-by": "jobd"},
+        "annotations": {
+            KEY_ANNOTATION: key,
+            EPOCH_ANNOTATION: str(holder.epoch),
+            "jobd/name": container.name,
+        },
+    }
+    metadata = _merged(template["metadata"], own)
+    return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}
+
+
+def secret_manifest(pod: Pod, launch: Launch) -> Json | None:
+    """Return the Secret with an attempt's secrets and its registry login, if it has any.
+
+    The Pod owns the Secret, so Kubernetes deletes the Secret after the Pod.
+    """
+    container = launch.container
+    assert container is not None, "a Kubernetes pool runs only containers"
+    values = {name: value.encode() for name, value in launch.secrets.by_variable.items()}
+    if login := container.login.by_variable:
+        auths = {_registry_of(container.image): login}
+        values[".dockerconfigjson"] = msgspec.json.encode({"auths": auths})
+    if not values:
+        return None
+    name = pod.metadata.name
+    owner = {"apiVersion": "v1", "kind": "Pod", "name": name, "uid": pod.metadata.uid}
+    return {
+        "apiVersion": "v1",
+        "kind": "Secret",
+        "metadata": {"name": name, "ownerReferences": [owner]},
+        "type": "kubernetes.io/dockerconfigjson" if login else "Opaque",
+        "immutable": True,
+        "data": {name: base64.b64encode(value).decode() for name, value in values.items()},
+    }
+
+
+def _pod_spec(name: str, launch: Launch, container: Container) -> Json:
+    ids = dict(zip(("runAsUser", "runAsGroup"), _ids(launch.user), strict=False))
+    hosts = (each.partition(":") for each in container.extra_hosts)
+    in_memory = [
+        {"name": volume, "emptyDir": {"medium": "Memory", "sizeLimit": str(size)}}
+        for volume, _, size in _in_memory(container)
+    ]
+    return {
+        "restartPolicy": "Never",
+        "schedulingGates": [{"name": GATE}],
+        "shareProcessNamespace": True,
+        "terminationGracePeriodSeconds": math.ceil(launch.kill_grace_ms / 1000),
+        "securityContext": ids,  # for all containers, so that the sidecar may signal the job
+        "hostAliases": [{"ip": address, "hostnames": [host]} for host, _, address in hosts],
+        "imagePullSecrets": [{"name": name}] if container.login.by_variable else [],
+        "volumes": [{"name": _VOLUME, "emptyDir": {}}, *in_memory],
+    }
+
+
+def _ids(user: str | None) -> list[int]:
+    return [int(each) for each in user.split(":")] if user else []
+
+
+def _in_memory(container: Container) -> list[tuple[str, str, int]]:
+    """Return the name, the path and the size of each volume that is in memory."""
+    sizes = {"/dev/shm": container.shm_bytes, **container.tmpfs}  # noqa: S108 - in the container
+    return [(f"jobd-memory-{i}", path, size) for i, (path, size) in enumerate(sizes.items())]
+
+
+def _confined(pod: Json) -> tuple[Json, Json]:
+    """Return the defaults of the job and of the sidecar: `restricted`, unless they run as root."""
+    if not (pod.get("runAsUser") or pod.get("runAsNonRoot")):
+        return _CONTAINER_DEFAULTS, _CONTAINER_DEFAULTS
+    without_root = {"runAsNonRoot": True, "capabilities": {"drop": ["ALL"]}}
+    job = _merged(_CONTAINER_DEFAULTS, {"securityContext": without_root})
+    return job, _merged(job, {"securityContext": {"runAsUser": pod.get("runAsUser", _NOBODY)}})
+
+
+def _job(
+    name: str, key: str, launch: Launch, container: Container, entries: Sequence[FileEntry]
+) -> Json:
+    wanted = {
+        "cpu": launch.cpu_milli and f"{launch.cpu_milli}m",
+        "memory": launch.memory_bytes,
+        "nvidia.com/gpu": launch.pool and launch.pool.gpus,
+    }
+    amounts = {resource: str(amount) for resource, amount in wanted.items() if amount}
+    mounts = [
+        {"name": _VOLUME, "mountPath": f"/{path}", "subPath": sidecar.ROOT + path}
+        for path in ("jobd", *_mounted(entries))
+    ]
+    mounts += [{"name": volume, "mountPath": path} for volume, path, _ in _in_memory(container)]
+    entrypoint, command = container.entrypoint, container.command
+    if entrypoint == ():  # to Kubernetes, an empty list means the image's own
+        entrypoint, command = command, None
+    has_work = launch.work is not None and launch.work.has_volume
+    job = {
+        "name": JOB,
+        "image": container.image,
+        "imagePullPolicy": _PULL_POLICIES[container.pull],
+        "command": _literal(entrypoint or ()),
+        "args": _literal(command or ()),
+        "workingDir": launch.cwd or (f"/{CONTAINER_WORK}" if has_work else ""),
+        "env": _environment(name, key, launch),
+        "resources": {"requests": amounts, "limits": amounts},
+        "volumeMounts": mounts,
+    }
+    return {field: value for field, value in job.items() if value}
+
+
+def _mounted(entries: Sequence[FileEntry]) -> list[str]:
+    """Return the outermost paths of the files that have absolute targets.
+
+    A mounted folder hides the image's folder, so a folder's only file is mounted by itself.
+    """
+    paths = {entry.path for entry in entries}
+    inside: dict[str, list[FileEntry]] = {}
+    for entry in entries:
+        inside.setdefault(entry.path.rpartition("/")[0], []).append(entry)
+    tops = (top for folder, found in inside.items() if folder not in paths for top in found)
+    return [
+        only[0].path if [each.kind for each in only] == ["file"] else top.path
+        for top in tops
+        if top.path.partition("/")[0] != "jobd"
+        for only in [inside.get(top.path, [])]
+    ]
+
+
+def _environment(name: str, key: str, launch: Launch) -> list[Json]:
+    own = {"JOBD_OUTPUT": "/jobd/output", "JOBD_ATTEMPT_KEY": key}
+    if launch.input_json is not None:
+        own["JOBD_INPUT"] = f"/{sidecar.INPUT}"
+    if not (launch.pool and launch.pool.gpus):  # NVIDIA's images would see all GPUs of their node
+        own["NVIDIA_VISIBLE_DEVICES"] = "void"
+    secrets = {
+        variable: {"valueFrom": {"secretKeyRef": {"name": name, "key": variable}}}
+        for variable in launch.secrets.by_variable
+    }
+    variables = _plain(JOB_DEFAULTS) | secrets | _plain(launch.environment | own)
+    return [{"name": variable, **source} for variable, source in variables.items()]
+
+
+def _plain(variables: Mapping[str, str]) -> dict[str, Json]:
+    values = _literal(list(variables.values()))
+    return {name: {"value": value} for name, value in zip(variables, values, strict=True)}
+
+
+def _helper(settings: KubernetesSettings) -> Json:
+    """Return the fields that the init container and the sidecar have in common."""
+    script = re.sub(r"(?m)^\s*(#.*\n)?", "", sidecar.SCRIPT)
+    return {
+        "image": settings.sidecar_image,
+        "env": [{"name": sidecar.SCRIPT_VARIABLE, "value": _literal([script])[0]}],
+        "resources": _SIDECAR_RESOURCES,
+        "volumeMounts": [{"name": _VOLUME, "mountPath": sidecar.TOP}],
+        "terminationMessagePolicy": "FallbackToLogsOnError",
+    }
+
+
+def _guard(launch: Launch) -> list[str]:
+    has_artifacts = "yes" if launch.work is not None and launch.work.artifacts else ""
+    timeout = f"{launch.timeout_ms / 1000:.3f}" if launch.timeout_ms else ""
+    stopping = sidecar.stopping(launch, launch.kill_grace_ms / 1000)
+    return sidecar.command("guard", has_artifacts, timeout, *stopping)
+
+
+def _literal(texts: Sequence[str]) -> list[str]:
+    """Keep Kubernetes from expanding `$(NAME)` and `$$`."""
+    return [text.replace("$", "$$") for text in texts]
+
+
+def _merged(*layers: Mapping[str, Any]) -> Json:
+    """Merge mappings and join lists. Otherwise, the value of a later layer wins."""
+    merged: Json = {}
+    for layer in layers:
+        for key, value in layer.items():
+            below = merged.get(key)
+            if isinstance(value, dict):
+                value = _merged(below if isinstance(below, dict) else {}, value)
+            elif isinstance(value, list) and isinstance(below, list):
+                value = below + value
+            merged[key] = value
+    return merged
+
+
+def _name(text: str, scope: str) -> str:
+    """Return a valid name that resembles a text, and is unique for the text and the scope."""
+    digest = hashlib.sha256(f"{scope}/{text}".encode()).hexdigest()[:12]
+    return f"{re.sub('[^a-z0-9]+', '-', text.lower())[:44].strip('-') or 'x'}-{digest}"
+
+
+def _registry_of(image: str) -> str:
+    first, slash, _ = image.partition("/")
+    is_host = slash and (first == "localhost" or "." in first or ":" in first)
+    return first if is_host and first != "docker.io" else "index.docker.io"

@@ -1,0 +1,144 @@
+"""Read what a Pod's status means for its attempt. This module does no I/O."""
+
+from __future__ import annotations
+
+import signal
+from typing import Final
+
+from actors.backends.job_supervisor.containers.problems import cannot
+from actors.backends.job_supervisor.pools.kubernetes.errors import RejectedError
+from actors.backends.job_supervisor.pools.kubernetes.pod import INIT, JOB, SIDECAR, Phase, Pod
+from actors.backends.job_supervisor.pools.port import End
+from actors.core.supervisor.supervisor_protocol import Launch
+
+_KILLED: Final = "killed "  # before the reason, in the cause that the sidecar keeps
+_SIGNALLED: Final = 128
+_SIGNALS: Final = frozenset(signal.Signals)
+_PULL_FAILURES: Final = ("ErrImagePull", "ImagePullBackOff", "RegistryUnavailable")
+_BAD_NAMES: Final = ("InvalidImageName", "ErrImageNeverPull")
+_THROTTLED: Final = "pull QPS exceeded"  # by the kubelet itself, which tries again
+_UNKNOWN_ENDS: Final = ("ContainerStatusUnknown", "Unknown")
+_UNREPORTED_S: Final = 30.0  # after the grace period of a deletion, its node counts as lost
+
+
+def waiting_text(pod: Pod) -> str:
+    """Return what a Pod waits for, in the words of the scheduler or the kubelet."""
+    if not pod.spec.node_name:
+        unscheduled = pod.condition("PodScheduled", "False")
+        if unscheduled is None or pod.is_gated or not unscheduled.message:
+            return "its Pod is waiting for the scheduler"
+        return f"its Pod can't be scheduled yet: {unscheduled.message}"
+    messages = (each.state.waiting.message for each in pod.status.containers if each.state.waiting)
+    starting = f"its Pod is starting on {pod.spec.node_name}"
+    return ": ".join(filter(None, (starting, next(filter(None, messages), ""))))
+
+
+def rejection(error: RejectedError) -> End | str:
+    """Return the end of an attempt whose Pod or Secret is rejected, or the text for its wait."""
+    text = str(error)
+    if "exceeded quota" in text:
+        return f"the namespace's quota has no room for it yet: {text}"
+    is_early = "status unknown for quota" in text or 'serviceaccount "default" not found' in text
+    if error.status not in (400, 403, 404, 413, 422) or is_early:
+        return f"Kubernetes can't create its Pod at the moment: {text}"
+    remedy = "change the job, or the pool's `pod_template`"
+    if "violates PodSecurity" in text:
+        remedy = 'set a `user` that isn\'t root, such as "1000", or change the `pod_template`'
+    elif "failed quota" in text:
+        remedy = "set `resources.cpu` and `resources.memory`, which the namespace's quota requires"
+    return End("spawn", f"Kubernetes has rejected its Pod: {text}; {remedy}")
+
+
+def obstacle(pod: Pod) -> End | None:
+    """Return the end of an attempt whose job can't start, although the kubelet keeps trying."""
+    for container in pod.status.containers:
+        waiting = container.state.waiting or Phase()
+        is_bad_pull = waiting.reason in _PULL_FAILURES and _THROTTLED not in waiting.message
+        if container.name in (INIT, SIDECAR) and (is_bad_pull or waiting.reason in _BAD_NAMES):
+            return End(
+                "spawn",
+                f"the sidecar's image can't be pulled: {waiting.message}; set the pool's "
+                "`sidecar_image` to a BusyBox image that the cluster can pull",
+            )
+        if is_bad_pull:
+            error = cannot(f"the image {container.image} can't be pulled", waiting.message)
+            return End("spawn", str(error), obstacle=getattr(error, "reason", ""))
+        if waiting.reason in _BAD_NAMES:
+            detail = f"{waiting.message}; check the job's `image` and `pull`"
+            return End("spawn", detail, obstacle="image")
+        if waiting.reason == "CreateContainerConfigError" and "runAsNonRoot" in waiting.message:
+            return End("spawn", f"{waiting.message}; set `user` to a number other than 0")
+        if waiting.reason == "CreateContainerError" and "no command specified" in waiting.message:
+            return End("spawn", f"the image {container.image} has no command; set `command`")
+    return None
+
+
+def is_overdue(pod: Pod, now: float) -> bool:
+    """Return whether a deleted Pod should be gone by now, which needs its kubelet."""
+    deadline = pod.metadata.deletion_timestamp
+    return deadline is not None and now > deadline.timestamp() + _UNREPORTED_S
+
+
+def loss(pod: Pod | None, *, is_gone: bool = False) -> End:
+    """Return the end of an attempt whose Pod Kubernetes or a person has ended."""
+    if pod is None:
+        return End("lost", "its Pod was deleted, or was never created")
+    disruption = pod.condition("DisruptionTarget", "True")
+    if why := pod.status.message or (disruption and disruption.message) or pod.status.reason:
+        return End("lost", f"Kubernetes has ended its Pod: {why}")
+    if is_gone or pod.metadata.deletion_timestamp is not None:
+        return End("lost", "its Pod was deleted outside JobD")
+    for container in pod.status.init_container_statuses:
+        if (ended := container.state.terminated) and ended.exit_code:
+            why = ended.message.strip() or f"exit code {ended.exit_code}"
+            remedy = "check the pool's `sidecar_image` and `pod_template`"
+            return End("spawn", f"the container {container.name} has failed: {why}; {remedy}")
+    return End("lost", "its Pod's node was restarted, or its sidecar was killed")
+
+
+def has_result(pod: Pod) -> bool:
+    """Return whether a job has ended undisturbed, and its sidecar can still say how."""
+    job, sidecar = pod.container(JOB).state.terminated, pod.container(SIDECAR).state.terminated
+    if job is None or job.reason in _UNKNOWN_ENDS:
+        return False
+    if pod.metadata.deletion_timestamp is not None or pod.status.reason:
+        return False
+    return sidecar is None or sidecar.exit_code == 0 or job.reason == "OOMKilled"
+
+
+def cause_of_kill(reason: str) -> str:
+    """Return the line that the sidecar keeps about a kill."""
+    return _KILLED + " ".join(reason.replace("\0", " ").splitlines())
+
+
+def result(pod: Pod, launch: Launch, cause: str) -> End:
+    """Return how a job has ended. `cause` is the sidecar's line about a stop, if there was one."""
+    job = pod.container(JOB)
+    ended = job.state.terminated
+    assert ended is not None, "its job has ended"
+    if ended.reason in ("StartError", "ContainerCannotRun"):
+        return _start_failure(ended.message)
+    number = ended.exit_code - _SIGNALLED
+    end = End("exit", code=ended.exit_code, image=job.image_id.rpartition("@")[2])
+    if number in _SIGNALS:
+        detail = f"ended by {signal.Signals(number).name}"
+        end = end._replace(reason="signal", detail=detail, signal=number)
+    if cause == "timeout":
+        return end._replace(reason="timeout")
+    if cause:
+        return end._replace(reason="killed", kill_reason=cause[len(_KILLED) :])
+    if ended.reason == "OOMKilled" and ended.exit_code:
+        memory = launch.memory_bytes
+        has = f"its {memory} bytes of memory" if memory else "the memory that it was allowed"
+        return end._replace(reason="oom", detail=f"it needed more than {has}")
+    return end
+
+
+def _start_failure(message: str) -> End:
+    """A missing program gets the exit code that an init process gives it on a node."""
+    _, found, why = message.partition("exec: ")
+    if not found:
+        return End("spawn", f"the container can't be started: {message}")
+    code = 126 if "permission denied" in why else 127
+    detail = f"{why.removesuffix(': unknown')}; use a program that exists in the image"
+    return End("exit", detail, code=code)

@@ -1,0 +1,204 @@
+"""Run the commands of `sidecar.sh` in a Pod: copy files in and out, and signal the job.
+
+The Pod carries the script in a variable, so JobD needs no image of its own, and the job's image
+needs no shell. All connections go from JobD to the API server.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import signal
+import tarfile
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
+from importlib.resources import files
+from itertools import chain
+from pathlib import Path
+from typing import BinaryIO, Final
+
+from msgspec.structs import replace
+
+from actors.backends.job_supervisor.pools.files import archive_of
+from actors.backends.job_supervisor.pools.kubernetes.api import RESPONSE_S, Api
+from actors.backends.job_supervisor.pools.kubernetes.errors import RejectedError
+from actors.backends.job_supervisor.pools.kubernetes.pod import INIT, SIDECAR, Pod
+from actors.core.files.listing import FileEntry
+from actors.core.files.patterns import Patterns
+from actors.core.files.work_port import ARCHIVE
+from actors.core.supervisor.supervisor_protocol import Launch, Work
+from actors.folders.archives import TAR_END, tar_header, tar_padding, tar_size
+from actors.limits import (
+    FILE_SET_ENTRIES,
+    FILE_SILENT_S,
+    KUBERNETES_REQUESTS,
+    KUBERNETES_TRANSFERS,
+    OUTPUT_BYTES,
+)
+
+SCRIPT: Final = files(__package__).joinpath("sidecar.sh").read_text()
+SCRIPT_VARIABLE: Final = "JOBD_SIDECAR"
+TOP: Final = "/carried"  # where JobD's containers mount the Pod's volume
+ROOT: Final = "root/"  # the folder of that volume that stands for the job's `/`
+INPUT: Final = "jobd/input.json"
+_FAILED: Final = 3  # the exit code of a copy that would fail again
+_PIECE_BYTES: Final = 256 * 1024
+_COMMAND_BYTES: Final = 64 * 1024
+_NO_WORK: Final = Work(directory="", chunks="", has_volume=False, first_folder="")
+
+
+class CopyError(Exception):
+    """Files can't be copied, and trying again would not help."""
+
+
+def command(*arguments: object) -> list[str]:
+    """Return the command line for one of the script's functions."""
+    return ["sh", "-c", f'eval "${SCRIPT_VARIABLE}"', "jobd", *map(str, arguments)]
+
+
+def stopping(launch: Launch, grace_s: float) -> tuple[int, str]:
+    """Return the arguments that tell the script how to stop a job."""
+    return signal.Signals[f"SIG{launch.kill_signal}"].value, f"{grace_s:.3f}"
+
+
+class Sidecars:
+    """The sidecars of a pool's Pods. All methods raise PoolError and RejectedError."""
+
+    def __init__(self, api: Api) -> None:
+        self._api = api
+        self._short = asyncio.Semaphore(KUBERNETES_REQUESTS)
+        self._long = asyncio.Semaphore(KUBERNETES_TRANSFERS)
+
+    async def copy_in(self, pod: Pod, launch: Launch, entries: list[FileEntry]) -> None:
+        """Deliver the input and the files, so that the job starts. Raises CopyError, JobdError."""
+        given = launch.input_json
+        head = b""
+        if given is not None:
+            header = tar_header(FileEntry(INPUT, "file", size_bytes=len(given)), prefix=ROOT)
+            head = header + given + tar_padding(len(given))
+        members = [replace(entry, path=ROOT + entry.path) for entry in entries]
+        members.append(FileEntry("complete", "file"))
+        archive = chain([head], archive_of(launch.work or _NO_WORK, members, world_writable=True))
+        size = len(head) + tar_size(members)
+        await self._run(pod, ("unpack", size), stdin=archive, is_long=True)
+
+    async def stop(self, pod: Pod, launch: Launch, cause: str, grace_s: float) -> None:
+        """Send the kill signal, and SIGKILL after the grace period. The sidecar keeps `cause`."""
+        await self._run(pod, ("stop", cause, *stopping(launch, grace_s)))
+
+    async def signal(self, pod: Pod, number: int) -> None:
+        """Send a signal to the job's first process."""
+        await self._run(pod, ("send", number))
+
+    async def fetch_result(self, pod: Pod, launch: Launch, output: Path) -> str:
+        """Copy `$JOBD_OUTPUT`, and return the cause of a stop. Raises CopyError, OSError.
+
+        An output that is too large, or not a regular file, is recognizable as that in the copy.
+        """
+        most = launch.output_bytes or OUTPUT_BYTES
+        if output.is_dir():
+            output.rmdir()
+        with output.open("wb") as copy:
+            printed = await self._run(pod, ("result", most), take=copy.write)
+            size, _, cause = printed.partition("\n")
+            if not size.removeprefix("-").isdecimal() or not cause.endswith("\n"):
+                raise RejectedError(502, "the sidecar's response is incomplete")
+            if int(size) > most:
+                copy.truncate(most + 1)
+            elif copy.tell() < int(size):
+                raise RejectedError(502, "the output has arrived incomplete")
+        if int(size) < 0:
+            output.unlink()
+            output.mkdir()
+        return cause.strip()
+
+    async def fetch_artifacts(self, pod: Pod, work: Work) -> None:
+        """Copy the artifacts, and no other files, into an archive. Raises CopyError, OSError."""
+        matches = Matches(work.artifacts)
+        await self._run(pod, ("list",), take=matches.feed, is_long=True)
+        partial = Path(work.directory, f"{ARCHIVE}.part")
+        with partial.open("w+b") as archive:
+            for names in matches.batches():
+                start = archive.tell()
+                await self._run(
+                    pod, ("pack", len(names)), stdin=[names], take=archive.write, is_long=True
+                )
+                await asyncio.to_thread(_cut_off_end, archive, start)
+            archive.write(TAR_END)
+        partial.replace(Path(work.directory, ARCHIVE))
+
+    async def _run(
+        self,
+        pod: Pod,
+        arguments: tuple[object, ...],
+        *,
+        stdin: Iterable[bytes] | None = None,
+        take: Callable[[bytes], object] = len,
+        is_long: bool = False,
+    ) -> str:
+        """Run a function of the script, and return its stderr."""
+        query = [("command", word) for word in command(*arguments)]
+        query += [("container", INIT if arguments[0] == "unpack" else SIDECAR)]
+        query += [("stdout", "1"), ("stderr", "1"), ("stdin", "0" if stdin is None else "1")]
+        silent_s = FILE_SILENT_S if is_long else RESPONSE_S
+        async with self._long if is_long else self._short:
+            code, errors = await self._api.execute(
+                f"{pod.path}/exec", query, _in_pieces(stdin or ()), take, silent_s
+            )
+        if code == _FAILED:
+            complaints = (line for line in errors.splitlines() if ": " in line)
+            raise CopyError(next(complaints, "the sidecar's command has failed"))
+        if code:
+            raise RejectedError(500, errors or f"a command of the sidecar exited with code {code}")
+        return errors
+
+
+class Matches:
+    """Picks the outermost paths that match the patterns from the output of `find -print0`."""
+
+    def __init__(self, patterns: Iterable[str]) -> None:
+        self.names: list[bytes] = []
+        self._patterns = Patterns(patterns)
+        self._rest = b""
+
+    def feed(self, data: bytes) -> None:
+        """Take the next piece of the listing. Raises CopyError."""
+        *names, self._rest = (self._rest + data).split(b"\0")
+        for name in names:
+            if self.names and name.startswith(self.names[-1] + b"/"):
+                continue
+            path = name.decode(errors="replace").removeprefix("./")
+            if not self._patterns.covers(path):
+                continue
+            if "\n" in path:
+                raise CopyError(f"the name {path!r} contains a line break")
+            if len(self.names) == FILE_SET_ENTRIES:
+                raise CopyError(f"there are more than {FILE_SET_ENTRIES} (FILE_SET_ENTRIES)")
+            self.names.append(name)
+
+    def batches(self) -> Iterator[bytes]:
+        """Yield the names, one a line, in batches that fit on a command line."""
+        batch = bytearray()
+        for name in self.names:
+            batch += name + b"\n"
+            if len(batch) > _COMMAND_BYTES or name is self.names[-1]:
+                yield bytes(batch)
+                batch.clear()
+
+
+def _cut_off_end(file: BinaryIO, start: int) -> None:
+    """Check that the archive at an offset is complete, and prepare it for further members."""
+    file.seek(start)
+    with suppress(tarfile.TarError), tarfile.open(fileobj=file, mode="r:") as archive:
+        while archive.next() is not None:
+            archive.members.clear()  # type: ignore[attr-defined]
+        file.seek(archive.offset)
+        if file.read(len(TAR_END)) == TAR_END:
+            file.truncate(file.seek(archive.offset))
+            return
+    raise RejectedError(502, "the artifacts have arrived incomplete")
+
+
+def _in_pieces(pieces: Iterable[bytes]) -> Iterator[bytes]:
+    for piece in pieces:
+        for start in range(0, len(piece), _PIECE_BYTES):
+            yield piece[start : start + _PIECE_BYTES]

@@ -1,0 +1,167 @@
+"""Attempts across interruptions and changes of the holder."""
+
+import json
+import time
+
+import pytest
+
+from actors.backends.job_supervisor.pools.kubernetes.manifest import pod_manifest
+from actors.core.supervisor.pools.kubernetes import KubernetesSettings
+from tests.integration.node_process import until
+from tests.kubernetes.holder import launch_of
+from tests.pools.scenarios import numbers
+
+pytestmark = pytest.mark.timeout(400)
+
+COUNTS = "n=0; until [ -e /tmp/end ]; do seq $((n + 1)) $((n + 20)); n=$((n + 20)); sleep 0.1; done"
+ADOPTED = launch_of("true", is_adopted=True)
+
+
+def touch(cluster, holder, key, path):
+    cluster.kubectl("exec", holder.pod(key), "-c", "job", "--", "touch", path)
+
+
+def is_counted(log):
+    return log and log == numbers(1, log.count(b"\n"))
+
+
+def test_a_new_holder_gets_the_whole_log_and_the_result(holder, hold, cluster):
+    key = holder.run(f"{COUNTS}; echo 42 >$JOBD_OUTPUT; exit 5")
+    holder.await_log(key, "\n1000\n")
+    holder.close()
+    successor = hold(epoch=2, known=[key])
+    successor.attach(key, ADOPTED)
+    successor.await_log(key, "\n1200\n")
+    touch(cluster, holder, key, "/tmp/end")
+    assert successor.end_of(key).code == 5
+    assert is_counted(successor.logs[key]) and not successor.notes[key]
+    assert successor.ran_ms[key] > 2000
+    assert (successor.directory(key) / "output").read_text() == "42\n"
+
+
+def test_a_timeout_and_a_kill_are_carried_out_without_a_holder(holder, hold, cluster):
+    deaf = "trap '' TERM; echo ready; sleep 600"
+    slow, killed = holder.run(deaf, timeout_ms=8000, kill_grace_ms=500), holder.run(deaf)
+    holder.await_log(killed, "ready")
+    holder.pool.kill(killed, "killed:by me", 5)
+    cause = ["exec", holder.pod(killed), "-c", "jobd", "--", "ls", "/carried"]
+    until(lambda: "cause" in cluster.kubectl(*cause))
+    holder.close()
+    ended = "jsonpath={.status.containerStatuses[0].state.terminated.exitCode}=137"
+    cluster.kubectl("wait", holder.pod(slow), holder.pod(killed), "--for", ended, "--timeout=90s")
+    successor = hold(epoch=2, known=[slow, killed])
+    for key in (slow, killed):
+        successor.attach(key, ADOPTED)
+    assert successor.end_of(slow).reason == "timeout"
+    assert successor.end_of(killed).kill_reason == "killed:by me"
+
+
+def test_a_pod_with_nothing_to_fetch_frees_its_resources_without_a_holder(holder, hold, cluster):
+    key = holder.run("echo ready; sleep 5; echo done")
+    holder.await_log(key, "ready")
+    holder.close()
+    done = "jsonpath={.status.phase}=Succeeded"
+    cluster.kubectl("wait", holder.pod(key), "--for", done, "--timeout=90s")
+    successor = hold(epoch=2, known=[key])
+    assert successor.end_of(successor.attach(key, ADOPTED)).code == 0
+    assert successor.logs[key] == b"ready\ndone\n"
+
+
+def test_a_fenced_holder_cannot_start_or_kill_a_job(holder, hold, cluster):
+    running = holder.run("echo ready; sleep 600")
+    holder.await_log(running, "ready")
+    successor = hold(epoch=2, known=[running])
+    successor.await_problem("")
+    late = holder.run("echo ran")
+    holder.pool.kill(running, "stale", 0)
+    holder.await_problem("fenced")
+    pods = {f"pod/{each['metadata']['name']}": each for each in cluster.items("pods")}
+    assert "running" in pods[holder.pod(running)]["status"]["containerStatuses"][0]["state"]
+    if holder.pod(late) in pods:  # unless the holder saw the new epoch first
+        assert pods[holder.pod(late)]["spec"]["schedulingGates"]
+        until(lambda: late in successor.listing)
+    assert late not in holder.ran_ms
+    hold(epoch=1).await_problem("fenced")
+
+
+def test_only_the_claimant_releases_a_pod(hold, cluster):
+    holder = hold(epoch=2)
+    settings = KubernetesSettings(**cluster.section())
+    for key, epoch in (("adopted", 1), ("own", 2)):
+        names = holder.names._replace(epoch=epoch)
+        pod = pod_manifest(names, settings, key, launch_of("echo ran"))
+        cluster.kubectl("create", "-f", "-", given=json.dumps(pod))
+    holder.close()
+    holder.open(known=["adopted", "own", "unknown"])
+    holder.attach("own", launch_of("echo ran"))
+    for key in ("adopted", "unknown"):
+        assert holder.end_of(holder.attach(key, ADOPTED)).reason == "lost"
+        assert holder.pod(key) not in cluster.objects()
+    assert holder.end_of("own").code == 0
+
+
+def test_a_new_holder_waits_until_the_strays_have_ended(holder, hold):
+    stray = holder.run("echo ready; sleep 600")
+    holder.await_log(stray, "ready")
+    holder.close()
+    successor = hold(epoch=2)
+    until(lambda: successor.listing == (stray,))
+    time.sleep(2)
+    assert successor.status is None
+    successor.pool.forget(stray)
+    successor.await_problem("")
+
+
+def test_a_log_is_exact_through_an_outage_of_the_api_server(holder, cluster):
+    key = holder.run(COUNTS)
+    holder.await_log(key, "\n100\n")
+    cluster.kill("kube-apiserver")
+    try:
+        assert "https://127.0.0.1:6443 can't be reached" in holder.await_problem("unreachable")
+        queued = holder.run("echo late")
+    finally:
+        cluster.revive()
+    touch(cluster, holder, key, "/tmp/end")
+    assert (holder.end_of(key).code, holder.end_of(queued).code) == (0, 0)
+    assert is_counted(holder.logs[key]) and not holder.notes[key]
+
+
+def test_a_log_is_followed_through_rotations(holder):
+    key = holder.run(
+        "for n in $(seq 0 99); do seq ${n}0001 $((n + 1))0000 | tail -n 2000; sleep 0.15; done"
+    )
+    assert holder.end_of(key).code == 0
+    blocks = (numbers(n * 10000 + 8001, (n + 1) * 10000) for n in range(100))
+    assert holder.logs[key] == b"".join(blocks)
+
+
+def test_a_rotation_that_nobody_saw_is_marked(holder, hold, cluster):
+    pause = "until [ -e /tmp/{} ]; do sleep 0.1; done"
+    launch = launch_of(
+        f"echo ready; {pause.format('go')}; seq 200000; {pause.format('end')}; echo end"
+    )
+    key = holder.attach("rotated", launch, may_start=True)
+    holder.await_log(key, "ready")
+    holder.close()
+    time.sleep(12)
+    touch(cluster, holder, key, "/tmp/go")
+    until(lambda: list(cluster.directory.glob("pod-logs/*rotated*/job/0.log.*")))
+    touch(cluster, holder, key, "/tmp/end")
+    holder.open(known=[key]).attach(key, launch)
+    assert holder.end_of(key).code == 0
+    assert holder.logs[key].startswith(b"ready\n") and holder.logs[key].endswith(b"end\n")
+    assert ["rotated the log" in note for note in holder.notes[key]] == [True]
+    successor = hold(epoch=2, known=[key])
+    successor.end_of(successor.attach(key, ADOPTED))
+    assert ["rotated it away" in note for note in successor.notes[key]] == [True]
+
+
+def test_logs_beyond_the_limit_of_streams_are_polled(hold, cluster, monkeypatch):
+    monkeypatch.setattr(
+        "actors.backends.job_supervisor.pools.kubernetes.log.KUBERNETES_LOG_STREAMS", 1
+    )
+    holder = hold()
+    keys = [holder.run(COUNTS) for _ in range(3)]
+    for key in keys:
+        holder.await_log(key, "\n1500\n")
+        assert is_counted(bytes(holder.logs[key]).rpartition(b"\n")[0] + b"\n")

@@ -1,0 +1,209 @@
+"""What becomes of attempts in real Pods."""
+
+import json
+import subprocess
+
+import pytest
+
+from actors.core.supervisor.supervisor_protocol import SecretValues
+from tests.integration.node_process import until
+from tests.pools.kubernetes_engine import ROOT
+
+pytestmark = pytest.mark.timeout(400)
+
+SAVES = "trap 'echo saving; sleep 2; echo saved; exit 7' {}; echo ready; while :; do sleep 1; done"
+
+
+def test_commands_variables_and_logs_are_passed_unchanged(holder):
+    key = holder.run(
+        """echo '$(HOME) $$' "$A"; printf '\\377'; head -c 40000 /dev/zero; """
+        "echo; printf end; exit 3",
+        environment={"A": "$(JOBD_OUTPUT)$$"},
+    )
+    assert holder.end_of(key)[:3] == ("exit", "", 3)
+    assert holder.logs[key] == b"$(HOME) $$ $(JOBD_OUTPUT)$$\n\xff" + bytes(40000) + b"\nend"
+    assert not holder.notes[key]
+
+
+def test_input_and_output_need_no_shell_and_no_root(holder):
+    given = json.dumps("x" * 2_000_000).encode()
+    copy = {"entrypoint": ("/bin/cp",), "command": ("/jobd/input.json", "/jobd/output")}
+    key = holder.run("", container=copy, input_json=given, user="1000:1000")
+    assert holder.end_of(key).code == 0
+    assert (holder.directory(key) / "output").read_bytes() == given
+
+
+def test_an_unusable_output_stays_recognizable(holder):
+    large = holder.run("seq 1000 >$JOBD_OUTPUT", output_bytes=100)
+    link = holder.run("rm $JOBD_OUTPUT; ln -s /etc/hosts $JOBD_OUTPUT")
+    assert (holder.end_of(large).code, holder.end_of(link).code) == (0, 0)
+    assert (holder.directory(large) / "output").stat().st_size == 101
+    assert (holder.directory(link) / "output").is_dir()
+
+
+def test_a_kill_gives_the_programs_behind_a_shell_their_grace(holder):
+    keys = {
+        "trap": holder.run(SAVES.format("TERM")),
+        "nested": holder.run('sh -c "$S"; echo next', environment={"S": SAVES.format("TERM")}),
+        "chosen": holder.run(SAVES.format("USR1"), kill_signal="USR1"),
+        "plain": holder.run("echo ready; sleep 600; echo next"),
+        "deaf": holder.run("trap '' TERM; echo ready; sleep 600"),
+    }
+    for name, key in keys.items():
+        holder.await_log(key, "ready")
+        holder.pool.kill(key, "by me", 1 if name == "deaf" else 120)
+    ends = {name: holder.end_of(key) for name, key in keys.items()}
+    assert {(end.reason, end.kill_reason) for end in ends.values()} == {("killed", "by me")}
+    codes = {name: end.code for name, end in ends.items()}
+    assert codes == {"trap": 7, "nested": 143, "chosen": 7, "plain": 143, "deaf": 137}
+    for name in ("trap", "nested", "chosen"):
+        assert holder.logs[keys[name]].endswith(b"saving\nsaved\n")
+    assert b"next" not in holder.logs[keys["plain"]]
+
+
+def test_a_signal_reaches_the_job(holder):
+    key = holder.run(SAVES.format("HUP"))
+    holder.await_log(key, "ready")
+    holder.pool.signal(key, 1)
+    assert holder.end_of(key)[:3] == ("exit", "", 7)
+
+
+def test_a_job_over_its_memory_limit_is_oom(holder):
+    key = holder.run("exec tail /dev/zero", memory_bytes=32 * 2**20)
+    assert holder.end_of(key)[:2] == ("oom", "it needed more than its 33554432 bytes of memory")
+
+
+def test_background_processes_end_with_the_job(holder, cluster):
+    key = holder.run("sleep 4321 & echo 1 >$JOBD_OUTPUT")
+    assert holder.end_of(key).code == 0
+    processes = cluster.kubectl("exec", holder.pod(key), "-c", "jobd", "--", "ps")
+    assert "4321" not in processes
+
+
+def test_a_job_that_kills_its_sidecar_is_lost_and_can_still_be_stopped(holder):
+    line = "trap '' TERM; sleep 3; killall sh; echo ready; sleep {}"
+    ends, stays = holder.run(line.format(2)), holder.run(line.format(600), kill_grace_ms=1000)
+    holder.await_log(stays, "ready")
+    holder.pool.kill(stays, "by me", 1)
+    assert holder.end_of(stays).reason == "killed"
+    assert holder.end_of(ends).reason == "lost"
+
+
+def test_a_job_that_cannot_start_fails_as_on_a_node(holder):
+    keys = {
+        "absent": holder.run("", container={"image": "nothing:test", "pull": "never"}),
+        "private": holder.run("", container={"image": "127.0.0.1:5000/private:1"}),
+        "down": holder.run("", container={"image": "127.0.0.1:5001/any:1"}),
+        "program": holder.run("", container={"entrypoint": ("nothing",)}),
+    }
+    ends = {name: holder.end_of(key) for name, key in keys.items()}
+    assert {name: end.obstacle or end.code for name, end in ends.items()} == {
+        "absent": "image",
+        "private": "login",
+        "down": "registry",
+        "program": 127,
+    }, ends
+
+
+def test_a_missing_sidecar_image_is_named_and_the_job_never_starts(hold):
+    holder = hold(sidecar_image="127.0.0.1:5001/busybox:1")
+    key = holder.run("echo ran")
+    assert "`sidecar_image`" in holder.end_of(key).detail
+    assert key not in holder.ran_ms
+
+
+def test_secrets_and_logins_are_in_a_secret_that_goes_with_the_pod(holder, cluster):
+    image = "127.0.0.1:5000/private:2"
+    ctr = [ROOT / "scripts" / "engine", "inside", cluster.directory, "ctr", "-n", "k8s.io"]
+    ctr += ["--address", cluster.directory / "containerd.sock", "images", "push", "--plain-http"]
+    source = "docker.io/library/busybox:test"
+    subprocess.run([*ctr, "-u", "jobd:secret", image, source], check=True, capture_output=True)
+    login = SecretValues({"username": "jobd", "password": "secret"})
+    key = holder.run(
+        'echo "$TOKEN"; ls /var/run/secrets 2>/dev/null',
+        container={"image": image, "login": login},
+        secrets=SecretValues({"TOKEN": "hunter $(HOME) 2"}),
+    )
+    assert holder.end_of(key).image.startswith("sha256:")
+    assert holder.logs[key] == b"hunter $(HOME) 2\n"
+    assert "hunter" not in cluster.kubectl("get", holder.pod(key), "-o", "json")
+    holder.pool.forget(key)
+    assert cluster.leftovers() == []
+
+
+def test_a_job_waits_for_a_gpu_with_the_schedulers_message(holder, cluster):
+    key, cancelled = holder.run("echo $NVIDIA_VISIBLE_DEVICES.", gpus=2), holder.run("", gpus=3)
+    holder.await_wait(key, "Insufficient nvidia.com/gpu")
+    gpus = json.dumps({"status": {"capacity": {"nvidia.com/gpu": "2"}}})
+    cluster.kubectl("patch", "node/127.0.0.1", "--subresource=status", "-p", gpus)
+    assert holder.end_of(key).code == 0
+    assert holder.logs[key] == b".\n"
+    holder.pool.kill(cancelled, "by me", 10)
+    assert holder.end_of(cancelled).kill_reason == "by me"
+
+
+def test_a_pod_that_is_stuck_shows_the_kubelets_warning(hold):
+    mount = {"name": "job", "volumeMounts": [{"name": "data", "mountPath": "/data"}]}
+    volume = {"name": "data", "configMap": {"name": "absent"}}
+    holder = hold(pod_template={"spec": {"volumes": [volume], "containers": [mount]}})
+    holder.await_wait(holder.run(""), 'configmap "absent" not found')
+
+
+def test_a_quota_delays_a_job_or_says_what_it_requires(holder, cluster):
+    cluster.kubectl("create", "quota", "small", "--hard=requests.cpu=100m")
+    try:
+        until(lambda: cluster.items("quota")[0]["status"].get("used"))
+        key, unbounded = holder.run("true", cpu_milli=200), holder.run("true")
+        holder.await_wait(key, "exceeded quota: small")
+        assert "set `resources.cpu`" in holder.end_of(unbounded).detail
+    finally:
+        cluster.kubectl("delete", "quota", "small")
+    assert holder.end_of(key).code == 0
+
+
+def test_pods_without_root_meet_the_restricted_standard(holder, cluster):
+    level = ["label", "--overwrite", "namespace/jobd"]
+    cluster.kubectl(*level, "pod-security.kubernetes.io/enforce=restricted")
+    try:
+        root, user = holder.run("true"), holder.run("id -u >$JOBD_OUTPUT", user="1000")
+        assert "violates PodSecurity" in holder.end_of(root).detail
+        assert holder.end_of(user).code == 0
+    finally:
+        cluster.kubectl(*level, "pod-security.kubernetes.io/enforce=baseline")
+    assert (holder.directory(user) / "output").read_text() == "1000\n"
+
+
+def test_a_misspelled_field_of_the_template_is_named(hold):
+    holder = hold(pod_template={"spec": {"nodeSelecter": {"a": "b"}}})
+    assert 'unknown field "spec.nodeSelecter"' in holder.end_of(holder.run("")).detail
+
+
+def test_a_deleted_or_evicted_pod_is_lost_even_if_its_job_exits_with_0(holder, cluster):
+    line = "trap 'echo bye; exit 0' TERM; echo ready; while :; do sleep 1; done"
+    deleted, evicted = holder.run(line), holder.run(line)
+    for key in (deleted, evicted):
+        holder.await_log(key, "ready")
+    cluster.kubectl("delete", "--wait=false", holder.pod(deleted))
+    name = holder.names.name_of(evicted)
+    eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name}}
+    path = f"/api/v1/namespaces/jobd/pods/{name}/eviction"
+    cluster.kubectl("create", "--raw", path, "-f", "-", given=eviction)
+    assert holder.end_of(deleted)[:2] == ("lost", "its Pod was deleted outside JobD")
+    assert holder.end_of(evicted)[:2] == (
+        "lost",
+        "Kubernetes has ended its Pod: Eviction API: evicting",
+    )
+    assert holder.logs[deleted] == b"ready\nbye\n"
+
+
+def test_a_pod_of_a_dead_kubelet_is_lost_and_removed(holder, cluster):
+    key = holder.run("echo ready; sleep 600", kill_grace_ms=1000)
+    holder.await_log(key, "ready")
+    cluster.kill("kubelet")
+    try:
+        cluster.kubectl("delete", "--wait=false", holder.pod(key))  # as Kubernetes would, later
+        assert holder.end_of(key).reason == "lost"
+        holder.pool.forget(key)
+        until(lambda: holder.pod(key) not in cluster.objects())
+    finally:
+        cluster.revive()

@@ -1,0 +1,89 @@
+"""A log gets the same positions however it is cut, interrupted and resumed."""
+
+import random
+from datetime import UTC, datetime, timedelta, timezone
+
+import pytest
+
+from actors.backends.job_supervisor.pools.kubernetes.log import Marks
+from actors.backends.job_supervisor.pools.kubernetes.log_reader import LogReader, Mark
+
+SECOND = 10**9
+START = 1_800_000_000 * SECOND
+
+
+def served(lines, since="", zone=UTC):
+    """Return the lines (time, text) as a kubelet serves them."""
+    first_ns = datetime.fromisoformat(since).timestamp() * SECOND if since else 0
+
+    def stamp(time_ns):
+        text = datetime.fromtimestamp(time_ns // SECOND, zone).isoformat()
+        return f"{text[:19]}.{time_ns % SECOND:09}{text[19:].replace('+00:00', 'Z')} ".encode()
+
+    return b"".join(stamp(time_ns) + text for time_ns, text in lines if time_ns >= first_ns)
+
+
+def read(reader, lines):
+    return reader.feed(served(lines, reader.begin()))
+
+
+@pytest.mark.parametrize("seed", range(40))
+def test_a_log_is_exact_through_broken_readings_and_new_readers(seed, tmp_path):
+    chance, now, lines = random.Random(seed), START, []
+    texts = [b"\n", b"same\n", b"2027-01-15T08:00:00.000000000Z \xff\n", b"x" * 30_000 + b"\n"]
+    for _ in range(60):  # equal timestamps, and those of the other stream, which may be earlier
+        now += chance.choice([0, 0, 1, 1000, SECOND // 3, 3 * SECOND])
+        lines.append((now - chance.choice([0, 0, 500, SECOND // 2]), chance.choice(texts)))
+    lines.append((now, b"no newline"))
+    zone = chance.choice([UTC, timezone(timedelta(hours=5, minutes=30))])
+    log, written = b"", 0
+    marks = Marks(str(tmp_path))
+    reader = LogReader(*marks.load(0))
+    while len(log) < sum(len(text) for _, text in lines):
+        written += chance.randrange(8)
+        data = served(lines[:written], reader.begin(), zone)
+        data = data[: chance.choice([None, None, chance.randrange(len(data) + 1)])]
+        while data:
+            size = chance.choice([1, 7, 35, 20_000, 100_000])
+            position, output, gap_at = reader.feed(data[:size])
+            assert gap_at is None and position <= len(log)
+            if position + len(output) > len(log):
+                marks.save(reader.newest)
+            log, data = log + output[len(log) - position :], data[size:]
+        if chance.random() < 0.2:  # the next supervisor asks for an earlier position
+            marks = Marks(str(tmp_path))
+            reader = LogReader(*marks.load(chance.randrange(len(log) + 1)))
+    assert log == b"".join(text for _, text in lines)
+
+
+def test_a_rotation_is_a_gap_after_all_that_was_read():
+    reader = LogReader(Mark(), Mark())
+    assert read(reader, [(START, b"one\n"), (START + 1, b"two\n")]) == (0, b"one\ntwo\n", None)
+    assert read(reader, []) == (0, b"", None) and reader.is_searching
+    assert read(reader, [(START + 9, b"nine\n")]) == (8, b"nine\n", 8)
+    assert read(reader, [(START + 9, b"nine\n"), (START + 10, b"ten")]) == (8, b"nine\nten", None)
+
+
+def test_a_new_reader_repeats_no_line_if_only_its_first_mark_was_rotated_away():
+    reader = LogReader(Mark(START, 0, 4), Mark(START + 2, 8, 14))
+    kept = [(START + 1, b"two\n"), (START + 2, b"three\n"), (START + 3, b"four\n")]
+    assert read(reader, kept) == (8, b"three\nfour\n", 14)
+
+
+def test_an_error_of_the_kubelet_is_not_output():
+    reader = LogReader(Mark(), Mark())
+    error = b"unable to retrieve container logs for containerd://0123"
+    assert reader.feed(served([(START, b"one\n")]) + error).data == b"one\n"
+    assert reader.complaint == error
+
+
+def test_no_bytes_crash_the_reader():
+    chance = random.Random(1)
+    valid = served([(START + n, b"line\n") for n in range(5)])
+    for _ in range(2000):
+        data = bytearray(valid)
+        for _ in range(3):
+            data[chance.randrange(len(data))] = chance.choice(b"09\n Z+-:.\xff")
+        reader = LogReader(Mark(), Mark())
+        assert len(reader.feed(bytes(data)).data) <= len(data)
+        reader.begin()

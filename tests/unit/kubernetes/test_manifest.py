@@ -1,0 +1,147 @@
+"""The Pod and the Secret of an attempt."""
+
+import base64
+import json
+import re
+
+import pytest
+import yaml
+
+from actors.backends.job_supervisor.pools.kubernetes.holding import PERMISSIONS
+from actors.backends.job_supervisor.pools.kubernetes.manifest import (
+    Holder,
+    pod_manifest,
+    secret_manifest,
+)
+from actors.backends.job_supervisor.pools.kubernetes.pod import Metadata, Pod
+from actors.backends.job_supervisor.pools.kubernetes.sidecar import CopyError, Matches
+from actors.core.files.listing import FileEntry
+from actors.core.supervisor.pools.kubernetes import KubernetesSettings
+from actors.core.supervisor.supervisor_protocol import SecretValues
+from tests.kubernetes.holder import launch_of
+from tests.pools.kubernetes_engine import guide_block
+
+HOLDER = Holder("cluster", "big", 7)
+
+
+def spec_of(entries=(), template=None, **fields):
+    settings = KubernetesSettings(pod_template=template or {})
+    return pod_manifest(HOLDER, settings, "job/0/1", launch_of("true", **fields), entries)["spec"]
+
+
+def test_a_new_pod_is_gated_and_has_no_token():
+    spec = spec_of()
+    assert spec["schedulingGates"] == [{"name": "jobd/release"}]
+    assert (spec["restartPolicy"], spec["automountServiceAccountToken"]) == ("Never", False)
+
+
+def test_names_are_valid_and_differ_between_attempts_pools_and_clusters():
+    holders = [HOLDER, HOLDER._replace(pool="Big_"), HOLDER._replace(cluster="other")]
+    keys = ["A/0/1", "a/0/1", "a.0.1", "_", "x" * 43 + "/0/1", "x" * 43 + "/0/2"]
+    names = {holder.name_of(key) for holder in holders for key in keys}
+    assert len(names) == len(holders) * len(keys)
+    assert all(re.fullmatch(r"jobd-[a-z0-9][a-z0-9-]{,56}[a-z0-9]", name) for name in names)
+    assert HOLDER._replace(epoch=8).name_of("a") == HOLDER.name_of("a")
+
+
+def test_resources_are_requests_and_limits():
+    job = spec_of(cpu_milli=1500, memory_bytes=2**30, gpus=2)["containers"][0]
+    amounts = {"cpu": "1500m", "memory": "1073741824", "nvidia.com/gpu": "2"}
+    assert job["resources"] == {"requests": amounts, "limits": amounts}
+    assert "NVIDIA_VISIBLE_DEVICES" not in str(job["env"])
+    assert {"name": "NVIDIA_VISIBLE_DEVICES", "value": "void"} in spec_of()["containers"][0]["env"]
+
+
+@pytest.mark.parametrize(
+    ("entrypoint", "command", "expected"),
+    [
+        (None, None, (None, None)),
+        (None, ("$(A)",), (None, ["$$(A)"])),
+        (("run",), None, (["run"], None)),
+        ((), ("ls", "-l"), (["ls", "-l"], None)),
+    ],
+)
+def test_the_entrypoint_and_the_command_replace_those_of_the_image(entrypoint, command, expected):
+    job = spec_of(container={"entrypoint": entrypoint, "command": command})["containers"][0]
+    assert (job.get("command"), job.get("args")) == expected
+
+
+def test_a_template_adds_to_the_pod_and_stays_unchanged():
+    job = {"name": "job", "env": [{"name": "A", "value": "1"}], "resources": {"limits": {"cpu": 9}}}
+    given = {"schedulingGates": [{"name": "queue"}], "automountServiceAccountToken": True}
+    template = {"spec": given | {"containers": [job, {"name": "jobd", "imagePullPolicy": "Never"}]}}
+    before = json.dumps(template)
+    spec = spec_of(template=template, cpu_milli=100)
+    assert [gate["name"] for gate in spec["schedulingGates"]] == ["queue", "jobd/release"]
+    assert spec["automountServiceAccountToken"] is True
+    assert spec["containers"][0]["env"][0] == job["env"][0]
+    assert spec["containers"][0]["resources"]["limits"] == {"cpu": "100m"}
+    assert spec["initContainers"][0]["imagePullPolicy"] == "Never"
+    assert json.dumps(template) == before
+
+
+def test_files_with_absolute_targets_hide_as_little_as_possible():
+    folders = ["etc", "jobd/work", "srv/app", "srv/app/lib"]
+    files = ["etc/app.conf", "jobd/work/a", "bin/tool", "srv/app/a", "srv/app/lib/b"]
+    entries = [FileEntry(path, "directory") for path in folders] + list(map(FileEntry, files))
+    mounts = {each["mountPath"] for each in spec_of(entries)["containers"][0]["volumeMounts"]}
+    assert mounts == {"/jobd", "/dev/shm", "/etc/app.conf", "/bin/tool", "/srv/app"}
+
+
+@pytest.mark.parametrize(
+    ("image", "registry"),
+    [("me/app:1", "index.docker.io"), ("app:1", "index.docker.io"), ("host:5000/a", "host:5000")],
+)
+def test_secrets_and_the_login_are_only_in_the_secret(image, registry):
+    login = {"username": "me", "password": "swordfish"}
+    container = {"image": image, "login": SecretValues(login)}
+    fields = {"container": container, "secrets": SecretValues({"KEY": "swordfish"})}
+    assert "swordfish" not in str(spec_of(**fields))
+    secret = secret_manifest(Pod(Metadata("pod", "uid")), launch_of("true", **fields))
+    data = {name: base64.b64decode(value) for name, value in secret["data"].items()}
+    assert data["KEY"] == b"swordfish"
+    assert json.loads(data[".dockerconfigjson"]) == {"auths": {registry: login}}
+    assert secret["metadata"]["ownerReferences"][0]["uid"] == "uid"
+    assert secret_manifest(Pod(), launch_of("true")) is None
+
+
+def test_only_the_outermost_matches_are_packed():
+    matches = Matches(["out", "**/*.pt"])
+    for byte in b"./out\0./out/a\0./outer\0./outer/b.pt\0./other\0":
+        matches.feed(bytes([byte]))
+    assert matches.names == [b"./out", b"./outer/b.pt"]
+    with pytest.raises(CopyError, match="line break"):
+        matches.feed(b"./a\nb.pt\0")
+
+
+def test_the_guides_role_has_exactly_the_permissions_that_are_checked():
+    (role,) = (each for each in yaml.safe_load_all(guide_block("yaml")) if each["kind"] == "Role")
+    granted = {
+        (*each["apiGroups"], *each["resources"]): (*each["verbs"],) for each in role["rules"]
+    }
+    assert granted == PERMISSIONS
+
+
+@pytest.mark.parametrize(
+    ("keys", "wrong"),
+    [
+        ({"kubeconfig": ""}, "kubeconfig"),
+        ({"kubeconfig": "/a:relative"}, "kubeconfig"),
+        ({"in_cluster": True}, "in_cluster"),
+        ({"namespace": "a/b"}, "namespace"),
+        ({"pod_template": {"nodeSelector": {}}}, "pod_template.nodeSelector"),
+        (
+            {"pod_template": {"spec": {"restartPolicy": "Always"}}},
+            "pod_template.spec.restartPolicy",
+        ),
+        ({"pod_template": {"spec": {"containers": [1]}}}, "pod_template.spec.containers"),
+        (
+            {"pod_template": {"spec": {"containers": [{"name": "x"}]}}},
+            "pod_template.spec.containers",
+        ),
+    ],
+)
+def test_unusable_settings_are_named(keys, wrong):
+    good = {"kubeconfig": "~/.kube/config:/etc/other"}
+    assert not list(KubernetesSettings(**good).problems())
+    assert [key for key, _ in KubernetesSettings(**good | keys).problems()] == [wrong]
