@@ -16,6 +16,7 @@ B3  `enum` and `uniqueItems` look values up by hash. `jsonschema` compares them 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
+from copy import deepcopy
 from functools import cache, lru_cache
 from itertools import islice
 from types import FunctionType, ModuleType, SimpleNamespace
@@ -39,6 +40,12 @@ _ASKS_AGAIN: Final = frozenset(
 _DEEP: Final = frozenset(("const", "enum", "uniqueItems"))  # compare all that is in a value
 _PARTS: Final = ("find_evaluated_item_indexes_by_schema", "find_evaluated_property_keys_by_schema")
 
+# Validators by the text of their schema. Every call of a Python function has the same schemas, and
+# preparing one takes longer than checking a small value.
+_kept: Final[dict[str, Any]] = {}
+_KEPT: Final = 256
+_KEPT_CHARACTERS: Final = 2048
+
 
 class NoPatternsError(Exception):
     """What matches in linear time is not installed, and nothing slower takes its place."""
@@ -50,17 +57,26 @@ class BadPatternError(Exception):
 
 def value_validator(schema: dict[str, Any]) -> Any:
     """Return a validator of values. It knows no other resource than the schema."""
+    bare = _bare(schema)
+    take(_PREPARED + _size(bare) // _PREPARED_A_STEP)  # even if it is kept, so verdicts never vary
+    own = _classes()[1]()
+    if _mentions(bare, "$dynamicRef"):  # what a part says depends on the way to it
+        own.known = None
+    if len(text := repr(bare)) > _KEPT_CHARACTERS:
+        return _prepared(bare).evolve(format_checker=own)
+    if (kept := _kept.get(text)) is None:
+        if len(_kept) >= _KEPT:
+            _kept.clear()
+        kept = _kept[text] = _prepared(deepcopy(bare))
+    return kept.evolve(format_checker=own)
+
+
+def _prepared(schema: dict[str, Any]) -> Any:
     from referencing import Registry
     from referencing.jsonschema import DRAFT202012
 
-    bare = _bare(schema)
-    take(_PREPARED + _size(bare) // _PREPARED_A_STEP)
-    itself: Any = Registry().with_resource("", DRAFT202012.create_resource(bare))
-    validator, checks = _classes()
-    own = checks()
-    if _mentions(bare, "$dynamicRef"):  # what a part says depends on the way to it
-        own.known = None
-    return validator(bare, registry=itself.crawl(), format_checker=own)
+    itself: Any = Registry().with_resource("", DRAFT202012.create_resource(schema))
+    return _classes()[0](schema, registry=itself.crawl())
 
 
 def _mentions(part: Any, key: str) -> bool:

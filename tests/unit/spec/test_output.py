@@ -99,3 +99,11 @@ def test_the_bound_of_nesting_is_the_same_for_every_python() -> None:
         taken = (text, "", "") if levels == OUTPUT_DEPTH else (None, "output", DEEP)
         assert read_output(text, None) == taken
         assert read_output(b"done\n" + text, None) == taken
+
+
+def test_a_schema_that_is_changed_after_a_check_does_not_affect_later_checks():
+    schema = {"items": {"type": "null"}}
+    assert read_output(b"[null]", schema)[1] == ""
+    schema["items"]["type"] = "string"
+    assert read_output(b"[null]", schema)[1] == "output_schema"
+    assert read_output(b"[null]", {"items": {"type": "null"}})[1] == ""
