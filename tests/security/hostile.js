@@ -311,3 +311,26 @@ process.exit()
 
 //: eval
 globalThis.constructor.constructor('for (;;);')()
+
+//: rejections without end
+addEventListener('unhandledrejection', (event) => { event.preventDefault(); Promise.reject() });
+Promise.reject()
+
+//: error listener that loops
+onerror = () => { for (;;); }; setTimeout(() => { throw 1 })
+
+//: loop whose errors are forgiven
+onerror = () => true; setInterval(() => { for (;;); })
+
+//: messages without end
+const { port1, port2 } = new MessageChannel();
+port2.onmessage = () => { port1.postMessage(1); port1.postMessage(2) }; port1.postMessage(0)
+
+//: pattern that backtracks
+new URLPattern({ pathname: '/((?:a+)+b)' }).test({ pathname: '/' + 'a'.repeat(64) })
+
+//: web API on a full stack
+(function f() { try { f() } catch { new URLPattern() } })()
+
+//: web API without memory
+const all = []; try { for (;;) all.push([all.length]) } catch {} new ReadableStream()
