@@ -93,7 +93,11 @@ def make_broadcast(
     if file is not None:
         if argv or any(value not in (None, ()) for value in options.values()):
             remedy = "Put the other settings in the file."
-            raise Failure("-f reads the whole spec from the file", remedy=remedy, exit_code=USAGE)
+            raise Failure(
+                "-f can't be combined with a command or with other job options",
+                remedy=remedy,
+                exit_code=USAGE,
+            )
         return _from_file(session, file)
     least = options["min_success"]
     targets = {key: options[key] for key in ("exclude", "count", "percent")}
