@@ -1,4 +1,4 @@
-"""Find this machine's container engine: a socket that serves the Docker API."""
+"""Find this machine's container engine: a socket that serves the Docker API or CRI."""
 
 from __future__ import annotations
 
@@ -9,34 +9,48 @@ import os
 import socket
 from collections.abc import Iterable, Mapping
 from contextlib import closing
+from importlib.util import find_spec
 from typing import Any, Final
 
-SCHEME: Final = "unix://"
+from actors.backends.engine_address import DOCKER, is_cri, socket_of
+from actors.core.spec.job_types.job_type import Extra
+
+CRI_EXTRA: Final = Extra("cri", "grpc")
 _ANSWER_S: Final = 5.0
 _PING: Final = b"GET /_ping HTTP/1.0\r\nHost: engine\r\n\r\n"
+# Both ends of HTTP/2 begin with their settings. So the node needs no gRPC to see a server.
+_SETTINGS: Final = b"\4"
+_HTTP2_PING: Final = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + bytes(3) + _SETTINGS + bytes(5)
 
 
 def engine_sockets(configured: str, environment: Mapping[str, str]) -> list[str]:
-    """Return where an engine may listen: what is configured or in DOCKER_HOST, else where it does.
+    """Return the addresses to try: the configured engine, DOCKER_HOST, or the usual sockets.
 
     An engine of another machine is none: volumes and ports are this one's.
     """
-    if named := configured or environment.get("DOCKER_HOST", ""):
-        return [named.removeprefix(SCHEME)] if named.startswith(SCHEME) else []
+    if configured:
+        return [configured]
+    if named := environment.get("DOCKER_HOST", ""):
+        return [named] if named.startswith(DOCKER) else []
     home, run = environment.get("HOME", ""), environment.get("XDG_RUNTIME_DIR", "")
     sockets = ["/var/run/docker.sock", "/run/podman/podman.sock"]
     if home:
         sockets.append(f"{home}/.docker/desktop/docker.sock")
     if run:
         sockets += [f"{run}/docker.sock", f"{run}/podman/podman.sock"]  # without root
-    return sockets
+    return [DOCKER + path for path in sockets]
 
 
-async def find_engine(sockets: Iterable[str]) -> str | None:
-    """Return the first socket at which an engine answers."""
-    for path in sockets:
-        if os.path.exists(path) and await _answers(path):  # noqa: PTH110
-            return path
+def lacks_extra(address: str) -> bool:
+    """Return whether an engine needs a package that isn't installed."""
+    return is_cri(address) and find_spec(CRI_EXTRA.package) is None
+
+
+async def find_engine(addresses: Iterable[str]) -> str | None:
+    """Return the first address at which an engine answers."""
+    for address in addresses:
+        if os.path.exists(socket_of(address)) and await _answers(address):  # noqa: PTH110
+            return address
     return None
 
 
@@ -56,15 +70,18 @@ def describe_engine(path: str) -> dict[str, Any]:
             raise OSError("it does not speak the Docker API") from None
 
 
-async def _answers(path: str) -> bool:
+async def _answers(address: str) -> bool:
     try:
         async with asyncio.timeout(_ANSWER_S):
-            reader, writer = await asyncio.open_unix_connection(path)
+            reader, writer = await asyncio.open_unix_connection(socket_of(address))
             try:
+                if is_cri(address):
+                    writer.write(_HTTP2_PING)
+                    return (await reader.readexactly(4)).endswith(_SETTINGS)
                 writer.write(_PING)
                 status = await reader.readline()
             finally:
                 writer.close()
-    except (OSError, ValueError):  # TimeoutError is an OSError
+    except (EOFError, OSError, ValueError):  # TimeoutError is an OSError
         return False
     return status.split()[1:2] == [b"200"]

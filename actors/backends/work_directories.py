@@ -98,7 +98,7 @@ class WorkDirectories:
     ) -> Packed:
         """Read the artifacts in an attempt's working directory, or in its job's `cwd`."""
         top = self.path(attempt) / FILES if cwd is None else Path(cwd).resolve()
-        return pack(_matches(top, patterns), store=store, strict=False)
+        return pack(matching_files(top, patterns), store=store, strict=False)
 
     @refusing(_WHAT)
     def pack_archive(self, attempt: str, store: Store) -> Packed:
@@ -118,7 +118,7 @@ class WorkDirectories:
             trash = self._root / ".trash" / f"{directory.name}.{os.urandom(4).hex()}"
             trash.parent.mkdir(0o700, exist_ok=True)
             directory.rename(trash)
-            _remove(trash)
+            remove_tree(trash)
 
     @refusing(_WHAT)
     def sweep(self, open_attempts: Collection[str], now_ms: int) -> None:
@@ -135,10 +135,12 @@ class WorkDirectories:
                 elif now_ms / 1000 - ended.stat().st_mtime > UNCOLLECTED_KEEP_S:
                     self.discard(attempt)
         for left in self._root.glob(".trash/*"):
-            _remove(left)
+            remove_tree(left)
 
 
-def _matches(top: Path, patterns: Patterns) -> Iterator[Found]:
+def matching_files(top: Path, patterns: Patterns) -> Iterator[Found]:
+    """Yield the artifacts below a folder, without following links. Raises InvalidInput."""
+
     def is_wanted(path: str, is_a_folder: bool) -> bool:
         return patterns.may_cover_inside(path) if is_a_folder else patterns.covers(path)
 
@@ -154,7 +156,7 @@ def _hand_over(top: Path, user: str) -> None:
             os.lchown(path, found.pw_uid, found.pw_gid)
 
 
-def _remove(top: Path) -> None:
+def remove_tree(top: Path) -> None:
     """Delete a directory, including folders that a job has made read-only."""
     shutil.rmtree(top, ignore_errors=True)
     if not top.exists():

@@ -9,7 +9,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from actors.backends.container_engine import describe_engine, engine_sockets
+from actors.backends.container_engine import CRI_EXTRA, describe_engine, engine_sockets, lacks_extra
+from actors.backends.engine_address import is_cri, socket_of
 from actors.backends.gpu.probe import has_driver
 from jobd.api.views.diagnosis_views import Finding
 from jobd.doctor.subject import Subject, ok, problem, warning
@@ -17,11 +18,15 @@ from jobd.doctor.subject import Subject, ok, problem, warning
 
 def containers(subject: Subject) -> Iterator[Finding]:
     """Check the sockets that the node would try, in the same order."""
-    configured = subject.config.execution.container.docker_host
+    configured = subject.config.execution.container.address
     failures = []
-    for path in engine_sockets(configured, subject.environment):
+    for address in engine_sockets(configured, subject.environment):
+        path = socket_of(address)
         if not os.access(path, os.F_OK):
             continue
+        if is_cri(address):
+            yield from _cri(subject, address)
+            return
         try:
             engine = describe_engine(path)
         except PermissionError:
@@ -38,9 +43,22 @@ def containers(subject: Subject) -> Iterator[Finding]:
     yield from failures or [_missing(configured or subject.environment.get("DOCKER_HOST", ""))]
 
 
+def _cri(subject: Subject, address: str) -> Iterator[Finding]:
+    path = socket_of(address)
+    if lacks_extra(address):
+        message = "containerd needs the package grpcio, which isn't installed"
+        yield problem("containers", message, f"Run `{CRI_EXTRA.command}`.")
+    elif not os.access(path, os.R_OK | os.W_OK):
+        yield _denied(subject, path)
+    else:
+        from jobd.doctor.containerd import containerd  # it imports the extra
+
+        yield from containerd(path, has_gpus=has_driver(subject.environment))
+
+
 def _missing(named: str) -> Finding:
     if named:
-        remedy = "Start the engine, or correct execution.container.docker_host or DOCKER_HOST."
+        remedy = "Start the engine, or correct its address in execution.container or DOCKER_HOST."
         return problem("containers", f"{named} is not a socket on this machine", remedy)
     return warning(
         "containers",

@@ -16,7 +16,7 @@ from wasmtime import wat2wasm
 
 from tests.bench.load import Client
 from tests.bench.report import Report
-from tests.integration.containers.conftest import Engine
+from tests.integration.containers.engines import Docker
 from tests.integration.job_files.conftest import upload
 from tests.integration.node_process import NodeProcess, running
 from tests.integration.wasm.guests import NO_OP
@@ -51,7 +51,7 @@ def main() -> None:
     module = asked.module.read_bytes() if asked.module else bytes(wat2wasm(NO_OP))
     with tempfile.TemporaryDirectory() as name:
         directory = Path(name)
-        report, engine = Report("wasm", directory), Engine(directory / "engine")
+        report, engine = Report("wasm", directory), Docker(directory / "engine")
         try:
             engine.start()
             with running(directory / "node", environment={"DOCKER_HOST": engine.host}) as node:

@@ -2,8 +2,14 @@
 
 from __future__ import annotations
 
+import re
+from typing import Final
+
 from actors.backends.proc import mark_of_process, name_of, read_proc, sees_all_processes
 from actors.backends.wsl import is_wsl
+from actors.core.supervisor.attempt_mark import MARK_MOUNT
+
+_MOUNTED_MARK: Final = re.compile(rf" {re.escape(MARK_MOUNT)}(\d{{19}}) ".encode())
 
 
 class Host:
@@ -15,10 +21,15 @@ class Host:
 
     def process(self, pid: int) -> tuple[str, int]:
         """Return the name of a process and the mark of its attempt, or 0."""
-        return name_of(pid), mark_of_process(pid) or 0
+        return name_of(pid), mark_of_process(pid) or _mounted_mark(pid)
 
     def memory(self) -> tuple[int, int]:
         """Return the machine's total and available memory in bytes."""
         lines = [line.split() for line in read_proc("/proc/meminfo").splitlines()]
         sizes = {name: int(size) << 10 for name, size, *_ in lines}
         return sizes.get(b"MemTotal:", 0), sizes.get(b"MemAvailable:", 0)
+
+
+def _mounted_mark(pid: int) -> int:
+    found = _MOUNTED_MARK.search(read_proc(f"/proc/{pid}/mountinfo"))
+    return int(found[1]) if found else 0

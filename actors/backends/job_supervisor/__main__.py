@@ -19,7 +19,6 @@ import resource
 import signal
 import socket
 import sys
-import threading
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -68,14 +67,13 @@ def main() -> int:
 
 
 def _containers(host: str, owner: str, data: Path, poller: Poller, _: Children) -> Runner:
-    from actors.backends.job_supervisor.containers.engine import Engine
-    from actors.backends.job_supervisor.containers.pulled_images import PulledImages
+    from actors.backends.job_supervisor.containers.images import Images
+    from actors.backends.job_supervisor.containers.open_engine import open_engine
     from actors.backends.job_supervisor.containers.runner import Containers
 
     set_title("jobd: containers", "jobd: containers")
-    engine = Engine(host, owner, PulledImages(data / "images"))
-    threading.Thread(target=engine.tidy, daemon=True).start()
-    return Containers(engine, poller)
+    engine = open_engine(host, owner, data)
+    return Containers(engine, Images(engine, data / "images"), poller)
 
 
 def _named(runner: str, title: str, poller: Poller, children: Children) -> Runner:

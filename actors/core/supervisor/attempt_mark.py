@@ -1,6 +1,7 @@
 """The mark that identifies an attempt's processes: a number derived from the attempt's key.
 
 It is set as their soft `RLIMIT_RTTIME`, which every descendant inherits and any process can read.
+CRI sets no such limits, so its containers have the mark in the name of a mount point.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ from functools import lru_cache
 from typing import Final
 
 LEAST_MARK: Final = 1 << 61  # microseconds; nobody else sets such a limit
+MARK_MOUNT: Final = "/jobd/.mark-"  # followed by the mark
 
 
 @lru_cache(1)  # a spawn asks twice

@@ -9,7 +9,8 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Final
 
-from actors.backends.container_engine import SCHEME, find_engine
+from actors.backends.container_engine import CRI_EXTRA, find_engine, lacks_extra
+from actors.backends.engine_address import socket_of
 from actors.backends.job_supervisor.client import SupervisorClient
 from actors.core.supervisor.supervisor_protocol import NodeFrame, Welcome
 from actors.errors import Unavailable
@@ -38,9 +39,11 @@ class ContainerClient:
 
     async def connect(self) -> Welcome:
         """Wait for an engine, however long that takes, then connect. Raises as its client does."""
+        await self._wait_for_extra()
         is_told = False
         while (engine := await find_engine(self._sockets)) is None:
-            if not is_told and (there := [path for path in self._sockets if Path(path).exists()]):
+            there = [path for path in map(socket_of, self._sockets) if Path(path).exists()]
+            if there and not is_told:
                 may_use = all(os.access(path, os.R_OK | os.W_OK) for path in there)
                 _log.warning(
                     "no container engine is responding at %s: %s",
@@ -51,11 +54,17 @@ class ContainerClient:
                 )
                 is_told = True
             await asyncio.sleep(_LOOK_S)
-        self._client = self._make(SCHEME + engine)
+        self._client = self._make(engine)
         welcome = await self._client.connect()
         self._on_reach(True)
         self._watching = asyncio.create_task(self._watch(engine))
         return welcome
+
+    async def _wait_for_extra(self) -> None:
+        if any(map(lacks_extra, self._sockets)):
+            _log.warning("containerd can't be used until you run `%s`", CRI_EXTRA.command)
+        while any(map(lacks_extra, self._sockets)):
+            await asyncio.sleep(_LOOK_S)
 
     async def _watch(self, engine: str) -> None:
         answers = True

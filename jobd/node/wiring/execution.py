@@ -154,7 +154,7 @@ def supervisor_ports(
     host: LoopHost, directory: NodeDirectory, settings: ExecutionSection
 ) -> dict[str, ReconnectingPort]:
     """Return the ports to the job supervisors of a data directory, by executor."""
-    sockets = engine_sockets(settings.container.docker_host, os.environ)
+    sockets = engine_sockets(settings.container.address, os.environ)
     ports = {name: _port(host, directory, each, sockets) for name, each in JOB_TYPES.items()}
     return ports | {
         pool_executor(name): _pool_port(host, directory, name) for name in settings.pools

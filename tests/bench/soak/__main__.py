@@ -47,7 +47,7 @@ from tests.bench.soak.load import Load
 from tests.bench.soak.sampler import Sampler
 from tests.bench.soak.verdict import judge, read
 from tests.integration.containers.campaign import Campaign
-from tests.integration.containers.conftest import Engine
+from tests.integration.containers.engines import Docker
 from tests.integration.node_process import NodeProcess, running
 from tests.pools.campaign import soak_pool
 from tests.pools.ray_engine import Ray
@@ -185,7 +185,7 @@ def _run_containers(asked: argparse.Namespace) -> int:
     """Run the campaign of tests/integration/containers, and print what was wrong."""
     began = time.monotonic()
     with tempfile.TemporaryDirectory() as place, ExitStack() as stack:
-        engine = Engine(Path(place) / "engine")
+        engine = Docker(Path(place) / "engine")
         stack.callback(engine.stop)
         engine.start()
         ledger = Path(place) / "ledger"

@@ -20,7 +20,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from tests.integration.containers.conftest import Engine
+from tests.integration.containers.engines import Engine
 from tests.integration.node_process import NodeProcess, Refused, until
 
 _WAIT_S: Final = 300.0
@@ -69,11 +69,11 @@ class Campaign:
         base = engine.directory / "with-volume"
         base.mkdir(exist_ok=True)
         (base / "Dockerfile").write_text("FROM busybox:test\nVOLUME /kept\n")
-        engine.docker("build", "--tag", _VOLUMES, str(base))
+        engine.build(_VOLUMES, base)
 
     def run(self, runs: int, *, at_once: int, fault_every_s: float) -> None:
         """Run so many jobs, and check what is left of them."""
-        before = self._things()
+        before = self._left()
         kinds = [self._rng.choice(list(_KINDS)) for _ in range(runs)]
         images = [self._rng.choice(("busybox:test", _VOLUMES)) for _ in range(runs)]
         breaking = threading.Thread(target=self._break, args=(fault_every_s,))
@@ -87,18 +87,12 @@ class Campaign:
         starts = Counter((self._ledger / "starts").read_text().split())
         self.wrong += [f"{attempt} started {n} times" for attempt, n in starts.items() if n > 1]
         with suppress(AssertionError):
-            until(lambda: self._things() == before)
-        self.wrong += [f"left: {thing}" for thing in sorted(self._things() - before)]
+            until(lambda: self._left() == before)
+        self.wrong += [f"left: {thing}" for thing in sorted(self._left() - before)]
 
-    def _things(self) -> set[str]:
-        lists = ("ps --all", "volume ls", "network ls")
-        return {
-            f"{each}: {line}"
-            for each in lists
-            for line in self._engine.docker(
-                *each.split(), "--format", "{{.Name}}" if "ls" in each else "{{.Names}}"
-            ).splitlines()
-        }
+    def _left(self) -> set[str]:
+        mounts = self._node.data.glob("containers/mounts/*")
+        return self._engine.things() | set(map(str, mounts))
 
     def _job(self, name: str, image: str) -> None:
         kind = _KINDS[name]

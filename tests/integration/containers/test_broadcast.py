@@ -7,7 +7,7 @@ import json
 import pytest
 
 from jobd.client import Client
-from tests.integration.containers.conftest import Engine
+from tests.integration.containers.engines import Engine
 from tests.integration.node_process import NodeProcess, until
 
 pytestmark = pytest.mark.slow

@@ -12,12 +12,12 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from docker.api.client import APIClient
 
-from actors.backends.job_supervisor.containers.pulled_images import PulledImages
+from actors.backends.job_supervisor.containers.images import Images
+from actors.backends.job_supervisor.containers.open_engine import open_engine
 from tests.docs.pages import ROOT, blocks
 from tests.docs.session import environment, run, sessions
-from tests.integration.containers.conftest import IS_PODMAN, Engine, only_docker, sets_ulimits
+from tests.integration.containers.engines import Engine
 from tests.integration.doors.conftest import Jobctl, Laptop
 from tests.integration.node_process import NodeProcess, until
 
@@ -60,7 +60,7 @@ def lines(node: NodeProcess, job: dict[str, Any], stream: str = "stdout") -> lis
 
 
 def test_a_container_runs_as_the_contract_writes_it(engine: Engine, jobctl: Jobctl) -> None:
-    engine.docker("tag", IMAGE, "alpine:latest")
+    engine.tag(IMAGE, "alpine:latest")
     ran = jobctl("job", "create", "build-app", "-t", "container", "alpine:latest", "--wait")
     assert (ran.code, ran.err) == (0, "")
 
@@ -73,7 +73,7 @@ def test_both_streams_and_the_exit_code_come_through(jobctl: Jobctl) -> None:
 
 def test_input_and_output_are_files_in_the_container(node: NodeProcess) -> None:
     job = ended(node, "cat $JOBD_INPUT > $JOBD_OUTPUT", input={"n": 7}, user="1000:1000")
-    assert job["state"] == "succeeded"
+    assert job["state"] == "succeeded", (job, node.logs(job["id"]))
     assert node.call("GET", f"/jobs/{job['id']}/output") == {"n": 7}
 
 
@@ -84,22 +84,21 @@ def test_a_large_input_comes_by_stdin_while_output_is_written(node: NodeProcess)
 
 
 @pytest.mark.parametrize(
-    "made",
-    [
-        "mkdir $JOBD_OUTPUT",
-        pytest.param(
-            "rm -r /jobd && ln -s /jobd /jobd",
-            marks=only_docker("takes a loop of links for a missing file"),
-        ),
-    ],
+    "made", ["mkdir $JOBD_OUTPUT", "rm -r /jobd && ln -s /jobd /jobd"], ids=["folder", "loop"]
 )
 def test_an_output_that_is_not_a_file_fails_the_job(node: NodeProcess, made: str) -> None:
     job = ended(node, f"rm $JOBD_OUTPUT && {made}")
     assert (job["state"], job["reason"]) == ("failed", "output")
 
 
-@sets_ulimits
-def test_the_settings_reach_the_engine(engine: Engine, node: NodeProcess) -> None:
+def test_the_directory_the_user_and_the_share_of_cpu_hold_inside(node: NodeProcess) -> None:
+    quota = "cd /sys/fs/cgroup; cat cpu/cpu.cfs_quota_us 2>/dev/null || cut -d' ' -f1 cpu.max"
+    script = f"pwd; id -u; id -g; {quota}"
+    job = ended(node, script, cwd="/tmp", user="65534:7", resources={"cpu": 0.5})
+    assert lines(node, job) == ["/tmp", "65534", "7", "50000"], job
+
+
+def test_limits_and_no_network_hold_inside(engine: Engine, node: NodeProcess) -> None:
     job_id = submit(
         node,
         "pwd; id -u; ulimit -n; sleep 60",
@@ -136,7 +135,7 @@ def test_a_tmpfs_has_its_size_and_is_open_to_any_user(node: NodeProcess) -> None
 
 
 def test_an_entrypoint_replaces_that_of_the_image(engine: Engine, node: NodeProcess) -> None:
-    engine.docker("build", "--tag", "entry:test", str(_dockerfile(engine)))
+    engine.build("entry:test", _dockerfile(engine))
     assert lines(node, ended(node, image="entry:test", command=["a"])) == ["image a"]
     job = ended(node, image="entry:test", entrypoint=["echo", "mine"], command=["a"])
     assert lines(node, job) == ["mine a"]
@@ -182,13 +181,14 @@ def test_published_ports_are_on_loopback(engine: Engine, node: NodeProcess) -> N
 
     assert until(fetched) == "hello\n"
     assert node.job(job_id)["addresses"] == ["127.0.0.1:18080"]
-    (name,) = engine.containers()
-    assert engine.docker("port", name) == "80/tcp -> 127.0.0.1:18080"
+    beyond = engine.inside("busybox", "wget", "-qO-", "http://127.0.0.2:18080/")
+    assert subprocess.run(beyond, capture_output=True, check=False).returncode
     taken = ended(node, "true", ports=["18080:80"])
     assert taken["reason"] == "port"
     assert "choose another port in `ports`" in taken["detail"]
     node.call("POST", f"/jobs/{job_id}/cancel")
     node.ended(job_id)
+    assert ended(node, "true", ports=["18080:80"])["state"] == "succeeded"
 
 
 def test_containers_of_a_network_find_each_other(engine: Engine, node: NodeProcess) -> None:
@@ -276,7 +276,6 @@ def test_a_relative_source_starts_at_the_file_of_its_spec(
 # -- the engine itself
 
 
-@only_docker("has no BuildKit")
 def test_a_container_builds_an_image_where_its_operator_lets_it(
     engine: Engine, jobctl: Jobctl, node: NodeProcess, shared: Path
 ) -> None:
@@ -332,7 +331,7 @@ def test_ends_have_their_reason(
 def test_a_missing_program_is_named(node: NodeProcess) -> None:
     job = ended(node, command=["nosuchprogram"])
     assert (job["reason"], job["exit_code"]) == ("exit", 127)
-    assert "nosuchprogram" in (job["detail"] if IS_PODMAN else "".join(lines(node, job, "stderr")))
+    assert "nosuchprogram" in job["detail"] + "".join(lines(node, job, "stderr"))
 
 
 def test_an_image_for_another_processor_is_named(engine: Engine, node: NodeProcess) -> None:
@@ -344,7 +343,7 @@ def test_an_image_for_another_processor_is_named(engine: Engine, node: NodeProce
     (directory / "true").chmod(0o755)
     (directory / "Dockerfile").write_text("FROM scratch\nCOPY true /true\n")
     other = "linux/riscv64" if os.uname().machine != "riscv64" else "linux/amd64"
-    engine.docker("build", "--platform", other, "--tag", "elsewhere:test", str(directory))
+    engine.build("elsewhere:test", directory, "--platform", other)
     job = ended(node, image="elsewhere:test", command=["/true"])
     assert job["reason"] == "processor", job
     assert "use an image for that architecture" in job["detail"]
@@ -396,9 +395,8 @@ def test_an_image_that_is_not_there(engine: Engine, node: NodeProcess) -> None:
 def pushed(engine: Engine, node: NodeProcess) -> str:
     """An image that only the registry has."""
     image = "127.0.0.1:5000/pushed:1"
-    engine.docker("build", "--tag", image, str(_dockerfile(engine)))
-    engine.docker("push", image)
-    engine.docker("rmi", image)
+    engine.build(image, _dockerfile(engine), "--label", "only=pushed")
+    engine.move_to_registry(image)
     node.call(
         "PUT", "/secrets/registry", b"jobd:secret", {"Content-Type": "application/octet-stream"}
     )
@@ -413,11 +411,11 @@ def test_an_image_is_pulled_with_a_login(engine: Engine, node: NodeProcess, push
     }
     job = ended(node, **spec)
     assert lines(node, job) == ["image pulled"]
-    digest = engine.docker("inspect", "--format", "{{index .RepoDigests 0}}", pushed)
+    digest = engine.digest(pushed)
     assert digest.partition("@")[2] in json.dumps(node.logs(job["id"]))
     *_, completed = node.call("GET", f"/jobs/{job['id']}/events")["items"]
     assert completed["data"]["image"] == digest.partition("@")[2]
-    engine.docker("rmi", pushed)
+    engine.remove_image(pushed)
     assert lines(node, ended(node, **spec | {"image": digest})) == ["image pulled"]
     missing = ended(node, **spec | {"image": pushed + "23"})
     assert "check the image's name and tag" in missing["detail"]
@@ -427,22 +425,21 @@ def test_only_images_that_jobd_has_pulled_are_removed_when_no_job_uses_them(
     engine: Engine, node: NodeProcess, pushed: str, tmp_path: Path
 ) -> None:
     spec: dict[str, Any] = {"image": pushed, "registry_auth": "secret/registry"}
-    engine.docker("tag", IMAGE, "127.0.0.1:5000/mine:1")
+    engine.tag(IMAGE, "127.0.0.1:5000/mine:1")
     ended(node, **spec, pull="always")
     (file,) = (node.data / "containers" / "images").iterdir()
-    with APIClient(engine.host, version="auto") as client:
-        images = PulledImages(file.parent)
-        images.remove_unused(client)
-        assert file.exists()
-        os.utime(file, (0, 0))
-        ended(node, **spec)  # a use
-        images.remove_unused(client)
-        assert file.exists()
-        os.utime(file, (0, 0))
-        until(lambda: not engine.containers())  # they go after the end of their jobs
-        images.remove_unused(client)
+    images = Images(open_engine(engine.host, "tests", tmp_path), file.parent)
+    images.remove_unused()
+    assert file.exists()
+    os.utime(file, (0, 0))
+    ended(node, **spec)  # a use
+    images.remove_unused()
+    assert file.exists()
+    os.utime(file, (0, 0))
+    until(lambda: not engine.containers())  # they go after the end of their jobs
+    images.remove_unused()
     assert not file.exists()
-    left = engine.docker("images", "--format", "{{.Repository}}:{{.Tag}}").split()
+    left = engine.images()
     assert pushed not in left
     assert {IMAGE, "127.0.0.1:5000/mine:1"} <= set(left)
 
@@ -454,11 +451,9 @@ def test_an_image_that_arrives_damaged_is_refused(
     directory = engine.directory / "damaged"
     directory.mkdir()
     (directory / "Dockerfile").write_text(f"FROM {IMAGE}\nRUN head -c 99999 /dev/urandom > /a\n")
-    engine.docker("build", "--tag", image, str(directory))
+    engine.build(image, directory)
     before = set((engine.directory / "registry").rglob("data"))
-    engine.docker("push", image)
-    engine.docker("rmi", image)
-    engine.docker("image", "prune", "--force")
+    engine.move_to_registry(image)
     new = set((engine.directory / "registry").rglob("data")) - before
     blob = max(new, key=lambda path: path.stat().st_size)
     blob.write_bytes(blob.read_bytes()[:-9] + b"123456789")
@@ -494,7 +489,7 @@ def test_many_at_once(node: NodeProcess) -> None:
 
 
 def test_the_examples_of_the_guide_run(engine: Engine, node: NodeProcess, tmp_path: Path) -> None:
-    engine.docker("tag", "busybox:test", "alpine:latest")
+    engine.tag("busybox:test", "alpine:latest")
     (tmp_path / "jobd-data").symlink_to(node.data)
     guide = (ROOT / "docs" / "guides" / "containers.md").read_text()
     found = list(sessions(blocks(guide, "test with an engine")))

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import os
 import random
+import signal
+import subprocess
 
 import pytest
 
@@ -17,7 +20,7 @@ LARGE = random.Random(1).randbytes(2_500_000)
 
 
 def is_cleared(engine, node, job_id):
-    left = engine.containers() + engine.docker("volume", "ls", "--quiet").split()
+    left = engine.things() | {each.name for each in node.data.glob("containers/mounts/*")}
     return not any(job_id in name for name in left) and not work_directories(node, job_id)
 
 
@@ -45,9 +48,15 @@ def test_a_failed_container_leaves_its_artifacts_but_no_link_is_followed(node):
 def test_an_absolute_target_is_a_folder_of_the_container(node):
     sent = upload(node, {"a": b"1"})
     files = [sent | {"target": "/srv/app"}, sent | {"target": "/bin"}]
-    script = "pwd; : > new; stat -c %a /bin; cat a /bin/a"
-    job_id = succeeded(node, submit(node, script, user="1234", files=files))
+    job_id = succeeded(
+        node, submit(node, "pwd; stat -c %a /bin; cat a /bin/a", user="1234", files=files)
+    )
     assert lines(node, node.job(job_id)) == ["/srv/app", "755", "11"]
+
+
+def test_an_absolute_target_is_open_to_any_user(node):
+    files = [upload(node, {"a": b"1"}) | {"target": "/srv/app"}]
+    succeeded(node, submit(node, "mv a new", user="1234", files=files))
 
 
 def test_artifacts_survive_the_death_of_the_node_and_its_job_supervisor(engine, node):
@@ -58,14 +67,16 @@ def test_artifacts_survive_the_death_of_the_node_and_its_job_supervisor(engine, 
     until(lambda: is_cleared(engine, node, job_id))
 
 
-def test_a_container_whose_artifacts_cannot_be_copied_out_is_kept(engine, node):
+def test_a_container_whose_artifacts_cannot_be_copied_out_is_kept(engine, node, tmp_path):
     job_id = running_job(node, "echo w > model; echo up; sleep 600", artifacts=["model"])
     (directory,) = work_directories(node, job_id)
     (directory / "artifacts.tar.part").symlink_to("/dev/full")
     (name,) = [name for name in engine.containers() if job_id in name]
-    engine.docker("kill", name)
+    os.kill(engine.process(name), signal.SIGKILL)
     job = node.ended(job_id)
     assert (job["state"], job["reason"]) == ("failed", "artifacts")
     assert "No space left on device" in job["detail"]
-    engine.docker("cp", f"{name}:/jobd/work/model", str(directory / "rescued"))
-    assert (directory / "rescued").read_text() == "w\n"
+    rescue = job["detail"].split("`")[1].removeprefix("sudo ")
+    environment = getattr(engine, "client_environment", None)
+    subprocess.run(rescue, shell=True, cwd=tmp_path, env=environment, check=True)
+    assert (tmp_path / "work" / "model").read_text() == "w\n"

@@ -7,12 +7,12 @@ from collections.abc import Iterator
 import pytest
 
 from actors.backends.proc import sees_all_processes
-from tests.integration.containers.conftest import Engine, only_docker
+from tests.integration.containers.engines import Engine
 from tests.integration.node_process import NodeProcess, running, until
 from tests.nvml.machine import GIB, GPU, RTX_4090, Machine
 from tests.parts import need
 
-pytestmark = [pytest.mark.slow, only_docker("has no use for the double of NVIDIA's hook")]
+pytestmark = pytest.mark.slow
 
 IMAGE = "busybox:test"
 OTHER = f"{GPU}-other"
@@ -28,7 +28,7 @@ def node(
     engine: Engine, machine: Machine, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[NodeProcess]:
     machine.set(RTX_4090, RTX_4090 | {"uuid": OTHER})
-    environment = machine.environment | {"DOCKER_HOST": engine.host}
+    environment = machine.environment | engine.environment
     data = tmp_path_factory.mktemp("node") / "data"
     with running(data, "--slots=2", environment=environment) as node:
         yield node
@@ -68,7 +68,7 @@ def test_what_a_container_uses_is_not_foreign(
     wanted = {"gpu": {"memory": "4GiB", "uuid": [GPU]}}
     job_id = node.submit(type="container", image=IMAGE, command=["sleep", "60"], resources=wanted)
     (name,) = until(engine.containers)
-    pid = until(lambda: int(engine.docker("inspect", "--format", "{{.State.Pid}}", name)))
+    pid = until(lambda: engine.process(name))
     process = f"{pid} {6 * GIB}"
     machine.set(RTX_4090 | {"used": 6 * GIB, "process": process})
 

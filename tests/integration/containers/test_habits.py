@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from tests.integration.containers.conftest import Engine, sets_ulimits
+from tests.integration.containers.engines import Engine
 from tests.integration.containers.test_containers import IMAGE, ended, lines, submit
 from tests.integration.doors.conftest import Jobctl
 from tests.integration.node_process import NodeProcess, running, until
@@ -34,8 +34,7 @@ RUN mkdir /own && cp /bin/busybox /own/sh && chmod +x /bin/train && \\
 
 @pytest.fixture(scope="module")
 def node(engine: Engine, shared: Path, tmp_path_factory) -> Iterator[NodeProcess]:
-    environment = {
-        "DOCKER_HOST": engine.host,
+    environment = engine.environment | {
         "HOME": str(shared),
         "JOBD_CFG_EXECUTION__CONTAINER__HOST_NETWORK": "trusted",
         "JOBD_CFG_EXECUTION__CONTAINER__NEW_PRIVILEGES": "trusted",
@@ -44,7 +43,7 @@ def node(engine: Engine, shared: Path, tmp_path_factory) -> Iterator[NodeProcess
     (shared / ".docker").mkdir()
     (shared / ".docker" / "config.json").write_text('{"auths": {"r.example": {"auth": ""}}}')
     data = tmp_path_factory.mktemp("node") / "data"
-    engine.docker("tag", IMAGE, "trusted:test")
+    engine.tag(IMAGE, "trusted:test")
     with running(data, "--slots=4", environment=environment) as node:
         yield node
         until(lambda: not engine.containers())
@@ -55,7 +54,7 @@ def build(engine: Engine, name: str, instructions: str, base: str = IMAGE) -> st
     directory.mkdir()
     (directory / "train").write_text(TRAIN)
     (directory / "Dockerfile").write_text(f"FROM {base}\n{instructions}\n")
-    engine.docker("build", "--tag", f"{name}:test", str(directory))
+    engine.build(f"{name}:test", directory)
     return f"{name}:test"
 
 
@@ -105,7 +104,6 @@ def test_an_image_with_its_own_init_is_process_one(engine: Engine, node: NodePro
     assert ended(node, image=image, entrypoint=["/start"], init=False)["state"] == "succeeded"
 
 
-@sets_ulimits
 def test_the_usual_options_work(jobctl: Jobctl, shared: Path) -> None:
     (shared / ".ollama").mkdir()
     (shared / ".ollama" / "model").write_text("weights\n")
@@ -113,16 +111,35 @@ def test_the_usual_options_work(jobctl: Jobctl, shared: Path) -> None:
         "name": "usual",
         "type": "container",
         "image": IMAGE,
-        "command": "cat model; touch x || echo read-only; ulimit -l; ulimit -s; ulimit -Hs\n"
+        "command": "cat model; touch x || echo read-only\n"
         "echo $PYTHONUNBUFFERED; awk '$2 == \"db\" {print $1}' /etc/hosts",
         "volumes": ["~/.ollama:/models:ro,z"],
         "extra_hosts": ["db=10.0.0.5"],
-        "ulimits": {"memlock": "32KiB", "stack": {"soft": "1MiB", "hard": -1}},
     }
     (shared / "job.json").write_text(json.dumps(spec))
     ran = jobctl("job", "create", "-f", str(shared / "job.json"), "--follow")
-    said = ["weights", "read-only", "32", "1024", "unlimited", "1", "10.0.0.5"]
+    said = ["weights", "read-only", "1", "10.0.0.5"]
     assert (ran.code, ran.out.decode().split()) == (0, said), ran.err
+
+
+def test_ulimits_hold_inside(node: NodeProcess) -> None:
+    ulimits = {"memlock": "32KiB", "stack": {"soft": "1MiB", "hard": -1}}
+    job = ended(node, "ulimit -l; ulimit -s; ulimit -Hs", ulimits=ulimits)
+    assert lines(node, job) == ["32", "1024", "unlimited"], job
+
+
+def test_a_container_is_confined_as_with_docker(node: NodeProcess) -> None:
+    script = (
+        "awk '/^Seccomp:/ {print $2}' /proc/self/status; ls /sys/firmware;"
+        "awk '$2 == \"/proc/sys\" {print substr($4, 1, 2)}' /proc/mounts"
+    )
+    assert lines(node, ended(node, script)) == ["2", "ro"]
+
+
+def test_any_user_can_listen_on_a_low_port_and_use_shared_memory(node: NodeProcess) -> None:
+    script = "httpd -p 80 && head -c 70000000 /dev/zero > /dev/shm/more-than-64-MiB"
+    job = ended(node, script, user="1000:1000")
+    assert job["state"] == "succeeded", node.logs(job["id"])
 
 
 def test_a_container_reaches_its_host_by_name(engine: Engine, node: NodeProcess, tmp_path) -> None:

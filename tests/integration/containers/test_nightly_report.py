@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from tests.docs.pages import ROOT
-from tests.integration.containers.conftest import Engine
+from tests.integration.containers.engines import Engine
 from tests.integration.doors.conftest import Jobctl, Laptop
 from tests.integration.node_process import NodeProcess
 
@@ -26,11 +26,12 @@ def test_it_runs_from_a_machine_with_or_without_a_node(
     engine: Engine, node: NodeProcess, jobctl: Jobctl, tmp_path: Path, has_node: bool
 ) -> None:
     jobctl = jobctl if has_node else Laptop(node, tmp_path)
-    made = engine.docker(
-        "create", "busybox:test", "sh", "-c", "tr ab AB <$JOBD_INPUT >$JOBD_OUTPUT"
+    image = tmp_path / "image"
+    image.mkdir()
+    (image / "Dockerfile").write_text(
+        "FROM busybox:test\nCMD tr ab AB <$JOBD_INPUT >$JOBD_OUTPUT\n"
     )
-    engine.docker("commit", made, "transformer:latest")
-    engine.docker("rm", made)
+    engine.build("transformer:latest", image)
     page = (ROOT / "docs" / "reference" / "pipeline-spec.md").read_text()
     pipeline = re.findall(r"```yaml\n(.*?)```", page, re.DOTALL)[0]
     (tmp_path / "modules").mkdir()
@@ -52,4 +53,4 @@ def test_it_runs_from_a_machine_with_or_without_a_node(
         "validate": True,
         "publish": "published",
     }
-    engine.docker("rmi", "transformer:latest")
+    engine.remove_image("transformer:latest")

@@ -1,4 +1,4 @@
-"""The cases in which Podman differs from Docker. JOBD_TEST_ENGINE=podman runs all tests on it."""
+"""The cases in which Podman differs from Docker. `scripts/test engines` runs all tests on it."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.integration.containers.conftest import Engine, running_engine
+from tests.integration.containers.engines import Engine, running_engine
 from tests.integration.containers.test_containers import ended
 from tests.integration.containers.test_habits import TRAINER, build, cancelled
 from tests.integration.containers.test_recovery import is_gone, kill_supervisor, running_job
@@ -21,7 +21,7 @@ pytestmark = pytest.mark.slow
 
 @pytest.fixture(scope="module")
 def engine() -> Iterator[Engine]:
-    with running_engine(is_podman=True) as engine:
+    with running_engine("podman") as engine:
         engine.docker("volume", "create", "foreign")
         yield engine
 
@@ -30,7 +30,7 @@ def engine() -> Iterator[Engine]:
 def node(engine: Engine, tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
     machine = Machine(tmp_path_factory.mktemp("nvidia"))
     machine.set(RTX_4090)
-    environment = machine.environment | {"DOCKER_HOST": engine.host}
+    environment = machine.environment | engine.environment
     with running(tmp_path_factory.mktemp("node") / "data", environment=environment) as node:
         yield node
 
@@ -65,7 +65,7 @@ def test_a_container_that_ends_while_the_service_is_down_keeps_its_result(
     wait = "until [ -e /go ]; do sleep 0.1; done"
     job_id = running_job(node, f"printf 'up\\n\\377\\n'; {wait}; seq 3; exit 3")
     (name,) = engine.containers()
-    process = Path("/proc", engine.docker("inspect", "--format", "{{.State.Pid}}", name))
+    process = Path("/proc", str(engine.process(name)))
     kill_supervisor(node)
     engine.halt(signal.SIGKILL)
     (process / "root" / "go").touch()

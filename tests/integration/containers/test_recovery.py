@@ -13,13 +13,12 @@ from typing import Any
 
 import pytest
 
-from actors.backends.job_supervisor.containers.engine import Engine as ContainerEngine
+from actors.backends.job_supervisor.containers.docker.engine import DockerEngine
+from actors.backends.job_supervisor.containers.docker.mounts import VOLUME
 from actors.backends.job_supervisor.containers.engine import name_of
-from actors.backends.job_supervisor.containers.pulled_images import PulledImages
-from actors.backends.job_supervisor.containers.volumes import VOLUME
 from tests.integration.containers.campaign import Campaign
-from tests.integration.containers.conftest import Engine, only_docker
-from tests.integration.containers.test_containers import IMAGE, lines, submit
+from tests.integration.containers.engines import Engine
+from tests.integration.containers.test_containers import lines, submit
 from tests.integration.node_process import NodeProcess, running, until
 
 pytestmark = pytest.mark.slow
@@ -65,7 +64,7 @@ def is_lost(node: NodeProcess, job_id: str) -> bool:
 def test_a_container_goes_on_when_its_job_supervisor_is_killed(
     engine: Engine, node: NodeProcess, kill: Callable[[NodeProcess], None]
 ) -> None:
-    engine.docker("run", "--detach", "--name", "foreign", IMAGE, "sleep", "600")
+    engine.run("foreign")
     job_id = running_job(node, COUNT)
     kill(node)
     job = node.ended(job_id)
@@ -73,7 +72,7 @@ def test_a_container_goes_on_when_its_job_supervisor_is_killed(
     assert lines(node, job) == [str(i) for i in range(30)]
     assert lines(node, job, "stderr") == [f"e{i}" for i in range(30)]
     until(lambda: engine.containers() == ["foreign"])
-    engine.docker("rm", "--force", "foreign")
+    engine.remove("foreign")
 
 
 def test_a_container_that_ended_while_nobody_watched_is_collected(
@@ -83,7 +82,7 @@ def test_a_container_that_ended_while_nobody_watched_is_collected(
     kill_supervisor(node)
     node.kill()
     (name,) = engine.containers()
-    until(lambda: engine.docker("inspect", "--format", "{{.State.Status}}", name) == "exited")
+    until(lambda: engine.exit_code(name) is not None)
     node.start()
     job = node.ended(job_id)
     assert (job["state"], lines(node, job)) == ("succeeded", ["up", "last"])
@@ -133,19 +132,27 @@ def test_a_job_is_cancelled_whose_job_supervisor_dies_between_signal_and_end(
     until(lambda: "asked" in str(node.logs(job_id)))
     kill_supervisor(node)
     node.kill()
-    until(lambda: engine.docker("inspect", "--format", "{{.State.ExitCode}}", name) == "143")
+    until(lambda: engine.exit_code(name) == 143)
     node.start()
     assert node.ended(job_id)["state"] == "cancelled"
 
 
-def test_what_others_do_to_a_container_is_noticed(engine: Engine, node: NodeProcess) -> None:
+def test_a_pause_is_noticed(engine: Engine, node: NodeProcess) -> None:
     job_id = running_job(node)
     (name,) = engine.containers()
     engine.docker("pause", name)
     until(lambda: "was paused" in str(node.logs(job_id)))
     engine.docker("unpause", name)
     until(lambda: "has resumed" in str(node.logs(job_id)))
-    engine.docker("rm", "--force", name)
+    node.call("POST", f"/jobs/{job_id}/cancel")
+    assert node.ended(job_id)["state"] == "cancelled"
+    until(lambda: not engine.containers())
+
+
+def test_a_container_that_others_remove_is_lost(engine: Engine, node: NodeProcess) -> None:
+    job_id = running_job(node)
+    (name,) = engine.containers()
+    engine.remove(name)
     assert is_lost(node, job_id)
     assert "removed" in node.job(job_id)["detail"]
 
@@ -156,7 +163,7 @@ def test_a_node_on_a_copied_data_directory_leaves_the_containers_of_the_original
     job_id = running_job(node)
     ignored = shutil.ignore_patterns("*.sock", "*.ipc")
     shutil.copytree(node.data, tmp_path / "copy", ignore=ignored)
-    with running(tmp_path / "copy", environment={"DOCKER_HOST": engine.host}) as copy:
+    with running(tmp_path / "copy", environment=engine.environment) as copy:
         until(lambda: copy.job(job_id)["state"] == "failed")
         assert node.job(job_id)["state"] == "running"
         assert len(engine.containers()) == 1
@@ -185,7 +192,6 @@ def test_a_container_outlives_an_engine_that_leaves_it_running(
     until(lambda: not engine.containers() and not conditions(node))
 
 
-@only_docker("never misses the end of a container")
 def test_exit_code_255_counts_if_the_engine_saw_the_end(engine: Engine, node: NodeProcess) -> None:
     """An engine says 255 of a container that ended while it was dead itself."""
     runs_on = running_job(node)  # so the engine comes back without a trace of that
@@ -193,7 +199,7 @@ def test_exit_code_255_counts_if_the_engine_saw_the_end(engine: Engine, node: No
     for is_seen in (False, True):
         job_id = running_job(node, "echo up; sleep 2; exit 255")
         (name,) = set(engine.containers()) - {other}
-        process = Path("/proc", engine.docker("inspect", "--format", "{{.State.Pid}}", name))
+        process = Path("/proc", str(engine.process(name)))
         kill_supervisor(node)
         node.kill()
         if not is_seen:
@@ -209,7 +215,6 @@ def test_exit_code_255_counts_if_the_engine_saw_the_end(engine: Engine, node: No
     assert node.ended(runs_on)["state"] == "cancelled"
 
 
-@only_docker("leaves its containers running when it stops")
 @pytest.mark.parametrize("with_supervisor", [False, True])
 def test_a_container_that_its_engine_has_ended_is_lost_whatever_its_exit_code(
     engine: Engine, node: NodeProcess, with_supervisor: bool
@@ -228,13 +233,11 @@ def test_a_container_that_its_engine_has_ended_is_lost_whatever_its_exit_code(
     assert is_lost(node, job_id)
 
 
-def test_a_volume_goes_whose_labels_an_engine_forgot_as_it_stopped(
-    engine: Engine, tmp_path: Path
-) -> None:
+def test_a_volume_goes_whose_labels_an_engine_forgot_as_it_stopped(engine: Engine) -> None:
     first, tenth = (f"{name_of(f'attempt/j/0/{n}')}{VOLUME}0" for n in (1, 10))
     for name in (first, tenth):
         engine.docker("volume", "create", name)
-    ContainerEngine(engine.host, "owner", PulledImages(tmp_path)).remove("attempt/j/0/1")
+    DockerEngine(engine.host, "owner").clear("attempt/j/0/1")
     left = engine.docker("volume", "ls", "--quiet").split()
     assert (first in left, tenth in left) == (False, True)
     engine.docker("volume", "rm", tenth)
@@ -252,11 +255,12 @@ def test_jobs_of_all_kinds_end_once_whatever_is_killed(
 
 def test_a_node_with_another_engine_uses_that(tmp_path: Path, engine: Engine) -> None:
     other = tmp_path / "other.sock"
-    with running(tmp_path / "data", environment={"DOCKER_HOST": engine.host}) as node:
+    with running(tmp_path / "data", environment=engine.environment) as node:
         assert node.ended(submit(node, "true"))["state"] == "succeeded"
         node.stop()
-        other.symlink_to(engine.directory / "docker.sock")
-        node.environment["DOCKER_HOST"] = f"unix://{other}"
+        scheme, socket = engine.host.split("://")
+        other.symlink_to(socket)
+        node.environment |= engine.environment_for(f"{scheme}://{other}")
         before = node.supervisor_pid(node.data / "containers")
         node.start()
         assert node.ended(submit(node, "true"))["state"] == "succeeded"

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from actors.backends.job_supervisor.containers.images import Image
-from actors.backends.job_supervisor.containers.request import create_request
+from actors.backends.job_supervisor.containers.docker.request import create_request
+from actors.backends.job_supervisor.containers.engine import Image
 from actors.core.job.launch import launch
 from actors.core.spec import job_from_mapping
 from actors.core.supervisor.supervisor_protocol import CAPABILITIES, Launch

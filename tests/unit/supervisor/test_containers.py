@@ -13,15 +13,17 @@ from docker.api.client import APIClient
 from docker.errors import APIError
 
 from actors.backends.container_engine import engine_sockets, find_engine
-from actors.backends.job_supervisor.containers import images, preparation
 from actors.backends.job_supervisor.containers.advice import advice_on, complaints_in
-from actors.backends.job_supervisor.containers.gpus import given_gpus
-from actors.backends.job_supervisor.containers.images import Progress
-from actors.backends.job_supervisor.containers.kept_output import in_utc
+from actors.backends.job_supervisor.containers.docker import creation, images
+from actors.backends.job_supervisor.containers.docker.daemon import refusing
+from actors.backends.job_supervisor.containers.docker.gpus import given_gpus
+from actors.backends.job_supervisor.containers.docker.images import Progress
+from actors.backends.job_supervisor.containers.docker.kept_output import in_utc
+from actors.backends.job_supervisor.containers.docker.mounts import mounts
+from actors.backends.job_supervisor.containers.docker.request import create_request
 from actors.backends.job_supervisor.containers.meter import Meter, Usage
 from actors.backends.job_supervisor.containers.problems import CannotStartError, cannot
-from actors.backends.job_supervisor.containers.request import create_request
-from actors.backends.job_supervisor.containers.volumes import mounts, source_of
+from actors.backends.job_supervisor.containers.volumes import source_of
 from actors.core.supervisor.container_rules import Injection
 from actors.core.supervisor.supervisor_protocol import Container, Launch, SecretValues, Volume
 
@@ -162,24 +164,28 @@ def test_an_error_of_the_engine_has_a_reason_and_a_remedy(
 )
 def test_what_an_engine_says_that_stops_is_no_refusal(said: str) -> None:
     error = APIError("500 Server Error", explanation=said)
-    assert cannot("it can't be done", error) is error
+    with pytest.raises(APIError), refusing("it can't be done"):
+        raise error
 
 
 def test_only_an_engine_of_this_machine_is_used() -> None:
-    assert engine_sockets("unix:///a", {"DOCKER_HOST": "unix:///b"}) == ["/a"]
-    assert engine_sockets("", {"DOCKER_HOST": "unix:///b"}) == ["/b"]
+    assert engine_sockets("unix:///a", {"DOCKER_HOST": "unix:///b"}) == ["unix:///a"]
+    assert engine_sockets("", {"DOCKER_HOST": "unix:///b"}) == ["unix:///b"]
     assert engine_sockets("", {"DOCKER_HOST": "tcp://other:2375"}) == []
-    assert "/srv/a/.docker/desktop/docker.sock" in engine_sockets("", {"HOME": "/srv/a"})
+    assert "unix:///srv/a/.docker/desktop/docker.sock" in engine_sockets("", {"HOME": "/srv/a"})
 
 
-def test_a_socket_that_does_not_answer_is_no_engine(tmp_path: Path) -> None:
+@pytest.mark.parametrize("scheme", ["unix", "cri+unix"])
+def test_a_socket_that_does_not_answer_is_no_engine(tmp_path: Path, scheme: str) -> None:
     async def look() -> str | None:
         def refuse(_: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
             writer.write(b"HTTP/1.0 403 Forbidden\r\n\r\n")
             writer.close()
 
         async with await asyncio.start_unix_server(refuse, tmp_path / "refuses"):
-            return await find_engine([str(tmp_path / "refuses"), str(tmp_path / "missing")])
+            return await find_engine(
+                [f"{scheme}://{tmp_path}/{name}" for name in ("refuses", "missing")]
+            )
 
     assert asyncio.run(look()) is None
 
@@ -208,7 +214,7 @@ def test_a_pull_that_gets_nothing_fails(tmp_path: Path, monkeypatch: pytest.Monk
         engine.listen()  # it takes the request, and never answers
         client = APIClient(f"unix://{tmp_path}/engine", version="1.41")
         with pytest.raises(CannotStartError, match="no data arrived"):
-            images.pull(client, Container(image="a"), print, lambda: False)
+            images.pull(client, Container(image="a"), lambda _: True)
 
 
 @pytest.mark.parametrize(
@@ -217,7 +223,7 @@ def test_a_pull_that_gets_nothing_fails(tmp_path: Path, monkeypatch: pytest.Monk
 def test_an_error_in_the_middle_of_a_pull_fails_it(step, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(images, "_steps", lambda *_: [{"status": "Pulling from a"}, step])
     with pytest.raises(CannotStartError, match="pulled: manifest unknown; check"):
-        images.pull(None, Container(image="a"), print, lambda: False)
+        images.pull(None, Container(image="a"), lambda _: True)
 
 
 def test_an_selinux_label_goes_on_a_volume_but_never_on_the_home(tmp_path, monkeypatch) -> None:
@@ -275,15 +281,15 @@ def test_a_container_is_measured_with_cgroup_v1_alone(tmp_path: Path) -> None:
         (tmp_path / path).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / path).write_text(text)
     meter = Meter(tmp_path)
-    meter.follow(SimpleNamespace(inspect_container=lambda _: {"State": {"Pid": 7}}), "c0ffee")
+    meter.follow("c0ffee", lambda: 7)
     assert meter.take("c0ffee") == Usage(5, 34, out_of_memory=True)
 
 
 def test_under_wsl_a_container_gets_all_gpus_and_cuda_uses_its_own(monkeypatch) -> None:
-    monkeypatch.setattr(preparation, "is_wsl", lambda: True)
+    monkeypatch.setattr(creation, "is_wsl", lambda: True)
     launch = Launch(argv=("x",), gpus=("GPU-b",), gpu_indexes=(1,))
     docker = SimpleNamespace(podman=(), is_podman_before=lambda *_: False)
-    assert preparation._gpus(None, docker, "attempt/j/0/1", launch, "runtime").environment == {
+    assert creation._gpus(None, docker, "attempt/j/0/1", launch, "runtime").environment == {
         "NVIDIA_VISIBLE_DEVICES": "all",
         "CUDA_VISIBLE_DEVICES": "1",
         "CUDA_DEVICE_ORDER": "PCI_BUS_ID",

@@ -1,6 +1,7 @@
 """The runner for containers. A thread per container talks to the engine and reports to the loop.
 
-Only this package imports `docker`, and only in the process that runs containers.
+`engine.py` is the port to the engine, which `docker/` and `cri/` implement. Only the process that
+runs containers imports them, and it imports only one of the two.
 """
 
 from __future__ import annotations

@@ -7,9 +7,8 @@ import signal
 from collections.abc import Set
 from typing import Final, NamedTuple
 
-from docker.api.client import APIClient
-
-from actors.backends.job_supervisor.containers.images import find_image
+from actors.backends.job_supervisor.containers.engine import Engine, Image
+from actors.backends.job_supervisor.containers.problems import CannotStartError
 from actors.core.supervisor.supervisor_protocol import Container
 
 # Complaints of a container that have a known remedy.
@@ -17,6 +16,7 @@ _COMPLAINTS: Final = re.compile(
     rb"(?i)(?P<no_engine>docker daemon|docker api|docker\.sock|docker:237[56])"
     rb"|(?P<not_first>can only run as pid 1)"
     rb"|(?P<missing>failed to exec pid1: no such file)|(?P<cant_run>failed to exec pid1)"
+    rb"|(?P<format>exec \S+: exec format error)"  # without an init process
     # AppArmor keeps the snap of Docker from starting any program under `no-new-privileges`.
     rb'|(?P<confined>exec (/\S+:|user process caused:?) "?operation not permitted)'
 )
@@ -43,10 +43,10 @@ def exit_code(reported: int, complaints: Set[str]) -> int:
     return 126 if reported == 1 and "cant_run" in complaints else reported
 
 
-def advice_on(client: APIClient, container: Container, code: int, complaints: Set[str]) -> Advice:
+def advice_on(engine: Engine, container: Container, code: int, complaints: Set[str]) -> Advice:
     """Return what to say of an exit code, given the container's complaints.
 
-    Raises an error of the engine.
+    Raises EngineAwayError.
     """
     image = container.image
     if "no_engine" in complaints and not container.engine_socket:
@@ -67,8 +67,9 @@ def advice_on(client: APIClient, container: Container, code: int, complaints: Se
             f"the container's /dev/shm ({container.shm_bytes} bytes) may be full; increase "
             "`shm_size`"
         )
-    if code in _CANT_RUN and (found := find_image(client, image)) is not None:
-        own = client.version()["Arch"]
+    cant_run = code in _CANT_RUN or "format" in complaints
+    if cant_run and (found := _image(engine, image)) is not None:
+        own = engine.processor()
         if found.processor != own:
             return Advice(
                 f"the image {image} is built for {found.processor}, but this node is {own}; use "
@@ -80,3 +81,10 @@ def advice_on(client: APIClient, container: Container, code: int, complaints: Se
             argv = entrypoint or container.command or found.command
             return Advice(f"the image {image} has no program {''.join(argv[:1])}")
     return Advice()
+
+
+def _image(engine: Engine, name: str) -> Image | None:
+    try:
+        return engine.find_image(name)
+    except CannotStartError:  # the container has run, so its exit code must stand
+        return None

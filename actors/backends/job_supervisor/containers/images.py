@@ -1,86 +1,37 @@
-"""Look up container images in the engine, and pull them.
+"""Get the image of a job, and remove the images that JobD has pulled once no job uses them.
 
-This avoids three behaviours of the `docker` package: it sends the node's own logins to registries,
-it waits forever for a silent registry, and it treats an error during a pull as a success.
+Each pulled image has a file that holds the name it was pulled by. The file's modification time is
+the image's last use. Images that JobD didn't pull have no such file, so they are never removed.
 """
 
 from __future__ import annotations
 
+import os
 import time
-from collections.abc import Callable, Iterator
-from typing import Any, Final, NamedTuple
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, Final
 
-from docker.api.client import APIClient
-from docker.auth import encode_header
-from docker.errors import APIError
-from docker.utils import parse_repository_tag
-from requests.exceptions import ReadTimeout
-from urllib3.exceptions import ReadTimeoutError
-
-from actors.backends.job_supervisor.containers.problems import cannot
+from actors.backends.job_supervisor.containers.engine import NO_IMAGE, Engine, Image
+from actors.backends.job_supervisor.containers.problems import CannotStartError
 from actors.core.supervisor.supervisor_protocol import Container
-from actors.limits import PULL_SILENT_S
+from actors.limits import IMAGE_KEEP_S
 
 _TELL_S: Final = 5.0  # between two words on a pull; of a long one, a quarter of its time
 
 
-class Image(NamedTuple):
-    """An image that the engine has."""
-
-    id: str = ""
-    digest: str = ""  # by which its registry knows it; its id where none does
-    directory: str = ""  # where its containers start
-    volumes: tuple[str, ...] = ()  # paths for which each of its containers gets a volume
-    is_named: bool = False
-    processor: str = ""
-    entrypoint: tuple[str, ...] = ()
-    command: tuple[str, ...] = ()
-    stop_signal: str = ""
-    variables: frozenset[str] = frozenset()  # the names of those that it sets
-
-
-NO_IMAGE: Final = Image()  # sets nothing
-
-
-class Progress:
-    """How far a pull is, by the steps that the engine tells of."""
-
-    def __init__(self) -> None:
-        self._bytes: dict[str, int] = {}  # by layer
-        self._done = 0
-
-    def take(self, step: dict[str, Any]) -> None:
-        """Note a step."""
-        layer, status = step.get("id", ""), step.get("status")
-        if status == "Pulling fs layer":
-            self._bytes[layer] = 0
-        elif status == "Downloading":
-            self._bytes[layer] = (step.get("progressDetail") or {}).get("current", 0)
-        elif status == "Pull complete":
-            self._done += 1
-
-    def __str__(self) -> str:
-        """Say it in a few words."""
-        megabytes = sum(self._bytes.values()) / 1e6
-        return f"{megabytes:.0f} MB so far, {self._done} of {len(self._bytes)} layers done"
-
-
-def find_image(client: APIClient, name: str) -> Image | None:
-    """Return an image, None if the engine lacks it."""
-    try:
-        found = client.inspect_image(name)
-    except APIError as error:
-        if error.status_code == 404:
-            return None
-        raise
-    config = found["Config"] or {}
+def image_of(
+    image_id: str, digests: list[str], names: int, processor: str, config: Mapping[str, Any]
+) -> Image:
+    """Return an image. `config` has its settings in the form of the OCI image specification."""
     return Image(
-        id=found["Id"],
-        digest=next(iter(found["RepoDigests"] or ()), found["Id"]).rpartition("@")[2],
+        id=image_id,
+        digest=next(iter(digests), image_id).rpartition("@")[2],
         directory=config.get("WorkingDir", ""),
         volumes=tuple(config.get("Volumes") or ()),
-        is_named=bool(found["RepoTags"]),
-        processor=found["Architecture"],
+        names=names,
+        processor=processor,
         entrypoint=tuple(config.get("Entrypoint") or ()),
         command=tuple(config.get("Cmd") or ()),
         stop_signal=config.get("StopSignal") or "",
@@ -88,44 +39,72 @@ def find_image(client: APIClient, name: str) -> Image | None:
     )
 
 
-def pull(
-    client: APIClient,
-    container: Container,
-    note: Callable[[str], None],
-    is_given_up: Callable[[], bool],
-) -> None:
-    """Pull an image; `note` gets how far it is. Raises CannotStartError."""
-    image, progress, began = container.image, Progress(), time.monotonic()
-    tell_at = began + _TELL_S
-    note(f"pulling {image}")
-    try:
-        for step in _steps(client, container):
-            if failure := step.get("errorDetail") or step.get("error"):  # despite status 200
-                why = failure.get("message", failure) if isinstance(failure, dict) else failure
-                raise cannot(f"the image {image} can't be pulled", why)
-            if is_given_up():
-                return
-            progress.take(step)
+class Images:
+    """The images of one data directory. Its methods raise EngineAwayError."""
+
+    def __init__(self, engine: Engine, directory: Path) -> None:
+        self._engine = engine
+        self._directory = directory
+
+    def get(
+        self, container: Container, note: Callable[[str], None], is_given_up: Callable[[], bool]
+    ) -> Image:
+        """Return a job's image, and pull it if need be. Raises CannotStartError.
+
+        `note` gets a sentence for the log.
+        """
+        image = self._engine.find_image(container.image)
+        if image is None or container.pull == "always":
+            if container.pull == "never":
+                raise CannotStartError(
+                    f"the image {container.image} is not on this node; pull it there, or leave out"
+                    " `pull: never`",
+                    "image",
+                )
+            self._pull(container, note, is_given_up)
+            before, image = image, self._engine.find_image(container.image)
+            if image is None:
+                return NO_IMAGE
+            if not is_given_up():
+                note(f"pulled {container.image}: {image.digest}")
+            if before is None or before.id != image.id:
+                self._directory.mkdir(exist_ok=True)
+                self._file(image).write_text(container.image)
+        with suppress(FileNotFoundError):
+            os.utime(self._file(image))
+        return image
+
+    def _pull(
+        self, container: Container, note: Callable[[str], None], is_given_up: Callable[[], bool]
+    ) -> None:
+        began = time.monotonic()
+        tell_at = began + _TELL_S
+
+        def goes_on(progress: object) -> bool:
+            nonlocal tell_at
             if (now := time.monotonic()) >= tell_at:
                 tell_at = now + max(_TELL_S, (now - began) / 4)
-                note(f"pulling {image}: {progress}")
-    except APIError as error:
-        raise cannot(f"the image {image} can't be pulled", error) from None
-    except (ReadTimeout, ReadTimeoutError):
-        silent = f"timeout: no data arrived for {PULL_SILENT_S / 60:g} min"
-        raise cannot(f"the image {image} can't be pulled", silent) from None
+                note(f"pulling {container.image}: {progress}")
+            return not is_given_up()
 
+        note(f"pulling {container.image}")
+        self._engine.pull(container, goes_on)
 
-def _steps(client: APIClient, container: Container) -> Iterator[dict[str, Any]]:
-    """Yield what the engine tells of a pull."""
-    name, tag = parse_repository_tag(container.image)
-    answer = client._post(
-        client._url("/images/create"),
-        params={"fromImage": name, "tag": tag or "latest"},
-        # An empty login: not the node's own.
-        headers={"X-Registry-Auth": encode_header(container.login.by_variable)},
-        stream=True,
-        timeout=PULL_SILENT_S,
-    )
-    client._raise_for_status(answer)
-    yield from client._stream_helper(answer, decode=True)
+    def _file(self, image: Image) -> Path:
+        return self._directory / image.id.removeprefix("sha256:")
+
+    def remove_unused(self) -> None:
+        """Remove the images that no job has used for long, unless others use or have named them."""
+        for file in list(self._directory.glob("*")):
+            is_old = time.time() - file.stat().st_mtime >= IMAGE_KEEP_S
+            if is_old and self._remove(f"sha256:{file.name}", file.read_text()):
+                file.unlink(missing_ok=True)
+
+    def _remove(self, image_id: str, name: str) -> bool:
+        image, named = self._engine.find_image(image_id), self._engine.find_image(name)
+        if image is None:
+            return True
+        if named is not None and named.id == image_id:
+            return self._engine.remove_image(image, name)
+        # Its name has passed to a newer image.
+        return bool(image.names) or self._engine.remove_image(image, image_id)

@@ -11,11 +11,10 @@ from __future__ import annotations
 import os
 import select
 import threading
+from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple
-
-from docker.api.client import APIClient
 
 _GROUPS: Final = "sys/fs/cgroup"
 _LOOK_S: Final = 1.0
@@ -69,15 +68,14 @@ class Meter:
         self._some = threading.Event()
         threading.Thread(target=self._run, daemon=True).start()
 
-    def follow(self, client: APIClient, container: str) -> None:
-        """Measure a container that runs. Raises an error of the engine."""
+    def follow(self, container: str, pid: Callable[[], int]) -> None:
+        """Measure a container that runs. `pid` returns its first process, and may raise."""
         if container in self._followed:
             return
         with suppress(OSError):  # it has ended, or its group can't be seen from here
             group = self._groups.of(container) if self._groups is not None else None
             if group is None or not os.path.exists(group.cpu):  # noqa: PTH110
-                pid = client.inspect_container(container)["State"]["Pid"]
-                self._groups = _groups(self._root, pid, container)
+                self._groups = _groups(self._root, pid(), container)
                 group = self._groups.of(container)
             events = None
             if not group.is_v1:

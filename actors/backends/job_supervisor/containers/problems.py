@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from typing import Any, Final, NamedTuple
-
-from docker.errors import APIError
+from typing import Final, NamedTuple
 
 NO_ANSWER: Final = "the container engine is not responding; check that it is running on this node"
+ENGINE_STOPPED: Final = "the container engine stopped while it ran"
+REMOVED: Final = "the container was removed outside JobD"
+NOT_STARTED: Final = "the container can't be started"
 
 
 class _Known(NamedTuple):
@@ -19,6 +20,16 @@ class _Known(NamedTuple):
 
 # The first match counts.
 _KNOWN: Final = (
+    _Known(
+        ("sandbox image",),
+        "spawn",
+        "let containerd pull its pause image, or import that image on the node",
+    ),
+    _Known(
+        ("network for sandbox",),
+        "spawn",
+        "check containerd's CNI configuration, and that the plugins which it names are installed",
+    ),
     _Known(
         ("toomanyrequests", "too many requests", "rate limit"),
         "registry",
@@ -107,15 +118,6 @@ _KNOWN: Final = (
 )
 
 
-# What an engine says whose own parts are gone already: it stops, and has refused nothing.
-_STOPPING: Final = (
-    "database not open",
-    "transport is closing",
-    "client connection is closing",
-    "containerd.sock",
-)
-
-
 class CannotStartError(Exception):
     """A container can't be started; the text is one sentence with cause and remedy."""
 
@@ -124,12 +126,9 @@ class CannotStartError(Exception):
         self.reason = reason
 
 
-def cannot(what: str, error: Any) -> CannotStartError | APIError:
-    """Return what can't be done, why, and what helps; the error itself of an engine that stops."""
-    why = error.explanation if isinstance(error, APIError) else error
-    text = " ".join(str(why or error).split()).rstrip(". ")
-    if isinstance(error, APIError) and any(part in text.lower() for part in _STOPPING):
-        return error
+def cannot(what: str, why: str) -> CannotStartError:
+    """Return what can't be done, the engine's reason, and what helps."""
+    text = " ".join(why.split()).rstrip(". ")
     for known in _KNOWN:
         if any(part in text.lower() for part in known.parts):
             return CannotStartError(f"{what}: {text}; {known.remedy}", known.reason)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import signal
 from typing import Final, NamedTuple
 
-from actors.backends.job_supervisor.containers.images import Image
+from actors.backends.job_supervisor.containers.engine import Image
 from actors.backends.job_supervisor.containers.shell import is_shell_command, stop_signal, with_trap
 from actors.core.supervisor.supervisor_protocol import Launch
 
@@ -22,14 +22,25 @@ class Program(NamedTuple):
     has_init: bool  # a first process that passes signals on and reaps orphans
     shell: str = ""  # the shell that has got the trap
 
+    def argv(self, image: Image) -> tuple[str, ...]:
+        """Return the whole command line, with the parts that come from the image."""
+        entrypoint, command = _parts(self.entrypoint, self.command, image)
+        return (*entrypoint, *command)
+
+
+def _parts(
+    entrypoint: tuple[str, ...] | None, command: tuple[str, ...] | None, image: Image
+) -> tuple[tuple[str, ...], tuple[str, ...]]:
+    if entrypoint is None:
+        return image.entrypoint, command or image.command
+    return entrypoint, command or ()  # a job's own entrypoint also discards the image's command
+
 
 def program_of(launch: Launch, image: Image) -> Program:
     """Return the program of an attempt's container."""
     container = launch.container
     assert container is not None, "a launch of this runner has a container"
-    entrypoint, command = container.entrypoint, container.command or ()
-    if entrypoint is None:  # a job's own entrypoint also discards the image's command
-        entrypoint, command = image.entrypoint, command or image.command
+    entrypoint, command = _parts(container.entrypoint, container.command, image)
     is_chosen = container.has_kill_signal or launch.kill_signal != "TERM"
     number = stop_signal(launch.kill_signal if is_chosen else image.stop_signal)
     argv = (*entrypoint, *command)

@@ -9,13 +9,17 @@ from __future__ import annotations
 import signal
 import threading
 import time
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
+from contextlib import suppress
 from functools import partial
 from typing import Final
 
 from actors.backends.job_supervisor.attempt import NEVER, Attempt
 from actors.backends.job_supervisor.containers.container import Container, Exit
-from actors.backends.job_supervisor.containers.engine import Engine
+from actors.backends.job_supervisor.containers.engine import Engine, EngineAwayError
+from actors.backends.job_supervisor.containers.images import Images
+from actors.backends.job_supervisor.containers.meter import Meter
+from actors.backends.job_supervisor.containers.upkeep import remove_but, tidy
 from actors.backends.job_supervisor.loop_calls import LoopCalls
 from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.runner import Left
@@ -31,8 +35,10 @@ _SIGNALS: Final = frozenset(signal.Signals) - {signal.SIGRTMIN, signal.SIGRTMAX}
 class Containers:
     """The containers that run. Implements `Runner`."""
 
-    def __init__(self, engine: Engine, poller: Poller) -> None:
+    def __init__(self, engine: Engine, images: Images, poller: Poller) -> None:
         self._engine = engine
+        self._images = images
+        self._meter = Meter()
         self._running: dict[str, Container] = {}  # until they are removed
         self._left: dict[str, Left] = {}  # by an earlier instance, and not started again yet
         self._unwritten: list[Container] = []  # wait for the journal
@@ -46,10 +52,9 @@ class Containers:
     def recover(self, left: Sequence[Left]) -> Collection[str]:
         """Keep what `start` can continue, and have all else removed once the engine answers."""
         self._left = {each.attempt: each for each in left if not each.was_restarted}
-        threading.Thread(
-            target=self._engine.remove_but, args=(self._is_known,), daemon=True
-        ).start()
-        threading.Thread(target=self._engine.watch, args=(self._noticed,), daemon=True).start()
+        _in_thread(partial(remove_but, self._engine, self._is_known))
+        _in_thread(partial(self._engine.watch, self._noticed))
+        _in_thread(partial(tidy, self._images))
         return tuple(self._left)
 
     def _is_known(self, attempt: str) -> bool:
@@ -58,10 +63,12 @@ class Containers:
     def start(self, attempt: Attempt) -> None:
         """Start it, or continue what an earlier instance has left of it."""
         left = self._left.get(attempt.key)
-        container = Container(attempt, self._engine, self, self._on_loop, left)
+        container = Container(
+            attempt, self._engine, self._images, self._meter, self, self._on_loop, left
+        )
         self._running[attempt.key] = container
         self._left.pop(attempt.key, None)
-        threading.Thread(target=container.run, daemon=True).start()
+        _in_thread(container.run)
 
     def terminate(self, attempt: Attempt, cause: ExitReason, reason: str, grace_s: float) -> None:
         """End it; one that has exited keeps its own end."""
@@ -86,15 +93,14 @@ class Containers:
 
     def _ask_to_end(self, container: Container) -> None:
         ask = partial(self._engine.ask_to_stop, container.id, container.attempt.launch.kill_signal)
-        threading.Thread(target=ask, daemon=True).start()
+        _in_thread(ask)
 
     def signal(self, attempt: Attempt, number: int) -> None:
         """Send a signal to its first process."""
         self._send(self._running[attempt.key], number)
 
     def _send(self, container: Container, number: int) -> None:
-        send = partial(self._engine.signal, container.id, number)
-        threading.Thread(target=send, daemon=True).start()
+        _in_thread(partial(self._engine.signal, container.id, number))
 
     def written(self) -> None:
         """Let the threads go on that wait for the journal."""
@@ -174,7 +180,13 @@ class Containers:
     def settle(self, container: Container) -> None:
         """Write what it wrote to its spool, lines without their end, too."""
         container.attempt.flush()
+        log = container.attempt.log
+        container.settled_at = log.chunks.next_seq if log.is_settled else None
         container.answer()
+
+    def repeating(self, container: Container, seq: int) -> None:
+        """Note that the output in its spool from this record on will be written again."""
+        container.attempt.log.expect_repetition(seq)
 
     def failed(self, container: Container, why: str, reason: str) -> None:
         """Report that nothing of it ever ran."""
@@ -225,3 +237,13 @@ class Containers:
             image=exit_.image,
             artifacts_error=exit_.artifacts_error,
         )
+
+
+def _in_thread(call: Callable[[], None]) -> None:
+    """Call the engine without waiting for it. A signal that it doesn't take is dropped."""
+
+    def run() -> None:
+        with suppress(EngineAwayError):
+            call()
+
+    threading.Thread(target=run, daemon=True).start()

@@ -27,12 +27,13 @@ _TRAP: Final = (
 )
 # The outermost shell gets the signal first, or it would go on when its program ends.
 _SEND: Final = """
-number=$1 first= rest=
+number=$1 top=$2 first= rest=
 for process in /proc/[0-9]*; do
+    case $process in /proc/1 | /proc/$$) continue ;; esac
     read -r stat <"$process/stat" || continue
     set -- ${stat##*) }
     parent=/proc/$2/exe
-    if [ "$2" = 1 ]; then
+    if [ "$2" = "$top" ]; then
         first="$first ${process#/proc/}"
     elif [ $parent -ef /proc/$$/exe ] || [ $parent -ef /bin/sh ] || [ $parent -ef /bin/bash ]; then
         rest="$rest ${process#/proc/}"
@@ -59,9 +60,12 @@ def with_trap(argv: Sequence[str], number: int, grace_ms: int) -> tuple[str, ...
             return (argv[0], "-c", trap + '"$0" "$@"', *argv)
 
 
-def sending(shell: str, number: int) -> list[str]:
-    """Return the command that sends a signal from inside a container."""
-    return [shell, "-c", _SEND, shell, str(number)]
+def sending(shell: str, number: int, *, parent: int = 1) -> list[str]:
+    """Return the command that sends a signal from inside a container.
+
+    `parent` is the parent of the container's program: the init process, or 0 if that is outside.
+    """
+    return [shell, "-c", _SEND, shell, str(number), str(parent)]
 
 
 def stop_signal(*names: str | int | None) -> int:

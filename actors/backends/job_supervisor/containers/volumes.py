@@ -1,106 +1,15 @@
-"""Build a container's mounts: host paths that the operator allows, and the engine's volumes."""
+"""The directories of a node that a container may see."""
 
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from pathlib import Path
-from typing import Any, Final
 
+from actors.backends.job_supervisor.checkpoint import keep_deletable, make_checkpoint
 from actors.backends.job_supervisor.containers.problems import CannotStartError
 from actors.core.supervisor.supervisor_protocol import Container, Volume
 from actors.core.supervisor.volume import is_name, is_relative
-
-VOLUME: Final = ".volume-"  # between the name of a container and the number of its volume
-
-_LABELS: Final = {"": "", "shared": "z", "private": "Z"}  # as the engines write them
-
-
-def mounts(container: Container, *, own: str = "") -> list[dict[str, Any]]:
-    """Return its volumes as the engine takes them. Raises CannotStartError.
-
-    `own` is a directory that JobD made for the job, and that needs an SELinux label.
-    """
-    return [
-        _mount(
-            volume, container.volume_roots, "z" if volume.source == own else _LABELS[volume.selinux]
-        )
-        for volume in container.volumes
-    ]
-
-
-def _mount(volume: Volume, roots: Sequence[str], label: str) -> dict[str, Any]:
-    is_named = is_name(volume.source)
-    source = volume.source if is_named else source_of(volume, roots)
-    mount = {
-        "Type": "volume" if is_named else "bind",
-        "Source": source,
-        "Target": volume.target,
-        "ReadOnly": volume.read_only,
-    }
-    if not label:
-        return mount
-    if ":" in source + volume.target:
-        raise CannotStartError(
-            f"the volume {source} can't get an SELinux label, because one of its paths contains a "
-            "colon; rename that directory",
-            "volume",
-        )
-    if Path.home().resolve().is_relative_to(source):
-        raise CannotStartError(
-            f"an SELinux label on {source} would lock programs such as sshd out of the home "
-            "directory of the node's user; mount a directory below it",
-            "volume",
-        )
-    return mount | {"Label": label}
-
-
-def tmpfs_mounts(container: Container) -> list[dict[str, Any]]:
-    """Return its directories in memory, which every user may write to."""
-    return [
-        {"Type": "tmpfs", "Target": path, "TmpfsOptions": {"SizeBytes": size, "Mode": 0o1777}}
-        for path, size in container.tmpfs.items()
-    ]
-
-
-def image_mounts(
-    paths: Sequence[str],
-    given: Sequence[Mapping[str, Any]],
-    labels: Mapping[str, str],
-    container: str,
-) -> list[dict[str, Any]]:
-    """Return the mounts that an image asks for and the job doesn't give.
-
-    The engine would make them by itself, but without labels: if it is killed while it makes or
-    removes the container, nobody could tell whose they are. One that stops makes a volume and
-    forgets its labels, so the name tells it, too.
-    """
-    targets = {mount["Target"] for mount in given}
-    return [
-        {
-            "Type": "volume",
-            "Source": f"{container}{VOLUME}{number}",
-            "Target": path,
-            "VolumeOptions": {"Labels": labels},
-        }
-        for number, path in enumerate(paths)
-        if path not in targets
-    ]
-
-
-def engine_mount(socket: str) -> dict[str, Any]:
-    """Return the mount that lets a container use the engine, where its programs look for it."""
-    return {"Type": "bind", "Source": socket, "Target": "/var/run/docker.sock"}
-
-
-def first_directory(mounts: Sequence[Mapping[str, Any]]) -> str | None:
-    """Return where a container starts for which nothing else was said: in its first directory."""
-    directories = (
-        mount["Target"]
-        for mount in mounts
-        if mount["Type"] == "volume" or os.path.isdir(mount["Source"])  # noqa: PTH112
-    )
-    return next(directories, None)
 
 
 def source_of(volume: Volume, roots: Sequence[str]) -> str:
@@ -126,3 +35,34 @@ def source_of(volume: Volume, roots: Sequence[str]) -> str:
             "volume",
         )
     return str(source)
+
+
+def check_label(source: str) -> None:
+    """Raise CannotStartError if a path must not get an SELinux label."""
+    if Path.home().resolve().is_relative_to(source):
+        raise CannotStartError(
+            f"an SELinux label on {source} would lock programs such as sshd out of the home "
+            "directory of the node's user; mount a directory below it",
+            "volume",
+        )
+
+
+def first_directory(container: Container) -> str | None:
+    """Return the target of the first volume that is a directory. Raises CannotStartError."""
+    directories = (
+        volume.target
+        for volume in container.volumes
+        if is_name(volume.source) or Path(source_of(volume, container.volume_roots)).is_dir()
+    )
+    return next(directories, None)
+
+
+def provide_checkpoint(path: str) -> None:
+    """Create a checkpoint directory for whatever user a container has. Raises CannotStartError."""
+    try:
+        make_checkpoint(path, 0o777)
+    except OSError as error:
+        raise CannotStartError(
+            f"the checkpoint directory can't be created: {error.strerror}"
+        ) from None
+    keep_deletable(path)

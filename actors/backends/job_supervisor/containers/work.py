@@ -1,179 +1,59 @@
-"""Copy a job's `files` into its container, and its `artifacts` out of it, as streamed archives.
+"""The working directory of a container: where it is, the `files` in it, and its `artifacts`.
 
-The working directory is a volume of the engine, which every user may write to. Nothing of the node
-is mounted, so the container's users own nothing there. Archives that come out of a container are
-filtered here but never unpacked: the node reads them straight into a file set.
+The artifacts become a tar archive that is never unpacked: the node reads it into a file set.
 """
 
 from __future__ import annotations
 
-import io
 import tarfile
-from collections.abc import Callable, Iterator, Mapping
-from copy import copy
-from itertools import takewhile
-from pathlib import Path, PurePosixPath
-from typing import Any, Final
+from pathlib import Path
+from typing import Final
 
-import msgspec
-from docker.api.client import APIClient
-from docker.errors import NotFound
-from requests.exceptions import HTTPError
-
-from actors.backends.chunk_store import ChunkReader
-from actors.backends.job_supervisor.containers.engine import HTTP_ERRORS
-from actors.backends.job_supervisor.containers.files import Pieces, stat_of
+from actors.backends.job_supervisor.containers.engine import CopyError, Handle, Image
 from actors.backends.job_supervisor.containers.problems import CannotStartError
-from actors.backends.job_supervisor.containers.volumes import VOLUME
+from actors.backends.job_supervisor.pools.files import entries_of
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
-from actors.core.files.work_port import ARCHIVE, ENTRIES
-from actors.core.supervisor.supervisor_protocol import Work
-from actors.errors import JobdError
-from actors.folders.archives import tar_pieces
-from actors.limits import FILE_SILENT_S
+from actors.core.files.work_port import ARCHIVE
+from actors.core.supervisor.supervisor_protocol import Launch, Work
 
 WORK: Final = f"/{CONTAINER_WORK}"
-_DIRECTORY_BIT: Final = 1 << 31  # of a mode, as the engine reports it
-_PIECE_BYTES: Final = 1024 * 1024
 
 
-def work_mount(container: str, labels: Mapping[str, str]) -> dict[str, Any]:
-    """Return the mount of a container's working directory."""
-    return {
-        "Type": "volume",
-        "Source": f"{container}{VOLUME}work",
-        "Target": WORK,
-        "VolumeOptions": {"Labels": labels},
-    }
+def start_directory(launch: Launch, image: Image, first_volume: str | None) -> str | None:
+    """Return the directory in which a container starts; None leaves that to its image."""
+    if launch.cwd:
+        return launch.cwd
+    if launch.work is not None and launch.work.has_volume:
+        return WORK
+    if image.directory not in ("", "/"):  # some builders write / into images that name none
+        return None
+    return first_volume if launch.work is None else launch.work.first_folder
 
 
-def copy_in(client: APIClient, container: str, work: Work, is_given_up: Callable[[], bool]) -> None:
-    """Copy a job's files into its container. Raises CannotStartError, and the engine's errors."""
+def files_of(work: Work) -> list[FileEntry]:
+    """Return the files that a container starts with. Raises CannotStartError."""
     try:
-        data = Path(work.directory, ENTRIES).read_bytes()
+        return entries_of(work)
     except OSError as error:
         raise CannotStartError(f"its files can't be read: {error.strerror}", "files") from None
-    entries = msgspec.msgpack.decode(data, type=list[FileEntry])
-    entries = _without_existing_tops(client, container, entries)
-    failures: list[JobdError] = []
-
-    def archive() -> Iterator[bytes]:
-        pieces = tar_pieces(entries, ChunkReader(Path(work.chunks)).read, world_writable=True)
-        try:
-            yield from takewhile(lambda _: not is_given_up(), pieces)
-        except JobdError as error:
-            failures.append(error)
-
-    url = client._url("/containers/{0}/archive", container)
-    answer = client.put(url, params={"path": "/"}, data=archive(), timeout=FILE_SILENT_S)
-    if failures:
-        raise CannotStartError(f"its files can't be read: {failures[0].message}", "files")
-    if not answer.ok and not is_given_up():
-        why = answer.text.strip()
-        raise CannotStartError(f"its files can't be copied into the container: {why}", "files")
 
 
-def _without_existing_tops(
-    client: APIClient, container: str, entries: list[FileEntry]
-) -> list[FileEntry]:
-    """Leave existing folders, such as `/etc`, as they are when files are put into them.
-
-    The folder in which the container starts is made writable, unless it lies in a job's volume.
-    """
-    paths = {entry.path for entry in entries}
-
-    def stays_as_it_is(path: str) -> bool:
-        if (found := stat_of(client, container, path)) is None:
-            return False
-        inspected = client.inspect_container(container)
-        mounted = (PurePosixPath(mount["Destination"]) for mount in inspected["Mounts"])
-        return (
-            not found["mode"] & _DIRECTORY_BIT
-            or inspected["Config"]["WorkingDir"].rstrip("/") != path
-            or any(map(PurePosixPath(path).is_relative_to, mounted))
-        )
-
-    return [
-        entry
-        for entry in entries
-        if entry.kind != "directory"
-        or entry.path == CONTAINER_WORK
-        or entry.path.rpartition("/")[0] in paths
-        or not stays_as_it_is(f"/{entry.path}")
-    ]
-
-
-def copy_out(client: APIClient, container: str, work: Work) -> str:
+def copy_out(handle: Handle, work: Work) -> str:
     """Write the artifacts of an exited container to its attempt's directory.
 
-    Returns why that is impossible, or an empty text. Raises one of HTTP_ERRORS without an engine.
+    Returns why that is impossible, or an empty text. Raises EngineAwayError.
     """
-    patterns, partial = Patterns(work.artifacts), Path(work.directory, f"{ARCHIVE}.part")
+    partial = Path(work.directory, f"{ARCHIVE}.part")
     try:
-        try:
-            _write_archive(client, container, patterns.roots(), patterns, partial)
-        except HTTPError:  # Podman fails on some paths that are links, but not on their folder
-            _write_archive(client, container, [""], patterns, partial)
+        handle.copy_artifacts(Patterns(work.artifacts), partial)
         partial.replace(Path(work.directory, ARCHIVE))
-    except HTTPError as error:
-        why = str(error)
-    except HTTP_ERRORS:
-        raise
-    except (OSError, tarfile.TarError) as error:
-        why = getattr(error, "strerror", None) or str(error)
-    else:
-        return ""
-    partial.unlink(missing_ok=True)
-    return (
-        f"its artifacts can't be copied out of the container ({why}); for a day, you can get them "
-        f"on its node with `docker cp {container[:12]}:{WORK} .`"
-    )
-
-
-def _write_archive(
-    client: APIClient, container: str, roots: list[str], patterns: Patterns, path: Path
-) -> None:
-    with tarfile.open(path, "w", copybufsize=_PIECE_BYTES) as archive:  # type: ignore[call-overload]
-        for root in roots:
-            if _has_folders_above(client, container, root):
-                _copy_matches(client, container, root, patterns, archive)
-
-
-def _has_folders_above(client: APIClient, container: str, root: str) -> bool:
-    """Return whether only real folders lead to a path. The engine would follow links."""
-    names = root.split("/")
-    above = ("/".join((WORK, *names[:count])) for count in range(1, len(names)))
-    found = (stat_of(client, container, path) for path in above)
-    return all(each is not None and each["mode"] & _DIRECTORY_BIT for each in found)
-
-
-def _copy_matches(
-    client: APIClient, container: str, root: str, patterns: Patterns, archive: tarfile.TarFile
-) -> None:
-    try:
-        pieces, _ = client.get_archive(container, f"{WORK}/{root}".rstrip("/"), _PIECE_BYTES)
-    except NotFound:
-        return
-
-    def path_of(name: str) -> str:
-        """The engine's archive has the last name of the root at its top."""
-        return f"{root}/{name.partition('/')[2]}".strip("/")
-
-    stream = io.BufferedReader(Pieces(pieces), _PIECE_BYTES)
-    with tarfile.open(fileobj=stream, mode="r|", bufsize=64 * 1024) as source:
-        while (member := source.next()) is not None:
-            source.members.clear()  # type: ignore[attr-defined]
-            path = path_of(member.name)
-            if not path or not patterns.covers(path):
-                continue
-            if member.islnk() and not patterns.covers(path_of(member.linkname)):
-                # The data came with another name, which is no artifact.
-                _copy_matches(client, container, path, patterns, archive)
-                continue
-            moved = copy(member)
-            moved.name, moved.pax_headers = path, {}
-            moved.linkname = path_of(member.linkname) if member.islnk() else member.linkname
-            archive.addfile(moved, source.extractfile(member) if member.isreg() else None)
-            archive.members.clear()  # type: ignore[attr-defined]
+    except (CopyError, OSError, tarfile.TarError) as error:
+        partial.unlink(missing_ok=True)
+        why = getattr(error, "strerror", None) or error
+        return (
+            f"its artifacts can't be copied out of the container ({why}); for a day, you can get "
+            f"them on its node with `{handle.rescue_command()}`"
+        )
+    return ""

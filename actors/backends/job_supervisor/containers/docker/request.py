@@ -1,6 +1,6 @@
 """Build the body of the engine's `POST /containers/create` request.
 
-This module does no I/O: `volumes` resolves paths beforehand. Anything else that a container needs,
+This module does no I/O: `mounts` resolves paths beforehand. Anything else that a container needs,
 such as devices, is another part of this body.
 """
 
@@ -9,23 +9,19 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from actors.backends.job_supervisor.containers.gpus import NO_GPUS, Gpus
-from actors.backends.job_supervisor.containers.images import NO_IMAGE, Image
+from actors.backends.job_supervisor.containers.docker.gpus import NO_GPUS, Gpus
+from actors.backends.job_supervisor.containers.engine import NO_IMAGE, Image
+from actors.backends.job_supervisor.containers.environment import extra_hosts, variables_of
 from actors.backends.job_supervisor.containers.program import program_of
 from actors.backends.job_supervisor.containers.shell import SHELL_LABEL
-from actors.backends.job_supervisor.containers.traits import HOST_GATEWAY
-from actors.backends.job_supervisor.environment import JOB_DEFAULTS
 from actors.core.supervisor.published_port import published_port
 from actors.core.supervisor.supervisor_protocol import Container, Launch
 
-INPUT: Final = "/jobd/input.json"  # in the container
-OUTPUT: Final = "/jobd/output"
 # The engine's own log is read only if a job supervisor or the engine dies: it needs to reach back
 # over that time. It would have secrets in clear.
 _KEPT: Final = {"Type": "json-file", "Config": {"max-size": "64m", "max-file": "2"}}
 _NOT_KEPT: Final = {"Type": "none"}
 _WITHOUT_NAMES: Final = ("bridge", "default", "none", "host")  # networks that refuse aliases
-_HOST_NAME: Final = "host.docker.internal"
 
 
 def create_request(
@@ -42,14 +38,13 @@ def create_request(
 ) -> dict[str, Any]:
     """Return what makes the container of an attempt. A None is as if it weren't there.
 
-    It starts in `directory` unless its job says otherwise. `proxies` are variables of its node's
+    It starts in `directory`. `proxies` are variables of its node's
     user. `host_address` is where it reaches the node's machine.
     """
     container = launch.container
     assert container is not None, "a launch of this runner has a container"
     has_stdin = launch.stdin_input and launch.input_json is not None
-    defaults = {name: value for name, value in JOB_DEFAULTS.items() if name not in image.variables}
-    environment = {**defaults, **(proxies or {}), **_environment(launch, key), **gpus.environment}
+    environment = {**variables_of(launch, key, image, proxies), **gpus.environment}
     program = program_of(launch, image)
     return {
         "Image": container.image,
@@ -58,7 +53,7 @@ def create_request(
         "Entrypoint": program.entrypoint if program.entrypoint != () else [""],
         "StopSignal": str(program.stop_signal),
         "Env": [f"{name}={value}" for name, value in environment.items()],
-        "WorkingDir": launch.cwd or directory,
+        "WorkingDir": directory,
         "User": launch.user,
         "ExposedPorts": {published_port(port).inside: {} for port in container.ports},
         "AttachStdin": has_stdin,
@@ -70,21 +65,9 @@ def create_request(
             **_host(launch, container, gpus),
             **_mounted(mounts),
             "Init": program.has_init,
-            "ExtraHosts": _extra_hosts(container, host_address),
+            "ExtraHosts": [":".join(each) for each in extra_hosts(container, host_address)],
         },
     }
-
-
-def _environment(launch: Launch, key: str) -> dict[str, str]:
-    environment = {
-        **launch.secrets.by_variable,
-        **launch.environment,
-        "JOBD_OUTPUT": OUTPUT,
-        "JOBD_ATTEMPT_KEY": key,
-    }
-    if launch.input_json is not None:
-        environment["JOBD_INPUT"] = INPUT
-    return environment
 
 
 def _names(container: Container) -> dict[str, Any] | None:
@@ -104,13 +87,6 @@ def _mounted(mounts: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
             if "Label" in mount
         ],
     }
-
-
-def _extra_hosts(container: Container, host_address: str) -> list[str]:
-    hosts = [(name, at) for name, _, at in (each.partition(":") for each in container.extra_hosts)]
-    if host_address and _HOST_NAME not in dict(hosts):
-        hosts.append((_HOST_NAME, HOST_GATEWAY))
-    return [f"{name}:{(at == HOST_GATEWAY and host_address) or at}" for name, at in hosts]
 
 
 def _host(launch: Launch, container: Container, gpus: Gpus) -> dict[str, Any]:

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import re
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
 from docker.api.client import APIClient
 from docker.errors import NotFound
 
-HOST_GATEWAY: Final = "host-gateway"  # in `extra_hosts`, the address of the node's machine
+from actors.backends.job_supervisor.containers.environment import HOST_GATEWAY
 
 
 class Traits(NamedTuple):

@@ -12,7 +12,7 @@ from typing import Any, Final
 from docker.api.client import APIClient
 from docker.utils import decode_json_header
 
-from actors.backends.job_supervisor.containers.request import INPUT, OUTPUT
+from actors.backends.job_supervisor.containers.environment import INPUT, OUTPUT
 from actors.core.supervisor.supervisor_protocol import Launch
 
 _ANSWER_S: Final = 60.0

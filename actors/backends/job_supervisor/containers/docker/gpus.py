@@ -11,11 +11,9 @@ from typing import Any, Final, NamedTuple
 
 from docker.api.client import APIClient
 
+from actors.backends.job_supervisor.containers.environment import CDI_GPU, VISIBLE_GPUS
 from actors.core.supervisor.attempt_mark import mark_of
 from actors.core.supervisor.container_rules import Injection
-
-_VISIBLE: Final = "NVIDIA_VISIBLE_DEVICES"
-_CDI: Final = "nvidia.com/gpu="
 
 
 class Gpus(NamedTuple):
@@ -26,7 +24,7 @@ class Gpus(NamedTuple):
     ulimits: Sequence[Mapping[str, Any]] = ()
 
 
-NO_GPUS: Final = Gpus({_VISIBLE: "void"}, {})
+NO_GPUS: Final = Gpus({VISIBLE_GPUS: "void"}, {})
 
 
 def way_of(client: APIClient, cards: Sequence[str]) -> Injection:
@@ -36,7 +34,7 @@ def way_of(client: APIClient, cards: Sequence[str]) -> Injection:
     """
     info = client.info()
     known = {device.get("ID") for device in info.get("DiscoveredDevices") or ()}
-    if all(f"{_CDI}{card}" in known for card in cards):
+    if all(f"{CDI_GPU}{card}" in known for card in cards):
         return "cdi"
     return "runtime" if "nvidia" in (info.get("Runtimes") or ()) else "device_request"
 
@@ -47,10 +45,10 @@ def given_gpus(cards: Sequence[str], way: Injection, key: str) -> Gpus:
     Its processes carry the attempt's mark, by which the use of a card is told to be its own.
     """
     mark = [{"Name": "rttime", "Soft": mark_of(key), "Hard": -1}]
-    visible = {_VISIBLE: ",".join(cards)}
+    visible = {VISIBLE_GPUS: ",".join(cards)}
     match way:
         case "cdi":
-            ids = [f"{_CDI}{card}" for card in cards]
+            ids = [f"{CDI_GPU}{card}" for card in cards]
             described = {"Driver": "cdi", "DeviceIDs": ids}
             return Gpus(NO_GPUS.environment, {"DeviceRequests": [described]}, mark)
         case "runtime":

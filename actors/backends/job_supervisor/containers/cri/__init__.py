@@ -1,0 +1,1 @@
+"""The engine that serves the Container Runtime Interface (CRI): containerd."""

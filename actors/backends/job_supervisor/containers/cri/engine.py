@@ -1,0 +1,131 @@
+"""containerd as the container engine, through CRI."""
+
+from __future__ import annotations
+
+import os
+import platform
+import signal
+from collections.abc import Callable, Collection
+from contextlib import suppress
+from pathlib import Path
+from typing import Final
+
+from actors.backends.cri import messages as cri
+from actors.backends.cri.client import Cri, info_of
+from actors.backends.job_supervisor.containers.cri.creation import (
+    OWN_SIGNAL_LABEL,
+    SIGNAL_LABEL,
+    Site,
+)
+from actors.backends.job_supervisor.containers.cri.directories import Directories
+from actors.backends.job_supervisor.containers.cri.errors import refusing, responding
+from actors.backends.job_supervisor.containers.cri.handle import CriHandle
+from actors.backends.job_supervisor.containers.cri.request import SHELL
+from actors.backends.job_supervisor.containers.engine import (
+    ATTEMPT_LABEL,
+    OWNER_LABEL,
+    Handle,
+    Image,
+    Log,
+    OnPause,
+)
+from actors.backends.job_supervisor.containers.images import image_of
+from actors.backends.job_supervisor.containers.problems import NOT_STARTED
+from actors.backends.job_supervisor.containers.shell import SHELL_LABEL, sending
+from actors.core.supervisor.supervisor_protocol import Container, Launch
+from actors.limits import CRI_PULL_S
+
+_PROCESSORS: Final = {"x86_64": "amd64", "aarch64": "arm64", "armv7l": "arm", "i686": "386"}
+_ENDLESS_S: Final = 2**31  # as a grace period: the runner decides when to kill
+
+
+class CriEngine:
+    """Implements `Engine`. It keeps its directories in `data`."""
+
+    def __init__(self, socket: str, owner: str, data: Path) -> None:
+        self._client = Cri(socket)
+        self._site = Site(self._client, Directories(data, owner), owner)
+
+    def handle(self, attempt: str, launch: Launch, log: Log) -> Handle:
+        """Return the handle for an attempt's container."""
+        return CriHandle(self._site, attempt, launch, log)
+
+    def attempts(self) -> Collection[str]:
+        """Return the attempts that have a sandbox or a directory."""
+        with responding():
+            found = self._client.sandboxes({OWNER_LABEL: self._site.owner})
+        return {each.labels[ATTEMPT_LABEL] for each in found} | self._site.directories.attempts()
+
+    def clear(self, attempt: str) -> None:
+        """Remove an attempt's sandbox with its container, and then its directories."""
+        with responding():
+            for sandbox in self._client.sandboxes(self._site.labels(attempt)):
+                self._client.remove_sandbox(sandbox.id)
+        self._site.directories.remove(attempt)
+
+    def signal(self, container: str, number: int) -> None:
+        """Send a signal to the program of a container. CRI itself can only send SIGKILL."""
+        with responding():
+            if number == signal.SIGKILL:
+                self._client.stop(container, 0)
+            elif not _signal_process(self._client.pid(container), container, number):
+                self._client.run_inside(container, sending(SHELL, number, parent=0))
+
+    def ask_to_stop(self, container: str, kill_signal: str) -> None:
+        """Send a container its stop signal; the programs behind its shell get the signal, too."""
+        with responding():
+            if (state := self._client.state(container)) is None:
+                return
+            number, shell = int(state.labels[SIGNAL_LABEL]), state.labels.get(SHELL_LABEL)
+            if shell and self._client.run_inside(container, sending(shell, number, parent=0)):
+                return
+            if OWN_SIGNAL_LABEL in state.labels:
+                self.signal(container, number)
+            else:
+                self._client.stop(container, _ENDLESS_S)
+
+    def watch(self, on_pause: OnPause) -> None:
+        """Return at once, because CRI doesn't tell whether a container is paused."""
+
+    # -- images
+
+    def processor(self) -> str:
+        """Return the machine's architecture, as images name it."""
+        return _PROCESSORS.get(platform.machine(), platform.machine())
+
+    def find_image(self, name: str) -> Image | None:
+        """Return an image, or None if the engine lacks it."""
+        with refusing(NOT_STARTED):
+            status = self._client.image(name)
+        if (found := status.image) is None:
+            return None
+        spec = info_of(status.info, "info", "imageSpec") or {}
+        processor, config = spec.get("architecture", ""), spec.get("config") or {}
+        return image_of(found.id, list(found.digests), len(found.tags), processor, config)
+
+    def pull(self, container: Container, goes_on: Callable[[object], bool]) -> None:
+        """Pull an image."""
+        login = container.login.by_variable
+        request = cri.PullRequest(
+            cri.ImageName(container.image), cri.Login(**login) if login else None
+        )
+        with refusing(f"the image {container.image} can't be pulled"):
+            self._client.pull(request, lambda: goes_on("not finished yet"), CRI_PULL_S)
+
+    def remove_image(self, image: Image, name: str) -> bool:
+        """Remove an image, unless it has a second name: CRI can't remove just one of them."""
+        with responding():
+            if any(each.image_id == image.id for each in self._client.containers({})):
+                return False
+            if image.names <= 1:
+                self._client.remove_image(image.id)
+        return True
+
+
+def _signal_process(pid: int, container: str, number: int) -> bool:
+    """Signal a process if it is the container's, and return whether this user could do that."""
+    with suppress(OSError):
+        if pid and container in Path(f"/proc/{pid}/cgroup").read_text():
+            os.kill(pid, number)
+            return True
+    return False

@@ -1,0 +1,155 @@
+"""One container of containerd: its state, its output and the files that it leaves."""
+
+from __future__ import annotations
+
+import re
+import shlex
+import signal
+import time
+from collections.abc import Callable
+from pathlib import Path
+from typing import Final
+
+from actors.backends.cri import messages as cri
+from actors.backends.cri.client import CriError
+from actors.backends.job_supervisor.containers.cri.creation import SECRETS_LABEL, Site, create
+from actors.backends.job_supervisor.containers.cri.errors import refusing, responding
+from actors.backends.job_supervisor.containers.cri.files import (
+    fetch_output,
+    work_directory,
+    write_artifacts,
+)
+from actors.backends.job_supervisor.containers.cri.log_file import LogFile
+from actors.backends.job_supervisor.containers.engine import IMAGE_LABEL, Found, Image, Log
+from actors.backends.job_supervisor.containers.problems import (
+    ENGINE_STOPPED,
+    NOT_STARTED,
+    REMOVED,
+    cannot,
+)
+from actors.core.files.patterns import Patterns
+from actors.core.supervisor.log_record import STDERR
+from actors.core.supervisor.supervisor_protocol import Launch
+
+# CRI has no call that waits, so a container is polled: often at first, and less often with time.
+_POLL_S: Final = (0.005, 0.2)
+_POLL_SHARE: Final = 0.05  # of the time since its last output
+_REMOVAL_S: Final = 0.5  # whoever removes a sandbox kills its container first, and then stops it
+_CANT_EXEC: Final = re.compile(r'exec: ("[^"]*": .*?)(: unknown)?$')
+_MISSING: Final = re.compile("not found|no such file")
+
+
+class CriHandle:
+    """Implements `Handle`."""
+
+    def __init__(self, site: Site, attempt: str, launch: Launch, log: Log) -> None:
+        self._site = site
+        self._client = site.client
+        self._attempt = attempt
+        self._launch = launch
+        self._log = log
+        self._places = site.directories.of(attempt)
+        self._id = ""
+        self._state = cri.ContainerState()  # as it was last found
+        self._file: LogFile | None = None
+
+    def find(self) -> Found | None:
+        """Return the container's state, or None if there is no container."""
+        with responding():
+            listed = self._client.containers(self._site.labels(self._attempt))
+            ids = [each.id for each in listed if self._id in ("", each.id)]
+            state = self._client.state(ids[0]) if ids else None
+        if state is None:
+            return None
+        self._id, self._state = ids[0], state
+        started_ns, code = state.started_ns, state.exit_code
+        if not started_ns and (failure := _CANT_EXEC.search(state.message)):
+            # With Docker, the init process starts and then exits as a shell does.
+            started_ns, code = state.finished_ns, 127 if _MISSING.search(failure[1]) else 126
+        return Found(
+            id=self._id,
+            is_running=state.state == cri.RUNNING,
+            started_ms=started_ns // 1_000_000,
+            ended_ms=state.finished_ns // 1_000_000,
+            code=code,
+            out_of_memory=state.reason == "OOMKilled",
+            image=state.labels.get(IMAGE_LABEL, ""),
+        )
+
+    def create(self, image: Image, is_given_up: Callable[[], bool]) -> str:
+        """Create the sandbox and the container."""
+        try:
+            with refusing(NOT_STARTED):
+                self._id = create(self._site, self._attempt, self._launch, image, is_given_up)
+        except OSError as error:
+            raise cannot("its directories can't be written", str(error)) from None
+        self._file = LogFile(self._places.memory, self._log, is_inherited=False)
+        return self._id
+
+    def start(self) -> None:
+        """Start the container that was created."""
+        with refusing(NOT_STARTED):
+            try:
+                self._client.start(self._id)
+            except CriError as error:
+                if (failure := _CANT_EXEC.search(str(error))) is None:
+                    raise
+                self._log.write(STDERR, f"can't run {failure[1]}\n".encode())
+
+    def pid(self) -> int:
+        """Return the container's first process on this machine, or 0."""
+        with responding():
+            return self._client.pid(self._id)
+
+    def _output(self) -> LogFile | None:
+        """Return the container's output, unless it has secrets that are no longer known."""
+        is_maskable = self._launch.container is not None or SECRETS_LABEL not in self._state.labels
+        if self._file is None and is_maskable:
+            self._file = LogFile(self._places.memory, self._log, is_inherited=True)
+        return self._file
+
+    def follow(self) -> None:
+        """Log the output that the log lacks, until the container ends."""
+        output, heard_at = self._output(), time.monotonic()
+        least_s, most_s = _POLL_S
+        while True:
+            while output is not None and output.read():
+                heard_at = time.monotonic()
+            with responding():
+                state = self._client.state(self._id)
+            if state is None or state.state != cri.RUNNING:
+                return
+            time.sleep(min(least_s + (time.monotonic() - heard_at) * _POLL_SHARE, most_s))
+
+    def read_rest(self) -> None:
+        """Log the output that the log lacks of a container that has exited."""
+        if (output := self._output()) is not None:
+            output.read_rest()
+        if 0 < self._state.finished_ns < self._client.started_ns():
+            self._log.note(
+                "its last output may be missing: containerd has restarted since it ended"
+            )
+
+    def loss(self, *, was_away: bool) -> str:
+        """Return why the exit code can't be trusted. A monitor keeps it if containerd dies."""
+        state = self._state
+        if state.state != cri.EXITED or state.reason == "Unknown":
+            return ENGINE_STOPPED
+        if state.exit_code != 128 + signal.SIGKILL or state.reason == "OOMKilled":
+            return ""
+        time.sleep(_REMOVAL_S)
+        with responding():
+            sandboxes = self._client.sandboxes(self._site.labels(self._attempt))
+        return REMOVED if all(each.is_stopped for each in sandboxes) else ""
+
+    def fetch_output(self, path: Path, most: int) -> None:
+        """Copy $JOBD_OUTPUT to a path."""
+        fetch_output(self._places.disk, path, most)
+
+    def copy_artifacts(self, patterns: Patterns, archive: Path) -> None:
+        """Write the matching files to a tar archive."""
+        write_artifacts(self._places.disk, patterns, archive)
+
+    def rescue_command(self) -> str:
+        """Return the command with which an operator copies the working directory."""
+        return shlex.join(["sudo", "cp", "-r", str(work_directory(self._places.disk)), "."])

@@ -1,0 +1,151 @@
+"""Translate a job into the settings of a CRI sandbox and container, or say what CRI can't do.
+
+This module does no I/O. Each container has a sandbox of its own, whose pause process is the init
+process: it is process 1, and reaps orphans.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from actors.backends.cri import messages as cri
+from actors.backends.cri.engine_setup import Setup
+from actors.backends.cri.protobuf import Message
+from actors.backends.job_supervisor.containers.cri.log_file import LOG_NAME
+from actors.backends.job_supervisor.containers.engine import Image
+from actors.backends.job_supervisor.containers.environment import (
+    CDI_GPU,
+    INPUT,
+    VISIBLE_GPUS,
+    variables_of,
+)
+from actors.backends.job_supervisor.containers.program import Program
+from actors.core.supervisor.published_port import published_port
+from actors.core.supervisor.supervisor_protocol import Container, Launch
+
+SHELL: Final = "/bin/sh"
+_CPU_PERIOD_US: Final = 100_000
+_LEAST_QUOTA_US: Final = 1000  # that Linux accepts
+# Docker applies these by itself. CRI leaves them to its caller.
+_SYSCTLS: Final = {
+    "net.ipv4.ip_unprivileged_port_start": "0",
+    "net.ipv4.ping_group_range": "0 2147483647",
+}
+_MASKED: Final = (
+    *(f"/proc/{name}" for name in ("acpi", "asound", "interrupts", "kcore", "keys", "scsi")),
+    *(f"/proc/{name}" for name in ("latency_stats", "sched_debug", "timer_list", "timer_stats")),
+    "/sys/devices/virtual/powercap",
+    "/sys/firmware",
+)
+_READ_ONLY: Final = tuple(f"/proc/{name}" for name in ("bus", "fs", "irq", "sys", "sysrq-trigger"))
+
+
+def unsupported(launch: Launch, container: Container, setup: Setup) -> Iterator[str]:
+    """Yield the settings of a job that an engine with this setup can't honour."""
+    group = (launch.user or "").partition(":")[2]
+    settings = {
+        f"`network: {container.network}`": container.network not in ("bridge", "default", "host"),
+        "`tmpfs`": container.tmpfs,
+        "`ulimits`": container.ulimits,
+        "`limits.nofile`": launch.nofile is not None,
+        "`limits.fsize`": launch.fsize_bytes is not None,
+        "`limits.nproc`": launch.nproc is not None,
+        "a group's name in `user`": group and not group.isdecimal(),
+        "execution.container.engine_socket": container.engine_socket,
+        "`ports` without the CNI plugin `portmap`": container.ports and not setup.maps_ports,
+        "`resources.gpu` without `enable_cdi` (containerd 1.7 or later)": (
+            launch.gpus and not setup.has_cdi
+        ),
+        f"execution.gpu.injection: {container.gpu_injection}": (
+            launch.gpus and container.gpu_injection not in ("auto", "cdi")
+        ),
+    }
+    return (name for name, is_set in settings.items() if is_set)
+
+
+def port_mappings(ports: Sequence[str]) -> tuple[cri.PortMapping, ...]:
+    """Return the mappings of a job's `ports`."""
+
+    def mapping(address: str, port: str, inside: str) -> cri.PortMapping:
+        number, _, protocol = inside.partition("/")
+        return cri.PortMapping(cri.PROTOCOLS.index(protocol), int(number), int(port), address)
+
+    return tuple(mapping(*published_port(port)) for port in ports)
+
+
+def _namespaces(container: Container, program: Program) -> cri.Namespaces:
+    return cri.Namespaces(
+        network=cri.NODE if container.network == "host" else cri.POD,
+        pid=cri.POD if program.has_init else cri.CONTAINER,
+    )
+
+
+def sandbox_config(
+    container: Container,
+    program: Program,
+    setup: Setup,
+    *,
+    name: cri.SandboxName,
+    labels: dict[str, str],
+    log_directory: str,
+) -> cri.SandboxConfig:
+    """Return the settings of a job's sandbox."""
+    has_own_network = container.network != "host"
+    return cri.SandboxConfig(
+        name=name,
+        hostname=name.uid if has_own_network else "",
+        log_directory=log_directory,
+        ports=port_mappings(container.ports),
+        labels=labels,
+        linux=cri.LinuxSandbox(
+            cgroup_parent="system.slice" if setup.has_systemd_cgroups else "",
+            security=cri.SandboxSecurity(_namespaces(container, program)),
+            sysctls=_SYSCTLS if has_own_network else {},
+        ),
+    )
+
+
+def container_config(
+    launch: Launch,
+    key: str,
+    image: Image,
+    program: Program,
+    *,
+    directory: str,
+    mounts: Sequence[cri.Mount],
+    labels: dict[str, str],
+) -> cri.ContainerConfig:
+    """Return the settings of a job's container."""
+    container = launch.container
+    assert container is not None, "a launch of this runner has a container"
+    argv = program.argv(image)
+    if launch.stdin_input and launch.input_json is not None:  # CRI streams it only over a network
+        argv = (SHELL, "-c", f'exec "$@" <{INPUT}', SHELL, *argv)
+    variables = variables_of(launch, key, image) | {VISIBLE_GPUS: "void"}
+    quota_us = launch.cpu_milli and max(launch.cpu_milli * _CPU_PERIOD_US // 1000, _LEAST_QUOTA_US)
+    user, _, group = (launch.user or "").partition(":")
+    return cri.ContainerConfig(
+        name=cri.ContainerName("job"),
+        image=cri.ImageName(image.id or container.image),
+        command=argv,
+        working_directory=directory,
+        variables=tuple(cri.Variable(*each) for each in variables.items()),
+        mounts=tuple(mounts),
+        labels=labels,
+        log_path=LOG_NAME,
+        linux=cri.LinuxContainer(
+            cri.Resources(_CPU_PERIOD_US, quota_us, launch.memory_bytes, launch.memory_bytes),
+            cri.ContainerSecurity(
+                namespaces=_namespaces(container, program),
+                uid=cri.Number(int(user)) if user.isdecimal() else None,
+                username="" if user.isdecimal() else user,
+                gid=cri.Number(int(group)) if group else None,
+                no_new_privileges=not container.new_privileges,
+                masked_paths=_MASKED,
+                read_only_paths=_READ_ONLY,
+                seccomp=Message(),
+            ),
+        ),
+        cdi_devices=tuple(cri.CdiDevice(f"{CDI_GPU}{gpu}") for gpu in launch.gpus),
+    )

@@ -1,0 +1,1 @@
+"""The engines that serve Docker's API: Docker and Podman."""

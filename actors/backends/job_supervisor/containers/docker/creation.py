@@ -1,0 +1,85 @@
+"""Create a container of Docker or Podman, with its mounts, GPUs and input."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from docker.api.client import APIClient
+
+from actors.backends.job_supervisor.containers.docker.daemon import Daemon
+from actors.backends.job_supervisor.containers.docker.files import files
+from actors.backends.job_supervisor.containers.docker.gpus import NO_GPUS, Gpus, given_gpus, way_of
+from actors.backends.job_supervisor.containers.docker.mounts import (
+    engine_mount,
+    image_mounts,
+    mounts,
+    tmpfs_mounts,
+)
+from actors.backends.job_supervisor.containers.docker.request import create_request
+from actors.backends.job_supervisor.containers.docker.traits import Traits, host_address
+from actors.backends.job_supervisor.containers.docker.work import work_mount
+from actors.backends.job_supervisor.containers.engine import (
+    ATTEMPT_LABEL,
+    IMAGE_LABEL,
+    OWNER_LABEL,
+    Image,
+    name_of,
+)
+from actors.backends.job_supervisor.containers.problems import CannotStartError
+from actors.backends.job_supervisor.containers.volumes import first_directory
+from actors.backends.job_supervisor.containers.work import start_directory
+from actors.backends.wsl import is_wsl
+from actors.core.supervisor.container_rules import Injection
+from actors.core.supervisor.cuda import cuda_variables
+from actors.core.supervisor.supervisor_protocol import Launch
+
+OUTLIVES_LABEL: Final = "jobd.outlives_engine"
+
+
+def create(client: APIClient, daemon: Daemon, key: str, launch: Launch, image: Image) -> str:
+    """Create it, and return its id. Raises CannotStartError, and as its client does."""
+    container = launch.container
+    assert container is not None, "what this runner starts is a container"
+    traits = daemon.traits(client)
+    given = mounts(container, own=launch.checkpoint if traits.has_selinux else "")
+    given += tmpfs_mounts(container)
+    if container.engine_socket:
+        given.append(engine_mount(daemon.socket))
+    labels = {OWNER_LABEL: daemon.owner, ATTEMPT_LABEL: key, IMAGE_LABEL: image.digest}
+    if traits.has_live_restore:
+        labels[OUTLIVES_LABEL] = "1"
+    if launch.work is not None and launch.work.has_volume:
+        given.append(work_mount(name_of(key), labels))
+    given += image_mounts(image.volumes, given, labels, name_of(key))
+    request = create_request(
+        launch,
+        key,
+        image=image,
+        host_address=host_address(client, traits, container.network),
+        directory=start_directory(launch, image, first_directory(container)),
+        mounts=given,
+        labels=labels,
+        proxies=client._proxy_configs.get_environment(),
+        gpus=_gpus(client, traits, key, launch, container.gpu_injection),
+    )
+    created: str = client.create_container_from_config(request, name_of(key))["Id"]
+    client.put_archive(created, "/", files(launch))
+    return created
+
+
+def _gpus(client: APIClient, traits: Traits, key: str, launch: Launch, way: Injection) -> Gpus:
+    if not launch.gpus:
+        return NO_GPUS
+    if traits.is_podman_before(5, 4):  # it would run the container without them
+        raise CannotStartError(
+            "this node's Podman ignores requests for GPUs; upgrade it to version 5.4 or later, or "
+            "use Docker"
+        )
+    if traits.podman:  # it ignores the other ways
+        way = "cdi"
+    cards = ("all",) if is_wsl() else launch.gpus
+    gpus = given_gpus(cards, way_of(client, cards) if way == "auto" else way, key)
+    if cards == launch.gpus:
+        return gpus
+    # Windows gives all of them or none; CUDA uses those that it is told.
+    return gpus._replace(environment={**gpus.environment, **cuda_variables(launch)})

@@ -1,0 +1,146 @@
+"""Docker or Podman as the container engine, through the `docker` package."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Collection
+from contextlib import suppress
+from typing import Final
+
+from docker.api.client import APIClient
+from docker.errors import APIError
+
+from actors.backends.job_supervisor.containers.docker.daemon import Daemon
+from actors.backends.job_supervisor.containers.docker.handle import DockerHandle
+from actors.backends.job_supervisor.containers.docker.images import find_image, pull
+from actors.backends.job_supervisor.containers.docker.mounts import VOLUME
+from actors.backends.job_supervisor.containers.engine import (
+    ATTEMPT_LABEL,
+    OWNER_LABEL,
+    EngineAwayError,
+    Handle,
+    Image,
+    Log,
+    OnPause,
+    name_of,
+)
+from actors.backends.job_supervisor.containers.shell import SHELL_LABEL, sending, stop_signal
+from actors.core.supervisor.supervisor_protocol import Container, Launch
+
+_AGAIN_S: Final = 1.0
+
+
+class DockerEngine:
+    """Implements `Engine`."""
+
+    def __init__(self, host: str, owner: str) -> None:
+        self._daemon = Daemon(host, owner)
+        self._client = self._daemon.client
+        self._ours = f"{OWNER_LABEL}={owner}"
+
+    def handle(self, attempt: str, launch: Launch, log: Log) -> Handle:
+        """Return the handle for an attempt's container."""
+        return DockerHandle(self._daemon, attempt, launch, log)
+
+    def attempts(self) -> Collection[str]:
+        """Return the attempts that have a container."""
+        with self._client() as client:
+            found = client.containers(all=True, filters={"label": self._ours})
+        return [each["Labels"][ATTEMPT_LABEL] for each in found]
+
+    def clear(self, attempt: str) -> None:
+        """Kill and remove an attempt's container, and the volumes that were made for it."""
+        wanted = [self._ours, f"{ATTEMPT_LABEL}={attempt}"]
+        with self._client() as client:
+            for found in client.containers(all=True, filters={"label": wanted}):
+                _remove(client.remove_container, found["Id"], v=True, force=True)
+            prefix = f"{name_of(attempt)}{VOLUME}"
+            for found in client.volumes(filters={"name": prefix})["Volumes"] or ():
+                _remove(client.remove_volume, found["Name"])
+
+    def signal(self, container: str, number: int) -> None:
+        """Send a signal to the first process of a container."""
+        with self._client() as client:
+            client.kill(container, number)
+
+    def ask_to_stop(self, container: str, kill_signal: str) -> None:
+        """Send a container its stop signal; the programs behind its shell get the signal, too."""
+        with self._client() as client:
+            config = client.inspect_container(container)["Config"]
+            # An earlier release didn't tell the engine which signal a job had chosen.
+            chosen = kill_signal if kill_signal != "TERM" else None
+            number = stop_signal(chosen, config.get("StopSignal"))
+            shell = config["Labels"].get(SHELL_LABEL)
+            if not shell or not _run_inside(client, container, sending(shell, number)):
+                client.kill(container, number)
+
+    def watch(self, on_pause: OnPause) -> None:
+        """Report containers that somebody pauses; notice when the engine may be another one.
+
+        One that was killed may have left volumes whose container is not made yet, or gone already.
+        """
+        ours = {"label": self._ours}
+        while True:
+            with suppress(EngineAwayError), self._client() as client:
+                self._daemon.forget_traits()
+                self._remove_unused_volumes(client)
+                events = client.events(filters={**ours, "event": ["pause", "unpause"]}, decode=True)
+                for each in client.containers(filters={**ours, "status": "paused"}):
+                    on_pause(each["Labels"][ATTEMPT_LABEL], is_paused=True)
+                for event in events:
+                    attempt = event["Actor"]["Attributes"][ATTEMPT_LABEL]
+                    on_pause(attempt, is_paused=event["Action"] == "pause")
+            self._daemon.forget_traits()
+            time.sleep(_AGAIN_S)
+
+    def _remove_unused_volumes(self, client: APIClient) -> None:
+        # With a second filter, Podman 4 would list the volumes that match either of them.
+        for found in client.volumes(filters={"dangling": True})["Volumes"] or ():
+            if (found["Labels"] or {}).get(OWNER_LABEL) == self._daemon.owner:
+                _remove(client.remove_volume, found["Name"])
+
+    # -- images
+
+    def processor(self) -> str:
+        """Return the machine's architecture, as images name it."""
+        with self._client() as client:
+            return str(client.version()["Arch"])
+
+    def find_image(self, name: str) -> Image | None:
+        """Return an image, or None if the engine lacks it."""
+        with self._client() as client:
+            return find_image(client, name)
+
+    def pull(self, container: Container, goes_on: Callable[[object], bool]) -> None:
+        """Pull an image."""
+        with self._client() as client:
+            pull(client, container, goes_on)
+
+    def remove_image(self, image: Image, name: str) -> bool:
+        """Take a name from an image, and remove the image if it has no other name."""
+        with self._client() as client:
+            try:
+                client.remove_image(name)
+            except APIError as error:
+                if error.status_code == 409:
+                    return False
+                raise
+        return True
+
+
+def _run_inside(client: APIClient, container: str, command: list[str]) -> bool:
+    """Run a command in a container; return whether it succeeded."""
+    try:
+        run = client.exec_create(container, command)
+        client.exec_start(run)
+        return bool(client.exec_inspect(run)["ExitCode"] == 0)
+    except APIError:  # the container is paused, has ended, or may start no more processes
+        return False
+
+
+def _remove(remove: Callable[..., None], name: str, **how: bool) -> None:
+    try:
+        remove(name, **how)
+    except APIError as error:
+        if error.status_code not in (404, 409):  # it went meanwhile, is going, or others use it
+            raise

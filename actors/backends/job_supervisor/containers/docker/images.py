@@ -1,0 +1,89 @@
+"""Look up container images in the engine, and pull them.
+
+This avoids three behaviours of the `docker` package: it sends the node's own logins to registries,
+it waits forever for a silent registry, and it treats an error during a pull as a success.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from typing import Any
+
+from docker.api.client import APIClient
+from docker.auth import encode_header
+from docker.errors import NotFound
+from docker.utils import parse_repository_tag
+from requests.exceptions import ReadTimeout
+from urllib3.exceptions import ReadTimeoutError
+
+from actors.backends.job_supervisor.containers.docker.daemon import refusing
+from actors.backends.job_supervisor.containers.engine import Image
+from actors.backends.job_supervisor.containers.images import image_of
+from actors.backends.job_supervisor.containers.problems import NOT_STARTED, cannot
+from actors.core.supervisor.supervisor_protocol import Container
+from actors.limits import PULL_SILENT_S
+
+
+class Progress:
+    """How far a pull is, by the steps that the engine tells of."""
+
+    def __init__(self) -> None:
+        self._bytes: dict[str, int] = {}  # by layer
+        self._done = 0
+
+    def take(self, step: dict[str, Any]) -> None:
+        """Note a step."""
+        layer, status = step.get("id", ""), step.get("status")
+        if status == "Pulling fs layer":
+            self._bytes[layer] = 0
+        elif status == "Downloading":
+            self._bytes[layer] = (step.get("progressDetail") or {}).get("current", 0)
+        elif status == "Pull complete":
+            self._done += 1
+
+    def __str__(self) -> str:
+        """Say it in a few words."""
+        megabytes = sum(self._bytes.values()) / 1e6
+        return f"{megabytes:.0f} MB so far, {self._done} of {len(self._bytes)} layers done"
+
+
+def find_image(client: APIClient, name: str) -> Image | None:
+    """Return an image, None if the engine lacks it. Raises CannotStartError for a bad name."""
+    with refusing(NOT_STARTED):
+        try:
+            found = client.inspect_image(name)
+        except NotFound:
+            return None
+    digests, names = found["RepoDigests"] or [], len(found["RepoTags"] or ())
+    return image_of(found["Id"], digests, names, found["Architecture"], found["Config"] or {})
+
+
+def pull(client: APIClient, container: Container, goes_on: Callable[[object], bool]) -> None:
+    """Pull an image, while `goes_on` says so of its progress. Raises CannotStartError."""
+    what, progress = f"the image {container.image} can't be pulled", Progress()
+    try:
+        with refusing(what):
+            for step in _steps(client, container):
+                if failure := step.get("errorDetail") or step.get("error"):  # despite status 200
+                    why = failure.get("message", failure) if isinstance(failure, dict) else failure
+                    raise cannot(what, str(why))
+                progress.take(step)
+                if not goes_on(progress):
+                    return
+    except (ReadTimeout, ReadTimeoutError):
+        raise cannot(what, f"timeout: no data arrived for {PULL_SILENT_S / 60:g} min") from None
+
+
+def _steps(client: APIClient, container: Container) -> Iterator[dict[str, Any]]:
+    """Yield what the engine tells of a pull."""
+    name, tag = parse_repository_tag(container.image)
+    answer = client._post(
+        client._url("/images/create"),
+        params={"fromImage": name, "tag": tag or "latest"},
+        # An empty login: not the node's own.
+        headers={"X-Registry-Auth": encode_header(container.login.by_variable)},
+        stream=True,
+        timeout=PULL_SILENT_S,
+    )
+    client._raise_for_status(answer)
+    yield from client._stream_helper(answer, decode=True)

@@ -1,0 +1,45 @@
+"""The container tests that an engine can't pass, and why. Docker passes all of them.
+
+The guide on containers describes each difference that users can notice.
+"""
+
+from __future__ import annotations
+
+import resource
+
+_DOCKER_HOOK = "has no use for the double of NVIDIA's hook"
+_OUTLIVES = "leaves its containers running when it stops"
+_SEES_ENDS = "never misses the end of a container"
+
+# By the name of a test, of one of its cases, or of its file.
+GAPS = {
+    "docker": {},
+    "podman": {
+        "test_gpus.py": _DOCKER_HOOK,
+        "test_an_output_that_is_not_a_file_fails_the_job[loop]": "takes it for a missing file",
+        "test_a_container_builds_an_image_where_its_operator_lets_it": "has no BuildKit",
+        "test_exit_code_255_counts_if_the_engine_saw_the_end": _SEES_ENDS,
+        "test_a_container_that_its_engine_has_ended_is_lost_whatever_its_exit_code": _OUTLIVES,
+    },
+    "containerd": {
+        "test_gpus.py": _DOCKER_HOOK,
+        "test_an_output_that_is_not_a_file_fails_the_job[loop]": "mounts /jobd, which so stays",
+        "test_a_container_builds_an_image_where_its_operator_lets_it": "lacks Docker's API",
+        "test_exit_code_255_counts_if_the_engine_saw_the_end": _SEES_ENDS,
+        "test_a_container_that_its_engine_has_ended_is_lost_whatever_its_exit_code": _OUTLIVES,
+        "test_limits_and_no_network_hold_inside": "has no ulimits, and no `network: none`",
+        "test_ulimits_hold_inside": "has no ulimits",
+        "test_a_tmpfs_has_its_size_and_is_open_to_any_user": "has no tmpfs",
+        "test_containers_of_a_network_find_each_other": "has no named networks",
+        "test_an_absolute_target_is_open_to_any_user": "can't change a folder of the image",
+        "test_a_pause_is_noticed": "doesn't report pauses",
+        "test_output_with_secrets_is_not_kept_and_the_gap_is_marked": "keeps it, in memory",
+        "test_a_volume_goes_whose_labels_an_engine_forgot_as_it_stopped": "has no volumes",
+    },
+}
+
+if 0 < resource.getrlimit(resource.RLIMIT_NOFILE)[1] < 2**20:
+    GAPS["podman"] |= dict.fromkeys(
+        ("test_limits_and_no_network_hold_inside", "test_ulimits_hold_inside"),
+        "raises the other ulimits above the limits of this machine if a job sets one",
+    )

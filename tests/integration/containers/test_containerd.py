@@ -1,0 +1,154 @@
+"""The cases in which containerd differs from Docker. `scripts/test engines` runs all the others."""
+
+from __future__ import annotations
+
+import signal
+import socket
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from actors.backends.gpu.host import Host
+from actors.core.supervisor.attempt_mark import mark_of
+from actors.model import keys
+from jobd import config
+from jobd.doctor.containers import containers
+from jobd.doctor.subject import Subject
+from tests.integration.containers.engines import Containerd, running_engine
+from tests.integration.containers.test_containers import ended, lines, submit
+from tests.integration.containers.test_recovery import is_gone, kill_supervisor, running_job
+from tests.integration.job_files.conftest import artifacts, succeeded, upload
+from tests.integration.node_process import until
+
+pytestmark = pytest.mark.slow
+
+WAIT = "until [ -e /go ]; do sleep 0.1; done"
+
+
+@pytest.fixture(scope="module")
+def engine() -> Iterator[Containerd]:
+    with running_engine("containerd") as engine:
+        yield engine
+
+
+@pytest.fixture(autouse=True)
+def nothing_is_left(engine, node):
+    yield
+    until(lambda: not engine.things() and not list(node.data.glob("containers/mounts/*")))
+
+
+def doctor(engine: Containerd) -> str:
+    settings = config.load(None, engine.environment, {})
+    found = containers(Subject(settings, {}))
+    return "\n".join(f"{each.status}: {each.message}. {each.remedy}" for each in found)
+
+
+def test_a_job_gets_its_input_and_files_and_leaves_its_results(node):
+    job_id = submit(
+        node,
+        r"cat > $JOBD_OUTPUT; mv in out; printf 'a\r\nb'; echo c >&2",
+        user="1234",
+        input={"n": 7},
+        stdin="input",
+        files=[upload(node, {"in": b"1"})],
+        artifacts=["out"],
+    )
+    assert artifacts(node, succeeded(node, job_id)) == {"out": b"1"}
+    assert node.call("GET", f"/jobs/{job_id}/output") == {"n": 7}
+    stdout = [each["text"] for each in node.logs(job_id) if each["stream"] == "stdout"]
+    assert ("".join(stdout), lines(node, {"id": job_id}, "stderr")) == ("a\nb", ["c"])
+
+
+def test_an_output_that_is_a_link_is_not_followed_on_the_node(node, tmp_path):
+    (tmp_path / "private").write_text("1")
+    job = ended(node, f"ln -sf {tmp_path}/private $JOBD_OUTPUT")
+    assert (job["state"], job["reason"]) == ("failed", "output")
+
+
+def test_a_program_without_a_shell_gets_the_signal_that_its_job_has_chosen(node):
+    trap = "trap 'echo interrupted; exit' INT; echo up; while :; do sleep 0.1; done"
+    job_id = running_job(node, "", command=["env", "sh", "-c", trap], kill_signal="INT")
+    node.call("POST", f"/jobs/{job_id}/cancel")
+    assert lines(node, node.ended(job_id)) == ["up", "interrupted"]
+
+
+def test_the_gpu_probe_can_tell_whose_process_it_sees(engine, node):
+    job_id = running_job(node)
+    (name,) = engine.containers()
+    _, mark = Host().process(engine.process(name))
+    node.call("POST", f"/jobs/{job_id}/cancel")
+    assert mark == mark_of(keys.attempt(job_id, 0, 1))
+
+
+def test_output_with_secrets_is_exact_after_all_has_been_killed(engine, node):
+    node.call(
+        "PUT", "/secrets/db", b"hunter2-hunter2", {"Content-Type": "application/octet-stream"}
+    )
+    many = 'seq 50000 | sed "s/$/ $TOKEN/"'  # more than is read at a time
+    script = f"{many}; echo up >&2; {WAIT}; echo $TOKEN; touch /said; "
+    script += "until [ -e /end ]; do sleep 0.1; done; exit 3"
+    job_id = submit(node, script, environment={"TOKEN": {"secret": "db"}})
+    until(lambda: "50000 ***" in lines(node, {"id": job_id}))
+    (name,) = engine.containers()
+    process, memory = Path(f"/proc/{engine.process(name)}"), engine.memory_of(name)
+    log = (memory / "log").stat()
+    assert log.st_blocks * 512 < log.st_size / 2, "the part that was read is freed"
+    kill_supervisor(node)
+    engine.halt(signal.SIGKILL)
+    (process / "root" / "go").touch()
+    until((process / "root" / "said").exists)
+    engine.start()
+    (process / "root" / "end").touch()
+    job = node.ended(job_id)
+    assert (job["reason"], job["exit_code"], job["attempt"]) == ("exit", 3, 1), job
+    assert lines(node, job) == [*(f"{number + 1} ***" for number in range(50000)), "***"]
+    assert lines(node, job, "stderr") == ["up"]
+    assert "may be missing" not in str(node.logs(job_id))
+    until(lambda: not memory.exists())
+
+
+def test_a_container_that_ends_while_containerd_is_down_keeps_its_exit_code(engine, node):
+    job_id = running_job(node, f"echo up; {WAIT}; echo 1 > $JOBD_OUTPUT; echo lost")
+    (name,) = engine.containers()
+    process = Path(f"/proc/{engine.process(name)}")
+    engine.halt(signal.SIGKILL)
+    (process / "root" / "go").touch()
+    until(lambda: is_gone(process))
+    engine.start()
+    assert node.call("GET", f"/jobs/{succeeded(node, job_id)}/output") == 1
+    assert "its last output may be missing" in str(node.logs(job_id))
+
+
+def test_settings_that_cri_lacks_are_refused_by_name(node):
+    job = ended(node, "true", network="none", tmpfs={"/a": "1MiB"}, limits={"nproc": 9})
+    assert (job["reason"], job["exit_code"]) == ("spawn", None)
+    assert "doesn't support `network: none`, `tmpfs`, `limits.nproc`;" in job["detail"]
+
+
+def test_a_port_that_a_program_of_the_machine_has_is_not_taken_over(node):
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        assert ended(node, "true", ports=[f"{server.getsockname()[1]}:80"])["reason"] == "port"
+
+
+def test_an_engine_with_pods_of_kubernetes_is_refused(engine, node):
+    assert doctor(engine).startswith("ok: containerd ")
+    engine.run("pod", **{"io.kubernetes.pod.uid": "1"})
+    said, job = doctor(engine), ended(node, "true")
+    engine.remove("pod")
+    assert said.startswith("problem: a kubelet uses this containerd")
+    assert (job["reason"], "Kubernetes pool" in job["detail"]) == ("spawn", True), job
+
+
+def test_a_missing_pause_image_and_a_missing_network_are_explained(engine, node):
+    """This test leaves the engine unusable, so it is the last."""
+    engine.remove_image("pause:test")
+    assert "warning: containerd lacks its pause image pause:test" in doctor(engine)
+    engine.halt(signal.SIGTERM)
+    (network,) = (engine.directory / "networks").iterdir()
+    network.unlink()
+    engine.start()
+    assert f"problem: containerd has no valid CNI configuration in {network.parent}" in doctor(
+        engine
+    )
+    assert "no valid CNI configuration" in ended(node, "true")["detail"]
