@@ -1,4 +1,4 @@
-"""Container jobs on one node, beside `docker run --rm` and the engine's bare API.
+"""Container jobs on one node, beside `docker run --rm`, Docker's bare API and `ctr run --cni`.
 
 Run: scripts/bench containers [--rounds N]. Everything runs `true` in the same image, on an engine
 of its own (scripts/engine: Debian and root). What is compared takes turns: trust the ratios of one
@@ -12,6 +12,7 @@ import http.client
 import json
 import socket
 import statistics
+import subprocess
 import tempfile
 import threading
 import time
@@ -23,7 +24,7 @@ from typing import Any, Final
 from tests.bench.load import Client
 from tests.bench.processes import cpu_s
 from tests.bench.report import Report
-from tests.integration.containers.conftest import Engine
+from tests.integration.containers.engines import SCRIPT, Containerd, Docker
 from tests.integration.node_process import NodeProcess, running
 
 _IMAGE: Final = "busybox:test"
@@ -37,7 +38,7 @@ _ROUND: Final = 40  # containers
 class _Api(http.client.HTTPConnection):
     """The engine's API with nothing around it."""
 
-    def __init__(self, engine: Engine) -> None:
+    def __init__(self, engine: Docker) -> None:
         super().__init__("engine")
         self._path = engine.host.removeprefix("unix://")
 
@@ -85,24 +86,65 @@ def _took_s(run: Callable[[], object]) -> float:
     return time.perf_counter() - began
 
 
-def one_at_a_time(report: Report, engine: Engine, node: NodeProcess, rounds: int) -> None:
+def _in_turns(
+    report: Report, contenders: dict[str, Callable[[], object]], rounds: int
+) -> list[float]:
+    """Report and return the median time of each contender."""
+    found: dict[str, list[float]] = {name: [] for name in contenders}
+    for _ in range(rounds * _ROUND // 2):
+        for name, run in contenders.items():
+            found[name].append(_took_s(run))
+    for name, each in found.items():
+        report.add(f"{name}: p50", statistics.median(each) * 1e3, "ms")
+    return [statistics.median(each) for each in found.values()]
+
+
+def one_at_a_time(report: Report, engine: Docker, node: NodeProcess, rounds: int) -> None:
     """Compare the time from submit to end."""
     contenders: dict[str, Callable[[], object]] = {
         "JobD": partial(Client(node).run, _BODY),
         "docker run --rm": lambda: engine.docker("run", "--rm", _IMAGE, "true"),
         "API": _Api(engine).run,
     }
-    found: dict[str, list[float]] = {name: [] for name in contenders}
-    for _ in range(rounds * _ROUND // 2):
-        for name, run in contenders.items():
-            found[name].append(_took_s(run))
-    times = {name: statistics.median(each) for name, each in found.items()}
-    for name, each_s in times.items():
-        report.add(f"{name}: p50", each_s * 1e3, "ms")
-    report.add("JobD / docker run --rm", times["JobD"] / times["docker run --rm"], "x", at_most=1.1)
+    own_s, docker_s, _ = _in_turns(report, contenders, rounds)
+    report.add("JobD / docker run --rm", own_s / docker_s, "x", at_most=1.1)
 
 
-def many_at_once(report: Report, engine: Engine, node: NodeProcess, rounds: int) -> None:
+def on_containerd(report: Report, engine: Containerd, node: NodeProcess, rounds: int) -> None:
+    """Compare the time from submit to end with that of `ctr run --rm --cni`."""
+    # ctr has fixed paths for CNI, which are replaced in its own mount namespace.
+    script = f"""
+        mount -t tmpfs none /opt; mkdir /opt/cni; ln -s /usr/lib/cni /opt/cni/bin
+        mount --bind {engine.directory}/networks /etc/cni/net.d
+        while read -r _; do
+            ctr -a {engine.socket} -n k8s.io run --rm --cni \\
+                docker.io/library/{_IMAGE} bench true </dev/null
+            echo
+        done"""
+    command = [SCRIPT, "inside", engine.directory, "unshare", "--mount", "sh", "-ec", script]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as ctr:
+
+        def run_ctr() -> None:
+            assert ctr.stdin is not None
+            assert ctr.stdout is not None
+            ctr.stdin.write(b"\n")
+            assert ctr.stdout.readline(), "ctr has failed"
+
+        def wait_for_removal() -> None:
+            while any(node.data.glob("containers/mounts/*")):
+                time.sleep(0.002)
+
+        contenders: dict[str, Callable[[], object]] = {
+            "JobD on containerd": partial(Client(node).run, _BODY),
+            "removal after the job's end": wait_for_removal,
+            "ctr run --cni": run_ctr,
+        }
+        own_s, removal_s, ctr_s = _in_turns(report, contenders, rounds)
+    report.add("JobD on containerd / ctr run --cni", own_s / ctr_s, "x", at_most=1.2)
+    report.add("the same with the removal", (own_s + removal_s) / ctr_s, "x")
+
+
+def many_at_once(report: Report, engine: Docker, node: NodeProcess, rounds: int) -> None:
     """Compare the rates with eight at a time, and take JobD's CPU."""
     supervisor = node.supervisor_pid(node.data / "containers")
     assert supervisor is not None, "it has run containers"
@@ -123,14 +165,14 @@ def many_at_once(report: Report, engine: Engine, node: NodeProcess, rounds: int)
 
 
 def main() -> None:
-    """Measure both."""
+    """Measure on Docker, and then on containerd."""
     parser = argparse.ArgumentParser(prog="scripts/bench containers", description=__doc__)
     parser.add_argument("--rounds", type=int, default=5)
     rounds = parser.parse_args().rounds
     with tempfile.TemporaryDirectory() as name:
         directory = Path(name)
         report = Report("containers", directory)
-        engine = Engine(directory / "engine")
+        engine = Docker(directory / "engine")
         try:
             engine.start()
             environment = {"DOCKER_HOST": engine.host}
@@ -141,6 +183,13 @@ def main() -> None:
                 many_at_once(report, engine, node, rounds)
         finally:
             engine.stop()
+        containerd = Containerd(directory / "cri")
+        try:
+            containerd.start()
+            with running(directory / "cri-node", environment=containerd.environment) as node:
+                on_containerd(report, containerd, node, rounds)
+        finally:
+            containerd.stop()
         report.keep()
 
 
