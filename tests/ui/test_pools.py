@@ -41,7 +41,7 @@ def test_an_unreachable_pool_and_a_request_that_is_too_large_are_shown(node_with
     for name, text in (
         ("big", "✘ pool is unreachable"),
         ("locked", "ray-token"),
-        ("huge", "cannot start: pool big: "),
+        ("huge", "cannot start Pool big: "),
     ):
         expect(tab.main.get_by_role("listitem", name=name)).to_contain_text(text)
     expect(tab.page).to_have_title("(3) Overview · JobD")
@@ -94,6 +94,7 @@ def test_a_job_runs_only_once_its_pool_has_started_it(memory_tab, monkeypatch):
     expect(tab.row("Attempt 1")).to_contain_text("○ waiting in pool")
 
     tab.go("Jobs")
+    tab.sees("1 running · 1 attempt waiting in pools")
     expect(tab.row("pool big")).to_contain_text("○ waiting in pool")
     report()
     expect(tab.row("train")).to_contain_text("● running")

@@ -5,7 +5,7 @@ import { RunAgain } from "@/components/job/run-again";
 import { Link } from "@/components/link";
 import { Rerun } from "@/components/pipeline/run-actions";
 import { failsItsRun, Results, RunState, State } from "@/components/state";
-import { Time } from "@/components/text";
+import { prose, Time } from "@/components/text";
 import { pageOf } from "@/lib/address";
 import { hasRecovered, SINCE, type Attention, type Breakage } from "@/lib/attention";
 import { count, ending } from "@/lib/format";
@@ -103,7 +103,7 @@ function Warned({ name, href, state, text, detail, at }: Warning) {
       <Link href={href}>{name}</Link>
       <div>
         <State state={state}>{text}</State> {at && <Time at={at} />}
-        {detail && <p className="mute">{detail}</p>}
+        {detail && <p className="mute">{prose(detail)}</p>}
       </div>
     </li>
   );

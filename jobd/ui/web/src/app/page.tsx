@@ -5,12 +5,13 @@ import { ButtonTo } from "@/components/action";
 import { Chart, Meter, Range, useSeries } from "@/components/chart";
 import { Loaded } from "@/components/feedback";
 import { NoJobs, useJobColumns } from "@/components/job/columns";
+import { JobTally } from "@/components/job/tally";
 import { Link } from "@/components/link";
 import { NodeTable } from "@/components/nodes";
 import { Page, Section } from "@/components/page";
 import { ListTable, numberColumn } from "@/components/table";
 import { AttentionContext, SINCE } from "@/lib/attention";
-import { count, gib, tally } from "@/lib/format";
+import { gib } from "@/lib/format";
 import { rowsOf, useApi } from "@/lib/queries";
 import type { NodeView } from "@/lib/schema";
 import { AttentionList } from "./attention";
@@ -65,10 +66,7 @@ export default function Overview() {
   return (
     <Page
       title="Overview"
-      summary={
-        day &&
-        `${count(day.total, "job")} in the last 24 hours${day.total ? `: ${tally(day.states)}` : ""}`
-      }
+      summary={day && <JobTally summary={day} period=" in the last 24 hours" />}
       actions={
         <ButtonTo href="/jobs/new" scopes={["run"]} className="main">
           New job

@@ -2,10 +2,9 @@
 
 import { useEffect, useState, type ReactNode } from "react";
 import { Problem } from "@/lib/api";
-import { sentence } from "@/lib/format";
 import { cache, refreshAll, type Source } from "@/lib/queries";
 import type { Place } from "@/lib/schema";
-import { Snippet } from "./text";
+import { prose, Snippet } from "./text";
 
 export function Empty({ command, children }: { command?: string; children: ReactNode }) {
   return (
@@ -15,12 +14,6 @@ export function Empty({ command, children }: { command?: string; children: React
     </div>
   );
 }
-
-/** Return a message of the node with its `commands` set as code. */
-const prose = (text: string) =>
-  sentence(text)
-    .split(/`([^`]+)`/)
-    .map((part, index) => (index % 2 ? <code key={index}>{part}</code> : part));
 
 export function Places({ places }: { places: Place[] }) {
   return places.map(({ line, column, path, message }, index) => (

@@ -1,11 +1,12 @@
 import NextLink from "next/link";
 import { useRouter } from "next/navigation";
-import type { ComponentProps } from "react";
+import { Fragment, type ComponentProps } from "react";
 import { hasPage, pageOf, type Kind } from "@/lib/address";
 import { ID, shortId } from "@/lib/format";
 import { silence } from "@/lib/live";
 import { cache } from "@/lib/queries";
 import { ROOT } from "@/lib/root";
+import { withCode } from "./text";
 
 /**
  * While the node is away, another screen would end on the browser's error page.
@@ -38,7 +39,7 @@ export function Linked({ text, kind }: { text: string; kind: Kind }) {
         {shortId(part)}
       </Link>
     ) : (
-      part
+      <Fragment key={index}>{withCode(part)}</Fragment>
     ),
   );
 }

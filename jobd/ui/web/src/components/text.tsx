@@ -2,7 +2,7 @@
 
 import { useState, type ReactNode } from "react";
 import { useClock } from "@/lib/clock";
-import { duration, exact, pretty, relative, shortId, stamp, UNKNOWN } from "@/lib/format";
+import { duration, exact, pretty, relative, sentence, shortId, stamp, UNKNOWN } from "@/lib/format";
 import { useApi } from "@/lib/queries";
 import { useStored } from "@/lib/storage";
 
@@ -47,6 +47,14 @@ export function Snippet({ text }: { text: string }) {
     </div>
   );
 }
+
+/** Return a message of the node with its `commands` set as code. */
+export const withCode = (text: string) =>
+  text
+    .split(/`([^`]+)`/)
+    .map((part, index) => (index % 2 ? <code key={index}>{part}</code> : part));
+
+export const prose = (text: string) => withCode(sentence(text));
 
 export const Id = ({ id }: { id: string }) => (
   <Copy text={id} className="plain mono mute">

@@ -110,7 +110,8 @@ async function queue(): Promise<Warning[]> {
     name: job.name,
     href: pageOf("job", job.id),
     state: "degraded",
-    text: `cannot start: ${reason}`,
+    text: "cannot start",
+    detail: reason,
   }));
 }
 

@@ -6,8 +6,8 @@ import { isSilent, NodeTable } from "@/components/nodes";
 import { Facts, Page, Section } from "@/components/page";
 import { State } from "@/components/state";
 import { actionColumn, numberColumn, Table } from "@/components/table";
-import { useNodeName, Value } from "@/components/text";
-import { count, duration, pairs, sentence, UNKNOWN } from "@/lib/format";
+import { prose, useNodeName, Value } from "@/components/text";
+import { count, duration, pairs, UNKNOWN } from "@/lib/format";
 import { useApi } from "@/lib/queries";
 import type { ClusterView, Member } from "@/lib/schema";
 import { AddNode } from "./add-node";
@@ -85,7 +85,7 @@ export default function Cluster() {
     <Page title="Cluster" summary={source.data && summary(source.data)} actions={<AddNode />}>
       {source.data?.warning && (
         <div className="notice ask">
-          <p>{sentence(source.data.warning)}</p>
+          <p>{prose(source.data.warning)}</p>
         </div>
       )}
       <Section title="Nodes">

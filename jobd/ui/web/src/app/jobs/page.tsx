@@ -4,13 +4,14 @@ import { useState } from "react";
 import { Action, ButtonTo, IRREVERSIBLE } from "@/components/action";
 import { Choice, NoMatch, Period, Search, usePeriod } from "@/components/filters";
 import { NoJobs, useJobColumns } from "@/components/job/columns";
+import { JobTally } from "@/components/job/tally";
 import { Page } from "@/components/page";
 import { useApiSort } from "@/components/sorting";
 import { ListTable, type Column } from "@/components/table";
 import { useParams } from "@/lib/address";
 import { remove, verb } from "@/lib/command";
 import { useFeed } from "@/lib/feed";
-import { count, tally } from "@/lib/format";
+import { count } from "@/lib/format";
 import { useApi } from "@/lib/queries";
 import type { JobView } from "@/lib/schema";
 
@@ -103,8 +104,7 @@ export default function Jobs() {
     <Page
       title="Jobs"
       summary={
-        counts &&
-        `${count(counts.total, "job")}${isRecent ? " in the last 24 hours" : ""}${counts.total ? `: ${tally(counts.states)}` : ""}`
+        counts && <JobTally summary={counts} period={isRecent ? " in the last 24 hours" : ""} />
       }
       actions={
         <>

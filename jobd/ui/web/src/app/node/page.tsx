@@ -8,10 +8,10 @@ import { NodeActions } from "@/components/node-actions";
 import { NodeState } from "@/components/nodes";
 import { Facts, ObjectPage, Page, Tabs } from "@/components/page";
 import { ListTable, timeColumn } from "@/components/table";
-import { Id, Value } from "@/components/text";
+import { Id, prose, Value } from "@/components/text";
 import { useParams } from "@/lib/address";
 import { url } from "@/lib/api";
-import { count, duration, gib, pairs, sentence } from "@/lib/format";
+import { count, duration, gib, pairs } from "@/lib/format";
 import { POLLED, rowsOf, useApi, useWholeList } from "@/lib/queries";
 import type { NodeLogLine, NodeView } from "@/lib/schema";
 import { useMissingScope } from "@/lib/session";
@@ -101,7 +101,7 @@ export default function Node() {
           <NodeFacts node={node} />
           {node.conditions.map(({ type, message }) => (
             <div key={type} className="notice ask">
-              <p>{sentence(message)}</p>
+              <p>{prose(message)}</p>
             </div>
           ))}
           <Tabs

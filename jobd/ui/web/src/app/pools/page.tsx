@@ -5,9 +5,9 @@ import { Empty, Loaded } from "@/components/feedback";
 import { Link } from "@/components/link";
 import { Facts, Page, Section } from "@/components/page";
 import { State } from "@/components/state";
-import { Id } from "@/components/text";
+import { Id, prose } from "@/components/text";
 import { pageOf } from "@/lib/address";
-import { count, gib, number, sentence } from "@/lib/format";
+import { count, gib, number } from "@/lib/format";
 import { kindOf, troubleOf } from "@/lib/pools";
 import { POLLED, useApi } from "@/lib/queries";
 import type { PoolLargest, PoolView, PoolWait } from "@/lib/schema";
@@ -31,7 +31,7 @@ function Wait({ job: id, task, message }: PoolWait) {
         {job?.name ?? "job"}
         {job && job.tasks > 1 && `, task ${task}`}
       </Link>
-      <span>{sentence(message)}</span>
+      <span>{prose(message)}</span>
       <Id id={id} />
     </li>
   );
@@ -65,13 +65,14 @@ function Pool(pool: PoolView) {
     <Section title={name} aside={<State state={trouble?.state ?? "ok"}>{trouble?.text}</State>}>
       {trouble && (
         <div className={trouble.state === "degraded" ? "notice ask" : "notice bad"}>
-          <p>{sentence(trouble.detail)}</p>
+          <p>{prose(trouble.detail)}</p>
           <p className="mute">Until this is resolved, new jobs for the pool wait in the queue.</p>
         </div>
       )}
       <Facts
         facts={{
-          Kind: isReported && `${kindOf(pool)} ${pool.version ?? ""}`,
+          Kind: kindOf(pool),
+          Version: pool.version,
           "Held by": holder && <Link href={pageOf("node", holder)}>{pool.holder_name}</Link>,
           Slots: isReported && <Meter used={running + waiting} total={slots} format={number} />,
           Running: isReported && number(running),
