@@ -49,7 +49,7 @@ export default function Topics() {
       create={<NewTopic />}
       columns={[
         { title: "State", cell: (row) => <TopicState {...row} /> },
-        { title: "Slowest group", width: "30%", cell: ({ name }) => <SlowestGroup topic={name} /> },
+        { title: "Slowest group", width: "36%", cell: ({ name }) => <SlowestGroup topic={name} /> },
         {
           title: "Retention",
           minor: true,

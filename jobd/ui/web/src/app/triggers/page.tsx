@@ -28,10 +28,7 @@ export default function Triggers() {
     <ListPage<TriggerView>
       kind="trigger"
       list={useList("/triggers")}
-      columns={[
-        { title: "State", width: 160, cell: (row) => <TriggerState {...row} /> },
-        ...REACTION_COLUMNS,
-      ]}
+      columns={[{ title: "State", cell: (row) => <TriggerState {...row} /> }, ...REACTION_COLUMNS]}
       empty={
         <Empty command="jobctl job create ship --on-event order:made -- echo shipping">
           There are no triggers yet. A trigger starts work when an event, a webhook or a record
