@@ -77,6 +77,10 @@ class Broken(OSError):
     """A connection has ended, has fallen silent, or carries something that isn't a frame."""
 
 
+class Failed(Broken):
+    """The other side can't complete a transfer, and says why."""
+
+
 class Channel:
     """One end of a connection. Its methods raise OSError."""
 
@@ -147,10 +151,6 @@ class Channel:
     def abort(self) -> None:
         """Close the connection at once."""
         self._writer.transport.abort()
-
-
-class Failed(Exception):
-    """The other side can't complete a transfer, and says why."""
 
 
 class Watchdog:

@@ -34,12 +34,12 @@ _NUMBERS = itertools.count(1)
 
 
 class Gateway:
-    def __init__(self, directory: Path, idle_s: float = 600) -> None:
+    def __init__(self, directory: Path, idle_s: float = 600, python: str = sys.executable) -> None:
         identity = new_identity("cluster", "salt")
         zipfile.ZipFile(io.BytesIO(packed(identity))).extractall(directory / "upload")
         self.directory = directory
         self.process = subprocess.Popen(
-            [sys.executable, "-S", Path(__file__).with_name("on_loopback.py"), str(idle_s)],
+            [python, "-S", Path(__file__).with_name("on_loopback.py"), str(idle_s)],
             cwd=directory / "upload",
             env={"PATH": os.environ["PATH"], "TMPDIR": directory, "PYTHONPATH": ".", "TOKEN": "x"},
             stdout=subprocess.PIPE,

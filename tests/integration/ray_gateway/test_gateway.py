@@ -4,21 +4,28 @@ from __future__ import annotations
 
 import json
 import random
+import shutil
 import signal
 import socket
 import struct
+import subprocess
+import tarfile
 from contextlib import closing, suppress
 
+import msgspec
 import pytest
 
 from actors.backends.job_supervisor.pools.ray.locator import new_identity
 from actors.backends.ray_gateway import CERTIFICATE
 from actors.backends.ray_gateway.wire import pinning
+from actors.core.files.listing import FileEntry
+from actors.core.files.work_port import ARCHIVE, ENTRIES
 from actors.core.python import groups
-from actors.core.supervisor.supervisor_protocol import InPool, Launch, Python, SecretValues
+from actors.core.supervisor.supervisor_protocol import InPool, Launch, Python, SecretValues, Work
 from tests.integration.node_process import until
 from tests.integration.ray_gateway.conftest import Gateway, shell
 from tests.integration.supervisor.node import is_alive, wait_gone
+from tests.parts import need
 
 DAEMON = "setsid sh -c 'echo $$; exec sleep 600' &"  # it leaves the job's group and session
 
@@ -51,12 +58,14 @@ def test_an_output_stays_recognisable_as_too_large_or_no_file(holder):
     assert (holder.spool(folder) / "output").is_dir()
 
 
-def test_a_python_job_needs_nothing_but_the_upload(holder):
+def run_python_job(holder):
     code = "import jobd, os\n@jobd.job\ndef f(x): raise ValueError(os.environ['KEY'])"
     launch = Launch(
         argv=(),
         python=Python(module="job.py", code=code, function="f"),
-        input_json=json.dumps(_group_of(1)).encode(),
+        input_json=json.dumps(
+            {groups.ITEMS: [1], groups.RAISES: False, groups.SECONDS: 60}
+        ).encode(),
         secrets=SecretValues({"KEY": "swordfish"}),
     )
     key = holder.attach(launch)
@@ -64,8 +73,31 @@ def test_a_python_job_needs_nothing_but_the_upload(holder):
     assert "ValueError: ***" in (holder.spool(key) / "output").read_text()
 
 
-def _group_of(*items):
-    return {groups.ITEMS: items, groups.RAISES: False, groups.SECONDS: 60}
+def test_a_python_job_runs_from_the_upload(holder):
+    run_python_job(holder)
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(600)
+def test_the_upload_needs_nothing_but_the_oldest_python_of_ray(tmp_path):
+    need("conda", bool(shutil.which("micromamba")), "micromamba installs Python 3.10")
+    create = ["micromamba", "create", "--quiet", "--yes", "--prefix", tmp_path / "python"]
+    channel = ["--override-channels", "--channel", "conda-forge"]
+    subprocess.run([*create, *channel, "python=3.10"], check=True)
+    gateway = Gateway(tmp_path, python=str(tmp_path / "python/bin/python"))
+    try:
+        holder = gateway.hold()
+        run_python_job(holder)
+        (tmp_path / ENTRIES).write_bytes(msgspec.msgpack.encode([FileEntry("jobd/work/a", "file")]))
+        work = Work(
+            directory=str(tmp_path), chunks="", has_volume=True, first_folder="", artifacts=("a",)
+        )
+        slow = shell("trap '' TERM; sleep 600", timeout_ms=100, kill_grace_ms=100, work=work)
+        assert holder.end_of(holder.attach(slow)).reason == "timeout"
+        with tarfile.open(tmp_path / ARCHIVE) as archive:
+            assert archive.getnames() == ["a"]
+    finally:
+        gateway.end()
 
 
 def test_a_new_holder_gets_the_whole_attempt_and_fences_the_old_one(gateway, tmp_path):

@@ -128,7 +128,8 @@ class Dashboard:
         return Problem(
             "credential",
             f"the token for Ray at {self._address} {how}; "
-            f"store the right one with `jobctl secret put {self._secret}`",
+            f"store the right one with `jobctl secret put {self._secret}`, "
+            "or remove `ray.token` if Ray's authentication is disabled",
         )
 
     def _not_ray(self, answer: str) -> Problem:

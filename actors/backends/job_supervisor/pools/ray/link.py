@@ -43,7 +43,7 @@ class Link:
         self._instance = instance
         self._dial = dial
         self._events = events
-        self._attached: dict[str, Handover] = {}
+        self._attached: dict[str, Handover] = {}  # until they are forgotten
         self._transfers: dict[str, asyncio.Task[None]] = {}  # by attempt, or by digest of files
         self._uploads = asyncio.Semaphore(_TRANSFERS)
         self._downloads = asyncio.Semaphore(_TRANSFERS)
@@ -51,6 +51,8 @@ class Link:
     def attach(self, handover: Handover) -> None:
         """Ask the gateway to follow an attempt, and to start it if that is allowed."""
         key, launch, given = handover.key, None, b""
+        if key in self._attached:  # or its results would be written twice, at the same time
+            return
         if handover.may_start and handover.instance == self._instance:
             try:
                 launch = launch_for_gateway(key, handover.launch)
@@ -95,7 +97,6 @@ class Link:
             case "want" if work is not None and message["digest"] not in self._transfers:
                 self._transfer(message["digest"], self._upload(message["digest"], work))
             case "ended":
-                del self._attached[key]
                 self._transfer(key, self._collect(handover, message, data))
 
     def _transfer(self, name: str, transfer: Coroutine[Any, Any, None]) -> None:

@@ -11,6 +11,7 @@ from contextlib import suppress
 from functools import partial
 from typing import Any, Final
 
+from actors.backends.job_supervisor.attempt import NEVER
 from actors.backends.job_supervisor.complaints import complain
 from actors.backends.job_supervisor.pools.port import Events, Handover
 from actors.backends.job_supervisor.pools.ray.dashboard import Problem
@@ -21,7 +22,7 @@ from actors.core.supervisor.supervisor_protocol import Configure
 
 _RETRY_S: Final = (0.25, 5.0)  # the first and the longest wait before another try
 _UNUSABLE_S: Final = 30.0  # before another try, which may submit another gateway
-_STARTING_S: Final = 60.0  # for which a new gateway may refuse connections
+_STARTING_S: Final = 30.0  # for which a new gateway may refuse connections
 _REPLACE_S: Final = 60.0  # without attempts; then a gateway of another release is replaced
 
 
@@ -83,9 +84,11 @@ class RayPool:
         """Connect again and again, until a newer holder has fenced this one."""
         wait_s = _RETRY_S[0]
         while True:
-            began = time.monotonic()
+            opened_at = NEVER
             try:
-                await self._serve(*await self._open())
+                opened = await self._open()
+                opened_at = time.monotonic()
+                await self._serve(*opened)
             except Problem as error:
                 self._events.problem(error.problem, error.detail)
                 if error.problem == "fenced":
@@ -95,8 +98,8 @@ class RayPool:
                 complain(f"the link to a Ray pool has failed: {error!r}")
                 problem = self._locator.foreign(f"doesn't answer as expected ({error!r})")
                 self._events.problem(problem.problem, problem.detail)
-            if time.monotonic() - began > 2 * _RETRY_S[1] and self._found is not None:
-                wait_s = _RETRY_S[0]
+            if wait_s < _UNUSABLE_S and time.monotonic() - opened_at > _RETRY_S[0]:
+                wait_s = _RETRY_S[0]  # the connection has worked for a while
             await asyncio.sleep(wait_s)
             wait_s = min(2 * wait_s, _RETRY_S[1])
 
