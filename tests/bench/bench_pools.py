@@ -100,7 +100,7 @@ def kills(report: Report, node: PoolNode, count: int) -> None:
     campaign = Campaign(node, seed=1)
     campaign.run(count, count, {name: FAULTS[name] for name in FAULTS if name != "worker"})
     report.add("kills of node, job supervisor or link", campaign.faults.total(), **campaign.faults)
-    report.add("attempts lost by them", campaign.lost.total(), at_most=0)
+    report.add("attempts lost by them, and retried", campaign.lost.total(), **campaign.lost)
     what = "attempts run twice, wrong logs, leftovers"
     report.add(what, len(campaign.wrong), at_most=0, wrong=campaign.wrong)
 

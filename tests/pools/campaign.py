@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from tests.integration.job_files.conftest import artifacts, upload
-from tests.integration.node_process import TERMINAL
+from tests.integration.node_process import TERMINAL, until
 from tests.pools.engine import Engine, started
 from tests.pools.pool_node import PoolNode, pool_node
 from tests.pools.scenarios import FOREVER, numbers
@@ -65,6 +65,7 @@ class Campaign:
     """`wrong` collects all that has gone wrong."""
 
     def __init__(self, node: PoolNode, seed: int) -> None:
+        self.done = 0
         self.wrong: list[str] = []
         self.faults: Counter[str] = Counter()
         self.lost: Counter[str] = Counter()  # attempts, by the detail of their loss
@@ -77,22 +78,25 @@ class Campaign:
 
     def run(self, jobs: int, faults: int, weights: dict[str, int] = FAULTS) -> None:
         """Run at least this many jobs, with this many faults spread among them."""
-        done, moved_at = 0, time.monotonic()
-        while self._open or done < jobs or self.faults.total() < faults:
-            wanted = jobs - done if self.faults.total() >= faults else _OPEN_JOBS
+        moved_at = time.monotonic()
+        while self._open or self.done < jobs or self.faults.total() < faults:
+            wanted = jobs - self.done if self.faults.total() >= faults else _OPEN_JOBS
             while len(self._open) < min(_OPEN_JOBS, wanted):
                 self._submit()
-            if self.faults.total() < min(faults, faults * done // jobs):
-                time.sleep(self._random.uniform(0, 0.05))
+            if self.faults.total() < min(faults, faults * self.done // jobs):
                 self._fault(*self._random.choices(list(weights), list(weights.values())))
-            if ended := sum(self._has_ended(job) for job in list(self._open)):
-                if (done + ended) // 100 > done // 100:
-                    print(f"{done + ended} jobs, {self.faults.total()} faults", flush=True)
-                done, moved_at = done + ended, time.monotonic()
-            elif time.monotonic() - moved_at > _STUCK_S:
+            if any(self._has_ended(job) for job in list(self._open)):
+                self.done, moved_at = self.done + 1, time.monotonic()
+                if self.done % 100 == 0:
+                    print(f"{self.done} jobs, {self.faults.total()} faults", flush=True)
+            elif time.monotonic() - moved_at < _STUCK_S:
+                time.sleep(0.2)
+            else:
                 self.wrong.append(f"stuck: {self._open}; the pool: {self._node.problem()}")
                 return
-            time.sleep(0.2)
+        self._check_the_whole()
+
+    def _check_the_whole(self) -> None:
         starts = Counter(self._node.starts())
         self.wrong += [f"{each} started {n} times" for each, n in starts.items() if n > 1]
         self.wrong += [f"{each} is no attempt" for each in starts.keys() - self._attempts]
@@ -108,8 +112,10 @@ class Campaign:
 
     def _fault(self, fault: str) -> None:
         node = self._node
-        if node.problem() is not None or (fault == "link" and not node.cut_link()):
-            return  # the last fault still lasts, so this one would hit nothing
+        until(lambda: node.problem() is None, _STUCK_S)  # or the fault would hit nothing
+        time.sleep(self._random.expovariate(10))
+        if fault == "link" and not node.cut_link():
+            return
         self.faults[fault] += 1
         if "node" in fault:
             node.kill()
@@ -158,7 +164,9 @@ def soak_pool(engine: Engine, jobs: int, seed: int) -> int:
     ):
         campaign, began = Campaign(node, seed), time.monotonic()
         campaign.run(jobs, jobs // _JOBS_PER_FAULT)
-        print(f"{jobs} jobs in {time.monotonic() - began:.0f} s; faults: {dict(campaign.faults)}")
+        print(
+            f"{campaign.done} jobs in {time.monotonic() - began:.0f} s; faults: {dict(campaign.faults)}"
+        )
         print(f"lost attempts, which were retried: {dict(campaign.lost)}")
         if campaign.wrong:
             print(*campaign.wrong, node.log()[-3000:], sep="\n")
