@@ -9,7 +9,9 @@ twice, every log must be exact, and nothing may be left in the pool.
 from __future__ import annotations
 
 import random
+import signal
 import tempfile
+import threading
 import time
 from collections import Counter
 from pathlib import Path
@@ -66,6 +68,7 @@ class Campaign:
 
     def __init__(self, node: PoolNode, seed: int) -> None:
         self.done = 0
+        self.is_stopping = threading.Event()  # it submits no more, and checks what it has
         self.wrong: list[str] = []
         self.faults: Counter[str] = Counter()
         self.lost: Counter[str] = Counter()  # attempts, by the detail of their loss
@@ -80,6 +83,8 @@ class Campaign:
         """Run at least this many jobs, with this many faults spread among them."""
         moved_at = time.monotonic()
         while self._open or self.done < jobs or self.faults.total() < faults:
+            if self.is_stopping.is_set():
+                jobs, faults = 1, 0
             wanted = jobs - self.done if self.faults.total() >= faults else _OPEN_JOBS
             while len(self._open) < min(_OPEN_JOBS, wanted):
                 self._submit()
@@ -156,17 +161,17 @@ class Campaign:
 
 
 def soak_pool(engine: Engine, jobs: int, seed: int) -> int:
-    """Run a campaign, print its result, and return the exit status."""
+    """Run a campaign, print its result, and return the exit status. SIGTERM ends it early."""
     with (
         tempfile.TemporaryDirectory() as name,
         started(engine),
         pool_node(Path(name, "data"), engine) as node,
     ):
         campaign, began = Campaign(node, seed), time.monotonic()
+        signal.signal(signal.SIGTERM, lambda *_: campaign.is_stopping.set())
         campaign.run(jobs, jobs // _JOBS_PER_FAULT)
-        print(
-            f"{campaign.done} jobs in {time.monotonic() - began:.0f} s; faults: {dict(campaign.faults)}"
-        )
+        took_s = time.monotonic() - began
+        print(f"{campaign.done} jobs in {took_s:.0f} s; faults: {dict(campaign.faults)}")
         print(f"lost attempts, which were retried: {dict(campaign.lost)}")
         if campaign.wrong:
             print(*campaign.wrong, node.log()[-3000:], sep="\n")
