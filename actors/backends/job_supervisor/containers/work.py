@@ -11,7 +11,7 @@ from typing import Final
 
 from actors.backends.job_supervisor.containers.engine import CopyError, Handle, Image
 from actors.backends.job_supervisor.containers.problems import CannotStartError
-from actors.backends.job_supervisor.pools.files import entries_of
+from actors.backends.job_supervisor.work_files import entries_of
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns

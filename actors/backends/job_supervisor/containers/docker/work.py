@@ -22,7 +22,7 @@ from actors.backends.job_supervisor.containers.docker.files import Pieces, stat_
 from actors.backends.job_supervisor.containers.docker.mounts import VOLUME
 from actors.backends.job_supervisor.containers.problems import CannotStartError
 from actors.backends.job_supervisor.containers.work import WORK, files_of
-from actors.backends.job_supervisor.pools.files import archive_of
+from actors.backends.job_supervisor.work_files import archive_of
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns

@@ -24,7 +24,6 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from actors.backends.job_supervisor.attempt import NEVER
-from actors.backends.job_supervisor.pools.files import entries_of
 from actors.backends.job_supervisor.pools.kubernetes import outcome
 from actors.backends.job_supervisor.pools.kubernetes.api import Api
 from actors.backends.job_supervisor.pools.kubernetes.errors import PoolError, RejectedError
@@ -40,6 +39,7 @@ from actors.backends.job_supervisor.pools.kubernetes.pod import INIT, JOB, PODS,
 from actors.backends.job_supervisor.pools.kubernetes.pods import Pods
 from actors.backends.job_supervisor.pools.kubernetes.sidecar import CopyError, Sidecars
 from actors.backends.job_supervisor.pools.port import End, Events, Handover
+from actors.backends.job_supervisor.work_files import entries_of
 from actors.core.files.listing import FileEntry
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
 from actors.errors import JobdError

@@ -18,10 +18,10 @@ from typing import BinaryIO, Final
 
 from msgspec.structs import replace
 
-from actors.backends.job_supervisor.pools.files import archive_of
 from actors.backends.job_supervisor.pools.kubernetes.api import RESPONSE_S, Api
 from actors.backends.job_supervisor.pools.kubernetes.errors import RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.pod import INIT, SIDECAR, Pod
+from actors.backends.job_supervisor.work_files import archive_of
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import ARCHIVE

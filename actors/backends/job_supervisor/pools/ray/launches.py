@@ -11,7 +11,7 @@ import msgspec
 from msgspec.structs import replace
 
 from actors.backends.job_supervisor.environment import JOB_DEFAULTS
-from actors.backends.job_supervisor.pools.files import archive_of, entries_of
+from actors.backends.job_supervisor.work_files import archive_of, entries_of
 from actors.backends.ray_gateway import wire
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry

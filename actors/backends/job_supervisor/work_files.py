@@ -1,4 +1,4 @@
-"""Read the `files` of an attempt from its node's chunk store, to send them to a pool."""
+"""Read the `files` of an attempt from its node's chunk store, for a container or a pool."""
 
 from __future__ import annotations
 
