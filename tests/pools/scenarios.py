@@ -7,7 +7,7 @@ import json
 from tests.integration.job_files.conftest import artifacts, fetch, succeeded, upload
 from tests.integration.node_process import until
 
-FOREVER = "while :; do sleep 0.1; done"
+FOREVER = "while :; do sleep 0.1; done 2>/dev/null"  # a shell reports the death of its `sleep`
 
 
 def numbers(first, last):

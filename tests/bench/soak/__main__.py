@@ -50,10 +50,11 @@ from tests.integration.containers.campaign import Campaign
 from tests.integration.containers.engines import Docker
 from tests.integration.node_process import NodeProcess, running
 from tests.pools.campaign import soak_pool
+from tests.pools.kubernetes_engine import Kubernetes
 from tests.pools.ray_engine import Ray
 
 _ROOT = Path(__file__).parents[3]
-_ENGINES = {"ray": Ray}
+_ENGINES = {"kubernetes": Kubernetes, "ray": Ray}
 _HOURS = 2.0
 _SAMPLE_S = 10.0
 _FAULT_S = 30.0  # between two faults of --containers
