@@ -34,6 +34,7 @@ from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
 from actors.core.supervisor.supervisor_protocol import Container, Launch
+from actors.model.keys import ATTEMPTS
 
 Json = dict[str, Any]
 
@@ -66,7 +67,7 @@ class Holder(NamedTuple):
 
     def name_of(self, key: str) -> str:
         """Return the name of an attempt's Pod and Secret."""
-        return f"jobd-{_name(key, self.label)}"
+        return f"jobd-{_name(key.removeprefix(ATTEMPTS), self.label)}"
 
 
 def pod_manifest(
