@@ -1,12 +1,16 @@
 """Attempts across interruptions and changes of the holder."""
 
 import json
+import os
+import threading
 import time
+from pathlib import Path
 
 import pytest
 
 from actors.backends.job_supervisor.pools.kubernetes.manifest import pod_manifest
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
+from actors.limits import KUBERNETES_REQUESTS
 from tests.integration.node_process import until
 from tests.kubernetes.holder import launch_of
 from tests.pools.scenarios import numbers
@@ -14,6 +18,8 @@ from tests.pools.scenarios import numbers
 pytestmark = pytest.mark.timeout(400)
 
 COUNTS = "n=0; until [ -e /tmp/end ]; do seq $((n + 1)) $((n + 20)); n=$((n + 20)); sleep 0.1; done"
+PADDING = "x" * 1000
+WIDEN = f"sed 's/$/{PADDING}/'"
 ADOPTED = launch_of("true", is_adopted=True)
 
 
@@ -126,20 +132,18 @@ def test_a_log_is_exact_through_an_outage_of_the_api_server(holder, cluster):
     assert is_counted(holder.logs[key]) and not holder.notes[key]
 
 
-def test_a_log_is_followed_through_rotations(holder):
-    key = holder.run(
-        "for n in $(seq 0 99); do seq ${n}0001 $((n + 1))0000 | tail -n 2000; sleep 0.15; done"
-    )
+def test_a_log_is_followed_through_rotations(holder, cluster):
+    block = f"seq $((n * 200 + 1)) $((n * 200 + 200)) | {WIDEN}"
+    key = holder.run(f"for n in $(seq 0 119); do {block}; sleep 0.2; done")
     assert holder.end_of(key).code == 0
-    blocks = (numbers(n * 10000 + 8001, (n + 1) * 10000) for n in range(100))
-    assert holder.logs[key] == b"".join(blocks)
+    assert holder.logs[key].replace(PADDING.encode(), b"") == numbers(1, 24000)
+    assert list(cluster.directory.glob(f"pod-logs/*{holder.names.name_of(key)}*/job/0.log.*"))
 
 
 def test_a_rotation_that_nobody_saw_is_marked(holder, hold, cluster):
     pause = "until [ -e /tmp/{} ]; do sleep 0.1; done"
-    launch = launch_of(
-        f"echo ready; {pause.format('go')}; seq 200000; {pause.format('end')}; echo end"
-    )
+    lines = ["echo ready", pause.format("go"), f"seq 12000 | {WIDEN}", pause.format("end")]
+    launch = launch_of("; ".join([*lines, "echo end"]))
     key = holder.attach("rotated", launch, may_start=True)
     holder.await_log(key, "ready")
     holder.close()
@@ -165,3 +169,29 @@ def test_logs_beyond_the_limit_of_streams_are_polled(hold, cluster, monkeypatch)
     for key in keys:
         holder.await_log(key, "\n1500\n")
         assert is_counted(bytes(holder.logs[key]).rpartition(b"\n")[0] + b"\n")
+
+
+def test_a_thousand_waiting_attempts_share_one_thread_and_cause_no_requests(holder, cluster):
+    def requests():
+        metrics = cluster.kubectl("get", "--raw", "/metrics").splitlines()
+        name = 'apiserver_flowcontrol_dispatched_requests_total{flow_schema="service-accounts"'
+        return sum(float(line.split()[-1]) for line in metrics if line.startswith(name))
+
+    def sockets():
+        return sum("socket:" in os.path.realpath(fd) for fd in Path("/proc/self/fd").iterdir())
+
+    threads, most_sockets = threading.active_count(), 0
+    keys = [holder.run("true", gpus=99) for _ in range(1000)]
+    while not all("Insufficient" in holder.waits.get(key, "") for key in keys):
+        most_sockets = max(most_sockets, sockets())
+        assert not holder.ends
+        time.sleep(0.5)
+    before, cpu_s = requests(), time.process_time()
+    time.sleep(20)
+    cpu_s, made = time.process_time() - cpu_s, requests() - before
+    print(f"in 20 s: {made:g} requests, {cpu_s:.3f} s of CPU; at most {most_sockets} sockets")
+    assert 0 < made < 10  # the watch, and the epoch
+    assert threading.active_count() <= threads and most_sockets < KUBERNETES_REQUESTS + 10
+    for key in keys:
+        holder.pool.forget(key)
+    assert cluster.leftovers() == []

@@ -63,6 +63,7 @@ def test_no_token_is_sent_in_clear(read, tmp_path):
     [
         (None, {"insecure-skip-tls-verify": True}, "unusable", "no `server`"),
         (None, {"server": SERVER, "certificate-authority": "gone"}, "unusable", "does not exist"),
+        (None, {"server": SERVER, "proxy-url": "socks5://proxy.invalid"}, "unusable", "SOCKS"),
         ({"token": "t", "as": "admin"}, None, "unusable", "has `as`"),
         (plugin("echo log in first >&2; exit 1"), None, "credential", "log in first"),
     ],

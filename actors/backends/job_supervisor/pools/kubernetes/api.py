@@ -142,6 +142,7 @@ class Api:
                     url, params=query, protocols=["v4.channel.k8s.io"], **options
                 )
             except aiohttp.WSServerHandshakeError as error:
+                self.was_forbidden |= error.status == 403
                 raise RejectedError(
                     error.status, f"`exec` got HTTP status {error.status}"
                 ) from None

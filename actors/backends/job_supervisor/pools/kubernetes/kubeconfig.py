@@ -113,6 +113,8 @@ def _access(loaded: SimpleNamespace, namespace: str) -> Access:
 
     if not found.get("host", "").startswith(("https://", "http://")):
         raise ValueError("its cluster has no `server` that begins with https://")
+    if not (found.get("proxy") or "http").startswith("http"):
+        raise PoolError("unusable", "JobD doesn't support a SOCKS `proxy-url`; use an HTTP proxy")
     # Like kubectl, send no credentials over plain HTTP, which is meant for `kubectl proxy`.
     token = "".join(loaded.api_key.values()) if found["host"].startswith("https://") else ""
     return Access(
