@@ -16,7 +16,7 @@ acknowledge the wrong attempts and start finished ones again.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import ClassVar, Literal, NamedTuple
 
 import msgspec
@@ -25,13 +25,14 @@ from actors import addresses
 from actors.core import job
 from actors.core.cluster import node_state, session
 from actors.core.cluster.peers import Peers
+from actors.core.cluster.pool_lease import node_of
 from actors.core.job.launch import late_ending
 from actors.core.store.level import check_level, level_of, raise_level
 from actors.core.store.txn import Committed, Conflict, Txn
 from actors.core.store.view import Change, View
+from actors.core.supervisor.pools.settings import PoolSettings
 from actors.core.supervisor.supervisor_protocol import Ack, Held, Kill
 from actors.errors import JobdError
-from actors.execution.pool_link import Hold
 from actors.execution.run_log import Archive, Archived
 from actors.execution.slot import CutOff
 from actors.execution.supervisor_link import Connect, SupervisorReady, UnfollowedExit
@@ -141,7 +142,7 @@ class NodeAgent(StoreActor):
         describe: Callable[[], NodeRecord],
         next_incarnation: Callable[[], int],
         job_types: Collection[str],
-        pools: Collection[str] = (),
+        pools: Mapping[str, PoolSettings] = {},
         profile: Callable[[Collection[str]], NodeProfile | None] = lambda _: None,
     ) -> None:
         super().__init__(view)
@@ -203,9 +204,7 @@ class NodeAgent(StoreActor):
                 self._is_opening = False
                 self._session = revision
                 for executor in (*self._job_types, *map(pool_executor, self._pools)):
-                    yield Tell(addresses.supervisor(executor), Connect())
-                for pool in self._pools:
-                    yield Tell(addresses.pool(pool), Hold(revision))
+                    yield Tell(addresses.supervisor(executor), Connect(self._node))
                 yield from self._raise_level()
                 yield from self._renew()  # the feed may have shown its end already
             case _OpenSession(), Conflict():
@@ -252,8 +251,10 @@ class NodeAgent(StoreActor):
         for held in message.unfollowed:
             key = held.attempt
             entry = self.view.get(key) if keys.is_under(key, keys.ATTEMPTS) else None
-            if entry is not None and entry.noun.node == self._node:
+            if entry is not None and node_of(self.view, entry.noun) == self._node:
                 continue  # its slot is about to follow it
+            if held.exit is None and entry is not None and entry.noun.pool:
+                continue  # the pool has just changed hands, and the link is about to let go
             if held.exit is None:
                 compared.ending.add(held.attempt)
                 yield Tell(addresses.supervisor(executor), self._kill(held.attempt))
@@ -301,6 +302,8 @@ class NodeAgent(StoreActor):
         the attempt up. The log is kept even if the store no longer has the job, since the history
         may have it. `tells` says whether to record a late result first.
         """
+        if self.view.get(held.attempt) is not None:  # in a pool whose new holder has to finish it
+            return After(_RETRY_S, _Late(held, executor), key=held.attempt)
         txn = self._late_result(held) if tells else None
         if txn is None:
             return _kept(_KeepLog(held.attempt, executor))
@@ -407,7 +410,10 @@ class NodeAgent(StoreActor):
         said, now_ms = self._describe(), self.clock.now_ms()
         if self._compared and level_of(self.view) >= _PROFILE_SCHEMA:
             job_types = [each for each in self._compared if each in self._job_types]
-            said = msgspec.structs.replace(said, profile=self._profile(job_types))
+            if (profile := self._profile(job_types)) is not None:
+                places = {name: pool.place for name, pool in self._pools.items()}
+                profile = msgspec.structs.replace(profile, pools=places)
+            said = msgspec.structs.replace(said, profile=profile)
         txn = node_state.describe(self.view, self._node, said, now_ms=now_ms)
         if txn is not None and not self._is_describing:
             self._is_describing = True
@@ -429,7 +435,7 @@ class NodeAgent(StoreActor):
             yield Ask(addresses.REPLICA, SubmitTxn(txn), _EndSession(), timeout_s=None)
 
     def _has_attempts(self) -> bool:
-        return any(e.noun.node == self._node for _, e in self.view.scan(keys.ATTEMPTS))
+        return node_state.running_on(self.view, self._node) > 0
 
     def _left(self, has_left: bool) -> Iterator[Effect]:
         for reply in self._leaving:

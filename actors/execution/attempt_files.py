@@ -85,9 +85,10 @@ class AttemptFiles:
         """Whether the attempt can be started, or has a reason to fail."""
         return self._problem is not None
 
-    def prepare(self) -> Iterator[Effect]:
+    def prepare(self, *, adopts: bool) -> Iterator[Effect]:
         """Fetch the files and lay them out."""
-        return self._ask("prepare", partial(self._workspaces.prepare, self._attempt, self._spec))
+        work = self._workspaces.adopt if adopts else self._workspaces.prepare
+        return self._ask("prepare", partial(work, self._attempt, self._spec))
 
     def look(self) -> Iterator[Effect]:
         """Find out whether an earlier node process may have started the attempt."""

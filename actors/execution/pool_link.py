@@ -5,6 +5,9 @@ Rules:
    again whenever the epoch or a credential has changed.
 2. The pool is offered only while this node holds it. With a problem it is still offered, so that
    users see the problem, but it gets no new attempts. Its running attempts are kept.
+3. The epoch is read from the pool's lease, and only once the node's session is applied. With an
+   older view, the supervisor could let go of a pool that the node still holds.
+4. After a change of the epoch, the mirror is invalid until the supervisor has listed its attempts.
 """
 
 from __future__ import annotations
@@ -15,8 +18,8 @@ import msgspec
 from msgspec.structs import replace
 
 from actors import addresses
+from actors.core.cluster.pool_lease import attempts_in, held_epoch
 from actors.core.placement import PoolRoom
-from actors.core.scheduling.waiting import spec_of
 from actors.core.spec.quantity import size
 from actors.core.storage.ports import SupervisorPort
 from actors.core.store.view import View
@@ -33,18 +36,18 @@ from actors.core.supervisor.supervisor_protocol import (
     Welcome,
 )
 from actors.errors import JobdError
-from actors.execution.supervisor_link import Connect, Follow, LinkLost, SupervisorLink, Unreached
-from actors.model import keys
+from actors.execution.supervisor_link import (
+    Connect,
+    Follow,
+    HeldNow,
+    LinkLost,
+    SupervisorLink,
+    Unreached,
+)
 from actors.model.resources import Resources
 from actors.model.spec import pool_executor
 from actors.runtime import Context, Effect, Effects, Tell, handles
 from actors.store.replica_messages import Nudge, Subscribe
-
-
-class Hold(msgspec.Struct, frozen=True):
-    """Hold the pool under this epoch; 0: let go of it. A repeated message changes nothing."""
-
-    epoch: int
 
 
 class PoolOffered(msgspec.Struct, frozen=True):
@@ -76,12 +79,13 @@ class PoolLink(SupervisorLink):
     ) -> None:
         super().__init__(port, pool_executor(name))
         self._view = view
+        self._node = ""
         self._name = name
         self._settings = settings
         self._cluster = cluster
         self._open_secret = open_secret
         self._epoch: int | None = None  # until the node knows whether it holds the pool
-        self._may_connect = False
+        self._listings_due = 0
         self._is_linked = False
         self._configured: tuple[int, SecretValues] | None = None  # as sent on this link
         self._secret_problem = ""
@@ -93,6 +97,11 @@ class PoolLink(SupervisorLink):
         """The code of the problem that keeps the pool from taking attempts, or an empty text."""
         return self._room().problem
 
+    @property
+    def is_handing_over(self) -> bool:
+        """Whether the pool has neither started one of the attempts nor said why it waits."""
+        return any(self.waits_for(attempt) == "" for attempt in self._followers)
+
     def waits_for(self, attempt: str) -> str | None:
         """Return what an attempt waits for in the pool, or None if it has started."""
         held = self._held.get(attempt)
@@ -103,38 +112,38 @@ class PoolLink(SupervisorLink):
     # -- holding the pool
 
     def on_start(self) -> Effects:
-        """Follow the secrets, since a credential may be stored or replaced at any time."""
-        kinds = ("secret", "sealkey")
-        return [Tell(addresses.REPLICA, Subscribe(kinds))] if self._settings.secrets else None
+        """Follow the leases, and the secrets: a credential may be replaced at any time."""
+        kinds = ("pool", "secret", "sealkey") if self._settings.secrets else ("pool",)
+        return [Tell(addresses.REPLICA, Subscribe(kinds))]
 
     @handles(Connect)
     def connect(self, message: Connect, context: Context) -> Effects:
-        """Open the link, once the node also knows whether it holds the pool."""
-        self._may_connect = True
-        if self._epoch is not None:
-            self._port.open()
-        return None
+        """Open the link."""
+        self._node = message.node
+        self._port.open()
+        return self._read_lease()
 
-    @handles(Hold)
-    def hold(self, message: Hold, context: Context) -> Iterator[Effect]:
+    def _read_lease(self) -> Iterator[Effect]:
         """Take the pool or let go of it, then compare the supervisor with the store again."""
-        if message.epoch == self._epoch:
+        epoch = held_epoch(self._view, self._name, self._node, self._settings.place)
+        if epoch == self._epoch:
             return
-        is_first, self._epoch, self._status = self._epoch is None, message.epoch, None
+        self._epoch, self._status, self._ready = epoch, None, False
         yield Tell(addresses.SCHEDULER, Unreached(self._executor))
         if self._is_linked:
             self._instruct()
+            self._listings_due += 1
             self._port.send(ListHeld())
-        elif is_first and self._may_connect:
-            self._port.open()
         yield from self._offer()
 
     @handles(Welcome)
     def welcome(self, message: Welcome, context: Context) -> Iterator[Effect]:
         """Tell the supervisor whether it holds the pool, then ask for its attempts."""
         self._is_linked, self._configured, self._status = True, None, None
+        self._listings_due = 0
         if self._epoch is not None:
             self._instruct()
+            self._listings_due = 1
             yield from super().welcome(message, context) or ()
             yield from self._offer()
 
@@ -146,8 +155,10 @@ class PoolLink(SupervisorLink):
         yield from self._offer()
 
     @handles(Nudge)
-    def secrets_changed(self, message: Nudge, context: Context) -> Iterator[Effect]:
-        """Give the supervisor the credentials if they are not the ones that it has."""
+    def store_changed(self, message: Nudge, context: Context) -> Iterator[Effect]:
+        """Give the supervisor the epoch and the credentials if it has other ones."""
+        if self._epoch is not None:
+            yield from self._read_lease()
         if self._is_linked and self._epoch:
             self._instruct()
             yield from self._offer()
@@ -172,14 +183,12 @@ class PoolLink(SupervisorLink):
                 settings=self._settings,
                 credentials=wanted[1],
                 epoch=self._epoch,
-                attempts=tuple(self._stored_attempts()),
+                attempts=tuple(attempts_in(self._view, self._name)),
             )
             self._port.send(configure)
 
-    def _stored_attempts(self) -> Iterator[str]:
-        for key, _ in self._view.scan(keys.ATTEMPTS):
-            if spec_of(self._view, keys.attempt_parts(key)[0]).placement.pool == self._name:
-                yield key
+    def _now(self, attempt: str) -> HeldNow:
+        return replace(super()._now(attempt), epoch=self._epoch or 0)
 
     # -- the offer
 
@@ -227,6 +236,9 @@ class PoolLink(SupervisorLink):
     @handles(Listing)
     def listing(self, message: Listing, context: Context) -> Iterator[Effect]:
         """Complete the mirror, and tell the scheduler which attempts have started."""
+        self._listings_due = max(self._listings_due - 1, 0)
+        if self._listings_due:
+            return  # it is from before the last change of the epoch
         yield from super().listing(message, context)
         yield from self._tell_started(self._followers)
 

@@ -25,6 +25,7 @@ import msgspec
 from actors import addresses
 from actors.core import job
 from actors.core.cluster.peers import Peers
+from actors.core.cluster.pool_lease import attempts_in
 from actors.core.gpu.admission import beside, choose
 from actors.core.job.checkpoint import is_kept
 from actors.core.job.permits import holders
@@ -146,7 +147,7 @@ class Scheduler(StoreActor):
     @property
     def has_attempts(self) -> bool:
         """Whether a slot is in use, and the node can tell the cluster how its attempt ends."""
-        return len(self._held) > 0 and not self._is_cut_off
+        return self._held.is_in_use and not self._is_cut_off
 
     @property
     def conditions(self) -> tuple[str, ...]:
@@ -221,13 +222,14 @@ class Scheduler(StoreActor):
         """Give an attempt in the state to its slot, or count what it takes of another node."""
         job_id, index, _ = keys.attempt_parts(attempt)
         taken = _taken(self._spec(job_id), noun.gpus)
-        if noun.node != self._node:
+        is_mine = bool(self._epochs.get(noun.pool)) if noun.pool else noun.node == self._node
+        if not is_mine:
             if taken.pool is None:
                 self._room.take(attempt, noun.node, taken)
             self._turns.heard(noun.node)
         elif attempt in self._held:
             self._held.reserve(attempt, taken)  # it may have freed its GPUs
-        if noun.node != self._node or attempt in self._held:
+        if not is_mine or attempt in self._held:
             return
         self._held.free(record_of(self.view, job_id, index))
         self._waiting.blocked.end_turn(job_id, index)
@@ -292,11 +294,14 @@ class Scheduler(StoreActor):
         return None
 
     @handles(PoolOffered)
-    def pool_offered(self, message: PoolOffered, context: Context) -> Effects:
-        """Note a pool's limits and state."""
+    def pool_offered(self, message: PoolOffered, context: Context) -> Iterator[Effect]:
+        """Note a pool's limits and state. With a new epoch, adopt the pool's attempts."""
         self._held.offer_pool(message.pool, message.room)
-        self._epochs[message.pool] = message.epoch
-        return self.decide()
+        if message.epoch != self._epochs.get(message.pool):
+            self._epochs[message.pool] = message.epoch
+            for key, entry in attempts_in(self.view, message.pool).items():
+                yield from self._hold(key, entry.revision, entry.noun)
+        yield from self.decide()
 
     @handles(StartedInPool)
     def started_in_pool(self, message: StartedInPool, context: Context) -> Effects:
@@ -432,7 +437,7 @@ class Scheduler(StoreActor):
         self, view: View, job_id: str, index: int, spec: JobSpec, gpus: tuple[GpuGrant, ...] = ()
     ) -> Txn | job.Wait:
         """Return the claim for the first slot actor that is free."""
-        claim_as = self._claim_as[spec.executor]
+        claim_as, pool = self._claim_as[spec.executor], spec.placement.pool or ""
         return job.claim(
             view,
             job_id,
@@ -443,6 +448,8 @@ class Scheduler(StoreActor):
             supervisor=claim_as.supervisor,
             gpus=gpus,
             behind=sorted(self._held.ending),
+            pool=pool,
+            epoch=self._epochs.get(pool, 0),
             now_ms=self.clock.now_ms(),
         )
 

@@ -165,6 +165,7 @@ class ExecutorSlot(LoopActor):
         self._held: Held | None = None
         self._instance = ""  # of the supervisor; empty until its mirror is complete
         self._link = 0
+        self._epoch = 0  # under which the supervisor holds its pool
         self._can: frozenset[str] = frozenset()
         self._finishing = False
         self._was_refused = False  # a finish
@@ -202,7 +203,7 @@ class ExecutorSlot(LoopActor):
         if message.link != self._link:
             self._sent = ""
         self._held, self._instance, self._link = message.held, message.instance, message.link
-        self._can = message.can
+        self._can, self._epoch = message.can, message.epoch
         return self._act()
 
     @handles(Look)
@@ -233,6 +234,7 @@ class ExecutorSlot(LoopActor):
             held,
             self._instance,
             now_ms=self.clock.now_ms(),
+            epoch=self._epoch,
             is_cut_off=self._is_cut_off,
             gives_way=gives_way(gpus, self._cards()) if gpus else "",
         )
@@ -291,7 +293,7 @@ class ExecutorSlot(LoopActor):
         if self._sent == "start":
             return
         assert self._spec is not None, "Begin brought the spec"
-        job_id, index, n = keys.attempt_parts(self.attempt)
+        job_id, _, n = keys.attempt_parts(self.attempt)
         if self._spec.batch is not None:
             self._input = self._input or BatchInput(self._view, job_id, n, self._spec.batch)
             if not self._input.is_complete:
@@ -299,10 +301,10 @@ class ExecutorSlot(LoopActor):
                     yield Ask(addresses.TOPIC_ROUTER, fetch, _Read(self.attempt))
                 return
         if self._files is not None and not self._files.is_prepared:
-            yield from self._files.prepare()
+            yield from self._files.prepare(adopts=adopts)
             return
         try:
-            what = self._launch(self._spec, job_id, index, n)
+            what = self._launch(self._spec, adopts=adopts)
         except Unavailable:
             yield After(_RETRY_S, Look(), key="look")
             return
@@ -310,19 +312,22 @@ class ExecutorSlot(LoopActor):
             self.report_failure(self.attempt, error)
             what = Launch(argv=("",), refusal=_NOT_PREPARED)
         if self._spec.placement.pool is not None:
-            what = in_pool(what, self._view, self.attempt, self.clock.now_ms(), is_adopted=adopts)
+            what = in_pool(what, self._view, self.attempt, self.clock.now_ms(), adopts=adopts)
         self._sent, self._input = "start", None
         self._held = Held(self.attempt, self._fence, "registered")  # if not, a new link tells
         yield Tell(self._supervisor, Start(self.attempt, self._fence, what))
+        if adopts:
+            yield from self._compare()  # it may have to be killed
 
-    def _launch(self, spec: JobSpec, job_id: str, index: int, n: int) -> Launch:
+    def _launch(self, spec: JobSpec, *, adopts: bool) -> Launch:
         """Return the launch of the attempt. Raises Unavailable while the key for secrets is due."""
+        job_id, index, n = keys.attempt_parts(self.attempt)
         entry = self._view.get(keys.job(job_id))
         what = launch(
             job.whole(self._view, spec),
-            self._open_secret,
+            self._open_if_stored if adopts else self._open_secret,
             can=self._can,
-            may_wait=self.clock.monotonic_s() - self._began_s < limits.SECRETS_WAIT_S,
+            may_wait=adopts or self.clock.monotonic_s() - self._began_s < limits.SECRETS_WAIT_S,
             job_id=job_id,
             task_index=index,
             n=n,
@@ -345,6 +350,10 @@ class ExecutorSlot(LoopActor):
         if self._files is not None and not what.refusal:
             what = self._files.given_to(what)
         return what
+
+    def _open_if_stored(self, name: str) -> str:
+        """Open a secret. One that has been deleted doesn't fail an attempt that is running."""
+        return self._open_secret(name) if self._view.get(keys.secret(name)) is not None else ""
 
     def _span(self, job_id: str) -> SpanContext:
         entry = self._view.get(keys.job(job_id))

@@ -47,6 +47,8 @@ from actors.store.wakeups import Grown
 class Connect(msgspec.Struct, frozen=True):
     """Connect to the supervisor. Never sent before the node's session is applied (R2)."""
 
+    node: str = ""  # whose session that is
+
 
 class LinkLost(msgspec.Struct, frozen=True):
     """The port's connection broke."""
@@ -99,7 +101,7 @@ class HeldNow(msgspec.Struct, frozen=True):
     """What this supervisor instance holds of an attempt; None: it does not know it.
 
     `link` counts the links so far: what was sent on an earlier one may be lost. `can` are the
-    supervisor's capabilities.
+    supervisor's capabilities, and `epoch` is that under which it holds its pool.
     """
 
     attempt: str
@@ -107,6 +109,7 @@ class HeldNow(msgspec.Struct, frozen=True):
     instance: str
     link: int
     can: frozenset[str]
+    epoch: int = 0
 
 
 class SupervisorLink(LoopActor):

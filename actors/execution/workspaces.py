@@ -104,6 +104,19 @@ class Workspaces:
             return f"its files could not be prepared: {_final_cause(error)}"
         return ""
 
+    async def adopt(self, attempt: str, spec: JobSpec, files: NodeFiles) -> str:
+        """Fetch the files of an attempt in a pool, which needs them if it is still waiting there.
+
+        Missing files must not fail an attempt that is running. It then gets only a directory for
+        its artifacts, and no list of files.
+        """
+        try:
+            await self._prepare(attempt, spec, files)
+        except Exception as error:
+            _log.warning("%s is adopted without its files: %s", attempt, _final_cause(error))
+            await files.threads.run(self.store.fill, attempt, (), None, files.store.read)
+        return ""
+
     async def _prepare(self, attempt: str, spec: JobSpec, files: NodeFiles) -> None:
         if spec.artifacts is not None and spec.artifacts.uploads:
             await self._uploads.check(spec.artifacts.uploads, files)

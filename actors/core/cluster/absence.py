@@ -30,7 +30,6 @@ def profile_of(
     cards: Iterable[Card],
     job_types: Iterable[str],
     wait_ms: int,
-    pools: Mapping[str, str] = {},
 ) -> NodeProfile:
     """Return a node's profile. It leaves out all measurements, so that it rarely changes."""
     return NodeProfile(
@@ -41,7 +40,6 @@ def profile_of(
         own_slots={name: offer.slots for name, offer in offers.items()},
         cards=tuple(map(_idle, cards)),
         wait_ms=wait_ms,
-        pools=dict(pools),
     )
 
 

@@ -14,7 +14,7 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.job.finish import LOST, Ending
 from actors.core.job.slot import DRAINED, EVICTED, ISOLATED
-from actors.core.job.work import load
+from actors.core.job.work import Work, load
 from actors.core.spec.job_types import JOB_TYPES, JobType
 from actors.core.spec.job_types.job_type import LaunchContext
 from actors.core.spec.output import read_output
@@ -135,7 +135,7 @@ def with_checkpoint(launched: Launch, checkpoint: Checkpoint, directory: str) ->
     return replace(launched, environment=environment, container=container, checkpoint=directory)
 
 
-def in_pool(launched: Launch, view: View, attempt: str, now_ms: int, *, is_adopted: bool) -> Launch:
+def in_pool(launched: Launch, view: View, attempt: str, now_ms: int, *, adopts: bool) -> Launch:
     """Return a launch for a pool, in which it may wait for the rest of its `schedule_timeout`."""
     work = load(view, *keys.attempt_parts(attempt)[:2])
     assert work is not None, "an attempt has its job and spec (I-h)"
@@ -143,9 +143,16 @@ def in_pool(launched: Launch, view: View, attempt: str, now_ms: int, *, is_adopt
     pool = InPool(
         gpus=gpu.count if gpu is not None else 0,
         start_within_ms=max(work.record.eligible_ms + timeout_ms - now_ms, 1) if timeout_ms else 0,
-        is_adopted=is_adopted,
+        is_adopted=adopts,
+        has_other_secrets=adopts and _has_newer_secret(view, work),
     )
     return replace(launched, pool=pool)
+
+
+def _has_newer_secret(view: View, work: Work) -> bool:
+    """Return whether a secret has been replaced or deleted since the attempt was claimed."""
+    secrets = (view.get(keys.secret(name)) for name in work.spec.secrets.values())
+    return any(each is None or each.noun.updated_ms > work.record.since_ms for each in secrets)
 
 
 def _given(**variables: str) -> dict[str, str]:

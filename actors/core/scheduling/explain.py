@@ -15,6 +15,7 @@ import msgspec
 from actors.core import placement
 from actors.core.cluster.absence import obstacles, recorded_room
 from actors.core.cluster.node_names import with_node_names
+from actors.core.cluster.pool_lease import is_adopted, node_of
 from actors.core.gpu.outlook import Holder, outlook
 from actors.core.job import permits
 from actors.core.job.accept import first_due_ms, first_state
@@ -167,6 +168,8 @@ def _fetching(view: View, work: Work) -> Iterable[dict[str, Any]]:
     """An attempt whose node doesn't hold all of the job's files yet."""
     for _, entry in view.scan(keys.attempts_of(work.job_id)):
         node = entry.noun.node
+        if is_adopted(view, entry):
+            continue  # its files are in its pool
         if size_bytes := lacking_bytes(view, work.spec, node):
             text = f"node {node} is fetching the job's files, up to {size_bytes / 2**20:,.1f} MiB"
             yield _reason("fetching", with_node_names(view, text), node=node, size_bytes=size_bytes)
@@ -295,17 +298,23 @@ def _failures(view: View, work: Work) -> Iterable[dict[str, Any]]:
 def _lost(view: View, work: Work) -> Iterable[dict[str, Any]]:
     """An attempt of a node that the others have given up, until its loss is handled."""
     for key, entry in view.scan(keys.attempts_of(work.job_id)):
-        session = view.get(keys.session(entry.noun.node))
+        node = node_of(view, entry.noun)
+        session = view.get(keys.session(node))
         if session is not None and session.noun.state == "lost":
-            name = session.noun.name or entry.noun.node
+            name = session.noun.name or node
             due_ms, own = loss_due_at(view, key), work.spec.node_lost
             text = f"node {name} is lost; waiting for it to return until node_lost.wait expires"
-            if due_ms is not None and due_ms > session.noun.since_ms + own.wait_ms:
+            if due_ms is None:
+                text = (
+                    f"node {name} is lost; the attempt continues in pool {entry.noun.pool}, and "
+                    "waits for the next node that holds the pool"
+                )
+            elif due_ms > session.noun.since_ms + own.wait_ms:
                 text = (
                     f"node {name} is away, and no other node can run the job; the attempt "
                     "continues if the node returns before its node.wait_when_away expires"
                 )
-            yield _reason("node_lost", text, node=entry.noun.node, due_ms=due_ms)
+            yield _reason("node_lost", text, node=node, due_ms=due_ms)
 
 
 def _unseen(view: View, work: Work, nodes: Sequence[NodeRoom]) -> Iterable[dict[str, Any]]:

@@ -94,6 +94,11 @@ class SlotTable:
             for name, pool in self._pools.items()
         }
 
+    @property
+    def is_in_use(self) -> bool:
+        """Whether any slot has a holder, other than an attempt in a pool that the node has lost."""
+        return bool(self._local) or any(pool.used for pool in self.pools.values())
+
     def offer_pool(self, name: str, pool: PoolRoom | None) -> None:
         """Note a pool's limits and state, or with None that the node doesn't hold the pool."""
         if pool is None:

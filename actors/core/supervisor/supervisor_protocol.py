@@ -159,6 +159,7 @@ class InPool(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     gpus: int = 0  # how many; the pool chooses them
     start_within_ms: int = 0  # it is cancelled if it still waits after this time; 0: no limit
     is_adopted: bool = False  # another supervisor may have handed it over, so this one must not
+    has_other_secrets: bool = False  # it may have started with values that can no longer be masked
 
 
 _OF_COMMAND: Final = attrgetter(*Command._fields)

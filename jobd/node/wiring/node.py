@@ -99,6 +99,7 @@ from jobd.node.wiring.invited import is_out_of_reach
 from jobd.node.wiring.job_logs import start_job_logs
 from jobd.node.wiring.links import NodeLinks
 from jobd.node.wiring.pipelines import start_pipelines
+from jobd.node.wiring.pools import start_pool_leases
 from jobd.node.wiring.port_keys import join_keys, open_keys
 from jobd.node.wiring.seal_box import open_seal_box
 from jobd.node.wiring.tls import NodeTls
@@ -249,6 +250,7 @@ class Node:
             probe=self._probe,
             cluster=lambda: self._group.epoch.cluster,
         )
+        start_pool_leases(actors, state, self.peers.node, self._config.execution.pools)
         start_broadcasts(actors, self.host, state, self.peers, self._history)
         self._expose()
 

@@ -54,7 +54,9 @@ class Pooled:
         self.has_started = False
         launch = attempt.launch
         # Without its launch, an attempt's secrets are unknown and can't be masked.
-        self._has_launch = launch.pool is not None and not launch.refusal
+        self._has_launch = not (
+            launch.pool is None or launch.pool.has_other_secrets or launch.refusal
+        )
         self._trail = read_trail(attempt.directory) if left is not None else None
         self._position = self._trail.position if self._trail is not None else 0
         is_adopted = launch.pool is not None and launch.pool.is_adopted

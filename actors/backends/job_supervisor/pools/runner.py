@@ -60,6 +60,7 @@ class Pools:
         self._connection: object = None
         self._opened: tuple[Pool, Reports] | None = None
         self._pool: Pool | None = None  # while it can be used
+        self._epoch = 0
         self._instance = ""
         self._status: PoolStatus | None = None
         self._report: Callable[[PoolStatus], None] = lambda _: None
@@ -78,8 +79,10 @@ class Pools:
         """Hold the pool, and connect again if the epoch, the settings or a credential is new."""
         self._report = report
         self._kept = set(frame.attempts)
-        for key in self._held.keys() - self._kept:
-            self._held[key].disown()
+        for key, pooled in self._held.items():
+            if key not in self._kept or self._epoch not in (0, frame.epoch):
+                pooled.disown()  # another holder may have found it missing, or has finished it
+        self._epoch = frame.epoch
         if self._connection != _connection_of(frame):
             self._close()
             self._connection = _connection_of(frame)

@@ -65,6 +65,14 @@ class PoolSettings(Section, frozen=True, kw_only=True):
         return "ray" if self.ray is not None else "kubernetes"
 
     @property
+    def place(self) -> str:
+        """Where the pool is. Only nodes that agree on this adopt each other's attempts."""
+        if self.ray is not None:
+            return f"ray {self.ray.address.rstrip('/')}"
+        assert self.kubernetes is not None, "a pool has an engine"
+        return f"kubernetes {self.kubernetes.context}/{self.kubernetes.namespace}"
+
+    @property
     def secrets(self) -> tuple[str, ...]:
         """The names of the secrets that hold its credentials."""
         return tuple(each.secret for _, each in self.sections("") if isinstance(each, Credential))
