@@ -48,6 +48,8 @@ class Ray:
 
     def start(self) -> None:
         need("root", os.geteuid() == 0, "Ray runs in namespaces of its own")
+        can_isolate = subprocess.run(["unshare", "--net", "--pid", "--fork", "true"], check=False)
+        need("netns", can_isolate.returncode == 0, "Ray runs in namespaces of its own")
         installed = subprocess.run([SCRIPT, "install"], capture_output=True, text=True, check=False)
         need("ray", installed.returncode == 0, installed.stderr[-2000:])
         self.shared.mkdir()
