@@ -141,6 +141,19 @@ def test_a_kill_waits_for_the_pool_and_a_successor_learns_its_cause(tmp_path, ca
     assert (successor.exit.reason, successor.exit.kill_reason) == cause
 
 
+@pytest.mark.parametrize("has_started", [True, False])
+def test_an_attempt_that_started_during_an_outage_does_not_expire(tmp_path, has_started):
+    supervisor = Supervisor(tmp_path)
+    supervisor.connect()
+    supervisor.runner.problem("unreachable", "")
+    supervisor.runner.terminate(supervisor.attempt, "killed", "schedule_timeout", 10)
+    supervisor.connect()
+    if has_started:
+        supervisor.runner.started(KEY)
+    supervisor.runner.waiting(KEY, "no room")
+    assert supervisor.pool.kill.called is not has_started
+
+
 def test_a_gap_in_the_pools_log_is_marked(tmp_path):
     supervisor = Supervisor(tmp_path)
     supervisor.connect()

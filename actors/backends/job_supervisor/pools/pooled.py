@@ -52,6 +52,7 @@ class Pooled:
         self.attempt = attempt
         self.stop: Stop | None = None
         self.has_started = False
+        self.overdue: Stop | None = None  # applies if it turns out to be waiting still
         launch = attempt.launch
         # Without its launch, an attempt's secrets are unknown and can't be masked.
         self._has_launch = not (

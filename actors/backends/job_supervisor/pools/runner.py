@@ -22,6 +22,7 @@ from actors.backends.job_supervisor.pools.reports import Reports
 from actors.backends.job_supervisor.runner import Left
 from actors.core.supervisor.log_record import STDOUT
 from actors.core.supervisor.supervisor_protocol import (
+    NOT_STARTED_IN_TIME,
     CgroupMode,
     Configure,
     ExitReason,
@@ -163,6 +164,9 @@ class Pools:
             attempt.wrote(STDOUT, b"")  # its output can't arrive, so the silence starts again
             return
         attempt.lift_limits()
+        if reason == NOT_STARTED_IN_TIME and self._pool is None and pooled.may_have_run:
+            pooled.overdue = Stop(cause, reason, grace_s)  # it may have started unseen
+            return
         first = pooled.stop or Stop(cause, reason, grace_s)
         pooled.stop = first._replace(grace_s=min(first.grace_s, grace_s))
         if not pooled.may_have_run:
@@ -200,6 +204,8 @@ class Pools:
         pooled = self._held.get(key)
         if pooled is not None and not pooled.has_started:
             pooled.attempt.waiting(text)
+            if pooled.overdue is not None and pooled.stop is None:
+                self.terminate(pooled.attempt, *pooled.overdue)
 
     def started(self, key: str, ran_ms: int = 0) -> None:
         """Note that an attempt runs."""
