@@ -186,11 +186,9 @@ def test_a_thousand_waiting_attempts_share_one_thread_and_cause_no_requests(hold
         most_sockets = max(most_sockets, sockets())
         assert not holder.ends
         time.sleep(0.5)
-    before, cpu_s = requests(), time.process_time()
+    before = requests()
     time.sleep(20)
-    cpu_s, made = time.process_time() - cpu_s, requests() - before
-    print(f"in 20 s: {made:g} requests, {cpu_s:.3f} s of CPU; at most {most_sockets} sockets")
-    assert 0 < made < 10  # the watch, and the epoch
+    assert 0 < requests() - before < 10  # the watch, and the epoch
     assert threading.active_count() <= threads and most_sockets < KUBERNETES_REQUESTS + 10
     for key in keys:
         holder.pool.forget(key)
