@@ -37,9 +37,9 @@ _KEEP_AFTER_MS: Final = 60_000
 
 
 class NodeCapacity(NamedTuple):
-    """What a node says of itself in its heartbeats; totals of 0 are unknown and hold no request.
+    """The capacity in a node's heartbeats. A total of 0 is unknown, and fits no request.
 
-    Nodes in use decode exactly these fields, so a new fact becomes a field of `Heartbeat`.
+    Released nodes decode exactly these fields, so anything new has to be a field of `Heartbeat`.
     """
 
     node: str
@@ -57,12 +57,12 @@ class NodeCapacity(NamedTuple):
 
     @property
     def total(self) -> Resources:
-        """What the node has."""
+        """The node's CPU and memory."""
         return Resources(self.cpu_milli_total, self.memory_total)
 
     @property
     def free(self) -> Resources:
-        """What of it no attempt reserves."""
+        """The CPU and memory that no attempt has reserved."""
         return Resources(self.cpu_milli_free, self.memory_free)
 
     def with_free(self, slots: int, free: Resources) -> NodeCapacity:
@@ -79,7 +79,7 @@ class Offer(msgspec.Struct, frozen=True):
 
 
 class Slots(msgspec.Struct, frozen=True):
-    """Attempts at a time."""
+    """A number of slots, and how many of them are free."""
 
     total: int
     free: int
@@ -151,7 +151,7 @@ class NodeRoom(NamedTuple):
 
     @property
     def node(self) -> str:
-        """Its id."""
+        """The node's id."""
         return self.capacity.node
 
     def slots_for(self, spec: JobSpec) -> Slots:
@@ -167,7 +167,7 @@ class NodeRoom(NamedTuple):
         return max(self.capacity.slots_free, 0) + own + in_pools
 
     def less(self, spec: JobSpec, gpus: Iterable[GpuGrant], slots: int = 1) -> NodeRoom:
-        """Return what is left beside one more attempt."""
+        """Return the room that is left after one more attempt."""
         if (name := spec.placement.pool) is not None:
             pool = self.pools[name]
             pool = replace(pool, used=pool.used + slots, waiting=pool.waiting + slots)
@@ -180,7 +180,7 @@ class NodeRoom(NamedTuple):
 
 
 class Reason(NamedTuple):
-    """Why a node does not do. `permanent`: no job that ends there would change it."""
+    """Why a node can't start a job. It is `permanent` if waiting for other jobs won't help."""
 
     code: str
     message: str
@@ -188,7 +188,7 @@ class Reason(NamedTuple):
 
 
 class Candidate(msgspec.Struct, frozen=True):
-    """A pending job or task with its spec; `keeps_room` in the spans of its wait that P5 names."""
+    """A pending job or task with its spec. `keeps_room` is set while it reserves capacity (P5)."""
 
     job_id: str
     task_index: int
@@ -198,7 +198,7 @@ class Candidate(msgspec.Struct, frozen=True):
 
 
 class Placed(msgspec.Struct, frozen=True):
-    """Where a candidate may start now: node ids, the best first, and with which of its cards."""
+    """The nodes on which a candidate can start now, best first, and its GPUs on the best one."""
 
     job_id: str
     task_index: int
@@ -207,7 +207,7 @@ class Placed(msgspec.Struct, frozen=True):
 
 
 def feasible(spec: JobSpec, room: NodeRoom) -> list[Reason]:
-    """Return why this node can't start the job now; empty: it can."""
+    """Return the reasons why a node can't start a job now. The list is empty if it can."""
     node = room.capacity
     reasons = _wrong_node(spec, node)
     if (name := spec.placement.pool) is not None:
@@ -244,11 +244,12 @@ def fits(spec: JobSpec, room: NodeRoom) -> bool:
 
 
 def rank(spec: JobSpec, nodes: Iterable[NodeRoom], tie: str) -> list[NodeRoom]:
-    """Order feasible nodes, best first.
+    """Order the feasible nodes, best first.
 
-    A job that reserves GPUs, or cpu or memory, goes where least of it is left over (best fit: large
-    requests keep finding room), one that asks for none, or to be spread, where most slots are free.
-    `tie` (the job's id) orders equals by rendezvous hash, so that many nodes share many jobs.
+    A job that reserves GPUs, CPU or memory prefers the node with the least of it free, so that
+    large requests still find room. A job that reserves nothing, or asks to be spread, prefers the
+    node with the largest share of free slots. Ties are broken by a rendezvous hash of `tie`, the
+    job's id, which spreads many jobs over many nodes.
     """
     spread = spec.placement.spread or not (spec.resources.kinds or spec.gpu)
 
@@ -271,10 +272,11 @@ def place(
     limit: int,
     hopeless: set[Shape] | None = None,
 ) -> list[Placed]:
-    """Place at most `limit` candidates, taken best first.
+    """Place at most `limit` candidates, best first.
 
-    Each one placed takes its room from its first node before the next is looked at. Stops when no
-    slot is free anywhere; a shape of request that found no node is `hopeless`, and not tried again.
+    Each placement takes its capacity from its best node before the next candidate is considered.
+    Placing stops when no slot is free anywhere. A shape of request that fits no node is added to
+    `hopeless`, and is not tried again.
     """
     hopeless = set() if hopeless is None else hopeless
     free = {room.node: room for room in nodes}
@@ -305,13 +307,13 @@ def place(
 
 
 def keeps_until_ms(waited_ms: int) -> int | None:
-    """Return until which wait a job keeps room that has waited this long (P5); None: it doesn't."""
+    """Return the wait at which a job stops reserving capacity (P5), or None if it reserves none."""
     span = (waited_ms // _KEEP_AFTER_MS).bit_length()
     return _KEEP_AFTER_MS << span if span % 2 else None
 
 
 def _keep(spec: JobSpec, rooms: Iterable[NodeRoom]) -> NodeRoom | None:
-    """Return the node where a job keeps room, without that: all that it asks for but the slot."""
+    """Choose the node on which a job reserves capacity, and return the room that is left there."""
     found = []
     for room in rooms:
         if spec.gpu is None or any(reason.permanent for reason in feasible(spec, room)):

@@ -42,10 +42,10 @@ class ReadLog(msgspec.Struct, frozen=True):
 
 
 class Archive(msgspec.Struct, frozen=True):
-    """Store an ended attempt's log, and an output as an artifact; answered with Archived.
+    """Store a finished attempt's log, and its output as an artifact. The response is `Archived`.
 
-    `output` is its path or its bytes. It is checked against `schema` here, in a thread: a decoder
-    on the loop would delay everybody.
+    `output` is a path or bytes. It is validated against `schema` in this actor's thread, because
+    decoding it on the event loop would delay all other actors.
     """
 
     attempt: str
@@ -63,13 +63,16 @@ class Archived(msgspec.Struct, frozen=True):
 
 
 class Forget(msgspec.Struct, frozen=True):
-    """Delete the log and the artifacts of a deleted job. Others go by their age and size."""
+    """Delete the logs and artifacts of a deleted job.
+
+    Those of other jobs expire by age and size.
+    """
 
     job_id: str
 
 
 class MakeRoom(msgspec.Struct, frozen=True):
-    """The disk fills up: delete the oldest logs, this many bytes or all there are."""
+    """Delete the oldest logs until this many bytes are free, because the disk is filling up."""
 
     needed_bytes: int
 
@@ -96,7 +99,7 @@ class _Prune(msgspec.Struct, frozen=True):
 
 
 class RunLog(ThreadActor):
-    """One per node; blocking file work in a thread of its own."""
+    """One per node. It does blocking file work in its own thread."""
 
     mailbox_limit = 10_000
     is_urgent = True  # a slot is held until its log is archived
@@ -110,7 +113,7 @@ class RunLog(ThreadActor):
         self._copies = copies
 
     def on_start(self) -> Effects:
-        """Begin the rounds of retention."""
+        """Start the timer for retention."""
         self._ageing = Ageing(self.clock)
         return [After(_PRUNE_EVERY_S, _Prune(), key="prune")]
 
@@ -122,7 +125,7 @@ class RunLog(ThreadActor):
 
     @handles(Archive)
     def archive(self, message: Archive, context: Context) -> Effects:
-        """Store what the supervisor may then forget."""
+        """Store an attempt's log and output, so that the supervisor can forget the attempt."""
         assert context.reply is not None, "Archive is an ask"
         output = None
         try:
@@ -182,7 +185,7 @@ class RunLog(ThreadActor):
 
     @handles(Forget)
     def forget(self, message: Forget, context: Context) -> Effects:
-        """Delete what belonged to a deleted job; when the disk refuses, try again in a moment."""
+        """Delete a deleted job's files, and try again shortly if that fails."""
         try:
             if self._copies is not None:
                 self._copies.inbox.forget(message.job_id)
@@ -194,7 +197,7 @@ class RunLog(ThreadActor):
 
     @handles(MakeRoom)
     def make_room(self, message: MakeRoom, context: Context) -> Effects:
-        """Delete the oldest logs before their time."""
+        """Delete the oldest logs early."""
         with suppress(JobdError):  # the disk refuses: the next look at it asks again
             gone = self._logs.shrink(message.needed_bytes)
             if gone:

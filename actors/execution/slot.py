@@ -70,7 +70,7 @@ _NOT_PREPARED: Final = "the attempt could not be prepared; the node's log has th
 
 
 class Begin(msgspec.Struct, frozen=True):
-    """Hold this attempt (claimed just now, or found in the state after a restart)."""
+    """Manage this attempt, which was just claimed or was found in the store after a restart."""
 
     attempt: Key[Attempt]
     fence: int
@@ -90,7 +90,7 @@ class CutOff(msgspec.Struct, frozen=True):
 
 
 class SlotFree(msgspec.Struct, frozen=True):
-    """To the scheduler: nothing of the attempt is left."""
+    """To the scheduler: the attempt has been cleaned up."""
 
     slot: int
     attempt: str
@@ -289,7 +289,7 @@ class ExecutorSlot(LoopActor):
         return msgspec.structs.replace(end, detail=masked(end.detail, values))
 
     def _start(self, *, adopts: bool) -> Iterator[Effect]:
-        """Send the attempt to the supervisor, once for each link: it would ignore a repeat."""
+        """Send the attempt to the supervisor, once for each link, since repeats have no effect."""
         if self._sent == "start":
             return
         assert self._spec is not None, "Begin brought the spec"
@@ -320,7 +320,10 @@ class ExecutorSlot(LoopActor):
             yield from self._compare()  # it may have to be killed
 
     def _launch(self, spec: JobSpec, *, adopts: bool) -> Launch:
-        """Return the launch of the attempt. Raises Unavailable while the key for secrets is due."""
+        """Return the attempt's launch.
+
+        Raises Unavailable while the encryption key is on its way.
+        """
         job_id, index, n = keys.attempt_parts(self.attempt)
         entry = self._view.get(keys.job(job_id))
         what = launch(
@@ -370,7 +373,7 @@ class ExecutorSlot(LoopActor):
     # -- the end
 
     def _archive(self) -> Iterator[Effect]:
-        """Have the log archived, and an output that becomes an artifact; often there is neither."""
+        """Request the archiving of the log and of an output that needs a file, if there are any."""
         assert self._spec is not None, "Begin brought the spec"
         self._to_file = output_to_file(self._exit, self._spec)
         log_seq = self._exit.log_seq if self._exit is not None else 0
@@ -424,9 +427,10 @@ class ExecutorSlot(LoopActor):
             yield Ask(to, message, _Finish(self.attempt), timeout_s=None)
 
     def _way_of(self, txn: Txn, ending_: job.Ending | None) -> tuple[str, ExtendTxn | SubmitTxn]:
-        """Return who gets the finish: on a node alone, first those who decide what follows it.
+        """Return the recipient of the finish, and the message for it.
 
-        After a refusal it goes by itself, so that nothing they add can keep it from committing.
+        On a single node, the finish first goes to the actors that decide what follows it. After a
+        rejection it is submitted alone, so that nothing they add can keep it from committing.
         """
         assert self._spec is not None, "Begin brought the spec"
         if ending_ is None or self._was_refused or not is_alone(self._view):
@@ -454,7 +458,7 @@ class ExecutorSlot(LoopActor):
             yield Ask(addresses.REPLICA, SubmitTxn(txn), _Late(self.attempt), timeout_s=None)
 
     def _release(self) -> Iterator[Effect]:
-        """The store shows the attempt gone and nothing runs: let the supervisor forget it."""
+        """Let the supervisor forget an attempt that is gone from the store and no longer runs."""
         if self._held is not None and self._archived is None:  # what is unknown there has no log
             if self._archiving:
                 return
@@ -491,7 +495,7 @@ class ExecutorSlot(LoopActor):
 
     @handles(Failed)
     def failed(self, message: Failed, context: Context) -> Effects:
-        """Try again in a moment: the disk is full, for instance."""
+        """Try a failed request again shortly. The disk may have been full, for example."""
         assert isinstance(message.tag, _Tag), "a slot asks for these"
         if message.tag.attempt != self.attempt:
             return None

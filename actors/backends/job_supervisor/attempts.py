@@ -14,7 +14,7 @@ _TELL_S: Final = 0.02  # new output of an attempt is reported at most this often
 
 
 class Attempts:
-    """Everything that runs. `on_…` are called with what happened."""
+    """The attempts that are running. The `on_…` callbacks report what happens to them."""
 
     def __init__(
         self,
@@ -50,7 +50,7 @@ class Attempts:
         self._runner.start(attempt)
 
     def resume(self, key: str, launch: Launch) -> None:
-        """Continue an attempt of an earlier instance; a refusal ends it, as nobody may watch it."""
+        """Continue an earlier instance's attempt. If its launch is a refusal, end it as lost."""
         attempt = self._held[key] = Attempt(key, launch, self._spool.path(key), self)
         attempt.log.chunks.resume()
         self._runner.start(attempt)
@@ -59,13 +59,13 @@ class Attempts:
             self._runner.terminate(attempt, "lost", "", launch.kill_grace_ms / 1000)
 
     def terminate(self, key: str, reason: str, grace_ms: int) -> None:
-        """End an attempt; one that has just ended by itself keeps its own end."""
+        """Terminate an attempt. One that has just exited by itself keeps its own result."""
         attempt = self._held.get(key)
         if attempt is not None:
             self._runner.terminate(attempt, "killed", reason, grace_ms / 1000)
 
     def terminate_all(self, reason: str) -> None:
-        """End every attempt, each with the grace that its job asks for."""
+        """Terminate every attempt, each with its job's grace period."""
         for key, attempt in list(self._held.items()):
             self.terminate(key, reason, attempt.launch.kill_grace_ms)
 
@@ -76,13 +76,13 @@ class Attempts:
             self._runner.signal(attempt, number)
 
     def answered(self, answer: Answer) -> None:
-        """Give an attempt what it has asked for."""
+        """Give an attempt the response to its call."""
         attempt = self._held.get(answer.attempt)
         if attempt is not None:
             attempt.answered(answer)
 
     def abandon(self) -> None:
-        """Hold nothing any more; the runner has let go of it all."""
+        """Drop all attempts, after the runner has let go of them."""
         for attempt in self._held.values():
             attempt.log.close(0)
         self._held.clear()
@@ -95,17 +95,17 @@ class Attempts:
                 attempt.moved(self._spool.path(key))
 
     def written(self) -> None:
-        """Note that the journal has all that was told so far."""
+        """Note that the journal contains every change so far."""
         self._runner.written()
 
     # -- time
 
     def due(self) -> float:
-        """Return when `on_time` has something to do (monotonic seconds)."""
+        """Return when `on_time` must next be called, in monotonic seconds."""
         return min(self._tell_at, self._due_at, self._runner.due())
 
     def on_time(self, now: float) -> None:
-        """Do what is due."""
+        """Enforce the limits that have expired, and report new output."""
         if now >= self._due_at:
             for attempt in list(self._held.values()):
                 if now >= attempt.due():
@@ -125,32 +125,32 @@ class Attempts:
     # -- what attempts tell
 
     def starting(self, attempt: Attempt, spawned: Spawned) -> None:
-        """Write down that it may run from now on, for a successor."""
+        """Record for a later instance that the attempt may be running from now on."""
         self._spool.spawned(attempt.key, spawned)
 
     def waiting(self, attempt: Attempt, text: str) -> None:
-        """Have the node told what it waits for."""
+        """Tell the node what the attempt is waiting for."""
         self._due_at = min(self._due_at, attempt.due())
         self._on_waiting(attempt.key, text)
 
     def started(self, attempt: Attempt, spawned: Spawned, now_ms: int) -> None:
-        """Write down what it became, for a successor."""
+        """Record the attempt's process for a later instance, and report the start."""
         self._spool.spawned(attempt.key, spawned)
         self._due_at = min(self._due_at, attempt.due())
         self._on_started(attempt.key, spawned.pid, spawned.start_ticks, now_ms)
 
     def called(self, call: Call) -> None:
-        """Have the node asked."""
+        """Pass an attempt's call to the node."""
         self._on_called(call)
 
     def wrote(self, attempt: Attempt, now: float) -> None:
-        """Have its output told soon."""
+        """Schedule a report of the attempt's new output."""
         self._due_at = min(self._due_at, attempt.due())
         self._untold[attempt.key] = attempt
         self._tell_at = min(self._tell_at, now + _TELL_S)
 
     def ended(self, attempt: Attempt, exit_record: ExitRecord) -> None:
-        """Hold it no more."""
+        """Drop an attempt that has ended, and report its exit."""
         del self._held[attempt.key]
         self._untold.pop(attempt.key, None)
         self._on_ended(attempt.key, exit_record)

@@ -30,7 +30,7 @@ _CLOSED: Final = -1
 
 
 class Spawned(msgspec.Struct, frozen=True):
-    """The process that it became, its cgroup if it got one, and the job supervisor's pid."""
+    """An attempt's process, its cgroup if it has one, and the job supervisor's pid."""
 
     pid: int
     start_ticks: int
@@ -39,7 +39,7 @@ class Spawned(msgspec.Struct, frozen=True):
 
 
 class Entry(msgspec.Struct, array_like=True):
-    """A held attempt, with the boot in which it was registered; empty when that isn't known."""
+    """A held attempt. `boot_id` is the boot in which it was registered, or empty if unknown."""
 
     attempt: str
     fence: int = 0
@@ -54,7 +54,7 @@ _ENTRY_DECODER: Final = msgspec.json.Decoder(Entry)
 
 
 def write_whole(fd: int, data: bytes) -> None:
-    """Write to a regular file. Raises OSError also when a part was written: the disk is full."""
+    """Write to a regular file. A partial write means a full disk, and raises OSError."""
     if os.write(fd, data) != len(data):
         raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
 
@@ -66,7 +66,7 @@ def _numbers(directory: Path) -> list[int]:
 
 
 def find_entry(directory: Path, attempt: str) -> Entry | None:
-    """Return what the journal tells of an attempt, also while its supervisor writes."""
+    """Return an attempt's entry in a journal. This is safe while its supervisor is writing."""
     begin = b"\n[" + _ENCODER.encode(attempt)
     for number in reversed(_numbers(directory)):
         try:
@@ -81,10 +81,10 @@ def find_entry(directory: Path, attempt: str) -> Entry | None:
 
 
 class Journal:
-    """What is held. A change is on disk once `write` has returned."""
+    """The held attempts. A change is on disk once `write` has returned."""
 
     def __init__(self, directory: Path) -> None:
-        """Read what an earlier instance left; the first `write` begins a file of our own."""
+        """Read an earlier instance's journal. The first `write` starts a new file."""
         self.held: dict[str, Entry] = {}
         self.directory = directory
         self._files = _numbers(directory)
@@ -110,19 +110,19 @@ class Journal:
                 self.held.pop(entry, None)
 
     def change(self, entry: Entry) -> None:
-        """Hold an attempt as it stands now."""
+        """Record the current state of an attempt."""
         self._changed.setdefault(entry.attempt, entry.attempt in self.held)
         self.held[entry.attempt] = entry
 
     def forget(self, attempt: str) -> None:
-        """Hold an attempt no longer."""
+        """Remove an attempt from the journal."""
         if self.held.pop(attempt, None) is None:
             return
         if self._changed.setdefault(attempt, True) is False:
             del self._changed[attempt]  # no file has it, as none had room
 
     def write(self) -> None:
-        """Write all changes at once. Raises OSError; then they are written with the next."""
+        """Write all changes at once. After an OSError, the next call writes them."""
         if not self._changed:
             return
         if self._fd == _CLOSED or self._size >= self._full_at:
@@ -132,7 +132,7 @@ class Journal:
             self._changed.clear()
 
     def _begin_file(self) -> None:
-        """Continue in a new file; without room for one, in the old one if there is one."""
+        """Start a new file. If the disk has no room for it, continue in the current file."""
         number = self._files[-1] + 1 if self._files else 1
         path = self._path(number)
         try:
@@ -157,7 +157,7 @@ class Journal:
             self._path(old).unlink(missing_ok=True)
 
     def _append(self, fd: int, attempts: Iterable[str]) -> int:
-        """Write how attempts stand; return the bytes that it took."""
+        """Write the current entries of these attempts, and return the number of bytes."""
         held = self.held.get
         lines = [_ENCODER.encode(held(attempt, attempt)) for attempt in attempts]
         data = b"\n" + b"\n".join(lines)  # the newline comes first: a torn line may be there

@@ -19,7 +19,7 @@ from actors.limits import LOG_ATTEMPT_BYTES, LOG_LINE_BYTES
 
 
 class LogWriter:
-    """The log of one attempt. `masked` are the texts that must not be seen in it."""
+    """The log of one attempt. `masked` lists the secrets to hide in it."""
 
     def __init__(
         self,
@@ -37,7 +37,7 @@ class LogWriter:
         self._overlaps: dict[int, Overlap] = {}
 
     def expect_repetition(self, seq: int) -> None:
-        """Note that the output which the log has from a sequence number on will be fed again."""
+        """Note that the output from a sequence number on will be fed a second time."""
         self._overlaps = overlaps_from(Path(self.chunks.directory), seq)
 
     def end_repetition(self) -> None:
@@ -70,7 +70,7 @@ class LogWriter:
             self.chunks.append(stream, data, 0, now_ms)
 
     def _feed_long(self, stream: int, data: bytes, now_ms: int) -> None:
-        """The same for more than a line's bound: look at each line."""
+        """Write data that exceeds `line_bytes`, and split the lines that are too long."""
         start = 0
         while start < len(data):
             newline = data.rfind(b"\n", start, start + self._line_bytes)
@@ -85,7 +85,7 @@ class LogWriter:
             start = end
 
     def flush(self, now_ms: int) -> None:
-        """Write the open lines as pieces: a prompt is to be seen although no newline follows."""
+        """Write the unfinished lines, so that a prompt without a newline becomes visible."""
         for stream, redactor in self._redactors.items():
             self._feed(stream, redactor.flush(), now_ms)
         self._write_open_lines(now_ms)
@@ -102,7 +102,7 @@ class LogWriter:
         return bool(self._open_lines or held)
 
     def note(self, text: str, now_ms: int) -> None:
-        """Write a line of the job supervisor's own behind what came so far."""
+        """Add a line from the job supervisor after the output so far."""
         self.flush(now_ms)
         redactor = Redactor(self._masked)
         line = redactor.feed(text.encode()) + redactor.close()

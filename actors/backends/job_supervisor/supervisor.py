@@ -55,9 +55,9 @@ _PEERS: Final = 16  # more connections are closed at once
 
 
 class Supervisor:
-    """Holds the attempts of one data directory, until it was alone for `linger_s`.
+    """Holds a data directory's attempts, and exits after `linger_s` without attempts or a node.
 
-    `engine` is where the container engine listens that its runner uses, if it does.
+    `engine` is the address of the container engine, if the runner uses one.
     """
 
     def __init__(
@@ -185,7 +185,7 @@ class Supervisor:
         self._poller.watch(peer.fileno(), lambda: self._talk(number))
 
     def _talk(self, number: int) -> None:
-        """Handle the frames of a connection; close it if it sends nonsense."""
+        """Handle a connection's frames, and close the connection if one is invalid."""
         peer = self._peers[number]
         try:
             frames = peer.read()
@@ -298,7 +298,7 @@ class Supervisor:
             complain(f"can't remove the files of {attempt}: {error}")
 
     def _remove_trash(self) -> None:
-        """Remove what is too much to be removed here, in a process of its own."""
+        """Delete large directories in a separate process, so that the loop doesn't block."""
         if self._removal:
             self._more_trash = True
             return

@@ -36,7 +36,7 @@ from actors.model.spec import JobSpec, Trigger
 
 
 class KeyUse(NamedTuple):
-    """One idempotency key of a submission: whose (a token's id, or `spec`), its hash, its life."""
+    """A submission's idempotency key: its owner (a token's id, or `spec`), hash and lifetime."""
 
     owner: str
     key_hash: str
@@ -60,9 +60,10 @@ def accept(
 ) -> Txn:
     """Return the transaction that accepts a job.
 
-    `idempotency`: the client's own key, the spec's own key, both or none. `trace`: the traceparent
-    of the request. `cause` is what started it, None for a request; `run` and `step` say of what it
-    is a part. Raises TooLarge for its input, and Busy when there are too many large ones.
+    `idempotency` has the client's key, the spec's key, both or neither. `trace` is the request's
+    traceparent. `cause` is what started the job, or None for a request. `run` and `step` are set
+    for a step of a pipeline. Raises TooLarge for an input that is too large, and Busy if the store
+    holds too many large inputs.
     """
     spec, held = keep_content(view, job_id, spec, is_step=bool(run))
     job_key, due_ms = keys.job(job_id), first_due_ms(spec, now_ms)
@@ -100,7 +101,7 @@ def accept(
 def keep_content(
     view: View, job_id: str, spec: JobSpec, *, is_step: bool = False
 ) -> tuple[JobSpec, Change]:
-    """Return the spec as its record has it, and what puts or keeps its content (A3, A4)."""
+    """Return the spec to store, and the change that stores or refers to its content (A3, A4)."""
     spec, module = keep_module(view, job_id, spec)
     spec, files = keep_files(view, keys.spec(job_id), spec)
     spec, large = keep_input(view, job_id, spec, is_step=is_step)
@@ -120,12 +121,12 @@ def retry_job(
     trace: str = "",
     cause: Cause | None = None,
 ) -> Txn | None:
-    """Return the transaction that runs a terminal job again, at once, as a new job.
+    """Return the transaction that runs a finished job again at once, as a new job.
 
-    None when the job is not in the view or not terminal. The new job has a copy of the spec, so
-    `retry_of` is a name and no reference: the old record may be evicted under it (R10 has nothing
-    to hold). at(job) makes it a copy of the job that the client saw. `cause` is the job that
-    asks for it, None where somebody does. Raises Conflict for the job of a batch.
+    Returns None if the job is missing or unfinished. The new job has its own copy of the spec, so
+    `retry_of` is only a name, and the old job may be evicted at any time (R10 doesn't apply). The
+    check at(job) ensures that the copy is of the job that the client saw. `cause` is the job that
+    made the request, or None for a person. Raises Conflict for a job that processed a batch.
     """
     old, spec = view.get(keys.job(job_id)), view.get(keys.spec(job_id))
     if old is None or spec is None or old.noun.state not in TERMINAL:
@@ -156,13 +157,13 @@ def retry_job(
 
 
 def first_due_ms(spec: JobSpec, submitted_ms: int) -> int:
-    """When a job's time comes: its trigger's, or the moment it was submitted at."""
+    """Return when a job is first due: at its trigger's time, or else when it was submitted."""
     trigger = spec.trigger
     return trigger.at_ms or submitted_ms + (trigger.delay_ms or 0)
 
 
 def first_state(view: View, spec: JobSpec, due_ms: int, now_ms: int) -> JobState:
-    """Return the state that a job of this spec, due then, is accepted in."""
+    """Return the state in which a job is accepted."""
     if due_ms > now_ms:
         return "scheduled"
     if not spec.fanned_out and permits.first_full(view, spec) is not None:
@@ -173,7 +174,7 @@ def first_state(view: View, spec: JobSpec, due_ms: int, now_ms: int) -> JobState
 def _idempotent(
     view: View, use: KeyUse, job_id: str, body_hash: str, now_ms: int
 ) -> tuple[Check, Op]:
-    """A key in use conflicts by its absence check, and the door replays what it holds."""
+    """Claim an idempotency key. A key in use causes a conflict, and the API replays its result."""
     name = keys.idempotency(use.owner, use.key_hash)
     held = view.get(name)
     over = held is not None and held.noun.expires_ms <= now_ms
@@ -182,10 +183,10 @@ def _idempotent(
 
 
 def within(view: View, job_id: str) -> Cause | None:
-    """Return the cause of what a job submits or emits, None where the view has no such job.
+    """Return the cause for whatever a job submits or emits, or None if the job is not in the view.
 
-    Such a link does not count for CAUSE_DEPTH: a job that submits its own successor, day after day,
-    is a program and no loop of JobD's making. One that goes through a trigger or a hook ends there.
+    This link doesn't count toward CAUSE_DEPTH, because a job that submits its own successor every
+    day does so on purpose. A loop that passes through a trigger or a hook is still stopped there.
     """
     entry = view.get(keys.job(job_id)) if is_id(job_id) else None
     if entry is None:

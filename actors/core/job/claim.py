@@ -35,7 +35,7 @@ from actors.model.spec import Concurrency, JobSpec
 
 
 class Wait(NamedTuple):
-    """Why an attempt can't start now: a word, and a sentence for a person."""
+    """Why an attempt can't start now: a code, and a sentence for people."""
 
     reason: str
     detail: str
@@ -101,16 +101,16 @@ def claim(
 
 
 def only_new_job(txn: Txn) -> str:
-    """Return the id of the job that a transaction makes; "" for none, and for several (C7)."""
+    """Return the id of the job that a transaction creates, or "" for none or several (C7)."""
     made = [key for key, value in txn.ops if key.startswith("spec/") and value is not None]
     return keys.last(made[0]) if len(made) == 1 else ""
 
 
 def frees_room_early(spec: JobSpec, ending: Ending) -> bool:
-    """Return whether a claim may take an attempt's room while its finish is under way (C6).
+    """Return whether a claim may take an attempt's capacity while its finish is committing (C6).
 
-    Not if the finish may make work ready that is to come first: the same job again, or one that
-    waits for its permit. GPUs, containers and pools are released later.
+    It may not if the finish could release work that has to go first: the same job again, or a job
+    that waits for its permit. GPUs, containers and pools are also released later.
     """
     is_plain = JOB_TYPES[spec.type].frees_room_early and not spec.concurrency and not spec.gpu
     return is_plain and not spec.placement.pool and ending.outcome in ("succeeded", "failed")

@@ -33,9 +33,10 @@ from actors.model.spec import JobSpec
 
 
 def evict(view: View, job_ids: Iterable[str], *, now_ms: int) -> Txn | None:
-    """Return the next transaction that evicts these jobs, None when none of them can go.
+    """Return the next transaction that evicts these jobs, or None if none can be evicted.
 
-    Jobs that are not terminal, not in the view, or of a running bucket are passed over.
+    Jobs that are unfinished, missing, held by a run or broadcast, or in a current bucket are
+    skipped.
     """
     going = [
         (keys.job(job_id), entry.revision)
@@ -56,14 +57,14 @@ def held_by(view: View, job: Job) -> str:
 
 
 def kept_since_ms(job: Job, spec: JobSpec) -> int:
-    """Return when a job counts as ended: a batch that succeeded goes sooner, and before others."""
+    """Return when a job's retention starts. It is backdated for a batch that succeeded."""
     if spec.batch is None or job.state != "succeeded":
         return job.since_ms
     return job.since_ms - (limits.TERMINAL_KEEP_S - limits.CONSUMER_KEEP_S) * 1000
 
 
 def _parts_of(view: View, job_id: str, going: Container[str]) -> Iterator[Change]:
-    """Yield what deletes the records of a job, its own last."""
+    """Yield the changes that delete a job's records. The job's own record is last."""
     for task, _ in view.scan(keys.tasks_of(job_id)):
         yield Change(ops=((task, None),))
     for key, entry in view.scan(keys.outputs_of(job_id)):
@@ -73,7 +74,7 @@ def _parts_of(view: View, job_id: str, going: Container[str]) -> Iterator[Change
 
 
 def release_content(view: View, spec_key: Key[JobSpec], going: Container[str]) -> Iterator[Change]:
-    """Yield what ends the references of a spec to its input, its module and its files."""
+    """Yield the changes that drop a spec's references to its input, module and files."""
     yield Change(ops=drop_files(view, spec_key))
     if (spec := view.get(spec_key)) is not None:
         for digest in filter(None, (spec.noun.input_digest, spec.noun.module_digest)):
@@ -81,10 +82,10 @@ def release_content(view: View, spec_key: Key[JobSpec], going: Container[str]) -
 
 
 class Retention:
-    """The ended jobs in the order of their ends: which are too old or too many.
+    """An index of finished jobs by finish time, which says which are too old or too many.
 
-    An index kept from the feed; losing it costs a rescan. What another record holds waits in it
-    until that one is gone.
+    The index is built from the change feed, and a rescan rebuilds it. A job that another record
+    holds is set aside until that record is deleted.
     """
 
     def __init__(
@@ -100,7 +101,7 @@ class Retention:
         return len(self._order)
 
     def add(self, id_: str, ended_ms: int, held_by: str = "") -> None:
-        """Add a record that has ended; again is the same."""
+        """Add a finished record. Adding it again has no effect."""
         if held_by:
             self._held.setdefault(held_by, {})[id_] = ended_ms
         elif id_ not in self._ended_ms:
@@ -114,16 +115,16 @@ class Retention:
             self._order.remove((ended_ms, id_))
 
     def release(self, holder: str) -> None:
-        """Let what a record held go from now on: it is gone."""
+        """Note that a record was deleted, so that the records it held can be evicted."""
         for id_, ended_ms in self._held.pop(holder, {}).items():
             self.add(id_, ended_ms)
 
     def next_ms(self) -> int | None:
-        """Return when the oldest is too old, None when there is none."""
+        """Return when the oldest record expires, or None if there is none."""
         return self._order[0][0] + self._keep_ms if self._order else None
 
     def count(self, now_ms: int) -> int:
-        """Return how many are too old or too many."""
+        """Return the number of records that are too old or over the limit."""
         old: int = self._order.bisect_left((now_ms - self._keep_ms + 1,))
         return max(old, len(self._order) - self._keep)
 

@@ -88,7 +88,7 @@ class Backlog:
         return ((spec, len(queue)) for spec, queue in self._queues.values())
 
     def before_new(self, entry: Pending, now_ms: int) -> int:
-        """Return how many that wait for GPUs are better than one that isn't here."""
+        """Return how many entries that wait for GPUs would be ahead of a new entry."""
         now_ms = self._now_ms = max(self._now_ms, now_ms)
         queues = [queue for spec, queue in self._queues.values() if spec.local_gpu]
         return sum([queue.better_than(entry, now_ms) for queue in queues])

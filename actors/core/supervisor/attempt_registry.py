@@ -61,23 +61,24 @@ Peer = int  # the shell's name of a connection; larger is newer
 
 
 class Register(NamedTuple):
-    """Make the attempt known on disk, before anything runs."""
+    """Record the attempt on disk before anything of it runs."""
 
     attempt: str
     fence: int
 
 
 class Spawn(NamedTuple):
-    """Spawn it; then call `spawned` or, if that failed, `ended`."""
+    """Spawn the attempt. Then call `spawned`, or `ended` if spawning failed."""
 
     attempt: str
     launch: Launch
 
 
 class Continue(NamedTuple):
-    """Hold what an earlier instance left of it; then call as for `Spawn`.
+    """Take over an attempt that an earlier instance left, and report back as for `Spawn`.
 
-    If it never ran, it is spawned now, unless nothing is launched: then it is to be ended.
+    An attempt that never ran is spawned now, unless the launch is empty because it is about to be
+    terminated.
     """
 
     attempt: str
@@ -85,14 +86,17 @@ class Continue(NamedTuple):
 
 
 class Record(NamedTuple):
-    """Write the exit record, before it is told to anyone."""
+    """Write the exit record, before the exit is reported to anyone."""
 
     attempt: str
     exit: ExitRecord
 
 
 class Terminate(NamedTuple):
-    """End its whole tree, also while it starts: signal, grace, SIGKILL; then call `ended`."""
+    """End the attempt's processes with a signal, a grace period and SIGKILL. Then call `ended`.
+
+    This also applies to an attempt that is still starting.
+    """
 
     attempt: str
     reason: str
@@ -100,14 +104,14 @@ class Terminate(NamedTuple):
 
 
 class Deliver(NamedTuple):
-    """Send a signal to its process group."""
+    """Send a signal to the attempt's process group."""
 
     attempt: str
     signal: int
 
 
 class Forget(NamedTuple):
-    """Remove its spool."""
+    """Remove the attempt's spool."""
 
     attempt: str
 
@@ -120,7 +124,7 @@ class Send(NamedTuple):
 
 
 class Close(NamedTuple):
-    """Close a connection after what was sent to it."""
+    """Close a connection once its frames have been sent."""
 
     peer: Peer
 
@@ -173,7 +177,7 @@ class _Holding:
 
 
 class AttemptRegistry:
-    """The held attempts and whose word counts."""
+    """The held attempts, and the connection that controls them."""
 
     def __init__(
         self, *, instance: str, boot_id: str, cgroup: CgroupMode, pid: int, engine: str = ""
@@ -201,11 +205,11 @@ class AttemptRegistry:
 
     @property
     def owner(self) -> Peer | None:
-        """The connection whose frames count."""
+        """The connection whose frames are accepted."""
         return self._owner
 
     def listing(self) -> Listing:
-        """Everything held, in the order in which it came."""
+        """Return all held attempts, in the order in which they arrived."""
         return Listing(
             tuple(
                 Held(
@@ -218,7 +222,7 @@ class AttemptRegistry:
     # -- what the node says
 
     def receive(self, peer: Peer, frame: NodeFrame, now_ms: int) -> list[Effect]:
-        """Take a frame of a connection; `now_ms` stamps exit records made here."""
+        """Handle a frame from a connection. `now_ms` is the time for exit records created here."""
         if isinstance(frame, Hello):
             return self._hello(peer, frame)
         if peer != self._owner:
@@ -248,7 +252,7 @@ class AttemptRegistry:
         return [Forget(frame.attempt)]
 
     def disconnected(self, peer: Peer) -> None:
-        """A connection is gone; its attempts go on."""
+        """Note that a connection has closed. The attempts keep running."""
         if peer == self._owner:
             self._owner = None
 
@@ -319,7 +323,7 @@ class AttemptRegistry:
     # -- what the shell says
 
     def spawned(self, attempt: str, pid: int, start_ticks: int, now_ms: int) -> list[Effect]:
-        """Its process runs."""
+        """Note that an attempt's process is running."""
         held = self._held[attempt]
         assert held.state == "registered", "spawned twice"
         held.state, held.waiting = "running", ""
@@ -327,7 +331,7 @@ class AttemptRegistry:
         return self._tell(held.started)
 
     def waits(self, attempt: str, text: str) -> list[Effect]:
-        """It waits in its pool."""
+        """Note that an attempt is waiting in its pool."""
         held = self._held[attempt]
         if held.state != "registered" or held.waiting == text:
             return []
@@ -340,18 +344,18 @@ class AttemptRegistry:
         return [] if status == known else self._tell(status)
 
     def wrote(self, attempt: str, next_seq: int) -> list[Effect]:
-        """Its log records below `next_seq` can be read."""
+        """Note that an attempt's log records below `next_seq` can be read."""
         self._held[attempt].log_seq = next_seq
         return self._tell(Output(attempt, next_seq))
 
     def called(self, call: Call) -> list[Effect]:
-        """It asks its node for something; that waits while there is no node."""
+        """Pass an attempt's call to the node, or keep the call until a node connects."""
         held = self._held[call.attempt]
         call = held.calls[call.call] = replace(call, fence=held.fence)
         return self._tell(call) if self._owner_answers else []
 
     def ended(self, attempt: str, exit_record: ExitRecord) -> list[Effect]:
-        """Nothing of its tree is left, or nothing could be spawned."""
+        """Note that all of an attempt's processes have ended, or that it could not be spawned."""
         held = self._held[attempt]
         if held.exit is not None:
             return []
@@ -361,9 +365,10 @@ class AttemptRegistry:
         return [Record(attempt, exit_record), *self._tell(Exited(attempt, exit_record))]
 
     def adopt(self, attempt: str, fence: int, exit_record: ExitRecord | None) -> None:
-        """An earlier instance held it.
+        """Hold an attempt that an earlier instance held.
 
-        Its exit record is on disk and its tree is ended; or there is none, and it may go on.
+        With an exit record, the attempt's processes have ended. Without one, it may still be
+        running.
         """
         held = self._held[attempt] = _Holding(fence, "exited" if exit_record else "registered")
         held.is_left = exit_record is None

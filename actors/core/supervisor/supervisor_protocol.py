@@ -54,17 +54,20 @@ NOT_STARTED_IN_TIME: Final = "schedule_timeout"  # the reason of the kill at `st
 
 
 class SecretValues(msgspec.Struct, frozen=True, array_like=True):
-    """Opened secrets by their variables. They pass through a socket and memory, never a file."""
+    """Decrypted secrets by variable name.
+
+    They are sent over a socket, but never written to a file.
+    """
 
     by_variable: dict[str, str] = {}
 
     def __repr__(self) -> str:
-        """Name the variables only: what is printed may end in a log."""
+        """Show only the variables' names, because the text may end up in a log."""
         return f"SecretValues({', '.join(self.by_variable)})"
 
 
 class Command(NamedTuple):
-    """What is run, where that is a command: the part of a `Launch` that only its runner reads."""
+    """The part of a `Launch` that only the runner of commands reads."""
 
     argv: tuple[str, ...]
     cwd: str | None  # None: a directory of its own, which goes with the spool
@@ -77,7 +80,7 @@ class Command(NamedTuple):
 
 
 class Volume(msgspec.Struct, frozen=True, array_like=True):
-    """What a container sees of its node: an absolute path, or a volume of the engine by name."""
+    """A mount of a container. Its source is an absolute path or the name of an engine's volume."""
 
     source: str
     target: str
@@ -86,7 +89,7 @@ class Volume(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Container(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
-    """What is run, where that is a container. None: as the image has it."""
+    """A container job's settings. A field that is None has the image's default."""
 
     image: str
     command: tuple[str, ...] | None = None
@@ -110,7 +113,7 @@ class Container(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
 
 
 class Script(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
-    """What is run, where that is JavaScript: `code` is the module that it begins with."""
+    """A JavaScript job's code. `code` is its main module."""
 
     code: str
     modules: dict[str, str]  # sources by name
@@ -166,14 +169,15 @@ _OF_COMMAND: Final = attrgetter(*Command._fields)
 
 
 class Launch(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
-    """What every attempt has, and what is run. 0 or None: no limit of that kind.
+    """Everything that is needed to run an attempt. A limit of 0 or None means no limit.
 
-    Releases in use read one flat array, which only grows at its end. So the fields of a `command`
-    stand among those of all attempts; another kind of job is one more field, with its own type.
+    Released versions read this as one flat array, which may only grow at its end. That is why the
+    fields of a `command` are mixed with the common fields. Every other job type is a single field
+    with its own type.
 
-    The job sees PATH, HOME, LANG and TZ of the supervisor, then `secrets` and `environment`, then
-    JOBD_OUTPUT (a file to write its result to), JOBD_INPUT (if there is an input) and
-    JOBD_ATTEMPT_KEY. Secrets are masked in its log, and not let into its inline output.
+    The job's environment has the supervisor's PATH, HOME, LANG and TZ, then `secrets` and
+    `environment`, then JOBD_OUTPUT (a file for its result), JOBD_INPUT (if it has an input) and
+    JOBD_ATTEMPT_KEY. Secrets are masked in its log, and kept out of its inline output.
     """
 
     argv: tuple[str, ...]
@@ -210,7 +214,7 @@ class Launch(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
 
     @property
     def command(self) -> Command:
-        """The command that is run."""
+        """The fields that describe a command job."""
         return Command(*_OF_COMMAND(self))
 
 
@@ -244,7 +248,8 @@ class ExitRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
 class Held(msgspec.Struct, frozen=True, array_like=True):
     """One attempt that the supervisor holds.
 
-    One that `is_left` by an earlier instance, and may run, waits for its `Start` to be continued.
+    If it `is_left` by an earlier instance, it may be running, and is continued when its `Start`
+    arrives.
     """
 
     attempt: str
@@ -260,9 +265,9 @@ class Held(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Hello(msgspec.Struct, frozen=True, array_like=True, tag=True):
-    """The node process introduces itself; `incarnation` is durable and grows with each boot.
+    """The node process introduces itself. `incarnation` is durable, and grows with each start.
 
-    It may be of an earlier release than the supervisor, and then knows no `Call`.
+    The node may be from an earlier release than the supervisor, and then doesn't know `Call`.
     """
 
     version: int
@@ -272,7 +277,7 @@ class Hello(msgspec.Struct, frozen=True, array_like=True, tag=True):
 
 
 class Start(msgspec.Struct, frozen=True, array_like=True, tag=True):
-    """Hold and spawn this attempt, or continue it; known already: say how it stands."""
+    """Spawn or continue this attempt. If it is already known, report its state instead."""
 
     attempt: str
     fence: int
@@ -280,7 +285,7 @@ class Start(msgspec.Struct, frozen=True, array_like=True, tag=True):
 
 
 class Kill(msgspec.Struct, frozen=True, array_like=True, tag=True):
-    """End it: its kill signal, `grace_ms`, then SIGKILL to its whole tree."""
+    """End an attempt: send its kill signal, wait `grace_ms`, then SIGKILL all its processes."""
 
     attempt: str
     reason: str
@@ -288,7 +293,7 @@ class Kill(msgspec.Struct, frozen=True, array_like=True, tag=True):
 
 
 class Signal(msgspec.Struct, frozen=True, array_like=True, tag=True):
-    """Send a signal to its process group."""
+    """Send a signal to an attempt's process group."""
 
     attempt: str
     signal: int
@@ -299,13 +304,13 @@ class ListHeld(msgspec.Struct, frozen=True, array_like=True, tag=True):
 
 
 class Ack(msgspec.Struct, frozen=True, array_like=True, tag=True):
-    """The store shows the attempt gone: an exited one may be forgotten with its spool."""
+    """The attempt is gone from the store. If it has exited, forget it and remove its spool."""
 
     attempt: str
 
 
 class Answer(msgspec.Struct, frozen=True, array_like=True, tag=True):
-    """What a `Call` came to, as JSON; a failure is `{name, message}`."""
+    """The result of a `Call`, as JSON. A failure is `{name, message}`."""
 
     attempt: str
     call: int
@@ -336,10 +341,10 @@ class LetGo(msgspec.Struct, frozen=True, array_like=True, tag=True):
 
 
 class Welcome(msgspec.Struct, frozen=True, array_like=True, tag=True):
-    """The supervisor introduces itself; `instance` is new with each supervisor process.
+    """The supervisor introduces itself. Each supervisor process has a new `instance`.
 
-    It goes on over an upgrade, so it may be of another release, and says what it `can`. `engine` is
-    where the container engine listens that it uses, if it does.
+    A supervisor keeps running through an upgrade, so it may be from another release, and lists its
+    capabilities. `engine` is the address of its container engine, if it uses one.
     """
 
     version: int
@@ -353,19 +358,19 @@ class Welcome(msgspec.Struct, frozen=True, array_like=True, tag=True):
 
     @property
     def can(self) -> frozenset[str]:
-        """Its capabilities: nothing is started on it that needs another."""
+        """The supervisor's capabilities. A job that needs any other is not started on it."""
         return frozenset((*self.capabilities, *(("secrets",) if self.masks_secrets else ())))
 
 
 class Listing(msgspec.Struct, frozen=True, array_like=True, tag=True):
-    """Everything held; with `more`, a part of it."""
+    """All held attempts, or a part of them if `more` is set."""
 
     held: tuple[Held, ...]
     more: bool = False
 
 
 class Started(msgspec.Struct, frozen=True, array_like=True, tag=True):
-    """It runs. (pid, start_ticks, boot) names a process for good."""
+    """An attempt is running. (pid, start_ticks, boot) identifies its process uniquely."""
 
     attempt: str
     pid: int
@@ -374,7 +379,7 @@ class Started(msgspec.Struct, frozen=True, array_like=True, tag=True):
 
 
 class Waiting(msgspec.Struct, frozen=True, array_like=True, tag=True):
-    """It has not started yet, and `text` says what it waits for in its pool."""
+    """An attempt has not started yet, and `text` says what it waits for in its pool."""
 
     attempt: str
     text: str
@@ -399,16 +404,16 @@ class Output(msgspec.Struct, frozen=True, array_like=True, tag=True):
 
 
 class Exited(msgspec.Struct, frozen=True, array_like=True, tag=True):
-    """It ended and nothing of its tree is left."""
+    """An attempt has ended, and none of its processes are left."""
 
     attempt: str
     exit: ExitRecord
 
 
 class Call(msgspec.Struct, frozen=True, array_like=True, tag=True):
-    """An attempt asks for an operation of the API, as its job's principal.
+    """An attempt calls an operation of the API, as its job's principal.
 
-    `arguments` are a JSON array. (`attempt`, `call`) names it for good.
+    `arguments` is a JSON array. (`attempt`, `call`) identifies the call uniquely.
     """
 
     attempt: str
@@ -419,7 +424,7 @@ class Call(msgspec.Struct, frozen=True, array_like=True, tag=True):
 
 
 class Refused(msgspec.Struct, frozen=True, array_like=True, tag=True):
-    """This connection is of no use any more, and why."""
+    """The supervisor has rejected this connection, for the given reason."""
 
     reason: str
 
@@ -442,7 +447,7 @@ def encode_frame(frame: msgspec.Struct) -> bytes:
 
 
 class FrameReader:
-    """Cuts a byte stream into frames of one side. After an error the stream is lost."""
+    """Splits a byte stream into one side's frames. The stream can't be used after an error."""
 
     def __init__(self, side: Any) -> None:
         self._decoder = msgspec.msgpack.Decoder(side)

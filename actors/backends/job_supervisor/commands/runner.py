@@ -41,7 +41,7 @@ _WATCH_S: Final = 1.0  # daemons of running and of ended attempts are looked for
 
 
 class Commands:
-    """The commands that run. Implements `Runner`."""
+    """The `Runner` of command jobs."""
 
     def __init__(self, poller: Poller, children: Children) -> None:
         self._poller = poller
@@ -60,13 +60,13 @@ class Commands:
         return self._cgroups.mode
 
     def recover(self, left: Sequence[Left]) -> Collection[str]:
-        """Kill what an earlier instance left running: nobody reads its output any more."""
+        """Kill the processes that an earlier instance left, because nobody reads their output."""
         if left:
             end_trees(left, self._cgroups)
         return ()
 
     def start(self, attempt: Attempt) -> None:
-        """Spawn it."""
+        """Spawn an attempt's process."""
         launch, group = attempt.launch, None
         try:
             group = self._make_group(attempt.key, launch)
@@ -92,7 +92,7 @@ class Commands:
         attempt.started(Spawned(child.pid, start_ticks, group_name, os.getpid()))
 
     def terminate(self, attempt: Attempt, cause: ExitReason, reason: str, grace_s: float) -> None:
-        """End it; one whose first process has just exited keeps its own end."""
+        """Terminate an attempt. If its first process has just exited, that result is kept."""
         self._children.reap()
         self._terminate(attempt, cause, reason, grace_s)
 
@@ -105,7 +105,7 @@ class Commands:
             self._sweep_at = now
 
     def signal(self, attempt: Attempt, number: int) -> None:
-        """Send a signal to its process group."""
+        """Send a signal to an attempt's process group."""
         self._running[attempt.key].deliver(number)
 
     def written(self) -> None:
@@ -114,11 +114,11 @@ class Commands:
     # -- time
 
     def due(self) -> float:
-        """Return when `on_time` has something to do."""
+        """Return when `on_time` must next be called."""
         return min(self._sweep_at, self._due_at)
 
     def on_time(self, now: float) -> None:
-        """Do what is due."""
+        """Continue the terminations that are due, and look for leftover processes."""
         if now >= self._due_at:
             for process in self._running.values():
                 process.tick(now)
@@ -146,7 +146,7 @@ class Commands:
         self._sweep_at = 0.0
 
     def _sweep(self) -> None:
-        """End what is left of attempts whose leader exited; complete those with nothing left."""
+        """End the leftover processes of exited attempts, and complete those that have none."""
         now = time.monotonic()
         attempts = {process.mark: key for key, process in self._running.items()}
         living = [key for key, process in self._running.items() if not process.is_doomed]
@@ -189,7 +189,7 @@ class Commands:
         return group
 
     def _plan(self, attempt: Attempt, group: Group | None) -> Plan:
-        """Make the files that the job is to find. Raises SpawnError."""
+        """Create the files that the job expects, and return how to spawn it. Raises SpawnError."""
         launch, command, directory = attempt.launch, attempt.launch.command, attempt.directory
         try:
             signal_number(launch.kill_signal)
