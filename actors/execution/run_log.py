@@ -171,7 +171,7 @@ class RunLog(ThreadActor):
     def _take_output(
         self, attempt: str, output: str | bytes, schema: dict[str, Any] | None
     ) -> FiledOutput:
-        """Store the output, then check it: a repeat after a crash finds it and answers the same."""
+        """Store the output, then validate it. A repeat after a crash has the same result."""
         job_id, task, _ = keys.attempt_parts(attempt)
         source = output if isinstance(output, bytes) else Path(output)
         try:

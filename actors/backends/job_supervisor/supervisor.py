@@ -142,7 +142,7 @@ class Supervisor:
         self._children.reap()
 
     def _look(self, now: float) -> None:
-        """See whether the data directory was removed, and end what runs on without it."""
+        """Terminate the attempts if the data directory has been gone for too long."""
         self._look_at = now + _LOOK_S
         if self._registry.owner is not None or not self._spool.is_removed:
             self._end_at = NEVER

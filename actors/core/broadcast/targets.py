@@ -67,7 +67,7 @@ def choose(
         raise Conflict("no node matches the targets", remedy=_SEE_NODES)
     if wanted > len(matching):
         raise Conflict(
-            f"count is {wanted}, but the targets match only {len(matching)} of the nodes",
+            f"`count` is {wanted}, but the targets match only {len(matching)} of the nodes",
             remedy=_SEE_NODES,
         )
     if wanted > limits.BROADCAST_NODES:

@@ -156,8 +156,8 @@ async def read_logs(call: Call[LogQuery, None]) -> Reply:
     backwards = query.tail is not None or query.before is not None
     if backwards and query.from_:
         raise InvalidInput(
-            "from can't be combined with tail or before",
-            remedy="Use from to read forwards, or tail and before to read backwards.",
+            "`from` can't be combined with `tail` or `before`",
+            remedy="Use `from` to read forward, or `tail` and `before` to read backward.",
         )
     node, stream = node_of_attempt(view, job_id, query.task, attempt), _number(query.stream)
     read = partial(call.gateway.reads.log, job_id, query.task, attempt, stream=None, node=node)

@@ -125,7 +125,7 @@ def _step_ms(query: SummaryQuery, now_ms: int) -> int:
         return _ALL_TIME_MS
     step_ms = duration_ms(query.step)
     if not step_ms:
-        raise InvalidInput(f"step must be a duration such as 1h, not {query.step!r}")
+        raise InvalidInput(f"`step` must be a duration such as 1h, not {query.step!r}")
     until_ms = moment_or_ago("until", query.until, now_ms) or now_ms
     if until_ms - moment_or_ago("since", query.since, now_ms) > step_ms * limits.SUMMARY_STEPS:
         raise InvalidInput(

@@ -115,7 +115,9 @@ def wait_seconds(text: str) -> float:
     """Return the seconds of a `wait`, `30s` or `30`. Raises InvalidInput above WAIT_S."""
     ms = duration_ms(f"{text}s" if text.isdecimal() else text)
     if ms is None or ms > limits.WAIT_S * 1_000:
-        raise InvalidInput(f"wait must be a duration up to {limits.WAIT_S}s (WAIT_S), not {text!r}")
+        raise InvalidInput(
+            f"`wait` must be a duration up to {limits.WAIT_S}s (WAIT_S), not {text!r}"
+        )
     return ms / 1_000
 
 

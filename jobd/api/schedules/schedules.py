@@ -175,7 +175,7 @@ def _check_put(name: str, spec: JobSpec) -> None:
             Problem("$.name", 0, 0, f"the job's name must match the schedule's name, {name}")
         )
     if spec.trigger.recurrence is None:
-        problems.append(Problem("$.trigger", 0, 0, "a schedule needs cron or every"))
+        problems.append(Problem("$.trigger", 0, 0, "a schedule needs `cron` or `every`"))
     if problems:
         raise InvalidSpec(problems)
 

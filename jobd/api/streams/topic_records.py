@@ -252,7 +252,7 @@ async def _fetch(
     if query.since is not None:
         if query.offset is not None:
             raise InvalidInput(
-                "offset can't be combined with since", remedy="Use only one of them."
+                "`offset` can't be combined with `since`", remedy="Use only one of them."
             )
         since_ms = moment_or_ago("since", query.since, call.clock())
         offset = await topics.offset_at(partition, max(since_ms, 0))

@@ -118,7 +118,8 @@ async def list_events(call: Call[EventQuery, None]) -> Reply:
     if query.tail is not None:
         if where:
             raise InvalidInput(
-                "tail can't be combined with filter", remedy="Use types and subject instead."
+                "`tail` can't be combined with `filter`",
+                remedy="Use `types` and `subject` instead.",
             )
         newest = await _newest(call.gateway, after, query.tail, types, query.subject)
         return Reply(EventPageView([_view(event) for event in newest], None, gap=False))
