@@ -155,7 +155,7 @@ def recurrence_of(
             (*path, named[1]), f"{named[0]} and {named[1]} can't be combined; use only one of them"
         )
     elif not named:
-        problems.add(path, "cron or every is missing")
+        problems.add(path, "`cron` or `every` is missing")
     if "every_ms" in found:
         for key in ("timezone", "dst"):
             if key in found:

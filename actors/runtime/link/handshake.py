@@ -114,7 +114,9 @@ class Admission:
         is_dialled = self.mesh is not None and self.mesh.has_dialled(lane)
         if size > limits.HELLO_BYTES and not is_dialled:
             self._outbound.say_refused(lane, HelloFirst("it has not said hello"))
-            raise BadFrame(f"{size} bytes before a hello, over {limits.HELLO_BYTES}")
+            raise BadFrame(
+                f"the peer's first message has {size} bytes; the limit is {limits.HELLO_BYTES}"
+            )
 
     def on_first(self, lane: Lane, envelope: Envelope) -> None:
         """Deal with an envelope on a lane that is nobody's yet. Raises BadFrame."""
@@ -203,7 +205,7 @@ class Admission:
     def sender(self, neighbour: Peer, header: Header) -> Peer:
         """Return whose batch it is. Raises BadFrame: here everyone speaks for himself."""
         if header.source not in ("", neighbour.node):
-            raise BadFrame(f"{neighbour.node} is not {header.source[:64]!r}")
+            raise BadFrame(f"{neighbour.node} sent a message in the name of {header.source[:64]!r}")
         return neighbour
 
     def still_admits(self, peer: Peer) -> bool:
@@ -326,10 +328,13 @@ class Introduction:
         if not header.source:
             return neighbour
         if neighbour.principal is not None:
-            raise BadFrame(f"{neighbour.node} is not a node")
+            raise BadFrame(f"{neighbour.node} relayed a message, which only a node may do")
         peer = self._peers.processes.get(header.source)
         if peer is not None and peer.via is not neighbour:
-            raise BadFrame(f"{header.source[:64]!r} is not behind {neighbour.node}")
+            raise BadFrame(
+                f"{neighbour.node} relayed a message from {header.source[:64]!r}, which is "
+                "connected elsewhere"
+            )
         if peer is not None and peer.incarnation not in (0, header.incarnation):
             self._losses.lose(header.source, "it was restarted")
             peer = None

@@ -123,7 +123,10 @@ class Inbound:
             elif envelope.incarnation == peer.incarnation:
                 handler(peer, envelope, blobs)
             else:
-                raise BadFrame(f"incarnation {envelope.incarnation}, not {peer.incarnation}")
+                raise BadFrame(
+                    f"the message is from incarnation {envelope.incarnation}, not "
+                    f"{peer.incarnation}"
+                )
         except JobdError as error:
             self._outbound.report(peer, envelope.type or "an envelope", error)
             if envelope.kind == Kind.ASK:
@@ -139,7 +142,7 @@ class Inbound:
             else:
                 self._losses.repeat(peer)  # it has its link again
         elif envelope.kind != _ERROR:
-            raise BadFrame(f"unknown kind {envelope.kind}")
+            raise BadFrame(f"the message has the unknown kind {envelope.kind}")
         elif peer.via is None:
             self._handshake.on_refusal(lane, envelope)
 
@@ -323,7 +326,7 @@ class Inbound:
 
     def _on_credit(self, peer: Peer, envelope: Envelope, blobs: Blobs) -> None:
         if envelope.items < 0 or envelope.size < 0:
-            raise BadFrame("credit below zero")
+            raise BadFrame("the peer granted a negative credit for a stream")
         outlet = peer.outlets.get(envelope.corr)
         if outlet is not None:
             outlet.grant(envelope.items, envelope.size)

@@ -363,7 +363,7 @@ class _Pipeline:
                 before = [self._step_name(each) for each in self._before(key)]
                 begins = {"depends": " || ".join(f"{each}.failed" for each in before)}
             case _:
-                raise NoEquivalentError(f"if {job['if']} has no equivalent")
+                raise NoEquivalentError(f"`if: {job['if']}` has no equivalent")
         return {**begins, "if": condition}
 
     def _all_succeeded(self, needs: list[str]) -> Values:

@@ -299,7 +299,7 @@ def _parsed(text: str) -> Expression:
     try:
         return parse_expression(text)
     except ExpressionError:
-        raise NoEquivalentError(f"if {text} has no equivalent") from None
+        raise NoEquivalentError(f"`if: {text}` has no equivalent") from None
 
 
 def _literal(value: Any, kind: str = "") -> str:

@@ -191,14 +191,16 @@ def _step(
     call = [f"{name}={value}" for name, value in expressions.variables_of(environment).items()]
     may_fail = text_of(given.get("continue-on-error") or False)
     if may_fail not in ("true", "false"):
-        raise NoEquivalentError(f"continue-on-error {may_fail} has no equivalent")
+        raise NoEquivalentError(f"`continue-on-error: {may_fail}` has no equivalent")
     call.append("may_fail" if may_fail == "true" else "step")
     program = _shell(str(given.get("shell") or ""), shell)
     if "python" in program and commands != str(given["run"]).strip("\n"):
         raise NoEquivalentError("the Python code contains expressions: read their values from env")
     if given.get("timeout-minutes"):
         if not (minutes := whole(given["timeout-minutes"])):
-            raise NoEquivalentError(f"timeout-minutes {given['timeout-minutes']} has no equivalent")
+            raise NoEquivalentError(
+                f"`timeout-minutes: {given['timeout-minutes']}` has no equivalent"
+            )
         program = f"timeout {minutes * 60} {program}"
     return _Step(
         title,
@@ -232,7 +234,7 @@ def _before(condition: str, expressions: Expressions) -> str:
         "failure": "! ok && ",
     }
     if status not in before:
-        raise NoEquivalentError(f"if {condition} has no equivalent")
+        raise NoEquivalentError(f"`if: {condition}` has no equivalent")
     return before[status] + (f"{expressions.test(rest)} && " if rest else "")
 
 

@@ -141,7 +141,7 @@ def test_keys_of_what_recurs_are_filled_when_it_starts() -> None:
             {"cron": "* * * * *", "anchor": "2026-01-01T00:00:00Z"},
             "$.trigger.anchor anchor can only be used with every",
         ),
-        ({"timezone": "UTC"}, "$.trigger cron or every is missing"),
+        ({"timezone": "UTC"}, "$.trigger `cron` or `every` is missing"),
         (
             {"at": "2026-01-01T00:00:00Z", "every": "5m"},
             "$.trigger.at at creates a single job and every creates a schedule",
