@@ -144,7 +144,9 @@ def _options(library: Any) -> Any:
 
 def _unpack(key: bytes, stored: bytes) -> tuple[bytes, int, bytes, int]:
     if len(stored) < _HEAD.size:
-        raise Corrupt(f"on-disk state: row {key!r} is truncated", remedy=image.REMEDY)
+        raise Corrupt(
+            f"the on-disk state is damaged: the row {key!r} is truncated", remedy=image.REMEDY
+        )
     revision, check = _HEAD.unpack_from(stored)
     return key, revision, stored[_HEAD.size :], check
 

@@ -134,7 +134,9 @@ def checked_row(key: object, revision: object, value: object, check: object) -> 
         and row_check(key, revision, value) == check
     ):
         return Row(key.decode(), revision, value)
-    raise Corrupt(f"on-disk state: row {key!r} fails its checksum", remedy=REMEDY)
+    raise Corrupt(
+        f"the on-disk state is damaged: the row {key!r} fails its checksum", remedy=REMEDY
+    )
 
 
 def _checked_rows(mark: Mark, stored: Iterable[tuple[bytes, int, bytes, int]]) -> Iterator[Row]:
@@ -150,7 +152,9 @@ def _checked_rows(mark: Mark, stored: Iterable[tuple[bytes, int, bytes, int]]) -
         total += _row_sum(key, revision, check)
     if (keys, total % _MODULUS) != (mark.keys, mark.total):
         raise Corrupt(
-            f"on-disk state: {keys} rows do not add up to the {mark.keys} written", remedy=REMEDY
+            f"the on-disk state is damaged: its {keys} rows don't match the {mark.keys} rows "
+            "that were written",
+            remedy=REMEDY,
         )
 
 
@@ -165,7 +169,10 @@ def encode_mark(mark: Mark) -> bytes:
 def decode_mark(data: object) -> Mark:
     """Return the mark. Raises Corrupt, DataDirectory (another version)."""
     if not isinstance(data, bytes) or _CRC.pack(google_crc32c.value(data[4:])) != data[:4]:
-        raise Corrupt("on-disk state: the mark fails its checksum", remedy=REMEDY)
+        raise Corrupt(
+            "the on-disk state is damaged: its record of the last write fails its checksum",
+            remedy=REMEDY,
+        )
     version, *fields = msgspec.msgpack.decode(data[4:])
     if version != _FORMAT:
         raise DataDirectory(f"the on-disk state has format {version}; this node reads {_FORMAT}")

@@ -155,7 +155,7 @@ class _Tail:
         """Stand where an id says. Raises InvalidInput."""
         if len(offsets) != len(self._offsets):
             raise InvalidInput(
-                "Last-Event-ID belongs to a tail of different partitions",
+                "Last-Event-ID comes from a request for different partitions",
                 remedy="Repeat the request without Last-Event-ID.",
             )
         for number, text in zip(self._offsets, offsets, strict=True):

@@ -37,7 +37,7 @@ _WIDE: Final[tuple[Column, ...]] = (
 @click.option(
     "--since",
     metavar="TIME|DURATION",
-    help="Only records since this time, or from this recent period, such as 2h.",
+    help="Only records since this time, or since this long ago, such as 2h.",
 )
 @limit_option
 @cursor_option

@@ -47,7 +47,7 @@ task_option = click.option(
 @click.option(
     "--since",
     metavar="TIME|DURATION",
-    help="Only output since this time, or from this recent period, such as 10m.",
+    help="Only output since this time, or since this long ago, such as 10m.",
 )
 @click.option("--tail", type=click.IntRange(1), metavar="N", help="Only the last N lines.")
 @pass_session
