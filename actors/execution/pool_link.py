@@ -12,7 +12,9 @@ Rules:
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable, Iterable, Iterator
+from typing import Final
 
 import msgspec
 from msgspec.structs import replace
@@ -48,6 +50,8 @@ from actors.model.resources import Resources
 from actors.model.spec import pool_executor
 from actors.runtime import Context, Effect, Effects, Tell, handles
 from actors.store.replica_messages import Nudge, Subscribe
+
+_log: Final = logging.getLogger(__name__)
 
 
 class PoolOffered(msgspec.Struct, frozen=True):
@@ -201,8 +205,17 @@ class PoolLink(SupervisorLink):
     def _offer(self) -> Iterator[Effect]:
         offered = PoolOffered(self._name, self._room() if self._epoch else None, self._epoch or 0)
         if offered != self._offered:
+            self._log_change(offered.room)
             self._offered = offered
             yield Tell(addresses.SCHEDULER, offered)
+
+    def _log_change(self, room: PoolRoom | None) -> None:
+        if room is None or room.problem == "connecting":
+            return
+        if room.problem:
+            _log.warning("pool %s takes no new attempts: %s", self._name, room.detail)
+        else:
+            _log.info("pool %s is ready", self._name)
 
     def _room(self) -> PoolRoom:
         settings, largest, status = self._settings, self._settings.largest, self._status

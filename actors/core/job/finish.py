@@ -61,6 +61,7 @@ class Ending(msgspec.Struct, frozen=True):
     data: bytes = b""
     image: str = ""
     result: JobResult | None = None  # the artifacts that were collected
+    ran_ms: int | None = None  # in a pool, where an attempt starts long after its claim
 
 
 LOST = Ending("lost", "node_lost")
@@ -245,7 +246,7 @@ def _summary(view: View, n: int, attempt: Attempt, ending: Ending, now_ms: int) 
         outcome=ending.outcome,
         reason=ending.reason,
         node=node_of(view, attempt),
-        started_ms=attempt.started_ms,
+        started_ms=max(attempt.started_ms, 0 if ending.ran_ms is None else now_ms - ending.ran_ms),
         ended_ms=now_ms,
         exit_code=ending.exit_code,
         signal=ending.signal,
