@@ -35,7 +35,12 @@ from actors.core.supervisor.supervisor_protocol import Ack, Held, Kill
 from actors.errors import JobdError
 from actors.execution.run_log import Archive, Archived
 from actors.execution.slot import CutOff
-from actors.execution.supervisor_link import Connect, SupervisorReady, UnfollowedExit
+from actors.execution.supervisor_link import (
+    Connect,
+    SupervisorDormant,
+    SupervisorReady,
+    UnfollowedExit,
+)
 from actors.model import keys
 from actors.model.node import NodeProfile, NodeRecord
 from actors.model.spec import KILL_GRACE_MS, pool_executor
@@ -61,7 +66,10 @@ _PROFILE_SCHEMA = 5
 
 
 class ClaimsAllowed(msgspec.Struct, frozen=True):
-    """To the scheduler: claim an executor's jobs under this session, for this supervisor."""
+    """To the scheduler: claim an executor's jobs under this session, for this supervisor.
+
+    `supervisor` is the instance. It is empty for a dormant supervisor, which has to be woken first.
+    """
 
     executor: str
     session: int
@@ -261,6 +269,12 @@ class NodeAgent(StoreActor):
             else:
                 yield self._discard(held, executor, tells=is_first)
         yield from self._allow_claims(executor)
+
+    @handles(SupervisorDormant)
+    def supervisor_dormant(self, message: SupervisorDormant, context: Context) -> Effects:
+        """Offer an executor whose supervisor has nothing to compare with the store."""
+        self._compared[message.executor] = _Compared("", set())
+        return self._allow_claims(message.executor)
 
     @handles(UnfollowedExit)
     def unfollowed_exit(self, message: UnfollowedExit, context: Context) -> Iterator[Effect]:

@@ -50,7 +50,7 @@ from actors.execution.agent import CardsWithheld, ClaimsAllowed, ClaimsForbidden
 from actors.execution.checkpoints import WhichAreKept
 from actors.execution.pool_link import PoolOffered, StartedInPool
 from actors.execution.slot import Begin, CutOff, Look, SlotFree
-from actors.execution.supervisor_link import Unreached
+from actors.execution.supervisor_link import Unreached, Wake
 from actors.model import keys
 from actors.model.gpu import Card, GpuGrant
 from actors.model.job import Attempt, Job, Task
@@ -416,6 +416,9 @@ class Scheduler(StoreActor):
         It takes the cards that it was `placed` on, any that do if it was to run elsewhere.
         """
         spec = self._spec(entry.job_id)
+        if not self._claim_as[spec.executor].supervisor:
+            yield Tell(addresses.supervisor(spec.executor), Wake())
+            return  # it keeps its place until claims for the new supervisor are allowed
         gpus: tuple[GpuGrant, ...] | None = ()
         if (asked := spec.local_gpu) is not None:
             on = {grant.uuid for grant in placed}
@@ -485,6 +488,8 @@ class Scheduler(StoreActor):
             return None
         room = self.room
         if not fits(spec, room) or (len(self._waiting.backlog) and self._has_work_that_fits(room)):
+            return None
+        if not self._claim_as[spec.executor].supervisor:
             return None
         claim = self._claim_in(after, job_id, 0, spec)
         both = None if isinstance(claim, job.Wait) else after.extend(claim)

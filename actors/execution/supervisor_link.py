@@ -4,11 +4,14 @@ The mirror is the last `Listing` plus all later frames, and is invalid while the
 slot receives `HeldNow` when its attempt finishes and after every reconnection. It then compares the
 store with the job supervisor again, so nothing depends on a single frame. Attempts without a slot
 are reported to the node agent in the same way.
+
+The supervisor of a rarely used job type may stay *dormant*: it is not started until the scheduler
+wants to claim a job for it, or a slot follows one of its attempts.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import msgspec
@@ -50,6 +53,10 @@ class Connect(msgspec.Struct, frozen=True):
     node: str = ""  # whose session that is
 
 
+class Wake(msgspec.Struct, frozen=True):
+    """Start the supervisor if it is dormant."""
+
+
 class LinkLost(msgspec.Struct, frozen=True):
     """The port's connection broke."""
 
@@ -76,6 +83,12 @@ class SupervisorReady(msgspec.Struct, frozen=True):
     executor: str
     welcome: Welcome
     unfollowed: tuple[Held, ...]
+
+
+class SupervisorDormant(msgspec.Struct, frozen=True):
+    """To the agent: the supervisor holds nothing, and starts when it is needed."""
+
+    executor: str
 
 
 class UnfollowedExit(msgspec.Struct, frozen=True):
@@ -113,15 +126,19 @@ class HeldNow(msgspec.Struct, frozen=True):
 
 
 class SupervisorLink(LoopActor):
-    """One for each executor of a node."""
+    """One for each executor of a node. `is_unused` says whether its supervisor can stay dormant."""
 
     # More frames than a supervisor queues for a node that doesn't read: past that it hangs up,
     # and the next link begins with a Listing. A frame that was dropped here would be missed.
     mailbox_limit = 400_000
     is_urgent = True
 
-    def __init__(self, port: SupervisorPort, executor: str) -> None:
+    def __init__(
+        self, port: SupervisorPort, executor: str, is_unused: Callable[[], bool] = bool
+    ) -> None:
         super().__init__()
+        self._is_unused = is_unused
+        self._is_dormant = False
         self._executor = executor
         self._port = port
         self._welcome: Welcome | None = None
@@ -150,8 +167,19 @@ class SupervisorLink(LoopActor):
 
     @handles(Connect)
     def connect(self, message: Connect, context: Context) -> Effects:
-        """Open the link."""
+        """Open the link, unless the supervisor can stay dormant."""
+        self._is_dormant = not self._followers and self._is_unused()
+        if self._is_dormant:
+            return [Tell(addresses.AGENT, SupervisorDormant(self._executor))]
         self._port.open()
+        return None
+
+    @handles(Wake)
+    def wake(self, message: Wake, context: Context) -> Effects:
+        """Open the link to a dormant supervisor, which starts that supervisor."""
+        if self._is_dormant:
+            self._is_dormant = False
+            self._port.open()
         return None
 
     @handles(LinkLost)
@@ -165,7 +193,7 @@ class SupervisorLink(LoopActor):
     @handles(Welcome)
     def welcome(self, message: Welcome, context: Context) -> Effects:
         """Ask the supervisor for everything that it holds."""
-        self._welcome = message
+        self._welcome, self._is_dormant = message, False
         self._port.send(ListHeld())
         return None
 
@@ -246,6 +274,7 @@ class SupervisorLink(LoopActor):
         """Tell a slot about this attempt from now on."""
         assert context.sender is not None, "a follower is an actor"
         self._followers[message.attempt] = context.sender
+        self.wake(Wake(), context)
         return [Tell(context.sender, self._now(message.attempt))] if self._ready else None
 
     @handles(Unfollow)

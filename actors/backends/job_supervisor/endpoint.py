@@ -22,6 +22,11 @@ def run_directory(data: Path) -> Path:
     return data / "run"
 
 
+def may_hold_attempts(data: Path) -> bool:
+    """Return whether a supervisor runs or has died here. Only an empty one removes its socket."""
+    return (run_directory(data) / _SOCKET).exists()
+
+
 def bind(data: Path) -> socket.socket:
     """Return a socket bound in place of an earlier supervisor's; its lock must be held."""
     run = run_directory(data)

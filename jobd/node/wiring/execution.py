@@ -6,6 +6,8 @@ import logging
 import os
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
+from importlib.util import find_spec
+from pathlib import Path
 from typing import Any, Final
 
 from msgspec.structs import replace
@@ -14,7 +16,7 @@ from actors import addresses
 from actors.backends.checkpoints import CheckpointDirectories
 from actors.backends.container_engine import engine_sockets
 from actors.backends.job_supervisor.client import SupervisorClient
-from actors.backends.job_supervisor.endpoint import pool_directory
+from actors.backends.job_supervisor.endpoint import may_hold_attempts, pool_directory
 from actors.backends.sleep_lock import LogindLock
 from actors.core.cluster.absence import profile_of
 from actors.core.cluster.peers import Peers
@@ -69,7 +71,7 @@ def start_execution(
     parent, node = addresses.EXECUTION, directory.node_id
     start_gpus(actors, state, node, probe, settings.gpu)
     pool_link = partial(PoolLink, view=state, cluster=cluster, open_secret=vault.open)
-    _start_links(actors, ports, settings.pools, pool_link)
+    _start_links(actors, directory.path, ports, settings.pools, pool_link)
     checkpoints = directory.path / "checkpoints"
     actors.spawn(addresses.CHECKPOINTS, lambda: Checkpoints(CheckpointDirectories(checkpoints)))
     job_types, cores = _configured(settings), len(os.sched_getaffinity(0))
@@ -115,18 +117,26 @@ def _add_slot(actors: PinnedActors, slot: Callable[..., ExecutorSlot], index: in
 
 def _start_links(
     actors: PinnedActors,
+    data: Path,
     ports: Mapping[str, ReconnectingPort],
     pools: Mapping[str, PoolSettings],
     pool_link: Callable[..., PoolLink],
 ) -> None:
     """Spawn the parent of the actors that run attempts, and its links to the job supervisors."""
     actors.spawn(addresses.EXECUTION, Execution)
-    for job_type in JOB_TYPES:
-        link = partial(SupervisorLink, ports[job_type], job_type)
-        actors.spawn(addresses.supervisor(job_type), link, addresses.EXECUTION)
+    for name, job_type in JOB_TYPES.items():
+        link = partial(SupervisorLink, ports[name], name, partial(_is_unused, data, job_type))
+        actors.spawn(addresses.supervisor(name), link, addresses.EXECUTION)
     for name, settings in pools.items():
         of_pool = partial(pool_link, ports[pool_executor(name)], name=name, settings=settings)
         actors.spawn(addresses.pool(name), of_pool, addresses.EXECUTION)
+
+
+def _is_unused(data: Path, job_type: JobType[Any, Any]) -> bool:
+    """Return whether the node can offer a job type without starting its supervisor."""
+    if not job_type.starts_on_demand or may_hold_attempts(data / job_type.directory):
+        return False
+    return job_type.extra is None or find_spec(job_type.extra.package) is not None
 
 
 def _cards(actors: PinnedActors) -> Iterable[Card]:
@@ -216,10 +226,15 @@ def _reconnecting(
     host: LoopHost, executor: str, connect_as: Callable[[OnFrame, OnLost], Client]
 ) -> ReconnectingPort:
     link = addresses.supervisor(executor)
+
+    def on_trouble(text: str) -> None:
+        _log.warning("no %s job supervisor yet: %s", executor, text)
+        host.tell(link, LinkLost())  # a dormant supervisor has been offered already
+
     return ReconnectingPort(
         connect_as,
         beside=host.beside,
         on_frame=lambda frame: host.tell(link, frame),
         on_lost=lambda: host.tell(link, LinkLost()),
-        on_trouble=lambda text: _log.warning("no %s job supervisor yet: %s", executor, text),
+        on_trouble=on_trouble,
     )

@@ -76,6 +76,7 @@ class JobType(msgspec.Struct, Generic[Keys, Rules], frozen=True, kw_only=True):
     runner: str = ""  # `module:class`; empty for the runners of commands and containers
     needs_engine: bool = False  # only a node with a container engine runs it
     extra: Extra | None = None  # only a node on which this is installed runs it
+    starts_on_demand: bool = False  # its job supervisor starts with the node's first such job
     has_token: bool = False  # each attempt gets an API token as `Launch.token`
     calls_api: bool = False  # running jobs call the API, so their attempts have receipts
 

@@ -115,5 +115,6 @@ PYTHON: Final = JobType(
     launch=_launch,
     directory="python",
     runner="actors.backends.job_supervisor.python.runner:Pythons",
+    starts_on_demand=True,
     has_token=True,
 )

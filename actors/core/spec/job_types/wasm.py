@@ -85,4 +85,5 @@ WASM: Final = JobType(
     directory="wasm",
     runner="actors.backends.job_supervisor.wasm.runner:Guests",
     extra=Extra("wasm", package="wasmtime"),
+    starts_on_demand=True,
 )
