@@ -137,7 +137,6 @@ class Holder:
         self.link = PoolLink(
             self.pool,
             self.state,
-            node=NODE,
             name="big",
             settings=self._settings,
             cluster=lambda: "c1",
