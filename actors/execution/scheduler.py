@@ -65,17 +65,17 @@ _HOLDERS: Final = (keys.FILE_SETS, keys.NODES, keys.SESSIONS)  # say whether fil
 
 
 class CardsChanged(msgspec.Struct, frozen=True):
-    """The cards of this node were measured, and aren't as before."""
+    """A measurement has found that this node's GPUs have changed."""
 
 
 class AttemptsWait(msgspec.Struct, frozen=True):
-    """These attempts, and no others, wait for a job or a broadcast: they lend their slots."""
+    """The complete set of attempts that lend their slots while they wait for a job or broadcast."""
 
     attempts: frozenset[str]
 
 
 class _Turn(msgspec.Struct, frozen=True):
-    """The time is over of the nodes that were to claim first, or of a job that kept room."""
+    """A timer: other nodes' turn to claim has passed, or a job's reservation has ended."""
 
 
 class Scheduler(StoreActor):
@@ -131,7 +131,7 @@ class Scheduler(StoreActor):
 
     @property
     def room(self) -> NodeRoom:
-        """What the node has, and what of it is free."""
+        """The node's total and free capacity."""
         total = self._total._replace(
             executors=frozenset(self._claim_as) or self._total.executors,
             cordoned=cordoned(self.view, self._node),
@@ -151,7 +151,7 @@ class Scheduler(StoreActor):
 
     @property
     def conditions(self) -> tuple[str, ...]:
-        """What keeps it from claiming some jobs, as a heartbeat says it."""
+        """The reasons why some jobs can't be claimed, for the node's heartbeats."""
         return tuple(self._conditions.values())
 
     @property
@@ -160,7 +160,7 @@ class Scheduler(StoreActor):
 
     @property
     def rooms(self) -> list[NodeRoom]:
-        """What this node and the others that are alive have, and what of it is free."""
+        """The total and free capacity of this node and of all other live nodes."""
         return [self.room, *self._room.others()]
 
     # -- the feed
@@ -207,7 +207,7 @@ class Scheduler(StoreActor):
         return self.clock.now_ms()
 
     def ahead_of(self, job_id: str, task_index: int) -> int | None:
-        """Return how many wait before this one; None when it does not wait here."""
+        """Return how many entries are ahead of this one, or None if it isn't in the backlog."""
         return self._waiting.backlog.ahead_of(job_id, task_index, self.clock.now_ms())
 
     def before_new(self, spec: JobSpec) -> int:
@@ -219,7 +219,7 @@ class Scheduler(StoreActor):
     # -- slots
 
     def _hold(self, attempt: Key[Attempt], fence: int, noun: Attempt) -> Iterator[Effect]:
-        """Give an attempt in the state to its slot, or count what it takes of another node."""
+        """Give an attempt of this node to its slot, or count what it uses of another node."""
         job_id, index, _ = keys.attempt_parts(attempt)
         taken = _taken(self._spec(job_id), noun.gpus)
         is_mine = bool(self._epochs.get(noun.pool)) if noun.pool else noun.node == self._node
@@ -241,7 +241,7 @@ class Scheduler(StoreActor):
 
     @handles(SlotFree)
     def slot_free(self, message: SlotFree, context: Context) -> Effects:
-        """Free a slot: nothing is left of its attempt."""
+        """Free a slot whose attempt has been cleaned up."""
         if message.attempt not in self._held:
             return None  # meant for an earlier instance of this actor
         was_counted_free = message.attempt in self._held.ending
@@ -249,14 +249,14 @@ class Scheduler(StoreActor):
         return None if was_counted_free else self.decide()
 
     def _look_at_slots(self, job_id: str) -> Iterator[Effect]:
-        """Have the slots of a job compare again; `changed` tells one whose attempt is gone."""
+        """Ask a job's slots to compare again. `changed` notifies a slot whose attempt is gone."""
         for attempt, slot in self._held.attempts_of(job_id).items():
             if self.view.get(attempt) is not None:
                 yield Tell(addresses.slot(slot), Look())
 
     @handles(LookAtSlots)
     def look_at_slots(self, message: LookAtSlots, context: Context) -> Effects:
-        """Have all slots compare again: a drain or a cordon has changed."""
+        """Ask all slots to compare again, because a drain or a cordon has changed."""
         return self._look_at_all()
 
     def _look_at_all(self) -> Effects:
@@ -274,20 +274,20 @@ class Scheduler(StoreActor):
 
     @handles(ClaimsAllowed)
     def claims_allowed(self, message: ClaimsAllowed, context: Context) -> Effects:
-        """Claim from now on: the session is open and the job supervisor compared with the store."""
+        """Start claiming: the session is open, and the job supervisor agrees with the store."""
         self._claim_as[message.executor] = message
         self._conditions.pop(message.executor, None)
         return self.decide()
 
     @handles(ClaimsForbidden)
     def claims_forbidden(self, message: ClaimsForbidden, context: Context) -> Effects:
-        """Claim nothing until the next session: under the ended one nothing commits any more."""
+        """Stop claiming until the next session, because no claim of an ended session commits."""
         self._claim_as.clear()
         return None
 
     @handles(Unreached)
     def unreached(self, message: Unreached, context: Context) -> Effects:
-        """Claim nothing that could not be started: it would be lost."""
+        """Stop claiming for an executor that can't start attempts, because they would be lost."""
         self._claim_as.pop(message.executor, None)
         if message.condition:
             self._conditions[message.executor] = message.condition
@@ -312,7 +312,7 @@ class Scheduler(StoreActor):
 
     @handles(CardsChanged)
     def cards_changed(self, message: CardsChanged, context: Context) -> Effects:
-        """Claim what waited for a card; who holds one sees whether it is to give way."""
+        """Claim work that waited for a GPU, and ask the slots with GPUs whether they must yield."""
         holders = [self._held.slot_of(key) for key, taken in self._held.taken.items() if taken.gpus]
         return [*[Tell(addresses.slot(slot), Look()) for slot in holders], *self.decide()]
 
@@ -411,9 +411,10 @@ class Scheduler(StoreActor):
         return within
 
     def _claim(self, entry: Pending, placed: tuple[GpuGrant, ...]) -> Iterator[Effect]:
-        """Reserve a slot and submit the claim, or put the entry where it waits.
+        """Reserve a slot and submit the claim, or move the entry to the queue where it must wait.
 
-        It takes the cards that it was `placed` on, any that do if it was to run elsewhere.
+        The claim takes the GPUs in `placed`. Work that was placed on another node takes any that
+        fit.
         """
         spec = self._spec(entry.job_id)
         if not self._claim_as[spec.executor].supervisor:
@@ -460,9 +461,9 @@ class Scheduler(StoreActor):
 
     @handles(ExtendTxn)
     def extend_txn(self, message: ExtendTxn, context: Context) -> Iterator[Effect]:
-        """Claim the job that it makes, and behind the attempt that it ends.
+        """Add a claim of the job that a transaction creates, or claim behind the attempt it ends.
 
-        Not beside other nodes, which all place by the same view.
+        Only a single node does this. In a cluster, all nodes have to place work from the same view.
         """
         yield from self.read_feed()
         has_no_peers = not self._room.others()

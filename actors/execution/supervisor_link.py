@@ -62,7 +62,7 @@ class LinkLost(msgspec.Struct, frozen=True):
 
 
 class Reach(msgspec.Struct, frozen=True):
-    """Whether the supervisor reaches what runs its jobs: a container engine may not answer."""
+    """Whether the supervisor can reach what runs its jobs, such as a container engine."""
 
     is_reached: bool
 
@@ -75,7 +75,7 @@ class Unreached(msgspec.Struct, frozen=True):
 
 
 class SupervisorReady(msgspec.Struct, frozen=True):
-    """To the agent: the link is up and the mirror complete, and its jobs can be started.
+    """To the agent: the link is up and the mirror is complete, so jobs can be started.
 
     `unfollowed` are the supervisor's attempts that no slot follows.
     """
@@ -184,7 +184,7 @@ class SupervisorLink(LoopActor):
 
     @handles(LinkLost)
     def link_lost(self, message: LinkLost, context: Context) -> Effects:
-        """Forget the mirror and open the link again; the supervisor goes on meanwhile."""
+        """Forget the mirror and reopen the link. The supervisor keeps running in the meantime."""
         self._ready = False
         self._held.clear()
         self._port.open()
@@ -199,7 +199,7 @@ class SupervisorLink(LoopActor):
 
     @handles(Refused)
     def refused(self, message: Refused, context: Context) -> Effects:
-        """Another process of this node has said hello since: this one must not go on."""
+        """Crash, because a newer process of this node has taken over the supervisor."""
         raise RuntimeError(f"the job supervisor refuses this node process: {message.reason}")
 
     @handles(Listing)
@@ -216,7 +216,7 @@ class SupervisorLink(LoopActor):
 
     @handles(Reach)
     def reach(self, message: Reach, context: Context) -> Effects:
-        """Have nothing claimed that could not be started."""
+        """Stop or resume claims, depending on whether the supervisor can start attempts."""
         if not message.is_reached:
             return [Tell(addresses.SCHEDULER, Unreached(self._executor, ENGINE_AWAY))]
         return [self._tell_agent(self._welcome)] if self._welcome and self._ready else None
@@ -230,7 +230,7 @@ class SupervisorLink(LoopActor):
 
     @handles(Started)
     def started(self, message: Started, context: Context) -> Effects:
-        """Note that an attempt runs; its slot does nothing about that."""
+        """Note that an attempt is running. Its slot doesn't need to know."""
         self._change(message.attempt, state="running")
         return None
 
@@ -264,7 +264,7 @@ class SupervisorLink(LoopActor):
 
     @handles(Call)
     def called(self, message: Call, context: Context) -> Effects:
-        """Have the API carry out what a job asks for; it answers by an `Answer`."""
+        """Pass a job's call to the API, which responds with an `Answer`."""
         return [Tell(addresses.JOB_CALLS, message)]
 
     # -- what slots and the agent want
@@ -279,13 +279,13 @@ class SupervisorLink(LoopActor):
 
     @handles(Unfollow)
     def unfollow(self, message: Unfollow, context: Context) -> Effects:
-        """Stop telling."""
+        """Stop telling a slot about this attempt."""
         self._followers.pop(message.attempt, None)
         return None
 
     @handles(Start, Kill, Answer)
     def hand_over(self, message: Start | Kill | Answer, context: Context) -> Effects:
-        """Pass a frame on; one that is lost with a link is sent again, as what it is about is."""
+        """Pass a frame on. If the link loses it, the next link causes it to be sent again."""
         return self._send(message)
 
     @handles(Ack)

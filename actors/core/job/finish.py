@@ -42,12 +42,11 @@ _OUTCOMES = frozenset(row.target for row in ATTEMPT if row.source == "running")
 
 
 class Ending(msgspec.Struct, frozen=True):
-    """The result of an attempt; `cancelled` is one that was killed on request.
+    """The result of an attempt.
 
-    `data` is an output that is larger than a record, where that is to be had in the store.
-
-    `preempted` was killed to make room: it starts again, and nothing is counted. `image` is the
-    digest of the one that a container ran.
+    The outcome `cancelled` means that it was killed on request. `preempted` means that it was
+    killed to make room: it starts again, and no failure is counted. `data` is an output that is too
+    large for a record but is needed in the store. `image` is the digest of a container's image.
     """
 
     outcome: Outcome
@@ -70,10 +69,10 @@ LOST = Ending("lost", "node_lost")
 def finish(
     view: View, attempt_key: Key[Attempt], ending: Ending, *, now_ms: int, rand: float
 ) -> Txn | None:
-    """Return the transaction that ends an attempt of this node.
+    """Return the transaction that finishes an attempt of this node.
 
-    None when the attempt is superseded: it is not in the view any more. `rand` in [0, 1) is the
-    retry's jitter.
+    Returns None if the attempt is no longer in the view, because it was superseded. `rand`, in [0,
+    1), is the jitter of a retry.
     """
     return _end(view, attempt_key, ending, (), now_ms=now_ms, rand=rand)
 
@@ -81,15 +80,15 @@ def finish(
 def lost_by_own_node(
     view: View, attempt_key: Key[Attempt], *, now_ms: int, rand: float
 ) -> Txn | None:
-    """End an attempt of a dead job supervisor, its processes ended before: lost, without `wait`."""
+    """End a dead job supervisor's attempt as lost, at once. Its processes are already gone."""
     ending = replace(LOST, detail="its job supervisor died")
     return _end(view, attempt_key, ending, (), now_ms=now_ms, rand=rand)
 
 
 def lose(view: View, attempt_key: Key[Attempt], *, now_ms: int, rand: float) -> Txn | None:
-    """End an attempt whose node's session is lost in this view, once the wait for it is over.
+    """End an attempt whose node is lost in this view, once the wait for that node is over.
 
-    None while it is not due, and when the attempt is not in the view.
+    Returns None if the loss is not due yet, or if the attempt is not in the view.
     """
     due_ms = loss_due_at(view, attempt_key)
     if due_ms is None or now_ms < due_ms:
@@ -108,10 +107,11 @@ def lose(view: View, attempt_key: Key[Attempt], *, now_ms: int, rand: float) -> 
 
 
 def loss_due_at(view: View, attempt_key: Key[Attempt]) -> int | None:
-    """When an attempt's loss is to be handled; None while its node's session is up.
+    """Return when an attempt is to be given up, or None while its node's session is up.
 
-    A node leaves without attempts, but a claim may have been under way: that one is lost as well.
-    `wait` counts from the stamp in the session record; with a stop asked for it is over at once.
+    A node that leaves has no attempts, but a claim may have been in flight, and that attempt is
+    lost too. `wait` counts from the time in the session record, and is skipped if a stop was
+    requested.
     """
     attempt = view.get(attempt_key)
     if attempt is None:
@@ -167,7 +167,7 @@ def after_attempt(work: Work, summary: Summary, *, now_ms: int, rand: float) -> 
 
 
 def stopped(work: Work, *, now_ms: int, **changes: object) -> Job | Task:
-    """Return the record ended by what asked it to stop: cancelled, or failed by total_timeout."""
+    """Return the record after a requested stop: cancelled, or failed if `total_timeout` expired."""
     job = work.job
     if isinstance(work.record, Job) and job.cancel_reason == "total_timeout":
         return move(work.record, "timeout", "failed", now_ms=now_ms, reason="timeout", **changes)
@@ -224,7 +224,7 @@ def _end(
 
 
 def _is_kept(output: Output | None, record: Job | Task) -> bool:
-    """A success gives its output; a failure leaves the file of one that was refused."""
+    """Return whether to store an output: after a success, or as a file if it was rejected."""
     if record.state == "succeeded":
         return output is not None
     return record.state == "failed" and output is not None and output.digest is not None

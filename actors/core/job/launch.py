@@ -37,9 +37,10 @@ _ENCODER: Final = msgspec.json.Encoder()
 
 
 class FiledOutput(NamedTuple):
-    """An output that has become an artifact; a `reason` says that it isn't what was promised.
+    """An output that was stored as an artifact. If it is invalid, `reason` says why.
 
-    `data` is what other steps of a run may take, nothing where it is too large for them.
+    `data` is the output for the other steps of a run. It is empty if the output is too large for
+    them.
     """
 
     digest: str
@@ -68,13 +69,15 @@ def launch(
     gpu_indexes: tuple[int, ...] = (),
     job_types: Mapping[str, JobType[Any, Any]] = JOB_TYPES,
 ) -> Launch:
-    """Return what to start for an attempt, its secrets opened.
+    """Return the launch of an attempt, with its secrets decrypted.
 
-    `run` and `step` are what the job is a part of, `nominal` the time of a schedule that it is for,
-    `gpus` the cards that it was granted, `job_types` the types as this node has configured them. If
-    a secret can't be had, or the job needs more than the supervisor `can`, the launch is a refusal.
+    `run` and `step` are set for a step of a pipeline, and `nominal` for a scheduled job. `gpus` are
+    the GPUs that the attempt was granted, and `job_types` are the types as this node has configured
+    them.
 
-    Raises Unavailable, if it `may_wait`, when another node will give this one the key.
+    The launch is a refusal if a secret is unavailable, or if the job needs a capability that is not
+    in `can`. With `may_wait`, it raises Unavailable instead while this node is still waiting for
+    the encryption key.
     """
     job_type = job_types[spec.type]
     try:
@@ -122,7 +125,7 @@ def _limits(spec: JobSpec, usual: JobType[Any, Any]) -> dict[str, Any]:
 
 
 def with_checkpoint(launched: Launch, checkpoint: Checkpoint, directory: str) -> Launch:
-    """Return a launch that finds this directory of its node, in a container at its own path."""
+    """Add a checkpoint directory to a launch. A container gets it at the checkpoint's `path`."""
     container, path = launched.container, directory
     if container is not None:
         path = checkpoint.path
@@ -156,7 +159,7 @@ def _has_newer_secret(view: View, work: Work) -> bool:
 
 
 def _given(**variables: str) -> dict[str, str]:
-    """Return those that aren't empty."""
+    """Return the variables that aren't empty."""
     return {name: value for name, value in variables.items() if value}
 
 
@@ -192,9 +195,9 @@ def _opened(spec: JobSpec, open_secret: Callable[[str], str]) -> SecretValues:
 def _environment(
     spec: JobSpec, job_id: str, task_index: int, n: int, fence: int, node: str
 ) -> dict[str, str]:
-    """The job's own variables, then JobD's, which can't be overridden.
+    """Return the job's own variables together with JobD's, which can't be overridden.
 
-    Cloud Run counts attempts from 0 and JobD from 1; its names are set so that images move over.
+    Cloud Run's variables are set too, so that its images work unchanged. It counts attempts from 0.
     """
     return spec.environment | {
         "JOBD_JOB_ID": job_id,
@@ -212,11 +215,10 @@ def _environment(
 
 
 def output_to_file(exit_: ExitRecord | None, spec: JobSpec) -> str | bytes | None:
-    """Return what must become an artifact before its attempt is ended.
+    """Return the output that must be stored as an artifact before the attempt finishes, if any.
 
-    That is the path of an output too large for a record, or the bytes of one that isn't what was
-    promised: the author of the job needs to see them. What a failed attempt wrote goes with its
-    spool.
+    This is the path of an output that is too large for a record, or the bytes of an invalid output,
+    which the job's author needs to see. A failed attempt's output is deleted with its spool.
     """
     if exit_ is None or not _is_success(exit_):
         return None
@@ -231,7 +233,7 @@ def _is_success(exit_: ExitRecord) -> bool:
 
 
 def ending(exit_: ExitRecord, spec: JobSpec, filed: FiledOutput | None) -> Ending:
-    """Return what an exit means for its attempt; `filed` is the artifact that its output became."""
+    """Return the ending that an exit implies. `filed` is the artifact made from its output."""
     failed = Ending(
         "failed",
         exit_.obstacle or exit_.reason,
@@ -255,7 +257,7 @@ def ending(exit_: ExitRecord, spec: JobSpec, filed: FiledOutput | None) -> Endin
 
 
 def late_ending(exit_: ExitRecord | None) -> Ending | None:
-    """Return what an attempt came to whose fence is gone, None unless it ended by itself."""
+    """Return the ending of a superseded attempt, or None unless it exited by itself."""
     if exit_ is None or exit_.reason in ("lost", "killed"):
         return None
     return Ending(
@@ -270,9 +272,10 @@ def late_ending(exit_: ExitRecord | None) -> Ending | None:
 
 
 def _killed(failed: Ending, why: str) -> Ending:
-    """Return what a kill means: it made room, its node was cut off, or its end was asked for.
+    """Return the ending of a killed attempt: preempted, lost or cancelled, by the kill's reason.
 
-    A user's reason may be one of these words: a job that is to stop ends the same by all of them.
+    A user may give one of these reasons for a cancel. That is harmless, because a job with a stop
+    request ends in the same way after all three.
     """
     if why == DRAINED:
         return replace(failed, outcome="preempted", reason=why, detail="its node is draining")
@@ -287,7 +290,7 @@ def _killed(failed: Ending, why: str) -> Ending:
 def _with_output(
     failed: Ending, exit_: ExitRecord, spec: JobSpec, filed: FiledOutput | None
 ) -> Ending:
-    """Exit code 0 is a success if the output, where there is one, is what was promised."""
+    """Return the ending for exit code 0: a success, unless the attempt's output is invalid."""
     if exit_.output_error:
         return replace(failed, reason="output", detail=exit_.output_error)
     if filed is not None:

@@ -228,7 +228,7 @@ def _reconnecting(
     link = addresses.supervisor(executor)
 
     def on_trouble(text: str) -> None:
-        _log.warning("no %s job supervisor yet: %s", executor, text)
+        _log.warning("waiting for the %s job supervisor: %s", executor, text)
         host.tell(link, LinkLost())  # a dormant supervisor has been offered already
 
     return ReconnectingPort(
