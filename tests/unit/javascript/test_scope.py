@@ -116,10 +116,25 @@ def test_report_error_logs_and_continues():
     assert (result.end.how, result.log.splitlines()[0]) == ("done", "Uncaught Error: no")
 
 
+def test_a_plain_handler_is_still_called_once_with_a_warning():
+    code = """export const run = () => {
+        const seen = [];
+        const target = new (class extends EventTarget { ona() { seen.push('method') } })();
+        target.dispatchEvent(new Event('a'));
+        const controller = new AbortController();
+        controller.signal.onabort = () => seen.push('abort');
+        controller.abort();
+        return seen;
+    }"""
+    result = ran(code)
+    assert result.output == ["method", "abort"]
+    assert ("calls ona," in result.log, "onabort" in result.log) == (True, False)
+
+
 def test_listeners_follow_the_standard():
     code = """{
         const seen = [];
-        const target = new (class extends EventTarget { ona() { seen.push('method') } })();
+        const target = new EventTarget();
         const removed = () => seen.push('removed');
         target.addEventListener('a', () => target.removeEventListener('a', removed));
         target.addEventListener('a', removed);

@@ -100,6 +100,15 @@
     }
   };
 
+  // Scripts for version 0.1.0 may rely on this call, which the standard doesn't make. A property
+  // with a setter is left alone, because the setter adds a listener.
+  const callPlainHandler = (target, event) => {
+    const name = `on${event.type}`;
+    if (typeof target[name] !== "function" || Object.prototype.__lookupSetter__.call(target, name)) return;
+    host.warnOnce(`dispatchEvent calls ${name}, which browsers and Node.js don't; use addEventListener instead`);
+    target[name](event);
+  };
+
   class EventTarget {
     addEventListener(type, listener, options) {
       const { capture, once, passive, signal } = optionsOf(options);
@@ -118,6 +127,7 @@
       if (!states.has(event)) states.set(Object.assign(event, { target: this }), { type: event.type });
       const [state, errors] = [states.get(event), []];
       state.target = state.current = this;
+      if (this !== globalThis) callPlainHandler(this, event);
       for (const capture of [true, false]) invoke(this, event, capture, errors);
       Object.assign(state, { current: null, isHeld: false, isStopped: false, isPassive: false });
       for (const error of errors) host.uncaught(error);
