@@ -79,4 +79,4 @@ def test_a_container_whose_artifacts_cannot_be_copied_out_is_kept(engine, node, 
     rescue = job["detail"].split("`")[1].removeprefix("sudo ")
     environment = getattr(engine, "client_environment", None)
     subprocess.run(rescue, shell=True, cwd=tmp_path, env=environment, check=True)
-    assert (tmp_path / "work" / "model").read_text() == "w\n"
+    assert [each.read_text() for each in tmp_path.rglob("model")] == ["w\n"]

@@ -62,6 +62,8 @@ def create(client: APIClient, daemon: Daemon, key: str, launch: Launch, image: I
         proxies=client._proxy_configs.get_environment(),
         gpus=_gpus(client, traits, key, launch, container.gpu_injection),
     )
+    if traits.podman and container.network != "host":  # Docker does this by itself
+        request["HostConfig"]["Sysctls"] = {"net.ipv4.ip_unprivileged_port_start": "0"}
     created: str = client.create_container_from_config(request, name_of(key))["Id"]
     client.put_archive(created, "/", files(launch))
     return created
