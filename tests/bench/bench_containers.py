@@ -114,7 +114,7 @@ def on_containerd(report: Report, engine: Containerd, node: NodeProcess, rounds:
     """Compare the time from submit to end with that of `ctr run --rm --cni`."""
     # ctr has fixed paths for CNI, which are replaced in its own mount namespace.
     script = f"""
-        mount -t tmpfs none /opt; mkdir /opt/cni; ln -s /usr/lib/cni /opt/cni/bin
+        mount -t tmpfs none /opt; cd /opt; mkdir cni; ln -s /usr/lib/cni cni/bin
         mount --bind {engine.directory}/networks /etc/cni/net.d
         while read -r _; do
             ctr -a {engine.socket} -n k8s.io run --rm --cni \\
