@@ -24,4 +24,4 @@ def start_pool_leases(
         link: PoolLink = actors[addresses.pool(name)]
         return Standing(node, pools[name].place, bool(link.problem), link.is_handing_over)
 
-    actors.spawn("/pool_leases", lambda: PoolLeases(view, pools, standing))
+    actors.spawn(addresses.POOL_LEASES, lambda: PoolLeases(view, pools, standing))
