@@ -62,7 +62,7 @@ def obstacle(pod: Pod) -> End | None:
             )
         if is_bad_pull:
             error = cannot(f"the image {container.image} can't be pulled", waiting.message)
-            return End("spawn", str(error), obstacle=getattr(error, "reason", ""))
+            return End("spawn", str(error), obstacle=error.reason)
         if waiting.reason in _BAD_NAMES:
             detail = f"{waiting.message}; check the job's `image` and `pull`"
             return End("spawn", detail, obstacle="image")
