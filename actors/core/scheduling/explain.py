@@ -117,7 +117,7 @@ def forecast(
         return {"state": "finished", "due_ms": 0, "reasons": [never], "nodes": lacking}
     state = first_state(view, spec, due_ms, now_ms)
     if reasons[0]["code"] == "starting":
-        reasons = [_reason("starting", "a node would start the job immediately")]
+        reasons = [_reason("starting", f"a node would {_first_step(spec)} immediately")]
     if state == "scheduled":
         until = _reason("trigger", "waiting for its start time", due_ms=due_ms)
         reasons = [until, *(reason for reason in reasons if reason["code"] != "starting")]
@@ -207,8 +207,13 @@ def _pending(
         text = f"queued behind {ahead} job{'s' if ahead > 1 else ''} by priority or age"
         reasons.append(_reason("queue", text, ahead=ahead))
     if not reasons:
-        reasons.append(_reason("starting", "a node is about to start the job"))
+        reasons.append(_reason("starting", f"a node is about to {_first_step(spec)}"))
     return reasons, lacking
+
+
+def _first_step(spec: JobSpec) -> str:
+    pool = spec.placement.pool
+    return "start the job" if pool is None else f"hand the job over to pool {pool}"
 
 
 def _on_nodes(
