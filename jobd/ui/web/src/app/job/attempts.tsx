@@ -39,7 +39,7 @@ export function Attempts({ job }: { job: JobView }) {
         {
           title: "Timeline",
           minor: true,
-          width: 224,
+          width: 136,
           cell: (row) => (
             <Timeline
               state={row.outcome}
