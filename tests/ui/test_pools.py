@@ -10,6 +10,10 @@ from playwright.sync_api import expect
 
 from actors.core.placement import PoolRoom
 from actors.core.scheduling.pool_report import PoolReport
+from actors.core.store.txn import Txn
+from actors.model import keys
+from actors.model.codec import encode
+from actors.model.pool import PoolLease
 from tests.integration.node_process import running
 
 
@@ -73,6 +77,8 @@ def test_a_job_runs_only_once_its_pool_has_started_it(memory_tab, monkeypatch):
     tab, served = memory_tab, memory_tab.node
     spec = {"name": "train", "type": "command", "cmd": "true", "placement": {"pool": "big"}}
     job = served.call("POST", "/jobs", spec)["id"]
+    lease = (keys.pool("big"), encode(PoolLease("n1", "ray", 0)))
+    served.do(served.node.commit, Txn((), (lease,)))
     attempt = served.do(served.node.start, job)
 
     def report(waits=(), problem=""):
