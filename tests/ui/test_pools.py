@@ -6,10 +6,10 @@ import json
 import socket
 
 import pytest
+from msgspec.structs import replace
 from playwright.sync_api import expect
 
 from actors.core.placement import PoolRoom
-from actors.core.scheduling.pool_report import PoolReport
 from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.codec import encode
@@ -83,8 +83,7 @@ def test_a_job_runs_only_once_its_pool_has_started_it(memory_tab, monkeypatch):
 
     def report(waits=(), problem=""):
         room = PoolRoom(kind="ray", slots=9, ahead=9, used=1, waiting=len(waits))
-        reports = [PoolReport("big", "n1", room, problem, "Ray rejects the token")]
-        monkeypatch.setattr(served.node.gateway, "pools", lambda: reports)
+        served.node.pools["big"] = replace(room, problem=problem, detail="Ray rejects the token")
         monkeypatch.setattr(served.node.gateway, "pool_waits", lambda _: waits)
 
     report(waits=[(attempt, "no worker has a free GPU")])
