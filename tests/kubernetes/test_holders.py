@@ -106,6 +106,19 @@ def test_only_the_claimant_releases_a_pod(hold, cluster):
     assert holder.end_of("own").code == 0
 
 
+def test_a_pod_from_a_delayed_request_does_not_run_the_job_again(holder, cluster):
+    launch = launch_of("echo ready; sleep 600")
+    key = holder.attach("again", launch, may_start=True)
+    holder.await_log(key, "ready")
+    holder.close()
+    cluster.kubectl("delete", holder.pod(key), "--grace-period=1")
+    pod = pod_manifest(holder.names, KubernetesSettings(**cluster.section()), key, launch)
+    cluster.kubectl("create", "-f", "-", given=json.dumps(pod))
+    holder.open(known=[key])
+    assert holder.end_of(holder.attach(key, launch)).reason == "lost"
+    assert holder.pod(key) not in cluster.objects()
+
+
 def test_a_new_holder_waits_until_the_strays_have_ended(holder, hold):
     stray = holder.run("echo ready; sleep 600")
     holder.await_log(stray, "ready")

@@ -13,6 +13,7 @@ The task looks at the Pod and takes the next step, so any holder can continue at
 Invariants
 1. A Pod is created only by the handover that may start the attempt, and never after one was seen.
 2. An attempt's end is reported only when its job can't run any more, or its node is lost.
+3. Only one Pod is ever released, even if a delayed request creates another after its deletion.
 """
 
 from __future__ import annotations
@@ -209,13 +210,26 @@ class PodAttempt:
         ):
             lost = End("lost", "the pool changed its holder while the attempt was handed over")
             return await self._give_up(pod, lost)
+        if (obstacle := self._commit_to(pod)) is not None:
+            return await self._give_up(pod, obstacle)
         secret = secret_manifest(pod, self._launch)
-        if secret is not None and (obstacle := await self._submit(_SECRETS, secret)) is not None:
-            return obstacle
+        if secret is not None and (refusal := await self._submit(_SECRETS, secret)) is not None:
+            return refusal
         await self._cluster.holding.confirm()
         await self._cluster.pods.release(pod)
         self._is_released = True
         return 0
+
+    def _commit_to(self, pod: Pod) -> End | None:
+        """Record the only Pod that may be released, or return why this Pod may not (3)."""
+        record = Path(self._handover.directory, "pod")
+        try:
+            with suppress(FileExistsError):
+                record.symlink_to(pod.metadata.uid)  # a link is written in one step
+            is_first = record.readlink().name == pod.metadata.uid
+        except OSError as error:
+            return End("lost", f"the spool can't be written ({error.strerror})")
+        return None if is_first else End("lost", "its Pod was deleted")
 
     async def _copy_in(self, pod: Pod) -> End | float:
         try:
