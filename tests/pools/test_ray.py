@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import os
+import signal
 import subprocess
 import venv
 import zipfile
@@ -126,6 +127,12 @@ class TestFaults(scenarios.Faults):
         (ray.shared / "right").touch()
         node.put_secret("ray", ray.secrets()["ray"])
         succeeded(node, job)
+
+    def test_a_new_gateway_replaces_a_dead_one(self, node, ray):
+        (gateway,) = ray.processes("cmdline", b"-m\0actors.backends.ray_gateway")
+        os.kill(gateway, signal.SIGKILL)
+        until(node.problem)
+        succeeded(node, node.run("true"))
 
     def test_the_script_starts_nothing_in_a_network_with_a_route(self, ray):
         route = ["192.0.2.0/24", "dev", "lo"]

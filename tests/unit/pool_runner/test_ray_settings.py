@@ -55,5 +55,5 @@ def test_another_server_is_reported_with_a_remedy(answer, problem, remedy):
             server.listen()
             threading.Thread(target=serve, daemon=True).start()
         with pytest.raises(Problem) as raised:
-            Dashboard(f"http://127.0.0.1:{server.getsockname()[1]}", "", "").job("jobd-big")
+            Dashboard(f"http://127.0.0.1:{server.getsockname()[1]}", "", "").jobs()
     assert (raised.value.problem, remedy in raised.value.detail) == (problem, True)

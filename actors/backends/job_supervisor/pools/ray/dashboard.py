@@ -13,7 +13,7 @@ import msgspec
 from actors.core.supervisor.supervisor_protocol import PoolProblem
 from actors.limits import RAY_SILENT_S
 
-_ANSWER_BYTES: Final = 1024 * 1024
+_ANSWER_BYTES: Final = 256 * 1024 * 1024
 _ENDED: Final = ("STOPPED", "SUCCEEDED", "FAILED")
 
 
@@ -30,6 +30,7 @@ class RayJob(msgspec.Struct, frozen=True):
     """The fields of Ray's description of a job that JobD reads."""
 
     status: str
+    submission_id: str | None = None
     message: str | None = None
     metadata: dict[str, str] | None = None
 
@@ -48,16 +49,15 @@ class Dashboard:
         self._token = token.strip()
         self._secret = secret
 
-    def job(self, name: str) -> RayJob | None:
-        """Return the job with a submission id, or None if there is none."""
-        status, body = self._request("GET", f"/api/jobs/{name}")
-        if status == 404 and name.encode() in body:
-            return None
+    def jobs(self) -> dict[str, RayJob]:
+        """Return the submitted jobs by their submission ids."""
+        status, body = self._request("GET", "/api/jobs/")
         self._check(status, body)
         try:
-            return msgspec.json.decode(body, type=RayJob)
+            jobs = msgspec.json.decode(body, type=list[RayJob])
         except ValueError:
-            raise self._not_ray("something that isn't a job") from None
+            raise self._not_ray("something that isn't a list of jobs") from None
+        return {job.submission_id: job for job in jobs if job.submission_id}
 
     def submit(self, name: str, command: str, package: bytes, metadata: dict[str, str]) -> None:
         """Submit a job that runs in an uploaded zip archive, unless its name is taken."""
@@ -70,13 +70,7 @@ class Dashboard:
             "metadata": metadata,
         }
         status, body = self._request("POST", "/api/jobs/", msgspec.json.encode(job))
-        if status != 200 and self.job(name) is None:  # Ray has no status of its own for a conflict
-            self._check(status, body)
-
-    def delete(self, name: str) -> None:
-        """Remove the record of an ended job. Ray refuses that for a job that has replaced it."""
-        status, body = self._request("DELETE", f"/api/jobs/{name}")
-        if status != 200 and (job := self.job(name)) is not None and job.has_ended:
+        if status != 200 and name not in self.jobs():  # Ray has no status of its own for a conflict
             self._check(status, body)
 
     def _request(self, method: str, path: str, body: bytes | None = None) -> tuple[int, bytes]:

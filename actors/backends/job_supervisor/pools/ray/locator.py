@@ -1,6 +1,6 @@
 """Find a pool's gateway among Ray's jobs, and submit one if there is none.
 
-The gateway's Ray job has the same name for all nodes of a cluster. Its metadata has what a node
+A pool's gateways are numbered, so two nodes can't each submit one. The metadata has what a node
 needs to connect: the certificate to pin, and a random value from which the password is derived with
 the cluster's id. So any node can take the pool over, but Ray's list of jobs alone gives no access.
 """
@@ -54,22 +54,35 @@ class Locator:
         token = frame.credentials.by_variable.get(secret, "")
         self._dashboard = Dashboard(settings.address, token, secret)
         self._cluster = frame.cluster
-        self.name = f"jobd-{frame.pool}-{hashlib.sha256(frame.cluster.encode()).hexdigest()[:12]}"
+        digest = hashlib.sha256(frame.cluster.encode()).hexdigest()
+        self.name = self._prefix = f"jobd-{frame.pool}-{digest[:12]}-"
         self.host, self._port = settings.gateway_address
         self._submitted = ""  # the instance that this locator has started and not yet reached
 
     def find(self) -> Found:
         """Return the pool's gateway."""
-        job = self._dashboard.job(self.name)
+        number, job = self._newest()
         if job is not None and job.has_ended:
             submitted, self._submitted = self._submitted, ""
             if submitted and submitted == (job.metadata or {}).get("instance"):
                 raise self._did_not_start(job)
-            self._dashboard.delete(self.name)
         if job is None or job.has_ended:
+            # Ray fails a job that has the name of an earlier job, even if that one was deleted.
+            self.name = f"{self._prefix}{number + 1}"
             self._submit()
-            job = self._dashboard.job(self.name)
-        return self._found((job and job.metadata) or {})
+            _, job = self._newest()
+        return self._found((job.metadata if job else None) or {})
+
+    def _newest(self) -> tuple[int, RayJob | None]:
+        """Return the number and the job of the pool's latest gateway."""
+        numbered = {
+            int(suffix): job
+            for name, job in self._dashboard.jobs().items()
+            if name.startswith(self._prefix) and (suffix := name[len(self._prefix) :]).isdecimal()
+        }
+        number = max(numbered, default=0)
+        self.name = f"{self._prefix}{number}"
+        return number, numbered.get(number)
 
     def reached(self) -> None:
         """Note that the gateway has started."""
