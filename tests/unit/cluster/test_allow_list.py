@@ -60,7 +60,7 @@ def test_a_key_file_is_its_owners_alone(tmp_path: Path) -> None:
         make_key_file(file)
     assert read_key_file(file) == made
     file.chmod(0o640)
-    with pytest.raises(ConfigError, match="others"):
+    with pytest.raises(ConfigError, match="other users"):
         read_key_file(file)
 
 
