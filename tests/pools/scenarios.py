@@ -6,6 +6,7 @@ import json
 
 from tests.integration.job_files.conftest import artifacts, fetch, succeeded, upload
 from tests.integration.node_process import until
+from tests.pools.pool_node import POOL
 
 FOREVER = "while :; do sleep 0.1; done 2>/dev/null"  # a shell reports the death of its `sleep`
 
@@ -53,6 +54,31 @@ class Jobs:
         succeeded(node, job)
         assert artifacts(node, job) == {"out/data": data}
         assert json.loads(fetch(node, f"/jobs/{job}/output")[2]) == list(range(100001))
+
+    def test_a_scheduled_pipeline_passes_outputs_and_retries(self, node):
+        def step(script, **keys):
+            return node.engine.spec(script) | {"placement": {"pool": POOL}} | keys
+
+        flaky = '[ "$JOBD_ATTEMPT" = 2 ] && cat "$JOBD_INPUT" > "$JOBD_OUTPUT"'
+        retry = {"max_attempts": 2, "delay": "10ms"}
+        pipeline = {
+            "name": "pooled",
+            "schedule": {"cron": "0 3 1 1 *"},
+            "jobs": {
+                "first": {"type": "command", "shell": 'echo "[4, 2]" > "$JOBD_OUTPUT"'},
+                "second": step(flaky, input_from={"job": "first"}, retry=retry),
+            },
+            "outputs": {"copy": "${steps.second.output}"},
+        }
+        node.call("PUT", "/pipelines/pooled", pipeline)
+        (schedule,) = node.call("GET", "/schedules")["items"]
+        node.call("POST", f"/schedules/{schedule['name']}/fire", {})
+        (listed,) = until(lambda: node.call("GET", "/runs")["items"])
+        until(lambda: node.call("GET", f"/runs/{listed['id']}")["finished_at"], 240)
+        run = node.call("GET", f"/runs/{listed['id']}")
+        assert (run["state"], run["outputs"]) == ("succeeded", {"copy": [4, 2]})
+        second = node.job(run["graph"][1]["job"])
+        assert (second["pool"], second["attempt"]) == (POOL, 2)
 
     def test_a_request_that_nothing_fits_says_so_and_expires(self, node):
         waiting = node.run("true", resources={"gpu": 64})
