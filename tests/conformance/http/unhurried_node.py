@@ -1,6 +1,7 @@
 """A node that refuses nobody for their rate: a fuzzer sends more wrong credentials than anybody.
 
-It also downloads nothing, because a fuzzer makes up the URLs in a job's `files`.
+It also downloads nothing, because a fuzzer makes up the URLs in a job's `files`. And it starts all
+its job supervisors at once, so that the test can stop them before they run anything.
 """
 
 from actors import limits
@@ -13,7 +14,8 @@ def refuse_download(*_):
 
 
 limits.REFUSED_BURST = limits.REQUESTS_BURST = 10_000_000  # type: ignore[misc]
-from jobd.node.wiring import workspaces  # noqa: E402 - it may copy the limits when it is imported
+from jobd.node.wiring import execution, workspaces  # noqa: E402 - they may copy the limits
 
 workspaces.download = refuse_download
+execution.may_hold_attempts = lambda _: True
 main()
