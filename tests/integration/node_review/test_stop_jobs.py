@@ -27,7 +27,8 @@ def test_what_waits_is_there_for_the_next_start(tmp_path: Path) -> None:
 def test_a_second_signal_ends_the_wait_for_a_job_that_takes_its_time(tmp_path: Path) -> None:
     node = NodeProcess(tmp_path / "data", "--slots", "1", "--stop-jobs").start()
     try:
-        runs = node.submit(shell="trap '' TERM; while :; do sleep 1; done", kill_grace="1h")
+        stubborn = "trap '' TERM; while kill -0 $PPID; do sleep 1; done"  # ends with its supervisor
+        runs = node.submit(shell=stubborn, kill_grace="1h")
         until(lambda: node.job(runs)["state"] == "running")
         node.signal_stop()
         time.sleep(1.0)
