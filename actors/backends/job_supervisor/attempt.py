@@ -36,7 +36,7 @@ from actors.errors import Busy
 from actors.limits import ATTEMPT_CALL_BYTES, ATTEMPT_CALLS, OUTPUT_BYTES, POOL_TEXT_CHARS
 
 NEVER: Final = float("inf")
-_OPEN_LINE_S: Final = 0.1  # a line without its end is shown after this
+_OPEN_LINE_S: Final = 0.1  # a line without its end is shown this long after its first byte
 _OUTPUT_CHECK_S: Final = 1.0
 
 
@@ -101,7 +101,8 @@ class Attempt:
         self._give_up_at = NEVER  # `_start_by`, while it is known to wait
         self._waits_for = ""
         self._heard_at = NEVER
-        self._open_line_at = NEVER
+        self._open_lines_at: dict[int, float] = {}  # by stream
+        self._held_back_at = NEVER  # what may be the start of a secret waits for a pause
         self._check_at = NEVER
         self._kill_reason = ""
         self._notes: list[str] = []
@@ -149,8 +150,13 @@ class Attempt:
         """Log what it wrote to stdout or stderr."""
         now = time.monotonic()
         self._heard_at = now
+        seq = self.log.chunks.next_seq
         self.log.feed(stream, data, _now_ms())
-        self._open_line_at = now + _OPEN_LINE_S if self.log.has_open_line else NEVER
+        if self.log.chunks.next_seq != seq:  # the line that was open has ended
+            self._open_lines_at.pop(stream, None)
+        if self.log.has_open_line(stream):
+            self._open_lines_at.setdefault(stream, now + _OPEN_LINE_S)
+        self._held_back_at = now + _OPEN_LINE_S if self.log.holds_back else NEVER
         self._listener.wrote(self, now)
 
     def call(self, operation: str, arguments: bytes, answered: Answered) -> None:
@@ -271,13 +277,17 @@ class Attempt:
     def due(self) -> float:
         """Return when `passed` has something to do."""
         idle_at = self._heard_at + self._idle_s
-        return min(self.timeout_at, idle_at, self._open_line_at, self._check_at, self._give_up_at)
+        limits = (self.timeout_at, idle_at, self._check_at, self._give_up_at)
+        return min(*limits, self._held_back_at, *self._open_lines_at.values())
 
     def passed(self, now: float) -> Limit | None:
         """Show an open line that has waited, and return the limit that was passed, if one was."""
-        if now >= self._open_line_at:
-            self._open_line_at = NEVER
+        if now >= self._held_back_at:
+            self._held_back_at = NEVER
             self.flush()
+        for stream in [stream for stream, at in self._open_lines_at.items() if now >= at]:
+            del self._open_lines_at[stream]
+            self.log.write_open_line(stream, _now_ms())
         if now >= self._give_up_at:
             return Limit("killed", NOT_STARTED_IN_TIME)
         if now >= self.timeout_at:

@@ -91,15 +91,22 @@ class LogWriter:
         self._write_open_lines(now_ms)
 
     def _write_open_lines(self, now_ms: int) -> None:
-        for stream, data in sorted(self._open_lines.items()):
+        for stream in sorted(self._open_lines):
+            self.write_open_line(stream, now_ms)
+
+    def write_open_line(self, stream: int, now_ms: int) -> None:
+        """Write a stream's unfinished line, except for bytes that may be the start of a secret."""
+        if data := self._open_lines.pop(stream, b""):
             self.chunks.append(stream, data, PARTIAL, now_ms)
-        self._open_lines.clear()
+
+    def has_open_line(self, stream: int) -> bool:
+        """Return whether a stream has an unfinished line that is not on disk."""
+        return stream in self._open_lines
 
     @property
-    def has_open_line(self) -> bool:
-        """Whether there is something to flush."""
-        held = self._redactors and any(r.has_held for r in self._redactors.values())
-        return bool(self._open_lines or held)
+    def holds_back(self) -> bool:
+        """Whether a stream ends with bytes that may be the start of a secret."""
+        return any(redactor.has_held for redactor in self._redactors.values())
 
     def note(self, text: str, now_ms: int) -> None:
         """Add a line from the job supervisor after the output so far."""

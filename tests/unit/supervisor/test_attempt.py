@@ -1,16 +1,23 @@
-"""The limits of an attempt."""
+"""The limits of an attempt, and when its unfinished lines are shown."""
 
 from __future__ import annotations
 
 import time
+from contextlib import suppress
 from pathlib import Path
 from unittest import mock
 
 import pytest
 
 from actors.backends.job_supervisor.attempt import Attempt, Limit
-from actors.backends.job_supervisor.spool import Spawned
-from actors.core.supervisor.supervisor_protocol import NOT_STARTED_IN_TIME, InPool, Launch
+from actors.backends.job_supervisor.spool import Spawned, chunks_behind
+from actors.core.supervisor.log_record import STDERR, STDOUT, Torn, decode_record
+from actors.core.supervisor.supervisor_protocol import (
+    NOT_STARTED_IN_TIME,
+    InPool,
+    Launch,
+    SecretValues,
+)
 
 
 @pytest.mark.parametrize(("ran_s", "left_s"), [(0, 60), (50, 10), (90, -30)])
@@ -38,3 +45,49 @@ def test_only_the_timeout_applies_once_the_pool_has_started_an_attempt(tmp_path)
     attempt.waiting("")
     attempt.started(Spawned(0, 0, None))
     assert attempt.passed(later) == Limit("timeout")
+
+
+def logged(tmp_path, writes, secret=""):
+    """Return the records in the log of a running job that makes a write every 20 ms."""
+    launch = Launch(argv=(), secrets=SecretValues({"S": secret} if secret else {}))
+    attempt = Attempt("a", launch, str(tmp_path), mock.Mock())
+    for step, (stream, data) in enumerate(writes):
+        with mock.patch("time.monotonic", return_value=(now := step * 0.02)):
+            attempt.wrote(stream, data)
+        if now + 0.019 >= attempt.due():
+            attempt.passed(now + 0.019)
+    records = []
+    for path in chunks_behind(tmp_path, 0):
+        chunk, offset = path.read_bytes(), 0
+        with suppress(Torn):
+            while True:
+                record, offset = decode_record(chunk, offset)
+                records.append(record.data)
+    attempt.log.close(0)
+    return records
+
+
+@pytest.mark.parametrize("secret", ["", "0123456789"])
+@pytest.mark.parametrize("between", [b"", b"a line of the other stream\n"])
+def test_a_progress_bar_that_never_pauses_is_shown(tmp_path, secret, between):
+    writes = [each for i in range(9) for each in ((STDERR, b"\r%d/10" % i), (STDOUT, between))]
+    assert b"\r0/10\r1/10\r2/1" in b"".join(logged(tmp_path, writes, secret))
+
+
+def test_lines_that_arrive_in_pieces_stay_whole(tmp_path):
+    writes = [(STDOUT, b"li"), *[(STDOUT, b"ne\nli")] * 20]
+    assert logged(tmp_path, writes) == [b"line\n"] * 20
+
+
+def test_a_busy_job_shows_nothing_of_a_secret_that_arrives_in_pieces(tmp_path):
+    writes = [(STDOUT, b".hun"), *[(STDOUT, b"ter2-hunter3.hun")] * 20]
+    assert set(b"".join(logged(tmp_path, writes, "hunter2-hunter3"))) == set(b".*")
+
+
+def test_a_prompt_that_ends_like_the_start_of_a_secret_is_shown_whole(tmp_path):
+    launch = Launch(argv=(), secrets=SecretValues({"S": ": hunter2"}))
+    attempt = Attempt("a", launch, str(tmp_path), mock.Mock())
+    attempt.wrote(STDOUT, b"Name: ")
+    attempt.passed(attempt.due())
+    assert b"Name: " in next(iter(chunks_behind(tmp_path, 0))).read_bytes()
+    attempt.log.close(0)
