@@ -10,6 +10,7 @@ from unittest import mock
 import pytest
 
 from tests.integration.node_process import NodeProcess
+from tests.unit.limits.lowering import lowered
 
 os.environ["DOCKER_HOST"] = "unix:///none"  # a test that wants an engine starts its own
 NodeProcess.forked = True
@@ -25,6 +26,7 @@ gc.set_threshold(50_000, 20, 20)  # simulations allocate many objects and keep t
 
 def pytest_configure(config):
     config.addinivalue_line("markers", "slow: runs in `scripts/test slow`, not in the quick stage")
+    config.addinivalue_line("markers", "limits: reaches these limits; see tests/unit/limits")
 
 
 def pytest_collection_finish():
@@ -35,4 +37,12 @@ def pytest_collection_finish():
 def restored_environment():
     """Keep the environment variables that a module sets from reaching the next module."""
     with mock.patch.dict(os.environ):
+        yield
+
+
+@pytest.fixture(autouse=True)
+def lowered_limits(request):
+    """Lower the limits that the test's `limits` marks give values for."""
+    marks = request.node.iter_markers("limits")
+    with lowered(**{name: value for mark in marks for name, value in mark.kwargs.items()}):
         yield

@@ -1,0 +1,141 @@
+"""A node in memory that also has its controllers, so that records expire as its time passes."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from typing import Any
+
+from actors import addresses
+from actors.core.ownership.homes import Homes
+from actors.history.recorder import CatchUp, GetRecorded, Recorded
+from actors.homes.broadcasts import BroadcastHome
+from actors.homes.file_sets import FileSetHome
+from actors.homes.jobs import JobHome
+from actors.homes.registrations import RegistrationHome
+from actors.homes.results import ResultHome
+from actors.homes.schedules import ScheduleHome
+from actors.homes.task_set import TaskSet
+from actors.homes.triggers import Triggers
+from actors.model import keys
+from actors.runtime import Context, Effects, LoopActor, Reply, handles
+from jobd.node.wiring.actors import PinnedActors
+from jobd.node.wiring.groups import start_groups
+from jobd.node.wiring.pipelines import start_pipelines
+from tests.integration.node_process import Refused
+from tests.unit.http.facade import Facade
+
+_EVICTING = (addresses.HOME, addresses.RUNS)
+
+
+class _History(LoopActor):
+    """Takes the requests to the history. `ControlledNode.pass_time` reports its progress."""
+
+    @handles(GetRecorded)
+    def get_recorded(self, message: GetRecorded, context: Context) -> Effects:
+        return None
+
+    @handles(CatchUp)
+    def catch_up(self, message: CatchUp, context: Context) -> Effects:
+        assert context.reply is not None
+        return [Reply(context.reply)]
+
+
+class ControlledNode(Facade):
+    """`call` sends a request, `run` plays the slot for a job, and `pass_time` moves the clock."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.actors = PinnedActors(self.node.host)
+        self._timers: dict[asyncio.TimerHandle, tuple[float, Callable[[], object]]] = {}
+        self.node.host.call_later = self._call_later
+        self.do(self._start_controllers)
+
+    def _start_controllers(self) -> None:
+        node, actors = self.node, self.actors
+        host, state, peers = node.host, node.state, node.peers
+        homes = Homes(state, peers)
+        actors.spawn(addresses.HISTORY, _History)
+        host.entities(
+            addresses.task_set(""), lambda at: TaskSet(state, keys.last(at), homes), idle_s=60
+        )
+        for address, controller in (
+            (addresses.HOME, JobHome),
+            (addresses.REGISTRATIONS, RegistrationHome),
+            (addresses.RESULTS, ResultHome),
+            (addresses.FILE_SETS, FileSetHome),
+            (addresses.TRIGGERS, Triggers),
+        ):
+            actors.spawn(address, lambda make=controller: make(state, peers))
+        actors.spawn(addresses.SCHEDULES, lambda: ScheduleHome(state, peers, lambda *_: None))
+        actors.spawn(
+            addresses.BROADCASTS,
+            lambda: BroadcastHome(
+                state, peers, rooms=lambda: node._now()[0], query=lambda *_: None
+            ),
+        )
+        start_pipelines(actors, host, state, peers, homes)
+        start_groups(actors, state, peers)
+
+    # -- requests and jobs
+
+    def call(self, method: str, path: str, body: Any = None, **more: Any) -> Any:
+        """Call the API and return its JSON. Raises Refused for any status but 2xx."""
+        if isinstance(body, bytes):
+            more["headers"] = {"Content-Type": "application/octet-stream"} | more.get("headers", {})
+        answer = self.api(method, path, body, **more)
+        if answer.status >= 300:
+            raise Refused(answer.status, answer.json)
+        return answer.json if "json" in answer.headers.get("Content-Type", "") else answer.body
+
+    def submit(self, **spec: Any) -> str:
+        """Submit a command job, and return its id."""
+        job = {"name": "test", "type": "command", "command": ["true"], **spec}
+        return self.call("POST", "/jobs", job)["id"]
+
+    def run(self, job_id: str, code: int = 0) -> None:
+        """Run one attempt of a job to its end."""
+        self.do(self.node.run, job_id, code=code)
+
+    # -- time
+
+    def pass_time(self, seconds: float) -> None:
+        """Move the clock at once, fire the timers that fall due, and let the history catch up."""
+        self.wait(self._pass_time(seconds))
+
+    async def _pass_time(self, seconds: float) -> None:
+        await self._settle()
+        clock = self.node.clock
+        clock.time_ms += int(seconds * 1000)
+        clock.monotonic_ms += int(seconds * 1000)
+        for handle, (due_s, fire) in list(self._timers.items()):
+            if handle.cancelled():
+                del self._timers[handle]
+            elif due_s <= clock.monotonic_s():
+                handle.cancel()
+                fire()
+        await self._settle()
+        for address in _EVICTING:
+            self.node.host.tell(address, Recorded(self.node.state.revision + 1))
+        await self._settle()
+
+    async def _settle(self) -> None:
+        """Return when the actors on the loop have had nothing to do for several of its ticks."""
+        quiet, before = 0, -1
+        while quiet < 5:
+            await asyncio.sleep(0)
+            handled = sum(cell.handled for cell in self.node.host.cells.values())
+            quiet, before = quiet + 1 if handled == before else 0, handled
+
+    def _call_later(
+        self, delay_s: float, function: Callable[..., object], *args: Any
+    ) -> asyncio.TimerHandle:
+        """Set a timer that fires after its delay, in real time or on the node's clock."""
+
+        def fire() -> None:
+            del self._timers[handle]
+            function(*args)
+
+        handle = asyncio.get_running_loop().call_later(max(0.0, delay_s), fire)
+        self._timers[handle] = (self.node.clock.monotonic_s() + delay_s, fire)
+        return handle
