@@ -22,7 +22,8 @@ from typing import Any, Final
 import msgspec
 
 from actors.core.job.retry import may_retry
-from actors.core.python.groups import ERRORS, ITEMS, MEASURED, RAISES, SECONDS, VALUES
+from actors.core.python.groups import ERRORS, FIRST, ITEMS, MEASURED, RAISES, SECONDS, VALUES
+from actors.core.python.map_progress import MAP, RANGE, REPEATS, TOTAL
 from actors.core.python.plain_json import to_json
 from actors.errors import AskTimeout, Conflict, JobdError, NodeUnreachable, NotFound
 from actors.limits import MAP_GROUP_BYTES, MAP_JOBS, REQUEUES
@@ -50,6 +51,7 @@ class _Group:
     attempts: int = 0
     job_id: str = ""
     losses: int = 0  # how often its result could not be fetched
+    repeats: str = ""  # the value of the label `map.repeats`
 
 
 _Part = _Group | list[Any]  # a list holds results and failures
@@ -77,7 +79,7 @@ class _Map:
         self._taken = 0
         self._is_exhausted = False
         keys = self._client.run(sent_values(definition.keys()))  # uploads its files once
-        self._keys = keys | {"labels": {**keys.get("labels", {}), "map": mint_key()}}
+        self._keys = keys | {"labels": {**keys.get("labels", {}), MAP: mint_key()}}
         self._window: deque[_Part] = deque()
         self._progress = Progress(definition.name, self._total)
         slots = self._slots(keys.get("placement", {}).get("pool"))
@@ -168,7 +170,15 @@ class _Map:
             key = "on_failure" if keys.get("on_failure") else "retry"
             keys[key] = {**keys[key], "max_attempts": group.attempts}
         items = msgspec.Raw(f"[{','.join(group.items)}]")
-        keys["input"] = {ITEMS: items, SECONDS: self._size.seconds, RAISES: bool(group.attempts)}
+        keys["input"] = {
+            ITEMS: items,
+            FIRST: group.first,
+            SECONDS: self._size.seconds,
+            RAISES: bool(group.attempts),
+        }
+        last = group.first + len(group.items) - 1
+        labels = {RANGE: f"{group.first}-{last}", TOTAL: self._total, REPEATS: group.repeats}
+        keys["labels"] = keys["labels"] | {name: str(each) for name, each in labels.items() if each}
         group.job_id = mint_key()  # known in advance, in case Ctrl-C interrupts the request
         self._client.submit(keys, idempotency_key=group.job_id)
 
@@ -192,7 +202,7 @@ class _Map:
         except (NodeUnreachable, NotFound) as error:  # large results are files on their node
             lost = JobFailed(f"the result is lost: {error}", job_id=job.id, reason="node_lost")
             if may_repeat and group.losses < REQUEUES:
-                yield replace(group, job_id="", losses=group.losses + 1)
+                yield replace(group, job_id="", losses=group.losses + 1, repeats="lost")
             else:
                 yield from self._failed(group, lost, may_repeat=False)
             return
@@ -211,8 +221,8 @@ class _Map:
         """Return a failure for each item of a failed job, or halves in which to find the cause."""
         half = len(group.items) // 2
         if half and may_repeat and failure.reason in _CAUSED_BY_AN_ITEM:
-            halves = (group.items[:half], group.items[half:])
-            return [_Group(group.first, halves[0]), _Group(group.first + half, halves[1])]
+            halves = {group.first: group.items[:half], group.first + half: group.items[half:]}
+            return [_Group(first, items, repeats="failed") for first, items in halves.items()]
         return [[failure.of_item(group.first + i) for i in range(len(group.items))]]
 
     def _results(self, group: _Group, job: JobDetail, output: Any, retry: Retry) -> list[Any]:
@@ -228,7 +238,8 @@ class _Map:
         for position, (reason, summary, traceback) in output[ERRORS].items():
             i = int(position)
             if may_retry(retry, 1, reason, 1):
-                results[i] = _Group(group.first + i, [group.items[i]], retry.max_attempts - 1)
+                attempts = retry.max_attempts - 1
+                results[i] = _Group(group.first + i, [group.items[i]], attempts, repeats="failed")
                 continue
             message = f"{job.name} failed: {summary}"
             failure = JobFailed(message, job_id=job.id, reason=reason, remote_traceback=traceback)

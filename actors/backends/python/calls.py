@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import sys
 import time
 import types
 from collections.abc import Callable, Sequence
@@ -11,7 +12,8 @@ from typing import Any, Final
 
 from actors.backends.python.job_module import JobModule
 from actors.backends.python.tracebacks import describe, fail
-from actors.core.python.groups import ERRORS, ITEMS, MEASURED, RAISES, RESULT_BYTES, SECONDS, VALUES
+from actors.core.python import groups
+from actors.core.python.map_progress import summary
 from actors.core.python.plain_json import NotJson, to_json
 
 _NO_INPUT: Final = object()
@@ -25,6 +27,26 @@ class ResultError(TypeError):
     __module__ = "builtins"  # so that tracebacks show the plain name
 
 
+class _Loop:
+    """One event loop for all calls of a job, because cached clients belong to their first loop."""
+
+    _runner: Any = None
+
+    def run(self, coroutine: Any) -> Any:
+        if self._runner is None:
+            import asyncio
+
+            self._runner = asyncio.Runner()
+        return self._runner.run(coroutine)
+
+    def __enter__(self) -> _Loop:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        if self._runner is not None:
+            self._runner.close()
+
+
 def call_function(module: JobModule, name: str, secrets: Sequence[str]) -> int:
     """Run the job, and return its exit code. `secrets` are the variables that hold secrets."""
     began = time.monotonic()
@@ -32,11 +54,15 @@ def call_function(module: JobModule, name: str, secrets: Sequence[str]) -> int:
     try:
         given = _read_input()
         function = module.function(name)
-        if type(given) is dict and ITEMS in given:
-            text = _call_each(function, given, began, [os.environ[each] for each in secrets])
-        else:
-            text = _result_text(_call(function, given))
-    except (Exception, SystemExit) as error:
+        with _Loop() as loop:
+            if type(given) is dict and groups.ITEMS in given:
+                values = [os.environ[each] for each in secrets]
+                text = _call_each(function, given, loop, began, values)
+            else:
+                text = _result_text(_call(function, given), loop)
+    except KeyboardInterrupt:
+        raise
+    except BaseException as error:
         return fail(error, _reason_of(error))
     fd = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
     with open(fd, "wb") as file:  # noqa: PTH123
@@ -73,12 +99,10 @@ def _takes_whole(function: Any, given: dict[str, Any]) -> bool:
     return code.co_varnames[0] not in given and not function.__defaults__
 
 
-def _result_text(result: Any) -> str:
+def _result_text(result: Any, loop: _Loop) -> str:
     """Return a result as JSON, after running it if it is a coroutine."""
     if type(result) is types.CoroutineType:
-        import asyncio
-
-        result = asyncio.run(result)
+        result = loop.run(result)
     try:
         return to_json(result, "the result")
     except NotJson as error:
@@ -90,35 +114,43 @@ def _reason_of(error: BaseException) -> str:
 
 
 def _call_each(
-    function: Callable[..., Any], group: dict[str, Any], began: float, secrets: list[str]
+    function: Callable[..., Any],
+    group: dict[str, Any],
+    loop: _Loop,
+    began: float,
+    secrets: list[str],
 ) -> str:
     """Call a function for the items of a group, and return the output (`core/python/groups.py`)."""
     values: list[str] = []
     errors: dict[int, list[str]] = {}
-    size, first_at, stop_at = 0, 0.0, began + group[SECONDS]
-    for item in group[ITEMS]:
+    first = group.get(groups.FIRST, 0)  # a client of release 0.2.0 doesn't send it
+    size, first_at, stop_at = 0, 0.0, began + group[groups.SECONDS]
+    for item in group[groups.ITEMS]:
         try:
-            text = _result_text(function(item))
-        except (Exception, SystemExit) as error:
-            if group[RAISES]:
+            text = _result_text(function(item), loop)
+        except BaseException as error:
+            if group[groups.RAISES] or isinstance(error, KeyboardInterrupt):
                 raise
             text, errors[len(values)] = "null", _item_error(error, secrets)
             size += sum(map(len, errors[len(values)]))
+            print(f"Item {first + len(values)} failed:", file=sys.stderr)  # noqa: T201
+            print(errors[len(values)][-1], end="", file=sys.stderr)  # noqa: T201
         values.append(text)
         size += len(text) + 1
         now = time.monotonic()
         first_at = first_at or now
-        if now >= stop_at or size >= RESULT_BYTES:
+        if now >= stop_at or size >= groups.RESULT_BYTES:
             break
     measured = [first_at - began, time.monotonic() - first_at, size]
-    rest = json.dumps({ERRORS: errors, MEASURED: measured})
-    return f'{{"{VALUES}":[{",".join(values)}],{rest[1:]}'
+    rest = json.dumps({groups.ERRORS: errors, groups.MEASURED: measured})
+    told = summary(len(values), [first + i for i in errors], len(group[groups.ITEMS]) - len(values))
+    return f'{{"{groups.SUMMARY}":"{told}","{groups.VALUES}":[{",".join(values)}],{rest[1:]}'
 
 
 def _item_error(error: BaseException, secrets: list[str]) -> list[str]:
     """Describe an error with its secrets masked, or the output of all items would be rejected."""
     from actors.core.security.secret_forms import masked
 
-    summary, text = [masked(part, secrets) for part in describe(error)]
-    told = (summary[:_TRACEBACK_CHARS], text[-_TRACEBACK_CHARS:])
+    line, text = [masked(part, secrets) for part in describe(error)]
+    told = (line[:_TRACEBACK_CHARS], text[-_TRACEBACK_CHARS:])
     return [_reason_of(error), *(part.encode(errors="replace").decode() for part in told)]

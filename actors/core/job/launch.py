@@ -302,4 +302,5 @@ def _with_output(
         output = Output(text, len(text)) if text is not None else None
     if reason:
         return replace(failed, reason=reason, detail=detail, output=output)
-    return replace(failed, outcome="succeeded", output=output, data=data)
+    detail = "; ".join(filter(None, (detail, failed.detail)))
+    return replace(failed, outcome="succeeded", detail=detail, output=output, data=data)

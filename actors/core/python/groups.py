@@ -1,12 +1,14 @@
 """The input and output of a job that calls its function for a group of the items of a `map`.
 
-    input   {"jobd.items": [item, ...], "seconds": 2.0, "raises": false}
-    output  {"values": [result, ...], "errors": {"index": [reason, summary, traceback]},
+    input   {"jobd.items": [item, ...], "first": 12, "seconds": 2.0, "raises": false}
+    output  {"jobd.summary": "1 of 6 items failed: 13",
+             "values": [result, ...], "errors": {"position": [reason, summary, traceback]},
              "measured": [seconds until the end of the first item, seconds for the rest, bytes]}
 
 The job starts no further item after `seconds`, or once its results are large. It then has fewer
 values than items, and the submitter sends the remaining items in other jobs. A failed item has the
 value null. With `raises` it fails the attempt instead, so that the job's `retry` applies.
+`first` is the index of the first item in the whole map. The summary becomes the job's `detail`.
 
 No parameter can be named `jobd.items`, so no ordinary call has this input.
 """
@@ -16,10 +18,21 @@ from __future__ import annotations
 from typing import Final
 
 ITEMS: Final = "jobd.items"
+FIRST: Final = "first"
 SECONDS: Final = "seconds"
 RAISES: Final = "raises"
+SUMMARY: Final = "jobd.summary"
 VALUES: Final = "values"
 ERRORS: Final = "errors"
 MEASURED: Final = "measured"
 
 RESULT_BYTES: Final = 8 * 1024 * 1024
+
+_BEGINNING: Final = f'{{"{SUMMARY}":"'.encode()
+
+
+def summary_in(output: bytes) -> str:
+    """Return the summary with which the output of a group begins, or "" for any other output."""
+    if not output.startswith(_BEGINNING):
+        return ""
+    return output[len(_BEGINNING) : 1024].partition(b'"')[0].decode(errors="replace")

@@ -6,6 +6,7 @@ from typing import Any, Final
 
 import msgspec
 
+from actors.core.python.groups import summary_in
 from actors.core.spec.json_schema import value_problems
 from actors.core.spec.problems import format_path
 from actors.core.text.json_text import TOO_DEEP, document_of, is_deeper
@@ -22,6 +23,8 @@ def read_output(text: bytes | None, schema: dict[str, Any] | None) -> tuple[byte
     schema. A job with an output schema that wrote nothing fails by it: the reader of its output
     relies on that. So does one whose output is above SCHEMA_OUTPUT_BYTES: what a decoder makes of
     it is many times its size. Without a schema nothing is made of it.
+
+    Without a failure, the detail is the summary of a group of a Python `map`, or else empty.
     """
     if text is None:
         missing = "nothing was written to $JOBD_OUTPUT" if schema is not None else ""
@@ -34,7 +37,7 @@ def read_output(text: bytes | None, schema: dict[str, Any] | None) -> tuple[byte
         wanted = "write a single JSON document, or put one on the last line"
         return None, "output", f"$JOBD_OUTPUT is not JSON: {problem}; {wanted}"
     if schema is None:
-        return document, "", ""
+        return document, "", summary_in(document)
     if len(document) > SCHEMA_OUTPUT_BYTES:
         size = f"the output is {len(document)} bytes"
         return (

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+import functools
 import os
 import sys
 import time
@@ -94,3 +96,15 @@ def one() -> int:
 @jobd.job
 def factorial(n: int) -> int:
     return 1 if n < 2 else n * factorial.submit(n - 1).result()
+
+
+@functools.cache
+def _first_loop() -> asyncio.AbstractEventLoop:
+    return asyncio.get_running_loop()
+
+
+@jobd.job
+async def use_cached_loop(n: int) -> int:
+    if n == 60:
+        raise asyncio.CancelledError
+    return await _first_loop().run_in_executor(None, abs, n)

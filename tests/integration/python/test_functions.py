@@ -14,6 +14,7 @@ from textwrap import dedent
 import pytest
 
 import jobd
+from actors.core.python.map_progress import progress_of
 from actors.errors import AskTimeout, InvalidSpec
 from jobd.client import Client
 from tests.integration.node_process import until
@@ -93,10 +94,11 @@ def test_a_map_reads_an_endless_iterable_only_as_far_as_needed(on, client):
     until(lambda: not list(client.list_jobs(name="endless", state=["pending", "running"])))
 
 
-def test_a_group_that_turns_out_slow_hands_back_its_remaining_items(on):
+def test_a_group_that_turns_out_slow_hands_back_its_remaining_items(on, client):
     seconds = [0] * 500 + [0.25] * 8
-    jobs = list(on(f.job_of, timeout="2s", idempotent=True).map(iter(seconds)))
+    jobs = list(on(f.job_of, name="slow", timeout="2s", idempotent=True).map(iter(seconds)))
     assert len(jobs) == len(seconds) and len(set(jobs[500:])) == 8
+    assert progress_of(client.list_jobs(name="slow"))[1:] == (508, 0, [])
 
 
 def test_a_map_reports_failures_item_by_item(on, client):
@@ -115,6 +117,23 @@ def test_a_map_reports_failures_item_by_item(on, client):
     assert [getattr(each, "reason", each) for each in results] == [1, "output", "output_schema"]
 
 
+def test_the_jobs_of_a_map_show_its_progress_and_its_failed_items(on, client):
+    numbers = [n - 73 for n in range(100)]
+    list(on(f.invert, name="shown").map(numbers, return_exceptions=True))
+    total, succeeded, failed, [(index, job_id)] = progress_of(client.list_jobs(name="shown"))
+    assert (total, succeeded, failed, index) == (100, 99, 1, 73)
+    job = client.get_job(job_id)
+    assert job.state == "succeeded" and " failed: 73" in job.detail
+    log = "".join(getattr(line, "text", "") for line in client.logs(job))
+    assert "Item 73 failed:\nTraceback" in log and "ValueError: no inverse" in log
+
+
+def test_the_items_of_a_job_share_one_event_loop(on):
+    results = list(on(f.use_cached_loop).map(range(100), return_exceptions=True))
+    assert "CancelledError" in str(results.pop(60))
+    assert results == [n for n in range(100) if n != 60]
+
+
 def test_a_map_refuses_items_that_do_not_fit(on):
     with pytest.raises(TypeError, match="item 1 doesn't fit square: Expected `int`, got `str`"):
         list(on(f.square).map([1, "2"]))
@@ -124,8 +143,10 @@ def test_a_map_refuses_items_that_do_not_fit(on):
         on(f.one).map([1])
 
 
-def test_a_crash_fails_one_item_if_the_others_may_run_again(on):
-    results = list(on(f.crash_at_50, idempotent=True).map(range(100), return_exceptions=True))
+def test_a_crash_fails_one_item_if_the_others_may_run_again(on, client):
+    crash = on(f.crash_at_50, name="split", idempotent=True)
+    results = list(crash.map(range(100), return_exceptions=True))
+    assert progress_of(client.list_jobs(name="split")) == (100, 99, 1, [(50, results[50].job_id)])
     assert results.pop(50).reason == "signal"
     assert results == [n for n in range(100) if n != 50]
     results = list(on(f.crash_at_50).map(range(100), return_exceptions=True))
@@ -142,12 +163,15 @@ def test_a_function_that_exits_has_no_result(on):
 
 
 @pytest.mark.parametrize(("attempts", "succeeds"), [(2, False), (3, True)])
-def test_retry_counts_the_attempts_of_each_item(on, tmp_path, attempts, succeeds):
+def test_retry_counts_the_attempts_of_each_item(on, client, tmp_path, attempts, succeeds):
     ledgers = [tmp_path / str(n) for n in range(14)]
-    retrying = on(f.fail_twice, retry={"max_attempts": attempts, "delay": "0s"})
+    name = f"retried-{attempts}"
+    retrying = on(f.fail_twice, name=name, retry={"max_attempts": attempts, "delay": "0s"})
     results = retrying.map(map(str, ledgers), return_exceptions=True)
     assert [result == 3 for result in results] == [succeeds] * 14
     assert {ledger.read_text() for ledger in ledgers} == {"x" * attempts}
+    progress = progress_of(client.list_jobs(name=name))
+    assert (progress.succeeded, progress.failed) == ((14, 0) if succeeds else (0, 14))
 
 
 def test_a_script_without_a_main_guard_is_not_submitted_again_by_its_job(client, tmp_path):

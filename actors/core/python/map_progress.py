@@ -1,0 +1,103 @@
+"""Work out the progress of a `map` from the labels, states and details of its jobs.
+
+A map has no record of its own. Each job counts its own items, and a job that repeats items takes
+back what the earlier job has counted for them.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Final, NamedTuple, Protocol
+
+MAP: Final = "map"  # the map's id
+RANGE: Final = "map.items"  # the job's first and last item, such as 12-17
+TOTAL: Final = "map.total"
+REPEATS: Final = "map.repeats"  # `failed` or `lost`: why its items run again
+
+_LISTED_BY_JOB: Final = 20
+_LISTED: Final = 100
+_NUMBER: Final = "[0-9]{1,18}"
+_RANGE: Final = re.compile(f"({_NUMBER})-({_NUMBER})")
+_FAILED: Final = re.compile(f"({_NUMBER}) of {_NUMBER} items? failed: ([^;]*)")
+_LEFT: Final = re.compile(f"({_NUMBER}) items? \\w+ left to other jobs")
+
+
+class MapJob(Protocol):
+    """A job of a map, as lists show it."""
+
+    @property
+    def id(self) -> str: ...  # noqa: D102
+
+    @property
+    def labels(self) -> Mapping[str, str]: ...  # noqa: D102
+
+    @property
+    def state(self) -> str: ...  # noqa: D102
+
+    @property
+    def detail(self) -> str: ...  # noqa: D102
+
+
+class FailedItem(NamedTuple):
+    """The index of a failed item, and the job whose log has its traceback."""
+
+    index: int  # type: ignore[assignment]
+    job: str
+
+
+class MapProgress(NamedTuple):
+    """The counts of a map's items. `failed_items` lists only the first failures."""
+
+    total: int | None
+    succeeded: int
+    failed: int
+    failed_items: list[FailedItem]
+
+
+def summary(done: int, failed: Sequence[int], left: int) -> str:
+    """Return the detail of a job that has called its function for `done` items."""
+    parts = []
+    if failed:
+        listed = ", ".join(map(str, failed[:_LISTED_BY_JOB]))
+        more = " and others" if len(failed) > _LISTED_BY_JOB else ""
+        parts.append(f"{len(failed)} of {done} item{'s' * (done > 1)} failed: {listed}{more}")
+    if left:
+        parts.append(f"{left} {'items were' if left > 1 else 'item was'} left to other jobs")
+    return "; ".join(parts)
+
+
+def progress_of(jobs: Iterable[MapJob]) -> MapProgress:
+    """Return the progress of the map with these jobs. Jobs without a range count for nothing."""
+    total, succeeded, failed = None, 0, 0
+    failures: dict[int, str] = {}
+    for job in sorted(jobs, key=lambda job: job.id):
+        if re.fullmatch(_NUMBER, job.labels.get(TOTAL, "")):
+            total = int(job.labels[TOTAL])
+        if not (given := _RANGE.fullmatch(job.labels.get(RANGE, ""))):
+            continue
+        items = range(int(given[1]), int(given[2]) + 1)
+        if job.labels.get(REPEATS) == "failed":
+            failed -= len(items)
+            for index in items if len(items) < len(failures) else list(failures):
+                if index in items:
+                    failures.pop(index, None)
+        elif REPEATS in job.labels:
+            succeeded -= len(items)
+        good, bad, listed = _counts(job, items)
+        succeeded, failed = succeeded + good, failed + bad
+        failures |= dict.fromkeys(listed, job.id)
+    first = [FailedItem(index, failures[index]) for index in sorted(failures)[:_LISTED]]
+    return MapProgress(total, max(succeeded, 0), max(failed, 0), first)
+
+
+def _counts(job: MapJob, items: range) -> tuple[int, int, Iterable[int]]:
+    """Return how many of a job's items have succeeded and failed, and the first that failed."""
+    if job.state in ("failed", "expired"):
+        return 0, len(items), items[:_LISTED_BY_JOB]
+    if job.state != "succeeded":
+        return 0, 0, ()
+    failed, left = _FAILED.search(job.detail), _LEFT.search(job.detail)
+    count = int(failed[1]) if failed else 0
+    listed = map(int, re.findall(_NUMBER, failed[2])) if failed else ()
+    return len(items) - count - (int(left[1]) if left else 0), count, listed
