@@ -128,7 +128,7 @@ class HistoryReading:
         where.one_of("state", query.states)
         for column in ("pipeline", "parent_run", "of_run"):
             where.equal(column, getattr(query, column))
-        where.ids(query.before, query.prefix)
+        where.prefix(query.prefix)
         where.period("created_at", query.since_ms, query.until_ms)
         with refusing("the history can't be read"), self._file.cursor() as connection:
             records = where.records(connection, "runs", "pipeline", query)
@@ -278,10 +278,8 @@ class _Where:
         if wanted:
             self.add(f"{column} = {self.value(wanted)}")
 
-    def ids(self, before: str, prefix: str) -> None:
-        """Have ids below one, and with this beginning."""
-        if before:
-            self.add(f"id < {self.value(before)}")
+    def prefix(self, prefix: str) -> None:
+        """Have ids with this beginning."""
         if prefix:
             self.add(f"starts_with(id, {self.value(prefix)})")
 
@@ -302,10 +300,15 @@ class _Where:
         """Return the records of a page in the query's order, and one more than its limit."""
         order = query.order
         key = _sort_key(order, name_column)
-        direction, later = ("desc", "<") if order.is_descending else ("asc", ">")
-        if order.after is not None:
-            value, id_ = map(self.value, order.after)
-            self.add(f"({key} {later} {value} or ({key} = {value} and id {later} {id_}))")
+        direction, later, earlier = ("desc", "<", ">") if order.is_descending else ("asc", ">", "<")
+        for rank, side, of_id in (
+            (order.after, later, later),
+            (order.upto, earlier, f"{earlier}="),
+        ):
+            if rank is not None:
+                value, id_ = map(self.value, rank)
+                self.add(f"{key} {side}= {value}")  # on its own, it lets DuckDB skip whole files
+                self.add(f"({key} {side} {value} or id {of_id} {id_})")
         columns = ", ".join(f"{each} {direction}" for each in dict.fromkeys((key, "id")))
         rows = self.select(
             connection, table, "record", f"order by {columns} limit {query.limit + 1}"
@@ -338,9 +341,11 @@ def _of_jobs(query: ListJobs) -> _Where:
             where.add(f"{label} is not null")
         else:
             where.one_of(label, [value for value in of_name if value is not None])
-    where.ids(query.before, query.prefix)
+    where.prefix(query.prefix)
     where.equal("run", query.run)
     where.equal("step", query.step)
+    if query.before:
+        where.add(f"id < {where.value(query.before)}")
     if query.oldest:
         where.add(f"id >= {where.value(query.oldest)}")
     if query.part is not None:

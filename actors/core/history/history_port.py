@@ -112,9 +112,8 @@ class FindRun(msgspec.Struct, frozen=True, array_like=True):
 
 
 class ListRuns(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
-    """Runs with ids below `before`, by default the newest first. An empty filter matches all."""
+    """Runs, by default the newest first. An empty filter matches all."""
 
-    before: str = ""
     limit: int = 100
     states: tuple[str, ...] = ()
     pipeline: str = ""

@@ -13,10 +13,11 @@ ENDLESS_MS: Final = 1 << 62
 
 
 class Order(msgspec.Struct, frozen=True, array_like=True):
-    """How a list is sorted, and the rank of the last item of the previous page."""
+    """How a list is sorted, and the range of ranks from which a page is taken."""
 
     sort: Sort = NEWEST_FIRST
-    after: Rank | None = None
+    after: Rank | None = None  # the last item of the previous page
+    upto: Rank | None = None  # the last item that the page may need
 
     @property
     def key(self) -> str:
@@ -42,3 +43,8 @@ class Order(msgspec.Struct, frozen=True, array_like=True):
     def follows(self, rank: Rank, other: Rank | None) -> bool:
         """Return whether a rank comes later than another. None is the start of the list."""
         return other is None or (rank < other if self.is_descending else rank > other)
+
+    def includes(self, rank: Rank) -> bool:
+        """Return whether a rank is in the range."""
+        is_beyond = self.upto is not None and self.follows(rank, self.upto)
+        return self.follows(rank, self.after) and not is_beyond

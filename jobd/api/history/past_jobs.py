@@ -1,13 +1,15 @@
-"""Look up jobs and events that exist only in the history, and list them after the store's."""
+"""Look up jobs and events that exist only in the history, and merge them into lists."""
 
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Callable
 from typing import TYPE_CHECKING
 
+from msgspec.structs import replace
+
 from actors.core.history.history import EndedJob
 from actors.core.history.history_port import ListJobs
-from actors.core.history.list_order import Rank
+from actors.core.history.list_order import Order, Rank
 from actors.core.history.past_job import PastJob
 from actors.core.storage.ports import EventPage
 from actors.core.store.view import Entry, View
@@ -15,8 +17,7 @@ from actors.errors import Conflict, NotFound, Unavailable
 from actors.model import keys
 from actors.model.ids import is_id
 from actors.model.job import TERMINAL, Job
-from jobd.api.history.past_pages import add_past
-from jobd.api.history.sorted_pages import sorted_page
+from jobd.api.history.merged_pages import merged_page
 from jobd.api.views.job_views import JobView, job_view
 
 if TYPE_CHECKING:
@@ -42,48 +43,45 @@ async def check_present(gateway: Gateway, job_id: str) -> None:
         )
 
 
-async def add_past_jobs(
+async def merged_jobs(
     gateway: Gateway,
-    items: list[JobView],
-    limit: int,
-    place: str,
-    ask: Callable[[str, int], ListJobs],
-) -> str | None:
-    """Fill a page with jobs from the history. Return where to continue, or None at the end.
+    present: Callable[[str], AsyncIterator[tuple[str, Entry[Job]]]],
+    asked: ListJobs,
+    start: str,
+) -> tuple[list[JobView], str | None]:
+    """Return a page of the store's and the history's jobs, and the place where it ends.
 
-    `ask(before, limit)` builds the request to the history.
+    `present` yields the store's matching jobs below an id, newest first.
     """
 
-    async def page_of(before: str, left: int) -> tuple[list[tuple[str, JobView | None]], bool]:
-        page = await gateway.past.list(ask(before, left))
-        return [(ended.id, _shown(gateway, ended)) for ended in page.jobs], page.more
-
-    return await add_past(items, limit, place, page_of)
-
-
-async def sorted_jobs(
-    gateway: Gateway, present: AsyncIterator[tuple[str, Entry[Job]]], asked: ListJobs
-) -> tuple[list[JobView], str | None]:
-    """Return a page of the store's and the history's jobs, and the place where it ends."""
-
-    def rank(job_id: str, job: Job) -> Rank:
-        has_run = job.state in TERMINAL and job.started_ms
-        return asked.order.rank(
-            job_id, job.name, job.since_ms - job.started_ms if has_run else None
-        )
-
-    async def in_history() -> tuple[list[tuple[Rank, JobView | None]], bool]:
+    async def in_history(order: Order) -> tuple[list[tuple[Rank, JobView | None]], bool]:
         if asked.states and TERMINAL.isdisjoint(asked.states):
             return [], False
-        page = await gateway.past.list(asked)
-        return [(rank(each.id, each.job), _shown(gateway, each)) for each in page.jobs], page.more
+        page = await gateway.past.list(replace(asked, order=order))
+        return [(job_rank(order, e.id, e.job), _shown(gateway, e)) for e in page.jobs], page.more
 
     def from_store(job_id: str) -> JobView | None:
         entry = gateway.view.get(keys.job(job_id))
-        return None if entry is None else job_view(gateway.view, job_id, entry)
+        if entry is None or (asked.states and entry.noun.state not in asked.states):
+            return None  # it has changed since the scan
+        return job_view(gateway.view, job_id, entry)
 
-    in_store = (rank(job_id, entry.noun) async for job_id, entry in present)
-    return await sorted_page(asked.order, asked.limit, in_store, in_history, from_store)
+    return await merged_page(
+        asked.order.sort,
+        start,
+        asked.limit,
+        in_store=lambda before: (
+            job_rank(asked.order, i, e.noun) async for i, e in present(before)
+        ),
+        in_history=in_history,
+        from_store=from_store,
+    )
+
+
+def job_rank(order: Order, job_id: str, job: Job) -> Rank:
+    """Return a job's place in a list."""
+    has_run = job.state in TERMINAL and job.started_ms
+    return order.rank(job_id, job.name, job.since_ms - job.started_ms if has_run else None)
 
 
 def _shown(gateway: Gateway, ended: EndedJob) -> JobView | None:

@@ -1,22 +1,21 @@
-"""Look up runs that exist only in the history, and list them after the store's."""
+"""Look up runs that exist only in the history, and merge them into lists."""
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Callable
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
 from actors.core import dag
 from actors.core.history.history_port import ListRuns
-from actors.core.history.list_order import Rank
+from actors.core.history.list_order import Order, Rank
 from actors.core.store.view import Entry
 from actors.errors import Conflict, NotFound
 from actors.model import keys
 from actors.model.ids import is_id
 from actors.model.run import RUN_TERMINAL, Run, RunSummary
-from jobd.api.history.past_pages import add_past
-from jobd.api.history.sorted_pages import sorted_page
+from jobd.api.history.merged_pages import merged_page
 from jobd.api.views.run_views import RunView, ended_run_view, run_view
 
 if TYPE_CHECKING:
@@ -41,41 +40,45 @@ async def check_present(gateway: Gateway, run_id: str) -> None:
         )
 
 
-async def add_past_runs(
-    gateway: Gateway, items: list[RunView], limit: int, place: str, asked: ListRuns
-) -> str | None:
-    """Fill a page of runs up from the history; return where the list goes on, None at its end."""
-
-    async def page_of(before: str, left: int) -> tuple[list[tuple[str, RunView | None]], bool]:
-        query = replace(asked, before=before, limit=left)
-        page = await gateway.past.list_runs(query)
-        return [(run.id, _shown(gateway, run)) for run in page.runs], page.more
-
-    return await add_past(items, limit, place, page_of)
-
-
-async def sorted_runs(
-    gateway: Gateway, present: AsyncIterator[tuple[str, Entry[Run]]], asked: ListRuns
+async def merged_runs(
+    gateway: Gateway,
+    present: Callable[[str], AsyncIterator[tuple[str, Entry[Run]]]],
+    asked: ListRuns,
+    start: str,
 ) -> tuple[list[RunView], str | None]:
-    """Return a page of the store's and the history's runs, and the place where it ends."""
+    """Return a page of the store's and the history's runs, and the place where it ends.
 
-    def rank(run_id: str, run: Run) -> Rank:
-        has_run = run.state in RUN_TERMINAL and run.started_ms
-        run_ms = run.since_ms - run.started_ms if has_run else None
-        return asked.order.rank(run_id, run.pipeline, run_ms)
+    `present` yields the store's matching runs below an id, newest first.
+    """
 
-    async def in_history() -> tuple[list[tuple[Rank, RunView | None]], bool]:
+    async def in_history(order: Order) -> tuple[list[tuple[Rank, RunView | None]], bool]:
         if asked.states and RUN_TERMINAL.isdisjoint(asked.states):
             return [], False
-        page = await gateway.past.list_runs(asked)
-        return [(rank(each.id, each.run), _shown(gateway, each)) for each in page.runs], page.more
+        page = await gateway.past.list_runs(replace(asked, order=order))
+        return [(run_rank(order, e.id, e.run), _shown(gateway, e)) for e in page.runs], page.more
 
     def from_store(run_id: str) -> RunView | None:
         entry = gateway.view.get(keys.run(run_id))
-        return None if entry is None else run_view(gateway.view, run_id, entry)
+        if entry is None or (asked.states and entry.noun.state not in asked.states):
+            return None  # it has changed since the scan
+        return run_view(gateway.view, run_id, entry)
 
-    in_store = (rank(run_id, entry.noun) async for run_id, entry in present)
-    return await sorted_page(asked.order, asked.limit, in_store, in_history, from_store)
+    return await merged_page(
+        asked.order.sort,
+        start,
+        asked.limit,
+        in_store=lambda before: (
+            run_rank(asked.order, i, e.noun) async for i, e in present(before)
+        ),
+        in_history=in_history,
+        from_store=from_store,
+    )
+
+
+def run_rank(order: Order, run_id: str, run: Run) -> Rank:
+    """Return a run's place in a list."""
+    has_run = run.state in RUN_TERMINAL and run.started_ms
+    return order.rank(run_id, run.pipeline, run.since_ms - run.started_ms if has_run else None)
 
 
 def _shown(gateway: Gateway, run: RunSummary) -> RunView | None:

@@ -107,13 +107,13 @@ def _job_filter(query: JobList, now_ms: int) -> tuple[_Wanted, str, str]:
     return wanted, *_bounds(prefix, since_ms, until_ms)
 
 
-def past_filter(query: JobList, now_ms: int, before: str, limit: int) -> ListJobs:
+def past_filter(query: JobList, now_ms: int, limit: int) -> ListJobs:
     """Return the same filters as a question to the history. Raises InvalidInput."""
     since_ms, until_ms = period_of(query.since, query.until, now_ms)
     prefix = query.id_prefix or ""
     oldest, start = _bounds(prefix, since_ms, until_ms)
     return ListJobs(
-        before=before or start,
+        before=start,
         oldest=oldest,
         limit=limit,
         states=tuple(query.state),

@@ -100,7 +100,7 @@ async def summarize_jobs(call: Call[SummaryQuery, None]) -> Reply:
     newest = tuple(islice(tally.groups, query.limit))
     candidates = set(newest)
     if reached:
-        wanted = past_filter(filters, now_ms, "", query.limit + 1)
+        wanted = past_filter(filters, now_ms, query.limit + 1)
         older = await past.count(CountJobs(wanted, reached, query.by, step_ms, newest))
         tally.merge(older)
         candidates.update(older.groups)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import hashlib
 from collections.abc import Sequence
-from contextlib import aclosing
+from functools import partial
 from typing import Annotated, Any, Final
 
 import msgspec
@@ -14,7 +14,7 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.consumer.definition import stream_warnings
-from actors.core.history.list_order import NEWEST_FIRST
+from actors.core.history.list_order import Order
 from actors.core.records.source_text import with_source
 from actors.core.spec import job_schema, parse_job
 from actors.core.store.txn import EXISTS
@@ -28,14 +28,11 @@ from actors.errors import (
     PreconditionFailed,
     Problem,
 )
-from actors.model.job import TERMINAL
 from actors.model.spec import JobSpec
 from jobd.api.base.problem import Place, ProblemDetails, problem_of
 from jobd.api.base.reading import read_text
 from jobd.api.gateway import Submitted, Until
-from jobd.api.history.past_jobs import add_past_jobs, check_present, sorted_jobs, view_of
-from jobd.api.history.past_pages import IN_PAST
-from jobd.api.history.sorted_pages import order_at
+from jobd.api.history.past_jobs import check_present, merged_jobs, view_of
 from jobd.api.jobs.fit import fit_warnings
 from jobd.api.jobs.job_filter import SortedJobList, matching_jobs, past_filter
 from jobd.api.jobs.pools import with_pool_waits
@@ -44,7 +41,7 @@ from jobd.api.routing.cursor import make_cursor, read_cursor
 from jobd.api.routing.query import ChangeQuery, Page, ReadQuery, Wait, wait_seconds
 from jobd.api.routing.route import JSON, Route
 from jobd.api.routing.submitter import submitter_of
-from jobd.api.views.job_views import JobDetail, JobView, detail_of, find_job, job_view
+from jobd.api.views.job_views import JobDetail, JobView, detail_of, find_job
 
 EXAMPLE: Final = {"name": "nightly", "type": "command", "shell": "echo done"}
 YAML: Final = ("application/yaml", "application/x-yaml", "text/yaml")
@@ -170,55 +167,12 @@ async def submit_batch(call: Call[ChangeQuery, BatchBody]) -> Reply:
 
 async def list_jobs(call: Call[SortedJobList, None]) -> Reply:
     """List jobs, by default newest first. The list includes the history."""
-    query, as_of = call.query, call.gateway.view.revision
-    page_of = _newest_first if query.sort == NEWEST_FIRST else _sorted
-    items, place = await page_of(call, read_cursor(query))
+    query, now_ms, as_of = call.query, call.clock(), call.gateway.view.revision
+    asked = replace(past_filter(query, now_ms, query.limit), order=Order(query.sort))
+    present = partial(matching_jobs, call.gateway, query, now_ms)
+    items, place = await merged_jobs(call.gateway, present, asked, read_cursor(query))
     next_cursor = make_cursor(place, query) if place is not None else None
     return Reply(JobPage(await with_pool_waits(call.gateway, items), next_cursor), revision=as_of)
-
-
-async def _sorted(call: Call[SortedJobList, None], start: str) -> tuple[list[JobView], str | None]:
-    query, now_ms = call.query, call.clock()
-    asked = replace(past_filter(query, now_ms, "", query.limit), order=order_at(query.sort, start))
-    return await sorted_jobs(call.gateway, matching_jobs(call.gateway, query, now_ms), asked)
-
-
-async def _newest_first(
-    call: Call[SortedJobList, None], start: str
-) -> tuple[list[JobView], str | None]:
-    items: list[JobView] = []
-    place = start if start.startswith(IN_PAST) else await _add_present_jobs(call, items, start)
-    if place is None or place.startswith(IN_PAST):
-        place = await _add_past_jobs(call, items, place or "")
-    return items, place
-
-
-async def _add_present_jobs(
-    call: Call[SortedJobList, None], items: list[JobView], place: str
-) -> str | None:
-    """Fill a page with jobs from the store. Return where to continue, or None at the end."""
-    query, view = call.query, call.gateway.view
-    async with aclosing(matching_jobs(call.gateway, query, call.clock(), place)) as jobs:
-        async for job_id, entry in jobs:
-            items.append(job_view(view, job_id, entry))
-            if len(items) == query.limit:
-                return job_id
-    return None
-
-
-async def _add_past_jobs(
-    call: Call[SortedJobList, None], items: list[JobView], place: str
-) -> str | None:
-    query, now_ms = call.query, call.clock()
-    if query.state and TERMINAL.isdisjoint(query.state):
-        return None
-    return await add_past_jobs(
-        call.gateway,
-        items,
-        query.limit,
-        place,
-        lambda before, limit: past_filter(query, now_ms, before, limit),
-    )
 
 
 async def get_job(call: Call[JobGet, None]) -> Reply:

@@ -4,22 +4,18 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncGenerator
-from contextlib import aclosing
+from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING, Final
 
-from msgspec.structs import replace
-
 from actors.core.history.history_port import ListRuns
-from actors.core.history.list_order import NEWEST_FIRST, Sort
+from actors.core.history.list_order import NEWEST_FIRST, Order, Sort
 from actors.core.store.view import Entry
-from actors.model.run import RUN_TERMINAL, Run, RunState
-from jobd.api.history.past_pages import IN_PAST
-from jobd.api.history.past_runs import add_past_runs, sorted_runs
-from jobd.api.history.sorted_pages import order_at
+from actors.model.run import Run, RunState
+from jobd.api.history.past_runs import merged_runs
 from jobd.api.routing.cursor import make_cursor, read_cursor
 from jobd.api.routing.query import ListQuery, Since, period_of
-from jobd.api.views.run_views import RunView, run_view
+from jobd.api.views.run_views import RunView
 
 if TYPE_CHECKING:
     from jobd.api.gateway.gateway import Gateway
@@ -60,32 +56,16 @@ async def page_of_runs(
         prefix=query.id_prefix or "",
         since_ms=since_ms,
         until_ms=until_ms,
+        order=Order(query.sort),
     )
-    if query.sort == NEWEST_FIRST:
-        items, place = await _newest_first(gateway, query, asked, start)
-    else:
-        asked = replace(asked, order=order_at(query.sort, start))
-        items, place = await sorted_runs(gateway, _matching(gateway, query, asked), asked)
+    items, place = await merged_runs(
+        gateway, partial(_matching, gateway, query, asked), asked, start
+    )
     return items, make_cursor(place, query) if place is not None else None
 
 
-async def _newest_first(
-    gateway: Gateway, query: RunList, asked: ListRuns, start: str
-) -> tuple[list[RunView], str | None]:
-    items: list[RunView] = []
-    if not start.startswith(IN_PAST):
-        async with aclosing(_matching(gateway, query, asked, start)) as runs:
-            async for run_id, entry in runs:
-                items.append(run_view(gateway.view, run_id, entry))
-                if len(items) == query.limit:
-                    return items, run_id
-    if query.state and RUN_TERMINAL.isdisjoint(query.state):
-        return items, None
-    return items, await add_past_runs(gateway, items, query.limit, start, asked)
-
-
 async def _matching(
-    gateway: Gateway, query: RunList, asked: ListRuns, before: str = ""
+    gateway: Gateway, query: RunList, asked: ListRuns, before: str
 ) -> AsyncGenerator[tuple[str, Entry[Run]], None]:
     """Yield the store's runs below an id that pass the filters, the newest first."""
     while True:

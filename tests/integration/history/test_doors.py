@@ -121,6 +121,19 @@ def test_a_sorted_list_merges_the_store_and_the_history(past: Past) -> None:
         node.call("POST", f"/jobs/{job}/cancel", {})
 
 
+@pytest.mark.slow
+def test_a_job_that_was_evicted_comes_before_older_jobs_in_the_store(past: Past) -> None:
+    node = past.node
+    older = [node.submit(name="mixed", cmd="true", trigger={"delay": "1h"}) for _ in range(3)]
+    newest = node.submit(name="mixed", cmd="true")
+    node.ended(newest)
+    until(lambda: "succeeded" not in node.call("GET", "/status")["jobs"], 40)
+    assert pages(node, "name=mixed&limit=1") == [newest, *older[::-1]]
+    for job in older:
+        node.call("DELETE", f"/jobs/{node.call('POST', f'/jobs/{job}/cancel', {})['id']}")
+    node.call("DELETE", f"/jobs/{newest}")
+
+
 def test_what_has_ended_long_ago_can_not_be_changed(past: Past) -> None:
     assert past.node.call("POST", f"/jobs/{past.plain}/cancel", {})["state"] == "succeeded"
     with pytest.raises(Refused) as refused:

@@ -31,6 +31,7 @@ from actors.core.history.history_port import (
     ListRuns,
     ReadRange,
 )
+from actors.core.history.list_order import Order
 from actors.model.cause import Cause
 from actors.model.event import Event
 from actors.model.ids import make_id
@@ -105,7 +106,9 @@ def test_a_run_is_found_listed_and_asked_in_sql(tmp_path: Path) -> None:
         assert reading.find_run(FindRun(make_id(1, 1))) is None
         page = reading.list_runs(ListRuns(limit=3))
         assert (page.runs, page.more) == (tuple(runs[:0:-1]), True)
-        assert reading.list_runs(ListRuns(before=runs[1].id)).runs == (runs[0],)
+        after, upto = ((run.id, run.id) for run in (runs[3], runs[1]))
+        page = reading.list_runs(ListRuns(order=Order("-time", after, upto)))
+        assert (page.runs, page.more) == ((runs[2], runs[1]), False)
         assert reading.list_runs(ListRuns(pipeline="p1", states=("failed",))).runs == (
             runs[2],
             runs[0],

@@ -9,7 +9,7 @@ from typing import get_args
 import pytest
 
 from actors.core.history.list_order import Order, Sort
-from jobd.api.history.sorted_pages import order_at, sorted_page
+from jobd.api.history.merged_pages import merged_page
 from jobd.api.jobs.job_filter import SortedJobList
 from jobd.api.routing.cursor import make_cursor
 
@@ -18,18 +18,21 @@ async def whole_list(sort, store, history, chance):
     """Read all pages. The history ends its pages early, as it does with large records."""
     items, place = [], ""
     while place is not None:
-        order, limit = order_at(sort, place), chance.randint(1, 6)
+        limit = chance.randint(1, 6)
 
-        async def in_store():
-            for rank in store:
-                yield rank
+        async def in_store(before):
+            for rank in sorted(store, key=lambda rank: rank[1], reverse=True):
+                if not before or rank[1] < before:
+                    yield rank
 
-        async def in_history(order=order, limit=limit):
-            left = [rank for rank in history if order.follows(rank, order.after)]
+        async def in_history(order, limit=limit):
+            left = [rank for rank in history if order.includes(rank)]
             page = sorted(left, reverse=order.is_descending)[: chance.randint(1, limit)]
             return [(r, None if r in store else r[1]) for r in page], len(page) < len(left)
 
-        page, place = await sorted_page(order, limit, in_store(), in_history, str)
+        page, place = await merged_page(
+            sort, place, limit, in_store=in_store, in_history=in_history, from_store=str
+        )
         assert len(page) <= limit
         items += page
     return items

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from typing import Any
 
 from actors.core.history.history import EndedJob
@@ -21,13 +20,16 @@ from actors.core.history.history_port import (
     RunPage,
     RunQuery,
 )
+from actors.core.history.list_order import Rank
 from actors.errors import Unavailable
 from actors.model.event import Event, matches
 from actors.model.run import RunSummary
+from jobd.api.history.past_jobs import job_rank
+from jobd.api.history.past_runs import run_rank
 
 
 class MemoryPast:
-    """A history process in memory; of the filters of a list it knows `before`."""
+    """A history process in memory; its lists are sorted, but not filtered."""
 
     exists = True
 
@@ -48,12 +50,14 @@ class MemoryPast:
             case FindRun(run_id=run_id):
                 return self.runs.get(run_id)
             case ListJobs():
-                ids, more = _newest(self.jobs, message)
+                ranks = [job_rank(message.order, i, each.job) for i, each in self.jobs.items()]
+                ids, more = _page(ranks, message)
                 return JobPage(tuple(self.jobs[job_id] for job_id in ids), more)
             case GetReached():
                 return 0
             case ListRuns():
-                ids, more = _newest(self.runs, message)
+                ranks = [run_rank(message.order, i, each.run) for i, each in self.runs.items()]
+                ids, more = _page(ranks, message)
                 return RunPage(tuple(self.runs[run_id] for run_id in ids), more)
             case ListEvents():
                 return self._events(message)
@@ -73,6 +77,7 @@ class MemoryPast:
         return QueryResult(["sql"], ["VARCHAR"], [[query.sql]], truncated=False)
 
 
-def _newest(ids: Iterable[str], query: ListJobs | ListRuns) -> tuple[list[str], bool]:
-    found = sorted((i for i in ids if not query.before or i < query.before), reverse=True)
-    return found[: query.limit], len(found) > query.limit
+def _page(ranks: list[Rank], query: ListJobs | ListRuns) -> tuple[list[str], bool]:
+    order = query.order
+    found = sorted(filter(order.includes, ranks), reverse=order.is_descending)
+    return [id_ for _, id_ in found[: query.limit]], len(found) > query.limit
