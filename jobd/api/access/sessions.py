@@ -88,6 +88,8 @@ async def revoke_session(call: Call[ChangeQuery, None]) -> Reply:
 
     The id is the part of the link's code before the underscore.
     """
+    if call.principal.attempt:
+        raise Forbidden("a job can't end sessions", remedy="Use the token that created the link.")
     login_id = call.path("id")
     entry = call.gateway.view.get(keys.login(login_id))
     if entry is None or entry.noun.parent != call.principal.token_id:
