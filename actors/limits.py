@@ -287,6 +287,8 @@ MAP_JOBS: Final = 256
 WASM_MODULE_BYTES: Final = 256 * 2**20
 # Memory for compiling a module. An attempt that needs more is aborted.
 WASM_COMPILER_BYTES: Final = 4 * 2**30
+# Time for compiling a module that timeouts do not count. After that, a timeout fails the attempt.
+WASM_COMPILE_S: Final = 600
 # Memory that Wasmtime may use besides the program's own. An attempt that needs more fails.
 WASM_RUNTIME_BYTES: Final = 256 * 2**20
 # Elements in one table of a program. The table can't grow further.

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+from collections.abc import Container
 from typing import Final, NamedTuple
 
 _MARK: Final = b"jobd-failure "
@@ -25,8 +26,11 @@ def report_failure(detail: str, reason: str = "") -> None:
         file.write(_MARK + json.dumps([text, reason]).encode())
 
 
-def take_failure(path: str) -> Failure:
-    """Return the failure that is recorded in an output file, if any, and remove the record."""
+def take_failure(path: str, reasons: Container[str]) -> Failure:
+    """Return the failure that is recorded in an output file, if any, and remove the record.
+
+    The job can write that file too, so only one of its runner's own `reasons` is accepted.
+    """
     try:
         fd = os.open(path, os.O_RDWR | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC)
     except OSError:
@@ -36,8 +40,9 @@ def take_failure(path: str) -> Failure:
         if data.startswith(_MARK):
             os.ftruncate(fd, 0)
             match json.loads(data.removeprefix(_MARK)):
-                case [str(detail), str(reason)] if not reason or reason.isidentifier():
-                    return Failure(detail.encode(errors="replace").decode(), reason[:32])
+                case [str(detail), str(reason)]:
+                    text = detail.encode(errors="replace").decode()
+                    return Failure(text, reason if reason in reasons else "")
     except (OSError, ValueError, RecursionError):
         pass  # the job wrote the file itself
     finally:

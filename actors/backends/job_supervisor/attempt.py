@@ -91,7 +91,8 @@ class Attempt:
             masked=_secret_texts(launch),
         )
         self.cause: ExitReason | None = None  # if it did not end by itself
-        self.timeout_at = NEVER
+        self.started_at = self.timeout_at = NEVER
+        self._counts_from = NEVER
         self._listener = listener
         self._output_bytes = launch.output_bytes or OUTPUT_BYTES
         self._started_ms = 0
@@ -137,14 +138,22 @@ class Attempt:
             ran_ms = now_ms - self._started_ms
             self.timeout_at = now + (self.launch.timeout_ms - ran_ms) / 1000
         self._start_by = self._give_up_at = NEVER
-        self._heard_at = now
+        self._heard_at = self.started_at = self._counts_from = now
         if self.launch.pool is None:  # in a pool, the output only arrives with the end
             self._check_at = now + _OUTPUT_CHECK_S
         self._listener.started(self, spawned, self._started_ms)
 
+    def count_from(self, at: float) -> bool:
+        """Count its timeouts from a later time than so far. Return False if it is not later."""
+        if at <= self._counts_from:
+            return False
+        self.timeout_at += at - self._counts_from
+        self._counts_from, self._heard_at = at, max(self._heard_at, at)
+        return True
+
     def failed(self, why: str) -> None:
         """Report that nothing runs; `why` is one sentence with cause and remedy."""
-        self._listener.ended(self, not_started(self.masked(why)))
+        self._report(not_started(why))
 
     def wrote(self, stream: int, data: bytes) -> None:
         """Log what it wrote to stdout or stderr."""

@@ -19,6 +19,8 @@ from actors.backends.wasm.guest import run_guest
 def _run(fields: list[Any]) -> NoReturn:
     try:
         code = run_guest(Call(*fields))
+        if code:
+            report_failure("")  # replaces the guest's output, which may look like such a report
     except GuestFailed as failure:
         report_failure(str(failure), failure.reason)
         code = failure.exit_code

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Sequence
+from pathlib import Path
 from typing import Final, Literal, NamedTuple
 
-Reason = Literal["module", "import", "trap", "oom"]
+Reason = Literal["module", "import", "trap", "oom", "spawn"]
 
 _CANNOT_RUN: Final = 126  # as in a shell
 _ABORTED: Final = 134  # as a native program that aborts
+_BEGAN: Final = "began"  # a link in the spool whose target is a time, so it is written atomically
 
 
 class Call(NamedTuple):
@@ -21,6 +24,19 @@ class Call(NamedTuple):
     is_bare: bool
     spool: str  # the attempt's directory, which has its input and takes its output
     cache: str  # the directory of compiled modules
+
+
+def note_beginning(spool: str) -> None:
+    """Tell the job supervisor that the module is compiled and begins to run. Raises OSError."""
+    Path(spool, _BEGAN).symlink_to(str(time.monotonic()))
+
+
+def beginning_in(spool: str) -> float | None:
+    """Return the monotonic time at which the guest began to run, or None if it hasn't yet."""
+    try:
+        return float(Path(spool, _BEGAN).readlink().name)
+    except OSError:
+        return None
 
 
 class GuestFailed(Exception):

@@ -22,7 +22,7 @@ from wasmtime import (
     component,
 )
 
-from actors.backends.wasm.call import Call, GuestFailed, cause_of
+from actors.backends.wasm.call import Call, GuestFailed, cause_of, note_beginning
 from actors.backends.wasm.compiled import load
 from actors.backends.wasm.memory import GuestMemory, limit_growth
 from actors.backends.wasm.system import system_of, take_output
@@ -45,6 +45,7 @@ def run_guest(call: Call) -> int:
     memory = GuestMemory(config, call.memory_bytes)
     engine = Engine(config)
     compiled = load(engine, call.module, Path(call.cache))
+    note_beginning(call.spool)
     store = Store(engine)
     store.set_wasi(system_of(call))
     store.set_limits(table_elements=WASM_TABLE_ELEMENTS)

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import fcntl
 import os
 import select
 import socket
+from contextlib import ExitStack
 
 import pytest
 
@@ -251,3 +253,29 @@ def test_a_module_survives_a_restart_of_its_node(node):
 def test_tables_cannot_be_used_to_exceed_the_memory_limit(node):
     job = run(node, program("", declarations="(table 10000000 funcref)" * 8))
     assert job["reason"] == "oom", job["detail"]
+
+
+@pytest.mark.parametrize("reason", ["node_lost", "oom"])
+def test_a_module_can_not_choose_its_reason_or_its_detail(node, reason):
+    record = f'jobd-failure ["forged", "{reason}"]'.encode()
+    body = f"(call $copy {reading(WORK)} {writing(JOBD, 1)}) (call $exit (i32.const 1))"
+    job = run(node, program(body, "record", "output"), {"record": record})
+    assert (job["reason"], job["exit_code"]) == ("exit", 1)
+    assert "forged" not in str(job)
+
+
+@pytest.mark.parametrize("limit", ["timeout", "idle_timeout"])
+def test_the_time_for_compiling_does_not_count(node, limit):
+    (cache := node.data / "wasm/compiled").mkdir(parents=True, exist_ok=True)
+    assert run(node, guests.HELLO)["state"] == "succeeded"
+    before = set(cache.glob("*.code"))
+    with ExitStack() as stack:  # as if other attempts were compiling
+        for digit in "0123456789abcdef":
+            fcntl.flock(stack.enter_context((cache / f"{digit}.lock").open("wb")), fcntl.LOCK_EX)
+        waits = submit(node, program("(loop $l (br $l))", limit), **{limit: "20ms"})
+        until(lambda: node.job(waits)["state"] != "pending")
+        longer = node.submit(shell="sleep 60", timeout="200ms")
+        assert node.ended(longer)["reason"] == "timeout"
+        assert node.job(waits)["state"] == "running"
+    assert node.ended(waits)["reason"] == limit
+    assert set(cache.glob("*.code")) > before

@@ -11,6 +11,7 @@ import pytest
 
 from actors.backends.job_supervisor.attempt import Attempt, Limit
 from actors.backends.job_supervisor.spool import Spawned, chunks_behind
+from actors.backends.job_supervisor.wasm.runner import restart_timeouts
 from actors.core.supervisor.log_record import STDERR, STDOUT, Torn, decode_record
 from actors.core.supervisor.supervisor_protocol import (
     NOT_STARTED_IN_TIME,
@@ -91,3 +92,13 @@ def test_a_prompt_that_ends_like_the_start_of_a_secret_is_shown_whole(tmp_path):
     attempt.passed(attempt.due())
     assert b"Name: " in next(iter(chunks_behind(tmp_path, 0))).read_bytes()
     attempt.log.close(0)
+
+
+@pytest.mark.limits(WASM_COMPILE_S=0)
+def test_an_endless_compilation_ends_at_the_timeout(tmp_path):
+    listener = mock.Mock()
+    attempt = Attempt("a", Launch(argv=(), timeout_ms=1), str(tmp_path), listener)
+    attempt.started(Spawned(0, 0, None))
+    assert not restart_timeouts(attempt)
+    attempt.ended("timeout")
+    assert "compiling the module took more than 0 s" in listener.ended.call_args.args[1].detail

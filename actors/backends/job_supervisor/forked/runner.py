@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Hashable
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, Final, NamedTuple
+from typing import Any, ClassVar, Final, NamedTuple
 
 import msgspec
 
@@ -50,7 +50,9 @@ class Stop(NamedTuple):
 
 
 class Forked(Commands):
-    """Implements `Runner`. A subclass supplies `_prepare`."""
+    """Implements `Runner`. A subclass supplies `_prepare`, and the `_reasons` of its program."""
+
+    _reasons: ClassVar[tuple[str, ...]]
 
     def __init__(self, poller: Poller, children: Children) -> None:
         super().__init__(poller, children)
@@ -128,7 +130,7 @@ class Forked(Commands):
             super().signal(attempt, number)
 
     def _failure_of(self, attempt: Attempt) -> Failure:
-        return take_failure(f"{attempt.directory}/output")
+        return take_failure(f"{attempt.directory}/output", self._reasons)
 
     # -- time
 

@@ -24,6 +24,7 @@ from actors.backends.job_supervisor.forked.server import Waiting
 from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.python.environments import Environment, environment_of
 from actors.backends.job_supervisor.python.own_node import node_variables
+from actors.backends.python import REASONS
 from actors.core.supervisor.log_record import STDERR
 from actors.limits import PYTHON_INSTALL_S
 
@@ -45,6 +46,8 @@ class _Installation:
 
 class Pythons(Forked):
     """The Python jobs that run. Implements `Runner`."""
+
+    _reasons = REASONS
 
     def __init__(self, poller: Poller, children: Children) -> None:
         super().__init__(poller, children)

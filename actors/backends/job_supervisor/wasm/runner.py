@@ -7,8 +7,9 @@ A job's variables go to its guest only. In the environment of the process, a var
 from __future__ import annotations
 
 import sys
+import time
 from pathlib import Path
-from typing import Final
+from typing import Final, get_args
 
 from actors.backends.job_supervisor.attempt import Attempt
 from actors.backends.job_supervisor.commands.cgroup import Group
@@ -16,7 +17,9 @@ from actors.backends.job_supervisor.commands.process_tree import ATTEMPT_VARIABL
 from actors.backends.job_supervisor.commands.spawn import Plan
 from actors.backends.job_supervisor.forked.runner import Forked, Program
 from actors.backends.job_supervisor.forked.server import Waiting
-from actors.backends.wasm.call import Call
+from actors.backends.wasm.call import Call, Reason, beginning_in
+from actors.core.supervisor.supervisor_protocol import ExitReason
+from actors.limits import WASM_COMPILE_S
 
 _SERVER: Final = (sys.executable, "-P", "-m", "actors.backends.wasm")
 _OWN_VARIABLES: Final = ("JOBD_INPUT", "JOBD_OUTPUT", ATTEMPT_VARIABLE)
@@ -25,6 +28,8 @@ _ONE_IO_THREAD: Final = {"TOKIO_WORKER_THREADS": "1"}  # Wasmtime would start on
 
 class Guests(Forked):
     """The WebAssembly jobs that run. Implements `Runner`."""
+
+    _reasons = get_args(Reason)
 
     def _plan(self, attempt: Attempt, group: Group | None) -> Plan:
         plan = super()._plan(attempt, group)
@@ -45,3 +50,18 @@ class Guests(Forked):
             cache=str(Path(directory).parents[1] / "compiled"),
         )
         self._fork(waiting, Program(_SERVER, None, call))
+
+    def terminate(self, attempt: Attempt, cause: ExitReason, reason: str, grace_s: float) -> None:
+        """End an attempt, unless it has reached a timeout only because of its compilation."""
+        if cause not in ("timeout", "idle_timeout") or not restart_timeouts(attempt):
+            super().terminate(attempt, cause, reason, grace_s)
+
+
+def restart_timeouts(attempt: Attempt) -> bool:
+    """Count an attempt's timeouts from the end of its compilation. Return whether they moved."""
+    began, now = beginning_in(attempt.directory), time.monotonic()
+    if began is None and now - attempt.started_at >= WASM_COMPILE_S:
+        limit = f"{WASM_COMPILE_S} s (WASM_COMPILE_S)"
+        attempt.note(f"compiling the module took more than {limit}; build a smaller module")
+        return False
+    return attempt.count_from(now if began is None else began)

@@ -21,6 +21,7 @@ from pathlib import Path
 from typing import Final
 
 from actors.backends.fork_server.failure import take_failure
+from actors.backends.python import REASONS
 from actors.backends.ray_gateway.wire import (
     NOT_A_FILE,
     PIECE_BYTES,
@@ -240,7 +241,7 @@ class Attempt:
         else:
             end |= {"reason": "exit", "code": process.code}
         if process.code > 0 and self._launch["python"]:
-            end["detail"], end["obstacle"] = take_failure(str(self._output))
+            end["detail"], end["obstacle"] = take_failure(str(self._output), REASONS)
         return end | self._cause
 
     async def _send_output(self) -> int:
