@@ -33,6 +33,7 @@ from actors.core.store.view import Change, View
 from actors.core.supervisor.pools.settings import PoolSettings
 from actors.core.supervisor.supervisor_protocol import Ack, Held, Kill
 from actors.errors import JobdError
+from actors.execution.attempt_secrets import AttemptSecrets
 from actors.execution.run_log import Archive, Archived
 from actors.execution.slot import CutOff
 from actors.execution.supervisor_link import (
@@ -150,6 +151,7 @@ class NodeAgent(StoreActor):
         describe: Callable[[], NodeRecord],
         next_incarnation: Callable[[], int],
         job_types: Collection[str],
+        open_secret: Callable[[str], str] = lambda _: "",
         pools: Mapping[str, PoolSettings] = {},
         profile: Callable[[Collection[str]], NodeProfile | None] = lambda _: None,
     ) -> None:
@@ -163,6 +165,7 @@ class NodeAgent(StoreActor):
         self._key = keys.session(node)
         self._session = 0
         self._job_types = job_types
+        self._open_secret = open_secret
         self._pools = pools
         self._compared: dict[str, _Compared] = {}  # by executor
         self._withholds_cards = False
@@ -325,8 +328,12 @@ class NodeAgent(StoreActor):
 
     def _late_result(self, held: Held) -> Txn | None:
         late, now_ms = late_ending(held.exit), self.clock.now_ms()
+        spec = self.view.get(keys.spec(keys.attempt_parts(held.attempt)[0]))
         if late is None:
             return None
+        if spec is not None:
+            secrets = AttemptSecrets(self.view, held.attempt, spec.noun, self._open_secret)
+            late = secrets.masked(late, held.exit)
         return job.superseded(self.view, held.attempt, late, node=self._node, now_ms=now_ms)
 
     @handles(_Late)

@@ -3,7 +3,7 @@
 Whenever the attempt changes in the store or at the job supervisor, the slot compares the two and
 takes the next step: start, leave alone, kill, finish, report as lost, or acknowledge (R4 in
 `docs/internals/job-lifecycle.md`). The slot has no state that must survive a restart. It decrypts
-secrets just before the spawn, only for the frame that carries them to the job supervisor.
+secrets just before the spawn, and masks them in every ending that it submits.
 
 When an attempt exits, the slot receives the exit record and submits the finish transaction while
 the log is archived. Once the change feed shows that the attempt is gone, the slot acknowledges it
@@ -13,7 +13,6 @@ and becomes free. `attempt_files.py` adds the steps for a job with `files` or `a
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from contextlib import suppress
 from typing import Any, ClassVar, Final, Literal
 
 import msgspec
@@ -35,13 +34,13 @@ from actors.core.job.launch import (
 )
 from actors.core.schedule.moment import nominal_time
 from actors.core.security.job_token import job_token
-from actors.core.security.secret_forms import masked
 from actors.core.spec.job_types import JOB_TYPES, JobType
 from actors.core.store.txn import Committed, Txn
 from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import Ack, ExitRecord, Held, Kill, Launch, Start
-from actors.errors import JobdError, Unavailable
+from actors.errors import Unavailable
 from actors.execution.attempt_files import INTERRUPTED, AttemptFiles, FilesStep
+from actors.execution.attempt_secrets import AttemptSecrets
 from actors.execution.run_log import Archive, Archived
 from actors.execution.supervisor_link import Follow, HeldNow, Unfollow
 from actors.execution.workspaces import Workspaces
@@ -174,6 +173,7 @@ class ExecutorSlot(LoopActor):
         self._archived: Archived | None = None
         self._archiving = False
         self._files: AttemptFiles | None = None
+        self._secrets: AttemptSecrets | None = None
         self._freeing_gpus = False
         self._sent = ""
 
@@ -189,6 +189,7 @@ class ExecutorSlot(LoopActor):
         entry = self._view.get(keys.spec(job_id))
         assert entry is not None, "an attempt has its spec (I-h)"
         self._spec = entry.noun
+        self._secrets = AttemptSecrets(self._view, self.attempt, self._spec, self._open_secret)
         if self._spec.files or self._spec.artifacts is not None:
             assert self._workspaces is not None, "a node that runs jobs with files has a disk"
             self._files = AttemptFiles(self._workspaces, self._view, self.attempt, self._spec)
@@ -271,22 +272,8 @@ class ExecutorSlot(LoopActor):
         assert spec is not None, "Begin brought the spec"
         filed = self._archived.output if self._archived is not None else None
         is_open = self._view.get(self.attempt) is not None  # else its ending is recorded already
-        end = self._masked(ending(exit_, spec, filed)) if exit_ is not None and is_open else None
+        end = ending(exit_, spec, filed) if exit_ is not None and is_open else None
         return job.HeldAttempt("left" if self._held.is_left else self._held.state, end)
-
-    def _masked(self, end: job.Ending) -> job.Ending:
-        """Return an ending without secrets in its detail.
-
-        The check of an output quotes it, and a job supervisor of release 0.1.0 masks only logs.
-        """
-        assert self._spec is not None, "Begin brought the spec"
-        if not end.detail:
-            return end
-        values = []
-        for name in self._spec.secrets.values():
-            with suppress(JobdError):  # it was deleted meanwhile
-                values.append(self._open_secret(name))
-        return msgspec.structs.replace(end, detail=masked(end.detail, values))
 
     def _start(self, *, adopts: bool) -> Iterator[Effect]:
         """Send the attempt to the supervisor, once for each link, since repeats have no effect."""
@@ -313,6 +300,9 @@ class ExecutorSlot(LoopActor):
             what = Launch(argv=("",), refusal=_NOT_PREPARED)
         if self._spec.placement.pool is not None:
             what = in_pool(what, self._view, self.attempt, self.clock.now_ms(), adopts=adopts)
+        if self._held is None and not adopts:  # else it may be running, with earlier values
+            assert self._secrets is not None, "Begin brought the spec"
+            self._secrets.launched(what)
         self._sent, self._input = "start", None
         self._held = Held(self.attempt, self._fence, "registered")  # if not, a new link tells
         yield Tell(self._supervisor, Start(self.attempt, self._fence, what))
@@ -418,6 +408,7 @@ class ExecutorSlot(LoopActor):
             return
         now_ms, rand = self.clock.now_ms(), self.rng.random()
         if ending_ is not None:
+            ending_ = self._masked(ending_)
             txn = job.finish(self._view, self.attempt, ending_, now_ms=now_ms, rand=rand)
         else:
             txn = job.lost_by_own_node(self._view, self.attempt, now_ms=now_ms, rand=rand)
@@ -425,6 +416,10 @@ class ExecutorSlot(LoopActor):
             self._finishing = True
             to, message = self._way_of(txn, ending_)
             yield Ask(to, message, _Finish(self.attempt), timeout_s=None)
+
+    def _masked(self, ending_: job.Ending) -> job.Ending:
+        assert self._secrets is not None, "Begin brought the spec"
+        return self._secrets.masked(ending_, self._exit)
 
     def _way_of(self, txn: Txn, ending_: job.Ending | None) -> tuple[str, ExtendTxn | SubmitTxn]:
         """Return the recipient of the finish, and the message for it.

@@ -22,6 +22,7 @@ import msgspec
 from actors.backends.job_supervisor.log_writer import LogWriter
 from actors.backends.job_supervisor.output import find_output
 from actors.backends.job_supervisor.spool import Spawned
+from actors.core.security.masking import secret_part, secrets_of, with_texts
 from actors.core.security.redact import Redactor
 from actors.core.security.secret_forms import forms_of, masked
 from actors.core.supervisor.supervisor_protocol import (
@@ -209,7 +210,7 @@ class Attempt:
 
     def log_note(self, text: str) -> None:
         """Add a sentence to the log only."""
-        self.log.note(text, _now_ms())
+        self.log.note(self.masked(text), _now_ms())
 
     def ended(
         self,
@@ -238,7 +239,7 @@ class Attempt:
             reason=reason,
             code=code,
             signal=signal,
-            detail=self.masked("; ".join(filter(None, (detail, *self._notes)))),
+            detail="; ".join(filter(None, (detail, *self._notes))),
             started_ms=self._started_ms or now_ms,
             ended_ms=now_ms,
             cpu_ms=cpu_ms,
@@ -250,13 +251,14 @@ class Attempt:
             image=image,
             artifacts_error=artifacts_error,
         )
-        self._listener.ended(self, self._with_output(exit_record))
+        self._report(self._with_output(exit_record))
+
+    def _report(self, exit_record: ExitRecord) -> None:
+        self._listener.ended(self, with_texts(exit_record, self.masked))
 
     def masked(self, text: str) -> str:
         """Return a text of the job or of its engine without the attempt's secrets."""
-        container = self.launch.container
-        password = container.login.by_variable.get("password", "") if container else ""
-        return text and masked(text, (*self.launch.secrets.by_variable.values(), password))
+        return text and masked(text, secrets_of(self.launch))
 
     def _why(self) -> str:
         if self._kill_reason == NOT_STARTED_IN_TIME:
@@ -326,7 +328,7 @@ def not_started(why: str) -> ExitRecord:
 def _secret_texts(launch: Launch) -> set[bytes]:
     """Return all forms of an attempt's secrets, to be masked. They are kept nowhere else."""
     forms = {form for value in launch.secrets.by_variable.values() for form in forms_of(value)}
-    return forms | {launch.token.rpartition("_")[2].encode()} if launch.token else forms
+    return forms | {secret_part(launch.token).encode()} if launch.token else forms
 
 
 def _now_ms() -> int:

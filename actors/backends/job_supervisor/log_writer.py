@@ -33,7 +33,6 @@ class LogWriter:
         self._line_bytes = min(line_bytes or LOG_LINE_BYTES, self.chunks.piece_bytes)
         self._open_lines: dict[int, bytes] = {}  # what came behind the last newline, by stream
         self._redactors = {stream: Redactor(masked) for stream in (STDOUT, STDERR) if masked}
-        self._masked = masked
         self._overlaps: dict[int, Overlap] = {}
 
     def expect_repetition(self, seq: int) -> None:
@@ -109,11 +108,9 @@ class LogWriter:
         return any(redactor.has_held for redactor in self._redactors.values())
 
     def note(self, text: str, now_ms: int) -> None:
-        """Add a line from the job supervisor after the output so far."""
+        """Add a masked line from the job supervisor after the output so far."""
         self.flush(now_ms)
-        redactor = Redactor(self._masked)
-        line = redactor.feed(text.encode()) + redactor.close()
-        self.chunks.note(line.decode(errors="replace"), now_ms)
+        self.chunks.note(text, now_ms)
 
     def close(self, now_ms: int) -> None:
         """Write what is left, and close the log."""

@@ -56,7 +56,7 @@ def call_function(module: JobModule, name: str, secrets: Sequence[str]) -> int:
         function = module.function(name)
         with _Loop() as loop:
             if type(given) is dict and groups.ITEMS in given:
-                values = [os.environ[each] for each in secrets]
+                values = [*(os.environ[each] for each in secrets), *_token_secret()]
                 text = _call_each(function, given, loop, began, values)
             else:
                 text = _result_text(_call(function, given), loop)
@@ -68,6 +68,11 @@ def call_function(module: JobModule, name: str, secrets: Sequence[str]) -> int:
     with open(fd, "wb") as file:  # noqa: PTH123
         file.write(text.encode())
     return 0
+
+
+def _token_secret() -> list[str]:
+    """Return the secret part of the job's API token, if it has a token."""
+    return os.environ.get("JOBD_TOKEN", "").split("_")[2:]
 
 
 def _read_input() -> Any:

@@ -14,7 +14,7 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.job.finish import LOST, Ending
 from actors.core.job.slot import DRAINED, EVICTED, ISOLATED
-from actors.core.job.work import Work, load
+from actors.core.job.work import load
 from actors.core.spec.job_types import JOB_TYPES, JobType
 from actors.core.spec.job_types.job_type import LaunchContext
 from actors.core.spec.output import read_output
@@ -147,13 +147,16 @@ def in_pool(launched: Launch, view: View, attempt: str, now_ms: int, *, adopts: 
         gpus=gpu.count if gpu is not None else 0,
         start_within_ms=max(work.record.eligible_ms + timeout_ms - now_ms, 1) if timeout_ms else 0,
         is_adopted=adopts,
-        has_other_secrets=adopts and _has_newer_secret(view, work),
+        has_other_secrets=adopts and has_newer_secret(view, attempt),
     )
     return replace(launched, pool=pool)
 
 
-def _has_newer_secret(view: View, work: Work) -> bool:
+def has_newer_secret(view: View, attempt: str) -> bool:
     """Return whether a secret has been replaced or deleted since the attempt was claimed."""
+    work = load(view, *keys.attempt_parts(attempt)[:2])
+    if work is None:
+        return False
     secrets = (view.get(keys.secret(name)) for name in work.spec.secrets.values())
     return any(each is None or each.noun.updated_ms > work.record.since_ms for each in secrets)
 

@@ -69,16 +69,15 @@ class Redactor:
     def flush(self) -> bytes:
         """Return what is held, if it is too little to tell of a secret."""
         known = self._masking or len(self._held) >= SHORTEST
-        return b"" if known else self._show()
+        if known:
+            return b""
+        shown, self._done = self._held[self._done :], len(self._held)
+        return shown
 
     def close(self) -> bytes:
-        """Return what is held: the stream ends, and with it what might have become a pattern."""
-        return self._show()
-
-    def _show(self) -> bytes:
-        shown, self._done = self._held[self._done :], len(self._held)
-        self._masking = self._masking and not shown
-        return shown
+        """Return the held bytes at the end of the stream. They may contain a shorter pattern."""
+        held, self._held = self._held, b""
+        return self._mask(held, self._spans(held), len(held))
 
     def _open_end(self, data: bytes) -> int:
         """Return the length of the longest end of `data` with which a longer pattern begins."""

@@ -1,8 +1,8 @@
 """The forms in which a secret may appear in text: verbatim, line by line, on one line or encoded.
 
 The encodings are base64 (RFC 4648, both alphabets, at any position in the encoded data), percent
-encoding (RFC 3986, also with `+` for a space) and JSON. This does not stop a job that wants to leak
-its secret, which it can always write backwards.
+encoding (RFC 3986, also with `+` for a space), JSON, Python's `repr` and the quotes of a shell.
+This does not stop a job that wants to leak its secret, which it can always write backwards.
 
 This module imports only the standard library, because Python jobs use it on the workers of a pool.
 """
@@ -11,10 +11,11 @@ from __future__ import annotations
 
 import binascii
 import json
+import re
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from actors.core.security.redact import Redactor
+from actors.core.security.redact import SHORTEST, Redactor
 
 _LINE: Final = 8  # a shorter line of a longer value is too common a text
 _UNRESERVED: Final = frozenset(
@@ -28,6 +29,7 @@ _LEFT: Final[tuple[bytes, ...]] = (
     b"!#$&'()*+,/:;=?@",  # encodeURI
     b"!$%&()*+,/:;=?@[\\]^`{|}",  # the query of a URL, by the WHATWG URL Standard
 )
+_ELLIPSIS: Final = re.compile(r"""['"`]?(?:…|\.\.\.)['"`]?""".encode())
 _URL_ALPHABET: Final = bytes.maketrans(b"+/", b"-_")
 
 
@@ -36,6 +38,7 @@ def forms_of(value: str) -> set[bytes]:
     core = value.strip()
     raw = core.encode()
     forms = {raw, b" ".join(raw.split()), *_base64(raw), *_percent(raw), *_json(core)}
+    forms.update(form.encode() for form in _quoted(core))
     lines = [line.strip() for line in raw.splitlines()]
     if len(lines) > 1:
         forms.update(line for line in lines if len(line) >= _LINE)
@@ -43,10 +46,30 @@ def forms_of(value: str) -> set[bytes]:
 
 
 def masked(text: str, values: Iterable[str]) -> str:
-    """Return a whole text with every form of these secrets masked."""
-    redactor = Redactor({form for value in values for form in forms_of(value)})
-    shown = redactor.feed(text.encode(errors="replace")) + redactor.close()
-    return shown.decode(errors="replace")
+    """Return a whole text with every form of these secrets masked.
+
+    The text may have been shortened before, so part of a secret is masked too if it is next to an
+    ellipsis or at the end of the text.
+    """
+    data = text.encode(errors="replace")
+    forms = {form for value in values for form in forms_of(value)}
+    pieces = _ELLIPSIS.split(data)
+    ends = _beginnings([piece[::-1] for piece in pieces[1:]], (form[::-1] for form in forms))
+    redactor = Redactor({*forms, *_beginnings(pieces, forms), *(end[::-1] for end in ends)})
+    return (redactor.feed(data) + redactor.close()).decode(errors="replace")
+
+
+def _beginnings(pieces: list[bytes], forms: Iterable[bytes]) -> Iterator[bytes]:
+    """Yield the longest beginning of each form with which a piece ends."""
+    whole = b"".join(pieces)
+    for form in forms:
+        first = form[:SHORTEST]
+        for piece in pieces if first in whole else ():
+            at = piece.find(first, max(0, len(piece) - len(form)))
+            while at >= 0 and not form.startswith(memoryview(piece)[at:]):
+                at = piece.find(first, at + 1)
+            if at >= 0:
+                yield piece[at:]
 
 
 def _base64(raw: bytes) -> Iterator[bytes]:
@@ -79,3 +102,18 @@ def _json(core: str) -> Iterator[bytes]:
     yield text
     yield text.replace(b"/", b"\\/")
     yield json.dumps(core)[1:-1].encode()
+
+
+def _quoted(core: str) -> Iterator[str]:
+    """Yield the value within the quotes of a shell, and within a `repr` of a string or of bytes.
+
+    The text around the value decides whether `repr` escapes single quotes. A `repr` often ends up
+    in a second one, or in JSON.
+    """
+    yield core.replace("'", "'\\''")
+    yield core.replace("'", "'\"'\"'")
+    text = f'"{core}'  # the double quote makes `repr` choose single quotes
+    for escaped in {repr(text)[2:-1], ascii(text)[2:-1], repr(text.encode())[3:-1]}:
+        for form in {escaped, escaped.replace("\\'", "'")}:
+            doubled = form.replace("\\", "\\\\")
+            yield from (form, doubled, doubled.replace("'", "\\'"), json.dumps(form)[1:-1])

@@ -101,6 +101,7 @@ def start_execution(
             describe=describe,
             next_incarnation=directory.next_incarnation,
             job_types=job_types,
+            open_secret=vault.open,
             pools=settings.pools,
             profile=lambda types: profile_of(capacity, offers, cards(), types, own.away_wait_ms),
         ),

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from actors.core.python import groups
 from actors.errors import Forbidden, Unauthenticated
 from jobd.client import Client
 from tests.integration.node_process import Refused, until
@@ -107,3 +108,28 @@ def test_a_function_submits_functions_and_uses_the_store(node, monkeypatch):
         assert call.id in repr(child.cause)
         assert client.wait(writer).state == "succeeded"
         assert client.kv.get("a", "seen").value == b"yes"
+
+
+def test_the_token_is_masked_in_errors(node):
+    code = "import os\ndef main(*_): raise ValueError(os.environ['JOBD_TOKEN'])"
+    group = {groups.ITEMS: [1], groups.SECONDS: 60, groups.RAISES: False}
+    single = node.submit(type="python", code=code, function="main")
+    mapped = node.submit(type="python", code=code, function="main", input=group)
+    assert node.ended(single)["detail"].endswith("_***")
+    assert node.ended(mapped)["state"] == "succeeded"
+    assert "_***" in str(node.call("GET", f"/jobs/{mapped}/output"))
+
+
+def test_a_job_can_not_end_the_sessions_of_its_submitter(node, tmp_path):
+    code = node.call("POST", "/sessions/links")["code"]
+    session = node.call("POST", "/sessions", {"code": code})
+    with _job_of(node, tmp_path / "told") as (_, _, token):
+        assert _status(_as(node, token), "DELETE", f"/sessions/{session['id']}") == 403
+    assert _status(_as(node, session["token"]), "GET", "/sessions/self") == 200
+
+
+@pytest.mark.parametrize("reason", ["node_lost", "cancelled", "oom", "é"])
+def test_a_job_can_not_choose_its_reason(node, reason):
+    record = f'jobd-failure ["x", "{reason}"]'
+    code = f"import os; open(os.environ['JOBD_OUTPUT'], 'w').write({record!r}); raise SystemExit(1)"
+    assert node.ended(node.submit(type="python", code=code))["reason"] == "exit"

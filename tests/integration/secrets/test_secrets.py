@@ -5,6 +5,7 @@ from __future__ import annotations
 import base64
 import json
 import os
+import subprocess
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
@@ -205,3 +206,56 @@ def test_without_its_key_a_node_says_so_and_runs_the_rest(node: NodeProcess) -> 
     key.write_bytes(kept)
     node.start()
     assert node.ended(with_secret(node, 'test "$TOKEN"'))["state"] == "succeeded"
+
+
+def with_artifacts(node: NodeProcess, shell: str, gate: Path) -> str:
+    """Start a job that waits for a file, and then leaves its secret in the names of artifacts."""
+    waits = f"echo started; until [ -e {gate} ]; do sleep 0.02; done"
+    job_id = with_secret(node, f"{waits}; {shell}", artifacts=["."])
+    until(lambda: node.logs(job_id))
+    return job_id
+
+
+LINK = 'ln -s "/$TOKEN" link'
+DEEP = 'mkdir -p "$TOKEN"; cd "$TOKEN"; mkdir -p $(printf "%0200d/" $(seq 19)); mv 0* x; '
+DEEP += 'mkdir -p $(printf "%0200d/" $(seq 19)); mv x $(printf "%0200d/" $(seq 19))'
+
+
+def told(node: NodeProcess, job_id: str) -> str:
+    """Return what a reader is told about a finished job."""
+    node.ended(job_id)
+    parts = [node.call("GET", f"/jobs/{job_id}{path}") for path in ("", "/results", "/why")]
+    return json.dumps(parts, ensure_ascii=False)
+
+
+def test_names_of_artifacts_are_masked_also_if_the_secret_has_changed(
+    node: NodeProcess, tmp_path: Path
+) -> None:
+    put(node, "db")
+    link, deep = (with_artifacts(node, shell, tmp_path / "go") for shell in (LINK, DEEP))
+    put(node, "db", "its successor")
+    (tmp_path / "go").touch()
+    assert "points to '/***'" in told(node, link)
+    assert "***" in told(node, deep)
+    assert node.job(deep)["reason"] == "artifacts"
+    subprocess.run(["rm", "-rf", node.data / "work"], check=True)  # the artifacts stay for a day
+    assert files_with_it(node.data) == []
+
+
+def test_a_restarted_node_leaves_out_what_it_can_no_longer_mask(
+    node: NodeProcess, tmp_path: Path
+) -> None:
+    put(node, "db")
+    put(node, "same")
+    changed = with_artifacts(node, LINK, tmp_path / "go")
+    waits = f"echo started; until [ -e {tmp_path / 'go'} ]; do sleep 0.02; done; {LINK}"
+    same = node.submit(shell=waits, environment={"TOKEN": {"secret": "same"}}, artifacts=["."])
+    until(lambda: node.logs(same))
+    node.call("DELETE", "/secrets/db")
+    node.kill()
+    node.start()
+    (tmp_path / "go").touch()
+    assert "a secret of the job has changed" in told(node, changed)
+    assert "points to '/***'" in told(node, same)
+    assert node.job(changed)["state"] == "succeeded"
+    assert files_with_it(node.data) == []

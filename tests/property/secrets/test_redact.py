@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import base64
 import json
+import shlex
 import urllib.parse
 
-from hypothesis import given
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 from actors.core.security.redact import MASK, SHORTEST, WINDOW, Redactor
-from actors.core.security.secret_forms import forms_of
+from actors.core.security.secret_forms import forms_of, masked
 
 # Few letters, so that patterns overlap, nest, repeat and are begun in vain.
 _PATTERNS = st.lists(st.text("ab\n", min_size=1, max_size=12).map(str.encode), max_size=5)
@@ -39,6 +40,7 @@ def brute_force(patterns: list[bytes], stream: bytes) -> bytes:
 
 
 @given(_PATTERNS, _PIECES)
+@example([b"abab", b"ababab"], [b"abab"])  # ends with a secret that a longer one begins with
 def test_the_pieces_say_what_a_search_of_the_whole_says(
     patterns: list[bytes], pieces: list[bytes]
 ) -> None:
@@ -120,3 +122,33 @@ def test_a_long_secret_is_masked_in_the_lines_that_base64_writes(raw: bytes) -> 
     redactor = Redactor(forms_of(secret))
     out = redactor.feed(wrapped) + redactor.close()
     assert set(out.split()[:-1]) == {MASK}
+
+
+@given(st.text("\\'\"\n\t $aä€\x7f\u200b", max_size=8), st.sampled_from(["", "'", '"', "'\""]))
+def test_a_quoted_secret_is_masked(middle: str, neighbour: str) -> None:
+    secret = f"AAAA{middle}ZZZZ"
+    text = neighbour + secret
+    for quoted in (
+        repr(text),
+        ascii(text),
+        repr(text.encode()),
+        repr(repr(text)),
+        json.dumps(repr(text)),
+        shlex.quote(text),
+        text.replace("'", "'\\''"),  # as `set -x` shows it
+    ):
+        assert not {"A", "Z"} & set(masked(quoted, [secret]))
+
+
+@given(st.integers(SHORTEST, 2 * WINDOW), st.sampled_from(["{}", "{}… and", "'{}'…", "{}..."]))
+def test_a_secret_is_masked_in_a_text_that_was_cut(kept: int, form: str) -> None:
+    secret = "".join(f"{i:02X}" for i in range(100))
+    shown = masked(form.format("in " + secret[:kept]), [secret])
+    assert len([char for char in shown if char in secret]) < SHORTEST
+    shown = masked(f"in ...{secret[-kept:]} and", [secret])
+    assert len([char for char in shown if char in secret]) < SHORTEST
+
+
+def test_the_beginning_of_a_secret_is_ordinary_text_where_nothing_was_cut() -> None:
+    text = 'role "postgres" does not exist...'
+    assert masked(text, ["postgres://app:hunter2@db"]) == text

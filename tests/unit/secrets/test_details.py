@@ -2,12 +2,17 @@
 
 from __future__ import annotations
 
+import re
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
+from msgspec import inspect
 
 from actors import addresses
 from actors.backends.job_supervisor.attempt import Attempt
+from actors.core.job import Ending
+from actors.core.security.masking import with_texts
 from actors.core.supervisor.supervisor_protocol import (
     Container,
     ExitRecord,
@@ -89,3 +94,42 @@ def test_the_node_masks_the_detail_too(exit_record):
     host.run_for(1)
     assert "***" in given.job(job_id).detail
     assert SECRET not in str(given.state.take_events())
+
+
+def filled(kind, where, texts):
+    """Return a value of a type with its own path as each of its texts, and note those paths."""
+    match kind:
+        case inspect.StructType():
+            fields = kind.fields
+            return kind.cls(**{f.name: filled(f.type, f"{where}.{f.name}", texts) for f in fields})
+        case inspect.UnionType():
+            return filled(kind.types[0], where, texts)
+        case inspect.VarTupleType():
+            return (filled(kind.item_type, where, texts),)
+        case inspect.StrType():
+            texts.append(where)
+            return where
+    assert isinstance(kind, inspect.IntType | inspect.BytesType | inspect.LiteralType), where
+    return None
+
+
+@pytest.mark.parametrize(
+    ("record", "codes"),
+    [
+        (Ending, {".reason", ".image", ".output.digest", ".result.set", ".result.node"}),
+        (ExitRecord, {".kill_reason", ".obstacle", ".image", ".output_path"}),
+    ],
+)
+def test_every_text_of_a_record_is_masked_except_for_codes_that_no_job_chooses(record, codes):
+    texts = []
+    shown = str(with_texts(filled(inspect.type_info(record), "", texts), lambda _: "***"))
+    assert {text for text in texts if repr(text) in shown} == codes
+
+
+def test_only_the_slot_and_the_agent_record_what_an_attempt_has_reported():
+    """Another caller would have to pass its ending through `AttemptSecrets`, too."""
+    calls = re.compile(r"\bjob\.(finish|superseded)\(")
+    root = Path(addresses.__file__).parents[1]
+    sources = [*root.glob("actors/**/*.py"), *root.glob("jobd/[!u]*/**/*.py")]
+    callers = [path.name for path in sources for _ in calls.finditer(path.read_text())]
+    assert sorted(callers) == ["agent.py", "slot.py", "slot.py"]

@@ -149,5 +149,5 @@ class Pooled:
             max_rss_bytes=end.max_rss_bytes,
             obstacle=end.obstacle,
             image=end.image,
-            artifacts_error=attempt.masked(end.artifacts_error),
+            artifacts_error=end.artifacts_error,
         )

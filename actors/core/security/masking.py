@@ -1,0 +1,61 @@
+"""Mask an attempt's secrets in every text of a record that leaves the attempt.
+
+A text is masked unless its field is listed in `_CODES`, so a new field is safe by default. The job
+supervisor masks the exit record. The slot masks the ending, to which the node has added texts of
+its own, such as the names of artifacts.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, Final, TypeVar
+
+import msgspec
+
+from actors.core.supervisor.supervisor_protocol import Launch
+
+_Record = TypeVar("_Record", bound=msgspec.Struct)
+
+# Fields that programs read and that no job chooses. A secret such as `failed` must not change them.
+_CODES: Final = frozenset(
+    {
+        "outcome",
+        "reason",
+        "kill_reason",
+        "obstacle",
+        "image",
+        "digest",
+        "set",
+        "node",
+        "output_path",
+    }
+)
+
+
+def secrets_of(launch: Launch) -> set[str]:
+    """Return the values that an attempt's records must not show."""
+    password = launch.container.login.by_variable.get("password", "") if launch.container else ""
+    return {*launch.secrets.by_variable.values(), secret_part(launch.token), password} - {""}
+
+
+def secret_part(token: str) -> str:
+    """Return the secret of a job's token. The rest only names the attempt."""
+    return token.rpartition("_")[2]
+
+
+def with_texts(record: _Record, change: Callable[[str], str]) -> _Record:
+    """Return a record in which every text that isn't empty has been changed, at any depth."""
+
+    def changed(value: Any) -> Any:
+        match value:
+            case str():
+                return value and change(value)
+            case msgspec.Struct():
+                return with_texts(value, change)
+            case tuple():
+                return tuple(map(changed, value))
+        assert value is None or isinstance(value, int | float | bytes), "it may contain texts"
+        return value
+
+    names = (name for name in record.__struct_fields__ if name not in _CODES)
+    return msgspec.structs.replace(record, **{n: changed(getattr(record, n)) for n in names})
