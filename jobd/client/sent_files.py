@@ -56,6 +56,8 @@ def _send(call: Call, uploads: bool, source: Source) -> str:
     for reason, paths in prepared.left_out.items():
         level = logging.INFO if reason == IGNORED else logging.WARNING
         _log.log(level, "left out of %s (%s): %s", source.written, reason, ", ".join(paths[:20]))
+    for warning in prepared.warnings:
+        _log.warning("%s", warning)
     if uploads:
         upload(_Uploads(call), prepared)
     return prepared.packed.summary.digest

@@ -11,18 +11,19 @@ from typing import Final, NamedTuple
 from actors import limits
 from actors.core.files.listing import check_size
 from actors.errors import InvalidInput, TooLarge
-from actors.folders.packing import Found, walk
-from jobd.files.ignore import ENVIRONMENT, JOBDIGNORE, IgnoreRules
+from actors.folders.packing import Found, is_folder, walk
+from jobd.files.ignore import ENVIRONMENT, GITIGNORE, IGNORED, JOBDIGNORE, IgnoreRules
 from jobd.files.sizes import size_text
 
 _NAMED: Final = 3  # of the largest folders, in an error
 
 
 class Selection(NamedTuple):
-    """The files of one source, and the paths that were left out, by reason."""
+    """The files of one source, the paths that were left out, by reason, and warnings."""
 
     found: list[Found]
     left_out: dict[str, list[str]]
+    warnings: list[str]
 
 
 def select_folder(folder: Path) -> Selection:
@@ -35,9 +36,12 @@ def select_folder(folder: Path) -> Selection:
     rules = IgnoreRules(folder)
     left_out: dict[str, list[str]] = {}
 
-    def keep(path: str, is_folder: bool) -> bool:
-        if reason := rules.reason_to_leave_out(path, is_folder):
-            left_out.setdefault(reason, []).append(f"{path}/" if is_folder else path)
+    def keep(path: str, is_a_folder: bool) -> bool:
+        reason = rules.reason_to_leave_out(path, is_a_folder)
+        if reason == ENVIRONMENT and not _has_files_to_send(folder, path, rules):
+            reason = IGNORED
+        if reason:
+            left_out.setdefault(reason, []).append(f"{path}/" if is_a_folder else path)
         return not reason
 
     found = list(itertools.islice(walk(folder, keep=keep), limits.FILE_SET_ENTRIES + 1))
@@ -56,7 +60,19 @@ def select_folder(folder: Path) -> Selection:
             remedy=f"Leave something out with {JOBDIGNORE}. The largest parts are "
             f"{_largest(found)}.",
         ) from None
-    return Selection(found, left_out)
+    return Selection(found, left_out, rules.warnings)
+
+
+def _has_files_to_send(folder: Path, environment: str, rules: IgnoreRules) -> bool:
+    """Return whether an environment isn't ignored from within, as those of uv and conda are."""
+
+    def keep(path: str, is_a_folder: bool) -> bool:
+        return rules.reason_to_leave_out(path, is_a_folder) in ("", ENVIRONMENT)
+
+    return any(
+        not is_folder(each.stat) and each.path != f"{environment}/{GITIGNORE}"
+        for each in walk(folder / environment, environment, keep)
+    )
 
 
 def _largest(found: list[Found]) -> str:

@@ -32,11 +32,12 @@ class Source(NamedTuple):
 
 
 class Prepared(NamedTuple):
-    """A source as a file set, with the paths that were left out, by reason."""
+    """A source as a file set, with the paths that were left out, by reason, and warnings."""
 
     source: Source
     packed: Packed
     left_out: dict[str, list[str]]
+    warnings: list[str]
 
 
 def has_local_paths(spec: Any) -> bool:
@@ -194,7 +195,7 @@ def _normal(folder: str) -> str:
 def prepare(source: Source, progress: Progress | None = None) -> Prepared:
     """Read a source and return its file set. Raises InvalidInput, TooLarge."""
     if source.name or source.is_temporary:
-        selection = Selection(list(walk(source.path, source.name)), {})
+        selection = Selection(list(walk(source.path, source.name)), {}, [])
     else:
         selection = select_folder(source.path)
     cache = DigestFile(source.path)
@@ -204,4 +205,4 @@ def prepare(source: Source, progress: Progress | None = None) -> Prepared:
         cache.save()
     for skipped in packed.skipped:
         selection.left_out.setdefault("not a regular file", []).append(skipped.path)
-    return Prepared(source, packed, selection.left_out)
+    return Prepared(source, packed, selection.left_out, selection.warnings)

@@ -39,6 +39,8 @@ def _send(session: Session, source: Source) -> str:
     for reason, paths in sorted(prepared.left_out.items()):
         more = f" and {len(paths) - _NAMED:,} more" if len(paths) > _NAMED else ""
         note(f"  left out ({reason}): {', '.join(sorted(paths)[:_NAMED])}{more}")
+    for warning in prepared.warnings:
+        note(f"jobctl: warning: {warning}")
     return summary.digest
 
 

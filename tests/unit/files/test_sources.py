@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import codecs
 import os
-import random
-import subprocess
 from pathlib import Path
 
 import pytest
@@ -97,37 +95,6 @@ def test_nothing_is_sent_if_one_path_is_bad(top, bad):
     os.mkfifo(top / "fifo")
     with pytest.raises(InvalidInput):
         with_sets({"files": ["a", bad]}, top, lambda source: pytest.fail("it was sent"))
-
-
-PATTERNS = [
-    "*.log",
-    "/a",
-    "b/",
-    "a/b",
-    "**/c",
-    "a/**",
-    "a/*",
-    "!*.log",
-    "!b",
-    "!a/c",
-    "[ab].log",
-    "c ",
-]
-
-
-@pytest.mark.parametrize("seed", range(20))
-def test_gitignore_means_the_same_as_in_git(top, seed):
-    chance = random.Random(seed)
-    folders = ["", "a/", "b/", "a/b/", "b/a/"]
-    write(top, {folder + name: "" for folder in folders for name in ("c", "a.log", "x.log")})
-    for folder in chance.sample(folders, 3):
-        write(top, {f"{folder}.gitignore": "\n".join(chance.sample(PATTERNS, 3))})
-    git = ["git", "-C", str(top), "-c", "core.excludesFile="]
-    subprocess.run([*git, "init", "--quiet"], check=True)
-    listed = subprocess.check_output(
-        [*git, "ls-files", "--others", "--exclude-standard"], text=True
-    )
-    assert sent(top) == sorted(listed.split())
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,81 @@
+"""Read files with the syntax of `.gitignore`, and match paths against their patterns."""
+
+from __future__ import annotations
+
+import codecs
+import os
+import re
+import stat
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from actors.errors import InvalidInput
+
+if TYPE_CHECKING:
+    from dulwich.ignore import Pattern
+
+# A pattern without the spaces after it. A backslash escapes any character, so it can't come last.
+_LINE: Final = re.compile(rb"((?: *+(?:\\.|[^\\ ]))++) *", re.DOTALL)
+# Git reads `***` as `**`, and `\/` as `/`. Dulwich doesn't.
+_STARS: Final = re.compile(rb"(?<![^/])\*{3,}(?![^/])")
+_ESCAPED_SLASH: Final = re.compile(rb"(?<!\\)\\(?=/)")
+
+
+class IgnoreFile(NamedTuple):
+    """The patterns of one file, strongest first. They apply to a path from its index `start` on."""
+
+    start: int
+    patterns: Sequence[Pattern]
+
+    def deciding(self, path: str, is_folder: bool) -> Pattern | None:
+        """Return the strongest pattern that matches a path."""
+        relative = os.fsencode(path[self.start :])
+        return next((each for each in self.patterns if each.matches(relative, is_folder)), None)
+
+    def without_exclusions_of(self, folders: Sequence[str]) -> IgnoreFile:
+        """Return this file without the patterns that exclude any of these folders."""
+        below = [os.fsencode(path[self.start :]) for path in folders if len(path) > self.start]
+        kept = [
+            pattern
+            for pattern in self.patterns
+            if not (pattern.is_exclude and any(pattern.matches(path, True) for path in below))
+        ]
+        return self._replace(patterns=kept)
+
+
+def excludes(files: Sequence[IgnoreFile], path: str, is_folder: bool) -> bool | None:
+    """Return whether the first file with a match excludes a path, or None if none has a match."""
+    for file in files:
+        if (pattern := file.deciding(path, is_folder)) is not None:
+            return pattern.is_exclude
+    return None
+
+
+def read_ignore_file(file: Path, start: int, *, ignores_case: bool = False) -> list[IgnoreFile]:
+    """Return a list with this file, or an empty list if it is missing. Raises InvalidInput."""
+    try:
+        if not stat.S_ISREG(file.stat().st_mode):
+            return []
+        text = file.read_bytes()
+    except (FileNotFoundError, NotADirectoryError):
+        return []
+    except OSError as error:
+        raise InvalidInput(
+            f"can't read {file}: {error.strerror}",
+            remedy="Make it readable, because it says which files must not be sent.",
+        ) from None
+    from dulwich.ignore import IgnoreFilter
+
+    return [IgnoreFile(start, IgnoreFilter(_lines(text), ignores_case, str(file)).patterns[::-1])]
+
+
+def _lines(text: bytes) -> Iterator[bytes]:
+    if text.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):  # from PowerShell's `>`
+        text = text.decode("utf-16", "replace").encode()
+    for line in text.removeprefix(codecs.BOM_UTF8).split(b"\n"):
+        match = None if line.startswith(b"#") else _LINE.fullmatch(line.removesuffix(b"\r"))
+        if match and _LINE.fullmatch(match[1].removesuffix(b"/")):
+            negation = b"!" if line.startswith(b"!") else b""
+            pattern = _ESCAPED_SLASH.sub(b"", match[1].removeprefix(negation))
+            yield negation + _STARS.sub(b"**", pattern)
