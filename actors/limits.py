@@ -576,6 +576,8 @@ DOWNLOAD_REDIRECTS: Final = 10
 FILE_CHUNK_BYTES: Final = 1024 * 1024
 # The length of a path or of a link's target. A longer one is rejected with InvalidInput.
 FILE_PATH_BYTES: Final = 1024
+# The length of one name in a path, as on Linux. A longer name is rejected with InvalidInput.
+FILE_NAME_BYTES: Final = 255
 # Files, folders and links in one set. More are rejected with TooLarge (413).
 FILE_SET_ENTRIES: Final = 100_000
 # The total size of the files in one set. More is rejected with TooLarge (413).
@@ -594,6 +596,12 @@ FILE_PIN_S: Final = 600
 FILE_PINS: Final = 10_000
 # Tar archives that one node receives at once. Further uploads get Busy (429).
 FILE_ARCHIVES: Final = 4
+# The headers of one member of a tar archive, with its sparse map, and also all global headers
+# together. More is rejected with InvalidInput.
+TAR_HEADER_BYTES: Final = 1024 * 1024
+# Header blocks, pax records and sparse regions in one tar archive. More are rejected with
+# TooLarge (413).
+TAR_RECORDS: Final = 2_000_000
 # Missing chunks that one response lists. The next response lists the rest.
 FILE_MISSING: Final = 8_192
 # A transfer between nodes that makes no progress for this long fails.

@@ -19,7 +19,8 @@ from typing import Final, Literal
 from actors import limits
 from actors.core.cluster.peers import Peers
 from actors.core.files.bundle import Chunk, unbundle
-from actors.core.files.listing import FileEntry, read_listing, read_root
+from actors.core.files.holders import record_of
+from actors.core.files.listing import FileEntry, check_new, read_listing, read_root
 from actors.core.files.port import ChunkStore, Missing
 from actors.core.store.view import View
 from actors.errors import Busy, Corrupt, InvalidInput, NotFound
@@ -66,6 +67,7 @@ class NodeFiles:
         copied_bytes: int = limits.FILE_SET_BYTES,
     ) -> None:
         self._copied_bytes = copied_bytes
+        self._view = view
         self.store = store
         self.threads = FileThreads()
         self.holdings = Holdings(host, view, peers, store, self.threads)
@@ -103,6 +105,8 @@ class NodeFiles:
                     if missing.digests:
                         await self.holdings.make_room(missing.size_bytes)
                         return missing
+                    if record_of(self._view, digest) is None:
+                        await self.threads.run(check_new, await self.entries(digest))
                     if self.holdings.is_held(digest) or await self.holdings.hold(digest):
                         return missing
                 except InvalidInput:  # sending more can't help
@@ -137,7 +141,11 @@ class NodeFiles:
             return piece
 
         def make(store: Store, worker: Worker) -> Packed:
-            return pack_tar(_Stream(lambda: worker.call(next_piece())), store=store)
+            def read() -> bytes:
+                worker.check()  # an archive may go on for long without a chunk to store
+                return worker.call(next_piece())
+
+            return pack_tar(_Stream(read), store=store)
 
         self._archives += 1
         try:

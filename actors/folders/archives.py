@@ -7,36 +7,29 @@ import io
 import tarfile
 import zlib
 from collections.abc import Callable, Iterable, Iterator
-from typing import Final, Protocol
+from typing import Final
 
 from msgspec.structs import replace
 
-from actors.core.files.listing import FileEntry, Read, check_link, check_path, check_size
-from actors.errors import InvalidInput
+from actors import limits
+from actors.core.files.listing import (
+    FileEntry,
+    Read,
+    check_link,
+    check_listing_size,
+    check_path,
+    check_size,
+)
+from actors.errors import InvalidInput, TooLarge
 from actors.folders.packing import SPECIAL, Packed, Progress, Skipped, Store, skipping, split
+from actors.folders.tar_reader import Readable, TarReader
 
 TAR_END: Final = bytes(2 * tarfile.BLOCKSIZE)
 _TYPES: Final = {"file": tarfile.REGTYPE, "directory": tarfile.DIRTYPE, "link": tarfile.SYMTYPE}
 _MTIME: Final = 946_684_800  # a set has no times, and zip can't store a time before 1980
-_HEADER_BYTES: Final = 1024 * 1024  # tarfile reads an extended header into memory
+_PADDING_BYTES: Final = 4 * 1024 * 1024  # tar pads an archive to a multiple of its record size
 _BUFFER_BYTES: Final = 64 * 1024
-_MALFORMED: Final = (
-    tarfile.TarError,
-    gzip.BadGzipFile,
-    zlib.error,
-    EOFError,
-    ValueError,
-    IndexError,
-    OverflowError,
-    RecursionError,
-)
-
-
-class Readable(Protocol):
-    """A stream of bytes."""
-
-    def read(self, size: int, /) -> bytes:
-        """Return at most `size` bytes, and nothing at the end of the stream."""
+_MALFORMED: Final = (tarfile.TarError, gzip.BadGzipFile, zlib.error, EOFError)
 
 
 # -- writing
@@ -97,7 +90,7 @@ def pack_tar(
     """
     reader = _Reader(store, rename or (lambda path: path), progress, strict)
     try:
-        reader.read(_Source(stream))
+        reader.read(_uncompressed(stream))
     except _MALFORMED as error:
         raise InvalidInput(
             f"the data isn't a complete tar archive: {error}",
@@ -119,34 +112,10 @@ class _Raw(io.RawIOBase):
         return len(data)
 
 
-class _Source(io.RawIOBase):
-    """The uncompressed archive. Reading more than `allowed_bytes` is an error."""
-
-    def __init__(self, stream: Readable) -> None:
-        buffered = io.BufferedReader(_Raw(stream), _BUFFER_BYTES)
-        is_gzip = buffered.peek(2)[:2] in (b"\x1f\x8b", b"\x1f")
-        self._stream: Readable = gzip.GzipFile(fileobj=buffered) if is_gzip else buffered
-        self.allowed_bytes = _HEADER_BYTES
-
-    def read(self, size: int = -1, /) -> bytes:
-        data = self._stream.read(size)
-        self.allowed_bytes -= len(data)
-        if self.allowed_bytes < 0:
-            raise tarfile.ReadError("a header, or the data after the end, is too large")
-        return data
-
-
-class _Member(tarfile.TarInfo):
-    """tarfile takes a damaged or missing header for the end of the archive. This class doesn't."""
-
-    @classmethod
-    def frombuf(cls, buf: bytes | bytearray, encoding: str, errors: str) -> _Member:
-        try:
-            return super().frombuf(buf, encoding, errors)
-        except tarfile.HeaderError as error:
-            if buf == bytes(tarfile.BLOCKSIZE):
-                raise
-            raise tarfile.ReadError(str(error)) from None
+def _uncompressed(stream: Readable) -> Readable:
+    buffered = io.BufferedReader(_Raw(stream), _BUFFER_BYTES)
+    is_gzip = buffered.peek(2)[:2] in (b"\x1f\x8b", b"\x1f")
+    return gzip.GzipFile(fileobj=buffered) if is_gzip else buffered
 
 
 class _Reader:
@@ -164,41 +133,43 @@ class _Reader:
         self._progress = progress
         self._strict = strict
         self._size_bytes = 0
+        self._name_bytes = 0
 
-    def read(self, source: _Source) -> None:
-        with tarfile.open(
-            fileobj=source, mode="r|", bufsize=_BUFFER_BYTES, tarinfo=_Member, encoding="utf-8"
-        ) as archive:
-            while (member := archive.next()) is not None:
-                archive.members.clear()  # type: ignore[attr-defined]
-                if member.size < 0 or len(archive.pax_headers) > _BUFFER_BYTES:
-                    raise tarfile.ReadError("invalid header")
-                source.allowed_bytes = member.size + _HEADER_BYTES
-                if path := self._path(member.name):
-                    self._add(archive, member, path)
-        while source.read(_BUFFER_BYTES):  # gzip verifies its checksum at the end
-            pass
+    def read(self, source: Readable) -> None:
+        archive = TarReader(source)
+        for member in archive:
+            if archive.records > limits.TAR_RECORDS:
+                raise TooLarge(
+                    f"the archive has more than {limits.TAR_RECORDS} header records (TAR_RECORDS)",
+                    remedy="Create it without repeated members or extended attributes.",
+                )
+            self._add(archive, member)
+        for _ in range(_PADDING_BYTES // _BUFFER_BYTES):  # gzip verifies its checksum at the end
+            if not source.read(_BUFFER_BYTES):
+                return
+        raise tarfile.ReadError("the data after the end is too large")
 
     def _path(self, name: str) -> str | None:
         path = "/".join(each for each in name.split("/") if each not in ("", "."))
         return self._rename(f"/{path}" if name.startswith("/") else path) if path else None
 
-    def _add(self, archive: tarfile.TarFile, member: tarfile.TarInfo, path: str) -> None:
+    def _add(self, archive: TarReader, member: tarfile.TarInfo) -> None:
         entry = None
-        with skipping(path, self.skipped, strict=self._strict):
-            entry = self._entry(member, path)
-        self._size_bytes += entry.size_bytes if entry is not None else 0
+        if path := self._path(member.name):
+            with skipping(path, self.skipped, strict=self._strict):
+                entry = self._entry(member, path)
+            if entry is None or path not in self.entries or member.issym():
+                self._name_bytes += len(path) + len(entry.target if entry else member.linkname)
+        self._size_bytes += entry.size_bytes if entry is not None else member.size
         check_size(len(self.entries) + len(self.skipped), self._size_bytes)
+        check_listing_size(self._name_bytes)
         if entry is None:
             return
         if member.isreg():
-            file = archive.extractfile(member)
-            assert file is not None, "a regular file has data"
-            chunks = split(file.read, member.size, self._store, self._progress)
-            if chunks is None:
-                raise tarfile.ReadError("unexpected end of data")
+            chunks = split(archive.read, member.size, self._store, self._progress)
+            assert chunks is not None, "the reader raises if the data ends early"
             entry = replace(entry, chunks=chunks)
-        self.entries[path] = entry
+        self.entries[entry.path] = entry
 
     def _entry(self, member: tarfile.TarInfo, path: str) -> FileEntry | None:
         check_path(path)

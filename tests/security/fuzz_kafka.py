@@ -23,6 +23,7 @@ from actors.errors import InvalidInput
 from jobd.kafka.batches import storable
 from jobd.kafka.table import APIS
 from jobd.kafka.wire.codec import Reader, encode
+from tests.security.damage import damaged
 
 
 def _java_snappy(data: bytes) -> bytes:
@@ -38,7 +39,6 @@ CODECS: dict[str, tuple[int, Callable[[bytes], Any]]] = {
     "lz4": (3, cramjam.lz4.compress),
     "zstd": (4, cramjam.zstd.compress),
 }
-_EXTREMES = (b"\xff\xff", b"\x7f\xff", b"\xff" * 4, b"\x7f\xff\xff\xff", b"\x80\0\0\0", bytes(4))
 
 
 def packed(records: list[Record], codec: str, **changes: int) -> bytes:
@@ -63,16 +63,6 @@ def sample(kind: Any, rng: random.Random, texts: tuple[str, ...] = ("a", "bé", 
         return {bool: rng.random() < 0.5, str: rng.choice(texts), bytes: rng.randbytes(5)}[kind]
     hints = get_type_hints(kind, include_extras=True)
     return kind(**{name: sample(hints[name], rng, texts) for name in kind.__struct_fields__})
-
-
-def damaged(data: bytes, rng: random.Random) -> bytes:
-    """Return the bytes with up to three changes."""
-    for _ in range(rng.randint(1, 3)):
-        at, other = rng.randint(0, len(data)), rng.randint(0, len(data))
-        patch = rng.choice([*_EXTREMES, rng.randbytes(1), data[other : other + 8]])
-        rest = rng.choice([data[at + len(patch) :]] * 4 + [data[at:], b""])
-        data = data[:at] + patch + rest
-    return data
 
 
 def _request(rng: random.Random) -> None:

@@ -25,8 +25,12 @@ CREATE INDEX IF NOT EXISTS edge_by_child ON edge (child);
 CREATE TABLE IF NOT EXISTS pin (
     digest BLOB PRIMARY KEY, used_ms INT NOT NULL, is_marked INT NOT NULL DEFAULT 0
 ) WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS released (digest BLOB PRIMARY KEY) WITHOUT ROWID;
 COMMIT;
 """
+
+# The pin that a released set leaves behind stands for no transfer.
+TRANSFERS: Final = "SELECT count(*) FROM pin WHERE NOT is_marked AND digest NOT IN released"
 
 MISSING_CHILDREN: Final = """
 SELECT child, size_bytes FROM edge WHERE parent = ? AND child NOT IN (SELECT digest FROM chunk)

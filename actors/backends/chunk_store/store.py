@@ -8,6 +8,7 @@ S2  Pinning, finding the missing chunks and deleting take turns under one lock, 
     not to send.
 S3  A chunk leaves the index before its file is deleted.
 S4  The directory is created on first use, so a node without files has no index.
+S5  Listings are parsed without the lock, so that a large upload delays no other.
 """
 
 from __future__ import annotations
@@ -27,7 +28,16 @@ from actors.backends.chunk_store.reader import ChunkReader, chunk_path
 from actors.backends.disk import disk_usage, refusing, sync_path
 from actors.backends.file_copy import link
 from actors.core.files.bundle import Chunk
-from actors.core.files.listing import Summary, is_digest, read_listing, read_page, read_root
+from actors.core.files.listing import (
+    FileEntry,
+    Summary,
+    append_rows,
+    check_page_size,
+    is_digest,
+    read_listing,
+    read_page,
+    read_root,
+)
 from actors.core.files.port import ChunkUsage, Missing
 from actors.core.storage.ports import DiskUsage
 from actors.errors import Busy, Conflict, Corrupt, InvalidInput, NotFound
@@ -37,6 +47,7 @@ _SMALL_BYTES: Final = 64 * 1024  # a chunk up to this size is stored in the inde
 _UNSYNCED_BYTES: Final = 64 * 1024 * 1024
 _PIN_PRECISION_MS: Final = 10_000  # a pin that is used again sooner isn't rewritten
 _SWEPT_AT_ONCE: Final = 1_000
+_EDGES_AT_ONCE: Final = 20_000
 _FAILED: Final = "the node can't store files"
 
 _Edge = tuple[str, int]  # a child's digest and size
@@ -95,12 +106,13 @@ class DiskChunks:
         with self._locked() as db, db:
             known = db.execute("SELECT used_ms FROM pin WHERE digest = ?", (key,)).fetchone()
             if known is None:
-                (pins,) = db.execute("SELECT count(*) FROM pin WHERE NOT is_marked").fetchone()
+                (pins,) = db.execute(index.TRANSFERS).fetchone()
                 if pins >= limits.FILE_PINS:
                     raise Busy(f"this node already has {pins} unfinished transfers (FILE_PINS)")
                 db.execute("INSERT INTO pin (digest, used_ms) VALUES (?, ?)", (key, now_ms))
             elif abs(now_ms - known[0]) >= _PIN_PRECISION_MS:
                 db.execute("UPDATE pin SET used_ms = ? WHERE digest = ?", (now_ms, key))
+            db.execute("DELETE FROM released WHERE digest = ?", (key,))
 
     def unpin(self, name: str) -> None:
         """Remove a pin, unless the set is marked."""
@@ -113,6 +125,8 @@ class DiskChunks:
 
         Raises InvalidInput or TooLarge for a listing that breaks a rule.
         """
+        if not self._has_valid_chunks(digest):
+            return None
         with self._syncing:
             self._sync()
             with self._locked() as db, db:
@@ -120,20 +134,32 @@ class DiskChunks:
                 self._sync()  # of what has arrived since the first sync
                 if missing.digests:
                     return None
-                self._check_sizes(db, digest)
                 key = bytes.fromhex(digest)
                 marked = db.execute("UPDATE pin SET is_marked = 1 WHERE digest = ?", (key,))
                 return missing.summary if marked.rowcount else None
 
-    def _check_sizes(self, db: sqlite3.Connection, digest: str) -> None:
-        for entry in read_listing(digest, self.read):
-            if any(self._size(db, chunk) != size for chunk, size in entry.pieces()):
-                raise InvalidInput(f"the chunks of {entry.path!r} don't match its size")
+    def _has_valid_chunks(self, digest: str) -> bool:
+        """Return whether all chunks of a set are here. Raises InvalidInput, TooLarge."""
+        try:
+            entries = read_listing(digest, self.read)
+        except (NotFound, Corrupt):
+            return False
+        for entry in entries:
+            for chunk, size_bytes in entry.pieces():
+                with self._locked() as db:
+                    found_bytes = self._size(db, chunk)
+                if found_bytes is None:
+                    return False
+                if found_bytes != size_bytes:
+                    raise InvalidInput(f"the chunks of {entry.path!r} don't match its size")
+        return True
 
     def unmark(self, digest: str) -> None:
-        """Leave only a pin in place of a set's mark."""
+        """Leave only a pin in place of a set's mark. It doesn't count towards `FILE_PINS`."""
+        key = bytes.fromhex(digest)
         with self._locked() as db, db:
-            db.execute("UPDATE pin SET is_marked = 0 WHERE digest = ?", (bytes.fromhex(digest),))
+            db.execute("UPDATE pin SET is_marked = 0 WHERE digest = ?", (key,))
+            db.execute("INSERT OR IGNORE INTO released VALUES (?)", (key,))
 
     def marked(self) -> dict[str, int]:
         """Return the time of the last use of each marked set, the oldest first."""
@@ -150,34 +176,50 @@ class DiskChunks:
 
         Raises InvalidInput or TooLarge for a malformed listing.
         """
+        data = self._listing(digest)
+        if data is None:
+            return Missing([digest], 0, None)
+        summary, pages = read_root(digest, data)
+        self._link({digest: pages})
+        lacking = self._follow(pages)
+        has_listing = not lacking
+        for page, _ in pages if has_listing else ():
+            with self._locked() as db:
+                rows = db.execute(index.MISSING_CHILDREN, (bytes.fromhex(page),))
+                children = ((child.hex(), size) for child, size in rows)
+                lacking.update(each for each in children if each[0] not in self._unsynced)
+        return Missing(list(lacking)[:limit], sum(lacking.values()), summary, has_listing)
+
+    def _follow(self, pages: list[_Edge]) -> dict[str, int]:
+        """Add the edges of the pages that have none. Return the sizes of the missing pages."""
+        lacking: dict[str, int] = {}
+        entries: list[FileEntry] = []  # only to stop at their limit
+        edges: dict[str, list[_Edge]] = {}
+        count = 0
+        for page, size_bytes in pages:
+            with self._locked() as db:
+                if _has_edges(db, page) and self._size(db, page) is not None:
+                    continue
+            if (data := self._listing(page)) is None:
+                lacking[page] = size_bytes
+                continue
+            check_page_size(len(data), size_bytes)
+            append_rows(entries, rows := read_page(data))
+            edges[page] = [piece for row in rows for piece in row.pieces()]
+            if (count := count + len(edges[page])) >= _EDGES_AT_ONCE:
+                self._link(edges)
+                edges, count = {}, 0
+        self._link(edges)
+        return lacking
+
+    def _link(self, edges: dict[str, list[_Edge]]) -> None:
         with self._locked() as db, db:
-            data = self._listing(db, digest)
-            if data is None:
-                return Missing([digest], 0, None)
-            summary, pages = read_root(digest, data)
-            if not _has_edges(db, digest):
-                _add_edges(db, digest, pages)
-            lacking = {page: size for page, size in pages if not self._follow(db, page)}
-            has_listing = not lacking
-            if has_listing:
-                for page, _ in pages:
-                    rows = db.execute(index.MISSING_CHILDREN, (bytes.fromhex(page),))
-                    lacking.update((child.hex(), size) for child, size in rows)
-            digests = [each for each in lacking if each not in self._unsynced]
-            size_bytes = sum(lacking[each] for each in digests)
-            return Missing(digests[:limit], size_bytes, summary, has_listing)
+            for parent, children in edges.items():
+                if not _has_edges(db, parent):
+                    _add_edges(db, parent, children)
 
-    def _follow(self, db: sqlite3.Connection, page: str) -> bool:
-        """Add the edges of a page if it has none. Return whether the page is here."""
-        if _has_edges(db, page):
-            return self._size(db, page) is not None
-        data = self._listing(db, page)
-        if data is not None:
-            _add_edges(db, page, (piece for row in read_page(data) for piece in row.pieces()))
-        return data is not None
-
-    def _listing(self, db: sqlite3.Connection, digest: str) -> bytes | None:
-        with suppress(NotFound, Corrupt):
+    def _listing(self, digest: str) -> bytes | None:
+        with self._locked() as db, suppress(NotFound, Corrupt):
             return self.read(digest) if self._size(db, digest) is not None else None
         return None
 
@@ -314,6 +356,7 @@ class DiskChunks:
             query = "SELECT digest FROM pin WHERE NOT is_marked AND used_ms < ?"
             old = [row for row in db.execute(query, (before_ms,)) if row[0].hex() not in keep]
             db.executemany("DELETE FROM pin WHERE digest = ?", old)
+            db.execute("DELETE FROM released WHERE digest NOT IN (SELECT digest FROM pin)")
             has_garbage, self._has_garbage = self._has_garbage or bool(old), False
         try:
             if has_garbage:

@@ -10,6 +10,8 @@ L2  No entry lies below a file or a link.
 L3  A link's target is relative, and has `..` only at its start, at most once for each folder above
     the link. With L2, no chain of links can then lead out of the set.
 L4  Every chunk of a file but the last has `FILE_CHUNK_BYTES` bytes.
+L5  No name is longer than `FILE_NAME_BYTES`, and the folders that paths imply count as entries.
+    Only new sets are held to this rule, because stored sets that break it must stay readable.
 """
 
 from __future__ import annotations
@@ -102,7 +104,21 @@ def is_digest(text: str) -> bool:
 
 
 def check_path(path: str) -> None:
-    """Raise InvalidInput unless a set may contain this path (L1)."""
+    """Raise InvalidInput unless a new set may contain this path (L1, L5)."""
+    _check_segments(path)
+    _check_names(path)
+
+
+def _check_names(path: str) -> None:
+    if max(map(len, path.encode().split(b"/"))) > limits.FILE_NAME_BYTES:
+        raise InvalidInput(
+            f"{path!r} has a name that is longer than {limits.FILE_NAME_BYTES} bytes "
+            "(FILE_NAME_BYTES)",
+            remedy="Rename it, or leave it out.",
+        )
+
+
+def _check_segments(path: str) -> None:
     _check_text(path, path)
     segments = path.split("/")
     if "" in segments or "." in segments or ".." in segments:
@@ -125,19 +141,19 @@ def check_link(path: str, target: str) -> None:
 
 
 def _check_text(text: str, path: str) -> None:
+    if len(text.encode(errors="replace")) > limits.FILE_PATH_BYTES:
+        raise InvalidInput(
+            f"the path or link target of {path[:80]!r}… is longer than "
+            f"{limits.FILE_PATH_BYTES} bytes (FILE_PATH_BYTES)"
+        )
     try:
-        size = len(text.encode())
+        text.encode()
     except UnicodeEncodeError:
         raise InvalidInput(
             f"{path!r} has a name that isn't valid UTF-8", remedy="Rename it, or leave it out."
         ) from None
     if "\0" in text:
         raise InvalidInput(f"{path!r} has a name with a NUL character")
-    if size > limits.FILE_PATH_BYTES:
-        raise InvalidInput(
-            f"the path or link target of {path[:80]!r}… is longer than "
-            f"{limits.FILE_PATH_BYTES} bytes (FILE_PATH_BYTES)"
-        )
 
 
 def check_size(entries: int, size_bytes: int) -> None:
@@ -155,23 +171,37 @@ def check_size(entries: int, size_bytes: int) -> None:
 
 
 def check_entries(entries: Sequence[FileEntry]) -> None:
-    """Raise InvalidInput or TooLarge unless these entries make a valid set."""
+    """Raise InvalidInput or TooLarge unless these entries make a valid set (L1 to L4)."""
     check_size(len(entries), sum(entry.size_bytes for entry in entries))
-    leaves: set[str] = set()
+    leaves: list[str] = []  # the files and links whose paths are prefixes of the last path
     last = ""
     for entry in entries:
         path = entry.path
-        check_path(path)
+        _check_segments(path)
         if path <= last:
             problem = "appears twice" if path == last else "is out of order"
             raise InvalidInput(f"the path {path!r} {problem}")
-        last, folder = path, path
-        while folder := folder.rpartition("/")[0]:
-            if folder in leaves:
-                raise InvalidInput(f"{path!r} lies below {folder!r}, which isn't a folder")
+        last = path
+        while leaves and not path.startswith(leaves[-1]):
+            leaves.pop()
+        if leaves and path[len(leaves[-1])] == "/":
+            raise InvalidInput(f"{path!r} lies below {leaves[-1]!r}, which isn't a folder")
         if entry.kind != "directory":
-            leaves.add(path)
+            leaves.append(path)
         _check_content(entry)
+
+
+def check_new(entries: Iterable[FileEntry]) -> None:
+    """Raise InvalidInput or TooLarge unless a new set may have these valid entries (L5)."""
+    count, last = 0, ""
+    for path in sorted(each.path + "/" * (each.kind == "directory") for each in entries):
+        _check_names(path)
+        count += not path.endswith("/")
+        folder = path
+        while (folder := folder.rpartition("/")[0]) and not last.startswith(f"{folder}/"):
+            count += 1
+        check_size(count, 0)
+        last = path
 
 
 def _check_content(entry: FileEntry) -> None:
@@ -209,8 +239,9 @@ def build_listing(entries: Iterable[FileEntry]) -> Listing:
     """Return the listing of these entries, in any order. Raises InvalidInput, TooLarge."""
     ordered = sorted(entries, key=attrgetter("path"))
     check_entries(ordered)
+    check_new(ordered)
     pages = {digest_of(page): page for page in _pages(ordered)}
-    _check_listing_size(sum(map(len, pages.values())))
+    check_listing_size(sum(map(len, pages.values())))
     files, size_bytes = _totals(ordered)
     named = [(bytes.fromhex(digest), len(page)) for digest, page in pages.items()]
     root = _ROOT_MAGIC + msgspec.msgpack.encode((files, size_bytes, named))
@@ -246,7 +277,8 @@ def _totals(entries: Sequence[FileEntry]) -> tuple[int, int]:
     return sum(e.kind != "directory" for e in entries), sum(e.size_bytes for e in entries)
 
 
-def _check_listing_size(size_bytes: int) -> None:
+def check_listing_size(size_bytes: int) -> None:
+    """Raise TooLarge if the pages of a set may not have this many bytes."""
     if size_bytes > limits.FILE_LISTING_BYTES:
         raise TooLarge(
             f"the list of the files is larger than {limits.FILE_LISTING_BYTES} bytes "
@@ -262,7 +294,9 @@ def read_root(digest: str, data: bytes) -> Root:
     """Decode the root of a set. Raises InvalidInput, TooLarge."""
     files, size_bytes, pages = _decode(_ROOT, _ROOT_MAGIC, data)
     check_size(files, size_bytes)
-    _check_listing_size(sum(size for _, size in pages))
+    check_listing_size(sum(size for _, size in pages))
+    if len(dict(pages)) < len(pages):
+        raise InvalidInput(f"the file set {digest} names a page twice")
     return Root(Summary(digest, files, size_bytes), [(page.hex(), size) for page, size in pages])
 
 
@@ -273,7 +307,8 @@ def read_page(data: bytes) -> list[FileEntry]:
     """
     rows = []
     for path, kind, size_bytes, digests, is_executable, target in _decode(_PAGE, _PAGE_MAGIC, data):
-        if len(digests) % _DIGEST_BYTES or size_bytes > limits.FILE_SET_BYTES:
+        count, rest = divmod(len(digests), _DIGEST_BYTES)
+        if rest or not (count - 1) * limits.FILE_CHUNK_BYTES < size_bytes <= limits.FILE_SET_BYTES:
             raise InvalidInput(f"the chunks of {path[:80]!r} are malformed")
         chunks = tuple(digests.hex(" ", _DIGEST_BYTES).split())
         rows.append(FileEntry(path, kind, size_bytes, chunks, is_executable, target))
@@ -286,18 +321,28 @@ def read_listing(digest: str, read: Read) -> list[FileEntry]:
     entries: list[FileEntry] = []
     for page, size_bytes in root.pages:
         data = _verified(page, read)
-        if len(data) != size_bytes:
-            raise InvalidInput(f"a page of the file set {digest} has the wrong size")
-        for row in read_page(data):
-            if entries and _continues(entries[-1], row):
-                entries[-1] = replace(entries[-1], chunks=entries[-1].chunks + row.chunks)
-            else:
-                entries.append(row)
-        check_size(len(entries), 0)
+        check_page_size(len(data), size_bytes)
+        append_rows(entries, read_page(data))
     check_entries(entries)
     if _totals(entries) != (root.summary.files, root.summary.size_bytes):
         raise InvalidInput(f"the totals of the file set {digest} don't match its entries")
     return entries
+
+
+def check_page_size(size_bytes: int, declared_bytes: int) -> None:
+    """Raise InvalidInput unless a page has the size that its root declares."""
+    if size_bytes != declared_bytes:
+        raise InvalidInput("a page of the file set has the wrong size")
+
+
+def append_rows(entries: list[FileEntry], rows: Iterable[FileEntry]) -> None:
+    """Append the rows of a page to the entries before it, and join long files. Raises TooLarge."""
+    for row in rows:
+        if entries and _continues(entries[-1], row):
+            entries[-1] = replace(entries[-1], chunks=entries[-1].chunks + row.chunks)
+        else:
+            entries.append(row)
+    check_size(len(entries), 0)
 
 
 def _continues(entry: FileEntry, row: FileEntry) -> bool:

@@ -14,6 +14,7 @@ from docker.utils import decode_json_header
 
 from actors.backends.job_supervisor.containers.environment import INPUT, OUTPUT
 from actors.core.supervisor.supervisor_protocol import Launch
+from actors.folders.tar_reader import TarReader
 
 _ANSWER_S: Final = 60.0
 
@@ -75,16 +76,14 @@ class Pieces(io.RawIOBase):
 
 def _unpack(pieces: Iterator[bytes], path: str, most: int) -> None:
     """Write the file of an archive; what is too large or not a file stays recognisable as that."""
-    with tarfile.open(fileobj=io.BufferedReader(Pieces(pieces)), mode="r|") as tar:
-        member = tar.next()
-        assert member is not None, "the engine found it"
-        if not member.isreg():
-            os.mkdir(path)  # noqa: PTH102 - as everything here, by text
-            return
-        with open(path, "wb") as target:  # noqa: PTH123
-            if member.size > most:
-                target.truncate(most + 1)
-                return
-            source = tar.extractfile(member)
-            assert source is not None, "a regular file has content"
-            shutil.copyfileobj(source, target)
+    archive = TarReader(io.BufferedReader(Pieces(pieces)))
+    member = next(iter(archive), None)
+    assert member is not None, "the engine found it"
+    if not member.isreg():
+        os.mkdir(path)  # noqa: PTH102 - as everything here, by text
+        return
+    with open(path, "wb") as target:  # noqa: PTH123
+        if member.size > most:
+            target.truncate(most + 1)
+        else:
+            shutil.copyfileobj(archive, target)

@@ -9,7 +9,6 @@ from __future__ import annotations
 import io
 import tarfile
 from collections.abc import Callable, Iterator, Mapping
-from copy import copy
 from itertools import takewhile
 from pathlib import Path, PurePosixPath
 from typing import Any, Final
@@ -28,6 +27,7 @@ from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
 from actors.core.supervisor.supervisor_protocol import Work
 from actors.errors import JobdError
+from actors.folders.tar_reader import TarReader
 from actors.limits import FILE_SILENT_S
 
 _DIRECTORY_BIT: Final = 1 << 31  # of a mode, as the engine reports it
@@ -132,19 +132,16 @@ def _copy_matches(
         """The engine's archive has the last name of the root at its top."""
         return f"{root}/{name.partition('/')[2]}".strip("/")
 
-    stream = io.BufferedReader(Pieces(pieces), _PIECE_BYTES)
-    with tarfile.open(fileobj=stream, mode="r|", bufsize=64 * 1024) as source:
-        while (member := source.next()) is not None:
-            source.members.clear()  # type: ignore[attr-defined]
-            path = path_of(member.name)
-            if not path or not patterns.covers(path):
-                continue
-            if member.islnk() and not patterns.covers(path_of(member.linkname)):
-                # The data came with another name, which is no artifact.
-                _copy_matches(client, container, path, patterns, archive)
-                continue
-            moved = copy(member)
-            moved.name, moved.pax_headers = path, {}
-            moved.linkname = path_of(member.linkname) if member.islnk() else member.linkname
-            archive.addfile(moved, source.extractfile(member) if member.isreg() else None)
-            archive.members.clear()  # type: ignore[attr-defined]
+    source = TarReader(io.BufferedReader(Pieces(pieces), _PIECE_BYTES))
+    for member in source:
+        path = path_of(member.name)
+        if not path or not patterns.covers(path):
+            continue
+        if member.islnk() and not patterns.covers(path_of(member.linkname)):
+            # The data came with another name, which is no artifact.
+            _copy_matches(client, container, path, patterns, archive)
+            continue
+        member.name = path
+        member.linkname = path_of(member.linkname) if member.islnk() else member.linkname
+        archive.addfile(member, source)
+        archive.members.clear()  # type: ignore[attr-defined]

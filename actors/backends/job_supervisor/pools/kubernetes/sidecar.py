@@ -27,6 +27,7 @@ from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import ARCHIVE
 from actors.core.supervisor.supervisor_protocol import Launch, Work
 from actors.folders.archives import TAR_END, tar_header, tar_padding, tar_size
+from actors.folders.tar_reader import TarReader
 from actors.limits import (
     FILE_SET_ENTRIES,
     FILE_SILENT_S,
@@ -188,12 +189,12 @@ class Matches:
 def _cut_off_end(file: BinaryIO, start: int) -> None:
     """Check that the archive at an offset is complete, and prepare it for further members."""
     file.seek(start)
-    with suppress(tarfile.TarError), tarfile.open(fileobj=file, mode="r:") as archive:
-        while archive.next() is not None:
-            archive.members.clear()  # type: ignore[attr-defined]
-        file.seek(archive.offset)
-        if file.read(len(TAR_END)) == TAR_END:
-            file.truncate(file.seek(archive.offset))
+    archive = TarReader(file)
+    with suppress(tarfile.TarError):
+        for _ in archive:
+            pass
+        if file.tell() == start + archive.end_offset + len(TAR_END):
+            file.truncate(file.seek(start + archive.end_offset))
             return
     raise RejectedError(502, "the artifacts have arrived incomplete")
 
