@@ -12,7 +12,7 @@ import threading
 from collections.abc import Callable, Generator, Iterable, Iterator
 from concurrent.futures import Future, wait
 from contextlib import contextmanager
-from functools import cached_property, partial
+from functools import cache, cached_property, partial
 from typing import Any, Final, TypeVar
 
 from actors import limits
@@ -127,6 +127,7 @@ class S3Objects:
         }
         session = Session(session_vars=settings)
         session.register_component("credential_provider", CredentialResolver([]))
+        session.register_component("data_loader", _loader())
         session.register("before-send", self._check_destination)
         config = Config(
             signature_version="s3v4",
@@ -174,6 +175,14 @@ class S3Objects:
         for secret in (self._secret_key, self._access_key):  # a server may quote the request
             why = why.replace(secret, "***")
         return InvalidInput(f"{url}: {why.rstrip('.')}")
+
+
+@cache
+def _loader() -> Any:
+    """Return the reader of botocore's API descriptions. It parses each of them only once."""
+    from botocore.loaders import Loader
+
+    return Loader([Loader.BUILTIN_DATA_PATH], include_default_search_paths=False)
 
 
 def _beside(work: Callable[[], T]) -> Future[T]:

@@ -117,6 +117,13 @@ def test_a_cancel_does_not_wait_for_a_silent_server():
             request.join()
 
 
+def test_the_description_of_the_api_is_loaded_only_once(monkeypatch):
+    with server(body=b"data") as (endpoint, _):
+        read(endpoint)
+        monkeypatch.delattr("botocore.loaders.JSONFileLoader.load_file")
+        assert read(endpoint) == b"data"
+
+
 def test_an_error_quotes_no_credentials():
     body = b"<Error><Code>InvalidAccessKeyId</Code><Message>own-access?</Message></Error>"
     with server(403, body) as (endpoint, _), pytest.raises(InvalidInput) as raised:
