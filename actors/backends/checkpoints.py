@@ -5,11 +5,11 @@ The node's job supervisors create them.
 
 from __future__ import annotations
 
-import shutil
 from contextlib import suppress
 from pathlib import Path
 
 from actors.backends.disk import refusing
+from actors.folders.removing import remove_tree
 from actors.model.ids import is_id
 
 
@@ -31,7 +31,6 @@ class CheckpointDirectories:
     def delete(self, job_id: str, task: int) -> None:
         """Delete one; again is safe."""
         job = self._root / job_id
-        with suppress(FileNotFoundError):
-            shutil.rmtree(job / str(task))
+        remove_tree(job / str(task))
         with suppress(OSError):  # others of its job are there
             job.rmdir()

@@ -69,15 +69,18 @@ async def pack_artifacts(channel: Channel, top: Path, patterns: Sequence[str]) -
 def _pack(stream: _Stream, top: Path, patterns: Patterns) -> None:
     with tarfile.open(fileobj=stream, mode="w|", bufsize=PIECE_BYTES) as archive:
         if top.is_dir() and not top.is_symlink():  # else the job has removed its own directory
-            for path in _matches(top, "", patterns):
+            for path in _matches(top, patterns):
                 archive.add(top / path, path, recursive=False)
 
 
-def _matches(top: Path, prefix: str, patterns: Patterns) -> Iterator[str]:
-    with os.scandir(top / prefix) as entries:
-        found = sorted((prefix + each.name, each.is_dir(follow_symlinks=False)) for each in entries)
-    for path, is_folder in found:
-        if patterns.covers(path):
-            yield path
-        if is_folder and patterns.may_cover_inside(path):
-            yield from _matches(top, f"{path}/", patterns)
+def _matches(top: Path, patterns: Patterns) -> Iterator[str]:
+    prefixes = [""]
+    while prefixes:
+        prefix = prefixes.pop()
+        with os.scandir(top / prefix) as entries:
+            found = sorted((prefix + e.name, e.is_dir(follow_symlinks=False)) for e in entries)
+        for path, is_folder in found:
+            if patterns.covers(path):
+                yield path
+            if is_folder and patterns.may_cover_inside(path):
+                prefixes.append(f"{path}/")

@@ -9,7 +9,6 @@ from __future__ import annotations
 import asyncio
 import json
 import os
-import shutil
 import signal
 import stat
 import subprocess
@@ -36,6 +35,7 @@ from actors.backends.ray_gateway.worker import python_command
 from actors.backends.ray_gateway.worker.archives import pack_artifacts, unpack_files
 from actors.backends.ray_gateway.worker.process import Process
 from actors.backends.ray_gateway.worker.python_environment import NO_UV, environment_of, has_uv
+from actors.folders.removing import remove_tree
 from actors.limits import PYTHON_INSTALL_S
 
 _INHERITED: Final = ("PATH", "HOME", "LANG", "TZ", "LD_LIBRARY_PATH")
@@ -85,7 +85,8 @@ class Attempt:
                 while True:
                     await self._channel.receive()
         finally:
-            _remove(self._home)
+            with suppress(OSError):
+                remove_tree(self._home)
 
     async def _prepare(self, given: bytes) -> None:
         try:
@@ -273,12 +274,3 @@ class Attempt:
 def _not_started(error: _CannotStart) -> Message:
     detail, obstacle = error.args
     return {"reason": "spawn", "detail": detail, "obstacle": obstacle}
-
-
-def _remove(home: Path) -> None:
-    """Delete an attempt's directory, including folders that the job has made read-only."""
-    shutil.rmtree(home, ignore_errors=True)
-    if home.exists():
-        command = ("chmod", "-R", "u+rwX", str(home))
-        subprocess.run(command, check=False, capture_output=True)  # noqa: S603
-        shutil.rmtree(home, ignore_errors=True)

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import json
 import os
-import shutil
 import signal
 import subprocess
 import sys
@@ -16,10 +15,12 @@ import tempfile
 import time
 from contextlib import suppress
 from functools import cache
+from pathlib import Path
 from typing import Final
 
 from actors.backends.ray_gateway.worker import python_command
 from actors.backends.ray_gateway.worker.family import signal_family
+from actors.folders.removing import remove_tree
 
 # A worker process that exits kills its direct children. The shell takes that kill for the keeper.
 _SHIELD: Final = ("/bin/sh", "-c", '"$@"; exit', "jobd-keeper")
@@ -56,7 +57,8 @@ class Keeper:
         finally:  # Ray cancels a task by raising KeyboardInterrupt in it
             if not answer:
                 self.end()
-                shutil.rmtree(home, ignore_errors=True)
+                with suppress(OSError):
+                    remove_tree(Path(home))
         return answer.decode().strip() if answer else "its keeper process on the Ray worker died"
 
     @property

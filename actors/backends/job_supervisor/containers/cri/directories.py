@@ -20,7 +20,7 @@ from typing import Final, NamedTuple
 from actors.backends.job_supervisor.checkpoint import keep_deletable
 from actors.backends.job_supervisor.complaints import complain
 from actors.backends.job_supervisor.spool import attempt_of, directory_name
-from actors.backends.work_directories import remove_tree
+from actors.folders.removing import remove_tree
 
 MEMORY: Final = Path("/dev/shm")  # noqa: S108 - each directory there is created exclusively
 
@@ -54,9 +54,13 @@ class Directories:
     def remove(self, attempt: str) -> None:
         """Remove the directories of an attempt's container."""
         for directory in reversed(self.of(attempt)):
-            remove_tree(directory)
-            if os.path.lexists(directory):
-                complain(f"{directory} can't be deleted: a container has restricted files in it")
+            try:
+                remove_tree(directory)
+            except OSError as error:
+                complain(
+                    f"{directory} can't be deleted ({error.strerror}); a container may have "
+                    "restricted files in it"
+                )
 
     def attempts(self) -> set[str]:
         """Return the attempts that have directories."""

@@ -30,6 +30,8 @@ _SOURCES: Final = (
     "actors/core/security/__init__.py",
     "actors/core/security/redact.py",
     "actors/core/security/secret_forms.py",
+    "actors/folders/__init__.py",
+    "actors/folders/removing.py",
     "jobd/__init__.py",
     "jobd/functions/__init__.py",
     "jobd/functions/failure.py",
