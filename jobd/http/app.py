@@ -40,6 +40,7 @@ from jobd.ui import STATIC
 SHUTDOWN_S: Final = 1.0
 _METRICS: Final = "text/plain; version=0.0.4; charset=utf-8"
 KEEPALIVE_S: Final = 75.0
+_ANY_TEXT: Final = r":[\s\S]+}"  # `.+` wouldn't match a line break, which a file's name may have
 _OTHER_FILES: Final = 500
 _SCOPES: Final = ("public", "read", "run", "write", "admin")
 
@@ -90,7 +91,7 @@ def build_app(
     table, bodies = route_table(), Bodies()
     for path, route in table:
         handler = dispatcher(route, gateway, clock, bodies)
-        resource = app.router.add_resource(_apart(path, table))
+        resource = app.router.add_resource(_apart(path, table).replace(":.+}", _ANY_TEXT))
         added = resource.add_route(route.method, handler, expect_handler=expect_later)
         matched[added] = route
         if route.method == "GET" and route.produces != SSE:
