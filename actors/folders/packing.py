@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import stat
 from collections.abc import Callable, Iterable, Iterator
@@ -30,6 +31,14 @@ _READ_FLAGS: Final = os.O_RDONLY | sum(
     getattr(os, name, 0) for name in ("O_NOFOLLOW", "O_NONBLOCK", "O_BINARY")
 )
 SPECIAL: Final = "it isn't a regular file, a folder or a link"
+# These concern one entry. Any other error, as of a failing disk, is no reason to drop a file.
+_OF_ONE_ENTRY: Final = frozenset(
+    (errno.EACCES, errno.EPERM, errno.ENOENT, errno.ENOTDIR, errno.ELOOP, errno.ENAMETOOLONG)
+)
+
+
+class _DiskError(InvalidInput):
+    """Reading failed for a cause that may affect every file, so skipping one would not help."""
 
 
 class FileChanged(InvalidInput):
@@ -102,11 +111,15 @@ class Packed:
 
 
 def walk(
-    source: Path, target: str = "", keep: Callable[[str, bool], bool] | None = None
+    source: Path,
+    target: str = "",
+    keep: Callable[[str, bool], bool] | None = None,
+    skipped: list[Skipped] | None = None,
 ) -> Iterator[Found]:
     """Yield a file, or everything in a folder, with the paths that it gets below `target`.
 
-    `keep(path, is_folder)` filters the contents of a folder. Raises InvalidInput.
+    `keep(path, is_folder)` filters the contents of a folder. With `skipped`, a folder or an entry
+    that can't be read is added to that list instead of being an error. Raises InvalidInput.
     """
     with _reading(str(source)):
         top = Found(str(source), target.strip("/"), source.lstat())
@@ -118,18 +131,27 @@ def walk(
     folders = [top]
     while folders:
         folder = folders.pop()
-        for found in _children(folder):
-            if keep is None or keep(found.path, is_folder(found.stat)):
-                yield found
-                if is_folder(found.stat):
-                    folders.append(found)
+        for found in _children(folder, keep, skipped):
+            yield found
+            if is_folder(found.stat):
+                folders.append(found)
 
 
-def _children(folder: Found) -> list[Found]:
+def _children(
+    folder: Found, keep: Callable[[str, bool], bool] | None, skipped: list[Skipped] | None
+) -> Iterator[Found]:
     prefix = f"{folder.path}/" if folder.path else ""
-    with _reading(folder.source), os.scandir(folder.source) as children:
-        # On Windows, the status that comes with a folder's listing may be out of date.
-        return [Found(each.path, prefix + each.name, os.lstat(each.path)) for each in children]
+    notes, strict = [] if skipped is None else skipped, skipped is None
+    children: list[os.DirEntry[str]] = []
+    with skipping(folder.path, notes, strict=strict or not folder.path), _reading(folder.source):
+        children = list(os.scandir(folder.source))
+    for each in children:
+        path, status = prefix + each.name, None
+        with skipping(path, notes, strict=strict), _reading(each.path):
+            # On Windows, the status that comes with a folder's listing may be out of date.
+            status = os.lstat(each.path)
+        if status is not None and (keep is None or keep(path, is_folder(status))):
+            yield Found(each.path, path, status)
 
 
 def is_folder(status: os.stat_result) -> bool:
@@ -148,8 +170,9 @@ def pack(
 ) -> Packed:
     """Read files and return their set. `store` receives the chunks of every file that is read.
 
-    A name that isn't UTF-8 and a link that leads outside are errors, or are skipped if `strict` is
-    false. The limits are checked before any file is read. Raises InvalidInput, TooLarge.
+    A name that isn't UTF-8, a link that leads outside, and a file that can't be read or is still
+    changing are errors, or are skipped if `strict` is false. The limits are checked before any file
+    is read. Raises InvalidInput, TooLarge.
     """
     entries: list[FileEntry] = []
     skipped: list[Skipped] = []
@@ -164,12 +187,14 @@ def pack(
             elif is_folder(each.stat):
                 entries.append(FileEntry(each.path, "directory"))
             elif stat.S_ISLNK(each.stat.st_mode):
-                entries.append(_link(each))
+                entries.append(link_of(each))
             else:
                 skipped.append(Skipped(each.path, SPECIAL))
         check_size(len(entries) + len(files) + len(skipped), size_bytes)
     for each in files:
-        with _reading(each.source):
+        if progress is not None:
+            progress(0)  # so that the caller can cancel among empty files
+        with skipping(each.path, skipped, strict=strict), _reading(each.source):
             entries.append(_file(each, store, cache, progress))
     return Packed(entries, skipped, {each.path: each.source for each in files})
 
@@ -180,12 +205,19 @@ def skipping(path: str, skipped: list[Skipped], *, strict: bool) -> Iterator[Non
     try:
         yield
     except InvalidInput as error:
-        if strict:
+        if strict or isinstance(error, _DiskError):
             raise
-        skipped.append(Skipped(path.encode(errors="replace").decode(), error.message))
+        cause = error.__cause__  # its message would repeat the path, which may be very long
+        reason = (
+            f"it can't be read: {cause.strerror}" if isinstance(cause, OSError) else error.message
+        )
+        skipped.append(
+            Skipped(*(each.encode(errors="replace").decode() for each in (path, reason)))
+        )
 
 
-def _link(found: Found) -> FileEntry:
+def link_of(found: Found) -> FileEntry:
+    """Return the entry of a link. Raises InvalidInput if a set can't contain it."""
     with _reading(found.source):
         target = os.readlink(found.source)  # noqa: PTH115 - a Path would normalize the target
     if _IS_WINDOWS:
@@ -255,4 +287,5 @@ def _reading(source: str) -> Iterator[None]:
     try:
         yield
     except OSError as error:
-        raise InvalidInput(f"can't read {error.filename or source}: {error.strerror}") from error
+        kind = InvalidInput if error.errno in _OF_ONE_ENTRY else _DiskError
+        raise kind(f"can't read {error.filename or source}: {error.strerror}") from error

@@ -1,23 +1,71 @@
-"""Find the parts of a file set that a directory has already, so that a download can resume."""
+"""Compare a file set with a directory, so that a download can resume and destroys nothing."""
 
 from __future__ import annotations
 
 import os
 import stat
-from collections.abc import Iterable
+from collections.abc import Container
 from contextlib import suppress
 from pathlib import Path
-from typing import NamedTuple
+from typing import Literal
 
 from actors.core.files.listing import FileEntry, digest_of
-from actors.errors import Conflict
+from actors.folders.packing import is_folder
+
+State = Literal["missing", "same", "different", "blocked"]
+Version = tuple[int, int, int]
 
 
-class Present(NamedTuple):
-    """The paths that are complete, and the number of good chunks in each partial file."""
+class Present:
+    """The parts of a set that a directory has already. `taken` has all the paths of the set.
 
-    complete: set[str]
-    started: dict[str, int]
+    `look` records the paths that are complete, the version of each file that differs, and the
+    number of good chunks in each partial file.
+    """
+
+    def __init__(self, directory: Path, taken: Container[str] = ()) -> None:
+        self.directory = directory
+        self.taken = taken
+        self.complete: set[str] = set()
+        self.different: dict[str, Version] = {}
+        self.started: dict[str, int] = {}
+        self._obstacles = {"": ""}  # by folder
+
+    def look(self, entry: FileEntry) -> State:
+        """Compare an entry with the directory. A `blocked` entry has an `obstacle`."""
+        if self.obstacle(entry):
+            return "blocked"
+        place = self.directory / entry.path
+        status = status_of(place)
+        if status is not None:
+            if entry.kind == "directory" or has_contents(place, entry):
+                self.complete.add(entry.path)
+                return "same"
+            self.different[entry.path] = version_of(status)
+        if len(entry.chunks) > 1:
+            self.started[entry.path] = _good_chunks(entry, self.partial_of(entry.path))
+        return "missing" if status is None else "different"
+
+    def obstacle(self, entry: FileEntry) -> str:
+        """Return the path at which only one side has a folder, or an empty text."""
+        if entry.kind == "directory":
+            return self._obstacle_to(entry.path)
+        if above := self._obstacle_to(entry.path.rpartition("/")[0]):
+            return above
+        status = status_of(self.directory / entry.path)
+        return entry.path if status is not None and is_folder(status) else ""
+
+    def _obstacle_to(self, folder: str) -> str:
+        unknown = []
+        while folder not in self._obstacles:
+            unknown.append(folder)
+            folder = folder.rpartition("/")[0]
+        obstacle = self._obstacles[folder]
+        for path in reversed(unknown):
+            if not obstacle and (status := status_of(self.directory / path)) is not None:
+                obstacle = "" if is_folder(status) else path
+            self._obstacles[path] = obstacle
+        return obstacle
 
     def missing_pieces(self, entry: FileEntry) -> list[tuple[str, int]]:
         """Return the digest and the size of each chunk of a file that is still needed."""
@@ -25,29 +73,30 @@ class Present(NamedTuple):
             return []
         return list(entry.pieces())[self.started.get(entry.path, 0) :]
 
-
-def partial_of(place: Path) -> Path:
-    """Return the name under which a file is downloaded, and stays if the download is cut short."""
-    return place.with_name(f".jobd-{digest_of(os.fsencode(place.name))[:16]}.part")
-
-
-def survey(entries: Iterable[FileEntry], directory: Path, *, overwrite: bool) -> Present:
-    """Compare a directory with entries. Without `overwrite`, raise Conflict if a file differs."""
-    present = Present(set(), {})
-    for entry in entries:
-        place = directory / entry.path
-        if entry.kind == "directory":
-            continue
-        if _is_complete(entry, place):
-            present.complete.add(entry.path)
-        elif not overwrite and os.path.lexists(place):
-            raise Conflict(f"{place} already exists with different contents; nothing was written")
-        elif len(entry.chunks) > 1:
-            present.started[entry.path] = _good_chunks(entry, partial_of(place))
-    return present
+    def partial_of(self, path: str) -> Path:
+        """Return where a file is downloaded, and stays if the download is cut short."""
+        folder, slash, name = path.rpartition("/")
+        while True:
+            name = f".jobd-{digest_of(os.fsencode(name))[:16]}.part"
+            if folder + slash + name not in self.taken:
+                return self.directory / folder / name
 
 
-def _is_complete(entry: FileEntry, place: Path) -> bool:
+def status_of(place: Path) -> os.stat_result | None:
+    """Return the status of a path without following it, or None if nothing can be seen there."""
+    try:
+        return place.lstat()
+    except (OSError, ValueError):
+        return None
+
+
+def version_of(status: os.stat_result) -> Version:
+    """Return a value that changes with an edit. Inodes would also change with a remount."""
+    return stat.S_IFMT(status.st_mode), status.st_size, status.st_mtime_ns
+
+
+def has_contents(place: Path, entry: FileEntry) -> bool:
+    """Return whether a path holds the file or link that an entry describes."""
     try:
         if entry.kind == "link":
             return os.readlink(place) == entry.target  # noqa: PTH115 - a Path would normalize it

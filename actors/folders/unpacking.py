@@ -6,6 +6,7 @@ U1  The entries are checked again as they will be written, since moving a link c
 U2  Nothing is written through a link, even a link that was in the directory before.
 U3  Two names that the file system takes for the same, such as `a` and `A`, are an error.
 U4  A file gets its name only when it is complete and all of its chunks have been verified.
+U5  A file that has changed since `Present` looked at it is not replaced.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ from actors import limits
 from actors.core.files.listing import FileEntry, Read, check_entries, digest_of
 from actors.errors import Conflict, Corrupt, InvalidInput, JobdError, ReadOnly
 from actors.folders.packing import Progress, is_folder
-from actors.folders.resuming import Present, partial_of
+from actors.folders.resuming import Present, status_of, version_of
 
 _IS_WINDOWS: Final = os.name == "nt"
 # Windows reads these as separators, drives, streams or devices, or drops the last character.
@@ -34,6 +35,10 @@ _NOT_ON_WINDOWS: Final = re.compile(
 )
 _CONTINUE_FLAGS: Final = os.O_WRONLY | getattr(os, "O_NOFOLLOW", 0) | getattr(os, "O_BINARY", 0)
 _CREATE_FLAGS: Final = os.O_WRONLY | os.O_CREAT | os.O_EXCL | getattr(os, "O_BINARY", 0)
+
+
+class ChangedMeanwhile(Conflict):
+    """A local file was written while its replacement was being downloaded (U5)."""
 
 
 def unpack(
@@ -51,8 +56,8 @@ def unpack(
     or link is replaced only with `overwrite`. Raises InvalidInput, Conflict, Corrupt, and ReadOnly
     if the disk is full.
 
-    With `present`, from `survey`, `read` is called only for the missing chunks, and a large file
-    that is cut short stays under a partial name so that the next call can continue it.
+    With `present`, which has looked at all entries, `read` is called only for the missing chunks,
+    and a large file that is cut short stays under a partial name for the next call to continue.
     """
     ordered = sorted(entries, key=attrgetter("path"))
     check_entries(ordered)
@@ -61,8 +66,10 @@ def unpack(
     place = directory
     try:
         directory.mkdir(parents=True, exist_ok=True)
-        writer = _Writer(directory, read, overwrite, progress, present or Present(set(), {}))
+        writer = _Writer(directory, read, overwrite, progress, present)
         for entry in ordered:
+            if progress is not None:
+                progress(0)  # so that the caller can cancel among empty files
             place = directory / entry.path
             writer.write(entry)
     except OSError as error:
@@ -79,6 +86,17 @@ def check_windows_names(entries: Iterable[FileEntry]) -> None:
             )
 
 
+def in_the_way(place: Path) -> Conflict:
+    """Return the error for a path at which only one side has a folder."""
+    status = status_of(place)
+    problem = "is a file or a link, so a folder"
+    if status is not None and is_folder(status):
+        problem = "is a folder, so a file"
+    return Conflict(
+        f"{place} {problem} can't take its place", remedy="Move it, or use another folder."
+    )
+
+
 def _refusal(place: Path, error: OSError) -> JobdError:
     message = f"can't write {place}: {error.strerror or error}"
     if error.errno in (errno.ENOSPC, errno.EDQUOT):
@@ -88,10 +106,16 @@ def _refusal(place: Path, error: OSError) -> JobdError:
 
 class _Writer:
     def __init__(
-        self, top: Path, read: Read, overwrite: bool, progress: Progress | None, present: Present
+        self,
+        top: Path,
+        read: Read,
+        overwrite: bool,
+        progress: Progress | None,
+        present: Present | None,
     ) -> None:
         self._top = top
-        self._present = present
+        self._present = present or Present(top)
+        self._has_looked = present is not None
         self._read = read
         self._overwrite = overwrite
         self._progress = progress
@@ -105,27 +129,40 @@ class _Writer:
             return
         self._make_folders(entry.path.rpartition("/")[0])
         place = self._top / entry.path
-        if (there := self._existing(entry.path)) is not None:
-            if entry.path in self._present.complete:
+        there = self._existing(entry.path)
+        if entry.path in self._present.complete:
+            if there is not None:
                 self._note(entry.path)
-                return
+            return
+        if there is not None:
             if stat.S_ISDIR(there.st_mode):
-                raise Conflict(f"{place} is a folder, so a file can't take its place")
+                raise in_the_way(place)
             if not self._overwrite:
                 raise Conflict(f"{place} already exists", remedy="Move it, or use another folder.")
         is_resumable = entry.path in self._present.started
-        partial = partial_of(place) if is_resumable else place.with_name(self._partial)
+        partial = place.with_name(self._partial)
+        if is_resumable:
+            partial = self._present.partial_of(entry.path)
         try:
             if entry.kind == "link":
                 partial.symlink_to(entry.target)
             else:
                 self._fill(partial, entry)
+            self._check_unchanged(entry.path)
             partial.replace(place)
         except BaseException:
             if not is_resumable:
                 partial.unlink(missing_ok=True)
             raise
         self._note(entry.path)
+
+    def _check_unchanged(self, path: str) -> None:
+        status = status_of(self._top / path) if self._has_looked else None
+        if status is not None and version_of(status) != self._present.different.get(path):
+            raise ChangedMeanwhile(
+                f"{self._top / path} changed during the download, so it was not replaced",
+                remedy="Try again when nothing is writing to it, or use another folder.",
+            )
 
     def _fill(self, partial: Path, entry: FileEntry) -> None:
         started = self._present.started.get(entry.path)
@@ -154,10 +191,7 @@ class _Writer:
             if there is None:
                 (self._top / folder).mkdir()
             elif not is_folder(there):
-                raise Conflict(
-                    f"{self._top / folder} is a file or a link, so a folder can't take its place",
-                    remedy="Move it, or use another folder.",
-                )
+                raise in_the_way(self._top / folder)
             self._note(folder)
             self._folders.add(folder)
 

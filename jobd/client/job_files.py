@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import logging
 import os
 from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
-from typing import TypeVar
+from typing import Any, Final, TypeVar
 
 from actors.errors import NotFound
 from jobd.api.jobs.job_files import JobFilePage, JobFileView, ResultPage, ResultView
@@ -16,9 +17,12 @@ from jobd.client.json_value import json_of
 from jobd.client.operation import body_of, read, reads_as
 from jobd.client.sent_files import sent_values
 from jobd.client.verb import Verbs, listing, verb
-from jobd.files.download import Downloaded, download
+from jobd.files.download import Download, Downloaded
+from jobd.files.sent_sets import recall
 
 C = TypeVar("C")
+
+_log: Final = logging.getLogger("jobd.client")
 
 
 class FileVerbs(Verbs[C]):
@@ -59,13 +63,22 @@ class FileVerbs(Verbs[C]):
 
         Call it again to resume an interrupted download. Raises NotFound if the job left no files
         or a path matches none, and Conflict if a local file differs and `overwrite` is false.
+        If you sent a file from `to` and the job left it unchanged, your local version stays.
         """
         params = {"id": id_of(job)}
-        digest = yield from _set_of(params, task)
+        result = yield from _result_of(params, task)
+        spec = yield from _spec_of(params)
 
         def work(call: Call) -> Downloaded:
             chunks = partial(_read_chunks, call, params, task)
-            return download(chunks, digest, Path(to), paths, overwrite=overwrite)
+            sent = recall(spec, Path(to))
+            download = Download(chunks, result.set, Path(to), paths, sent=sent, overwrite=overwrite)
+            done = download.write()
+            for warning in download.warnings:
+                _log.warning("%s", warning)
+            for skipped in result.skipped:
+                _log.warning("the node could not keep %s", skipped)
+            return done
 
         done: Downloaded = yield Work(work)
         if done.unmatched:
@@ -73,8 +86,18 @@ class FileVerbs(Verbs[C]):
         return done
 
 
-def _set_of(params: dict[str, str], task: int) -> Flow[str]:
-    """Return the digest of a task's files. Raises NotFound with the node's explanation."""
+def _spec_of(params: dict[str, str]) -> Flow[dict[str, Any]]:
+    """Return a job's spec, or nothing if its artifacts have outlived its record."""
+    try:
+        job: dict[str, Any] = yield read("get_job", reads_as(dict[str, Any]), params=params)
+    except NotFound:
+        return {}
+    spec: dict[str, Any] = job["spec"]
+    return spec
+
+
+def _result_of(params: dict[str, str], task: int) -> Flow[ResultView]:
+    """Return the summary of a task's files. Raises NotFound with the node's explanation."""
     yield read("list_job_files", body_of, params=params, query={"task": task, "limit": 1})
     cursor = None
     while True:
@@ -84,7 +107,7 @@ def _set_of(params: dict[str, str], task: int) -> Flow[str]:
         )
         for result in page.items:
             if result.task == task:
-                return result.set
+                return result
         if (cursor := page.next_cursor) is None:
             raise NotFound(f"the files of job {params['id']} have just been deleted")
 

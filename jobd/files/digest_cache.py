@@ -7,7 +7,6 @@ the files are read.
 from __future__ import annotations
 
 import hashlib
-import os
 import time
 from contextlib import suppress
 from pathlib import Path
@@ -16,9 +15,8 @@ from typing import Final
 import msgspec
 
 from actors.folders.packing import Found
-from jobd.user_folders import cache_folder
+from jobd.files.cache_files import cache_of, save
 
-_SOURCES: Final = 64  # the cache files that are kept; the least recently used go first
 # A file may change again without getting a new time if its file system has a coarse clock.
 _SETTLED_NS: Final = 2_000_000_000
 
@@ -31,7 +29,7 @@ class DigestFile:
 
     def __init__(self, source: Path) -> None:
         name = hashlib.sha256(bytes(source)).hexdigest()[:32]
-        self._file = cache_folder(os.environ) / "digests" / name
+        self._file = cache_of("digests") / name
         self._known: _Known = {}
         self._current: _Known = {}
         self._settled_ns = time.time_ns() - _SETTLED_NS
@@ -53,14 +51,7 @@ class DigestFile:
 
     def save(self) -> None:
         """Store the digests of the files that were asked about."""
-        with suppress(OSError):
-            self._file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-            partial = self._file.with_suffix(f".{os.urandom(4).hex()}")
-            partial.write_bytes(msgspec.msgpack.encode(self._current))
-            partial.replace(self._file)
-            by_age = sorted(self._file.parent.iterdir(), key=lambda file: file.stat().st_mtime)
-            for file in by_age[:-_SOURCES]:
-                file.unlink()
+        save(self._file, msgspec.msgpack.encode(self._current))
 
     def forget(self) -> None:
         """Delete the stored digests, because one of them turned out to be wrong."""

@@ -2,17 +2,22 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Final, NamedTuple
 
 from actors import limits
 from actors.core.files.bundle import HEADER_BYTES, Chunk, unbundle
-from actors.core.files.listing import FileEntry, read_listing, read_root
+from actors.core.files.links import Links
+from actors.core.files.listing import FileEntry, read_listing, read_root, select
 from actors.core.files.patterns import Patterns
 from actors.errors import Corrupt
-from actors.folders.resuming import survey
-from actors.folders.unpacking import unpack
+from actors.folders.resuming import Present
+from actors.folders.unpacking import check_windows_names, unpack
+from jobd.files.merge import Before, Merge
+from jobd.files.sent_sets import Sent
+from jobd.files.sizes import some_of
 from jobd.files.transfer import Progress, counting, overlapped
 
 ReadChunks = Callable[[Sequence[str]], bytes]  # returns a bundle; safe to call from any thread
@@ -30,40 +35,61 @@ class Downloaded(NamedTuple):
     unmatched: tuple[str, ...]
 
 
-def download(
-    read_chunks: ReadChunks,
-    digest: str,
-    folder: Path,
-    paths: Sequence[str] = (),
-    *,
-    overwrite: bool = False,
-    progress: Progress | None = None,
-) -> Downloaded:
-    """Write the files of a set that match `paths`, or all of them, into a folder.
+class Download:
+    """The download of the files of a set that match `paths`, or of all of them, into a folder.
 
-    Without `overwrite`, nothing is written if a different file is in the way. Raises Conflict,
-    Corrupt, InvalidInput, and ReadOnly if the disk is full.
+    Creating it compares them with the folder by the rules of `merge`, and writes nothing. With
+    `inside`, they go into a subfolder of that name. Raises Conflict, Corrupt and InvalidInput.
     """
-    patterns = Patterns(paths or ["."])
-    entries = [entry for entry in _listing(read_chunks, digest) if patterns.covers(entry.path)]
-    present = survey(entries, folder, overwrite=overwrite)
-    missing = [piece for entry in entries for piece in present.missing_pieces(entry)]
-    total = sum(size_bytes for _, size_bytes in missing)
-    chunks = _fetch(read_chunks, missing)
-    unpack(
-        entries,
-        folder,
-        lambda _digest: next(chunks)[1],
-        overwrite=overwrite,
-        progress=counting(progress, "receiving", total),
-        present=present,
-    )
-    return Downloaded(
-        files=sum(entry.kind != "directory" for entry in entries),
-        size_bytes=sum(entry.size_bytes for entry in entries),
-        received_bytes=total,
-        unmatched=Patterns(paths).unmatched([entry.path for entry in entries]),
-    )
+
+    def __init__(
+        self,
+        read_chunks: ReadChunks,
+        digest: str,
+        folder: Path,
+        paths: Sequence[str] = (),
+        *,
+        inside: str = "",
+        sent: Sent | None = None,
+        before: Before | None = None,
+        overwrite: bool = False,
+    ) -> None:
+        patterns, listing = Patterns(paths or ["."]), _listing(read_chunks, digest)
+        wanted = [entry for entry in listing if patterns.covers(entry.path)]
+        entries = select(wanted, "", inside)
+        if os.name == "nt":
+            check_windows_names(entries)
+        self._read_chunks = read_chunks
+        self._unmatched = Patterns(paths).unmatched([entry.path for entry in wanted])
+        self._present = Present(folder, {entry.path for entry in select(listing, "", inside)})
+        merge = Merge(entries, self._present, sent or Sent(), before, overwrite)
+        self._entries = sorted(merge.entries, key=lambda entry: entry.path)
+        self.warnings = list(merge.warnings())
+        if cut_off := Links(wanted).dangling().keys() - Links(listing).dangling().keys():
+            self.warnings.append(
+                f"these links lead to artifacts that you didn't ask for: {some_of(cut_off)}"
+            )
+
+    def write(self, progress: Progress | None = None) -> Downloaded:
+        """Write the files. Raises Conflict, Corrupt, InvalidInput, and ReadOnly for a full disk."""
+        entries, present = self._entries, self._present
+        missing = [piece for entry in entries for piece in present.missing_pieces(entry)]
+        total = sum(size_bytes for _, size_bytes in missing)
+        chunks = _fetch(self._read_chunks, missing)
+        unpack(
+            entries,
+            present.directory,
+            lambda _digest: next(chunks)[1],
+            overwrite=True,
+            progress=counting(progress, "receiving", total),
+            present=present,
+        )
+        return Downloaded(
+            files=sum(entry.kind != "directory" for entry in entries),
+            size_bytes=sum(entry.size_bytes for entry in entries),
+            received_bytes=total,
+            unmatched=self._unmatched,
+        )
 
 
 def _listing(read_chunks: ReadChunks, digest: str) -> list[FileEntry]:

@@ -12,11 +12,14 @@ from collections.abc import Callable
 from pathlib import Path, PurePath
 from typing import Any, NamedTuple
 
+from actors.core.files.links import Links
 from actors.errors import InvalidInput
 from actors.folders.packing import Packed, pack, walk
 from jobd.files.digest_cache import DigestFile
 from jobd.files.large_script import large_modules, with_modules_sent
 from jobd.files.selection import Selection, select_folder
+from jobd.files.sent_sets import remember
+from jobd.files.sizes import some_of
 from jobd.files.transfer import Progress, counting
 
 _Change = Callable[[str, str | None], object]  # receives a source and its target
@@ -203,6 +206,9 @@ def prepare(source: Source, progress: Progress | None = None) -> Prepared:
     packed = pack(selection.found, cache=cache, progress=counting(progress, "reading", total))
     if not source.is_temporary:
         cache.save()
+        remember(packed, source.path.parent if source.name else source.path)
     for skipped in packed.skipped:
         selection.left_out.setdefault("not a regular file", []).append(skipped.path)
+    if dangling := Links(packed.entries).dangling():
+        selection.warnings.append(f"the targets of these links aren't sent: {some_of(dangling)}")
     return Prepared(source, packed, selection.left_out, selection.warnings)

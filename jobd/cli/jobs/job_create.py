@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 from click.core import ParameterSource
@@ -23,7 +23,7 @@ from jobd.cli.jobs.follow import (
     leaving_on_interrupt,
     wait_for,
 )
-from jobd.cli.jobs.job_files import get_after_end
+from jobd.cli.jobs.job_files import before_get, get_after_end
 from jobd.cli.specs.documents import (
     Document,
     check,
@@ -42,6 +42,9 @@ from jobd.cli.specs.job_spec import (
     spec_options,
 )
 from jobd.cli.specs.working_directory import read_job_file, settle, settle_document
+
+if TYPE_CHECKING:
+    from jobd.files.merge import Before
 
 _EXAMPLES: Final = """\b
 Examples:
@@ -132,6 +135,7 @@ def create(
     """
     session = ctx.ensure_object(Session)
     body: Any
+    before = before_get(options["get"] if wait or follow else ())
     if file is not None:
         _check_alone(ctx, (*options, "name", "type_", "module"))
         body = read_job_file(session, file)
@@ -151,7 +155,7 @@ def create(
     if made.get("defined"):
         _print_defined(form, made)
     elif wait or follow:
-        _see_end(session, made["id"], form, options["get"], follow=follow)
+        _see_end(session, made["id"], form, before, follow=follow)
     elif form == "table":
         click.echo(made["id"])
     else:
@@ -223,10 +227,11 @@ def run(
             exit_code=USAGE,
         )
     outlive_output()
+    before = before_get(options["get"])
     made = _submit(session, settle(session, spec, Path.cwd()), idempotency_key)
     with cancelling_on_interrupt(session.client, made["id"]):
         ended = follow_log(session.client, made["id"], attempt=1)
-    get_after_end(session.client, ended, options["get"])
+    get_after_end(session.client, ended, before)
     exit_as(ended, was_followed=True)
 
 
@@ -263,12 +268,14 @@ def batch(session: Session, files: tuple[str, ...], idempotency_key: str | None,
         )
 
 
-def _see_end(session: Session, job_id: str, form: str, get: Sequence[str], *, follow: bool) -> None:
+def _see_end(
+    session: Session, job_id: str, form: str, before: Before | None, *, follow: bool
+) -> None:
     """Wait for a new job, or follow its log, and exit as it did."""
     client = session.client
     with leaving_on_interrupt(job_id):
         ended = follow_log(client, job_id, attempt=1) if follow else wait_for(client, job_id)
-    get_after_end(client, ended, get)
+    get_after_end(client, ended, before)
     if form != "table" and not follow:
         print_one(form, ended, name=f"job/{job_id}")
     exit_as(ended, was_followed=follow)

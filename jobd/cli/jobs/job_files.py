@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import closing
 from functools import partial
 from pathlib import Path
@@ -12,7 +12,7 @@ import click
 
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import JOB
-from jobd.cli.base.failure import CONFLICT, NOT_FOUND, Failure
+from jobd.cli.base.failure import NOT_FOUND, Failure
 from jobd.cli.base.options import cursor_option, limit_option
 from jobd.cli.base.output import Column, note, output_option, print_items
 from jobd.cli.base.session import Session, pass_session
@@ -21,8 +21,10 @@ from jobd.cli.specs.job_spec import with_slashes
 from jobd.files.sizes import files_text, size_text
 
 if TYPE_CHECKING:
-    from jobd.files.download import Downloaded
+    from jobd.files.download import Download, Downloaded
+    from jobd.files.merge import Before
 
+_MERGES: Final = 3  # tries of `--get`, if local files change while they are being downloaded
 _COLUMNS: Final[tuple[Column, ...]] = (
     ("PATH", lambda item: item["path"] + ("/" if item["type"] == "folder" else "")),
     ("SIZE", lambda item: size_text(item["size_bytes"]) if item["type"] == "file" else ""),
@@ -84,14 +86,12 @@ def download(
 
     A PATH is a file, a folder or a glob pattern. Without one, all files are downloaded. If a
     download is interrupted, run the same command again to resume it.
+
+    If you sent a file from this folder and the job left it unchanged, your version of it stays,
+    even with --force.
     """
     job_id = session.job_id(reference)
-    try:
-        unmatched = fetch_files(session.client, job_id, paths, folder, task=task, overwrite=force)
-    except Failure as failure:
-        if failure.exit_code == CONFLICT and not force:
-            failure.remedy = "Add --force to replace it, or choose another folder with --to."
-        raise
+    unmatched = fetch_files(session.client, job_id, paths, folder, task=task, overwrite=force)
     if unmatched:
         raise Failure(
             f"the files of job {job_id} contain no {', '.join(unmatched)}",
@@ -100,16 +100,25 @@ def download(
         )
 
 
-def get_after_end(client: Client, job: dict[str, Any], paths: Sequence[str]) -> None:
+def before_get(paths: Sequence[str]) -> Before | None:
+    """Note the local files that `--get` may replace. Call this before any file is sent."""
+    if not paths:
+        return None
+    from jobd.files.merge import Before
+
+    return Before(Path(), paths)
+
+
+def get_after_end(client: Client, job: dict[str, Any], before: Before | None) -> None:
     """Download what `--get` names from a job that has finished. Raises Failure.
 
     If the job failed, a failure of the download is only reported, so the job's exit code is kept.
     """
-    if not paths or not job["started_at"]:
+    if before is None or not job["started_at"]:
         return
-    again = f"Run `jobctl job download --force {job['id']}` to try the download again."
+    again = f"Run `jobctl job download {job['id']}` to try the download again."
     try:
-        unmatched = fetch_files(client, job["id"], paths, Path(), overwrite=True)
+        unmatched = fetch_files(client, job["id"], before.paths, Path(), before=before)
     except KeyboardInterrupt:
         note(f"jobctl: the download was interrupted. {again}")
         raise
@@ -130,23 +139,75 @@ def fetch_files(
     folder: Path,
     *,
     task: int | None = None,
-    overwrite: bool,
+    before: Before | None = None,
+    overwrite: bool = False,
 ) -> list[str]:
     """Download a job's files, and return the paths that matched nothing. Raises Failure."""
+    from jobd.cli.base.transfers import HttpTransfers, transferring
+    from jobd.files.download import Download
+    from jobd.files.sent_sets import recall
+
     results = [each for each in _results(client, job_id) if task in (None, each["task"])]
     if not results:  # the node knows why there are none
         client.get(f"/jobs/{job_id}/files", task=task, limit=1)
-    is_numbered = task is None and _is_fan_out(client, job_id, results)
-    done: list[Downloaded] = []
-    for result in results:
-        place = folder / str(result["task"]) if is_numbered else folder
-        done.append(_fetch(client, job_id, result, paths, place, overwrite))
+    job = client.find(f"/jobs/{job_id}")
+    is_fan_out = job["tasks"] > 1 if job else any(result["task"] for result in results)
+    is_numbered = task is None and is_fan_out
+    sent = recall(job["spec"], folder) if job and not is_numbered else None
+
+    def plan(result: dict[str, Any]) -> Download:
+        return Download(
+            partial(HttpTransfers(client).read_chunks, job_id, result["task"]),
+            result["set"],
+            folder,
+            paths,
+            inside=str(result["task"]) if is_numbered else "",
+            sent=sent,
+            before=before,
+            overwrite=overwrite,
+        )
+
+    with closing(client), transferring("files"):
+        downloads = _planned(plan, results)
+    done = []
+    for result, planned in zip(results, downloads, strict=True):
+        with closing(client):
+            done.append(_write(planned, partial(plan, result), 1 if before is None else _MERGES))
         for skipped in result["skipped"]:
             note(f"jobctl: warning: the node could not keep {skipped}")
     if count := sum(each.files for each in done):
         amount = files_text(count, sum(each.size_bytes for each in done))
         note(f"jobctl: downloaded {amount} to {folder.absolute()}")
     return [path for path in paths if all(path in each.unmatched for each in done)]
+
+
+def _planned(
+    plan: Callable[[dict[str, Any]], Download], results: list[dict[str, Any]]
+) -> list[Download]:
+    """Compare the files of all tasks with the folder, before any of them is written."""
+    from jobd.files.merge import FilesDiffer
+
+    try:
+        return [plan(result) for result in results]
+    except FilesDiffer as error:
+        remedy = "Add --force to replace local files, or choose another folder with --to."
+        raise FilesDiffer(error.message, remedy=remedy) from None
+
+
+def _write(planned: Download, plan_again: Callable[[], Download], tries: int) -> Downloaded:
+    from actors.folders.unpacking import ChangedMeanwhile
+    from jobd.cli.base.transfers import transferring
+
+    with transferring("files") as progress:
+        while True:
+            for warning in planned.warnings:
+                note(f"jobctl: warning: {warning}")
+            try:
+                return planned.write(progress)
+            except ChangedMeanwhile:
+                if not (tries := tries - 1):
+                    raise
+            planned = plan_again()
 
 
 def _results(client: Client, job_id: str) -> list[dict[str, Any]]:
@@ -158,26 +219,3 @@ def _results(client: Client, job_id: str) -> list[dict[str, Any]]:
         if not page["next_cursor"]:
             return results
         query["cursor"] = page["next_cursor"]
-
-
-def _is_fan_out(client: Client, job_id: str, results: list[dict[str, Any]]) -> bool:
-    job = client.find(f"/jobs/{job_id}")
-    return job["tasks"] > 1 if job else any(result["task"] for result in results)
-
-
-def _fetch(
-    client: Client,
-    job_id: str,
-    result: dict[str, Any],
-    paths: Sequence[str],
-    folder: Path,
-    overwrite: bool,
-) -> Downloaded:
-    from jobd.cli.base.transfers import HttpTransfers, transferring
-    from jobd.files.download import download as download_set
-
-    read = partial(HttpTransfers(client).read_chunks, job_id, result["task"])
-    with closing(client), transferring("files") as progress:
-        return download_set(
-            read, result["set"], folder, paths, overwrite=overwrite, progress=progress
-        )

@@ -5,16 +5,14 @@ from __future__ import annotations
 from contextlib import closing
 from functools import partial
 from pathlib import Path
-from typing import Any, Final
+from typing import Any
 
 from jobd.cli.base.output import note
 from jobd.cli.base.session import Session
 from jobd.cli.base.transfers import HttpTransfers, transferring
-from jobd.files.sizes import files_text, size_text
+from jobd.files.sizes import files_text, size_text, some_of
 from jobd.files.sources import Prepared, Source, prepare, with_sets
 from jobd.files.upload import upload
-
-_NAMED: Final = 5  # of the paths that were left out for one reason
 
 
 def send_files(session: Session, spec: Any, start: Path) -> Any:
@@ -37,8 +35,7 @@ def _send(session: Session, source: Source) -> str:
     summary = prepared.packed.summary
     note(f"jobctl: {source.written}: {done} {files_text(summary.files, summary.size_bytes)}")
     for reason, paths in sorted(prepared.left_out.items()):
-        more = f" and {len(paths) - _NAMED:,} more" if len(paths) > _NAMED else ""
-        note(f"  left out ({reason}): {', '.join(sorted(paths)[:_NAMED])}{more}")
+        note(f"  left out ({reason}): {some_of(paths)}")
     for warning in prepared.warnings:
         note(f"jobctl: warning: {warning}")
     return summary.digest

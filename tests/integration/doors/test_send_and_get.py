@@ -8,6 +8,7 @@ import os
 import random
 import re
 from contextlib import closing
+from subprocess import PIPE
 
 import pytest
 
@@ -49,6 +50,55 @@ def test_results_of_a_failed_job_come_back_with_its_exit_code(laptop, tmp_path):
     assert "the job left no file that matches '*.png'" in ran.err
 
 
+def test_get_keeps_an_edit_that_was_made_while_the_job_ran(laptop, tmp_path):
+    (tmp_path / "model").mkdir()
+    (net := tmp_path / "model/net.py").write_text("layers = 2")
+    train = f"echo started; until [ -e {tmp_path}/go ]; do sleep 0.05; done; echo w > model/w.pt"
+    arguments = ("run", "--name", "train", "--send", ".", "--get", "model/", "--", "sh", "-c")
+    with laptop.start(*arguments, train, stdout=PIPE, stderr=PIPE) as running:
+        assert running.stdout.readline() == b"started\n"
+        net.write_text("layers = 4")
+        (tmp_path / "go").touch()
+        said = running.communicate()[1].decode()
+    assert (running.returncode, net.read_text()) == (0, "layers = 4"), said
+    assert sorted(each.name for each in net.parent.iterdir()) == ["net.py", "w.pt"]
+    assert "didn't change: model/net.py" in said
+    for later in ([], ["--force"]):
+        assert laptop("job", "download", "train", *later).code == 0
+        assert net.read_text() == "layers = 4"
+    assert laptop("job", "download", "train", "--to", "other").code == 0
+    assert (tmp_path / "other/model/net.py").read_text() == "layers = 2"
+
+
+@pytest.mark.parametrize(
+    ("command", "result"),
+    [(["run"], "r"), (["job", "create", "both", "--wait", "--tasks", "2"], "1/r")],
+)
+def test_get_keeps_both_versions_of_a_file_that_both_sides_wrote(laptop, tmp_path, command, result):
+    for path in ("r", "0/r", "1/r"):
+        (tmp_path / path).parent.mkdir(exist_ok=True)
+        (tmp_path / path).write_text("earlier")
+    ran = laptop(*command, "--get", "r", f"echo job > r; echo mine > {tmp_path / result}")
+    assert (ran.code, (tmp_path / result).read_text()) == (0, "mine\n"), ran.err
+    assert (tmp_path / f"{result}.from-job").read_text() == "job\n"
+    assert f"{result}.from-job" in ran.err
+    assert (tmp_path / "0/r").read_text() == ("earlier" if result == "r" else "job\n")
+
+
+def test_the_folders_of_all_tasks_are_checked_before_any_is_written(laptop, tmp_path):
+    job = ("job", "create", "two", "--wait", "--tasks", "2", "--get", "r", "echo 1 > r")
+    assert laptop(*job).code == 0
+    for folder in ("linked", "elsewhere", "taken/1"):
+        (tmp_path / folder).mkdir(parents=True)
+    (tmp_path / "linked/1").symlink_to("../elsewhere")
+    (tmp_path / "taken/1/r").write_text("mine")
+    for to, *force in (["taken"], ["linked"], ["linked", "--force"]):
+        ran = laptop("job", "download", "two", "--to", to, *force)
+        assert (ran.code, (tmp_path / to / "0").exists()) == (76, False), ran.err
+        assert ("--force" in ran.err) == (to == "taken")
+    assert not any((tmp_path / "elsewhere").iterdir())
+
+
 def test_only_changes_are_sent_again(laptop, tmp_path):
     (tmp_path / "large").write_bytes(random.Random(1).randbytes(5 * MIB))
     said = []
@@ -78,6 +128,14 @@ def test_each_task_is_downloaded_into_its_own_folder(laptop, tmp_path):
     assert laptop("job", "download", "fan", "--task", "1", "--force").code == 0
     assert (tmp_path / "n").read_text() == "1\n"
     assert laptop("job", "download", "fan", "other").code == 66
+
+
+def test_a_file_with_a_line_break_in_its_name_is_served(laptop, node):
+    script = "printf 1 > 'a\nb'; printf 2 > 'a\n'; printf 3 > a"
+    assert laptop("run", "--name", "break", "--get", ".", "--", "sh", "-c", script).code == 0
+    (job,) = node.call("GET", "/jobs?name=break")["items"]
+    files = f"/jobs/{job['id']}/files"
+    assert [node.call("GET", f"{files}/{name}") for name in ("a%0Ab", "a%0A", "a")] == [1, 2, 3]
 
 
 def test_a_job_without_artifacts_says_how_to_get_some(laptop):
@@ -136,6 +194,16 @@ def test_the_blocking_client_sends_and_downloads(node, address, tmp_path):
         with pytest.raises(InvalidInput, match="doesn't exist"):
             client.submit(SPEC | {"files": ["missing"]})
     assert (tmp_path / "b").read_text() == "TEXT"
+
+
+def test_the_client_library_does_not_revert_an_edit(node, address, tmp_path, caplog):
+    (tmp_path / "a").write_text("text")
+    with Client(address, token=node.token) as client:
+        job = client.submit(SPEC | {"files": ["."], "artifacts": ["."]}, wait=True)
+        (tmp_path / "a").write_text("edited")
+        client.download_files(job, overwrite=True)
+    assert [(tmp_path / name).read_text() for name in "ab"] == ["edited", "TEXT"]
+    assert "didn't change: a" in caplog.text
 
 
 def test_the_asyncio_client_resolves_paths_from_the_spec_file(node, address, tmp_path):

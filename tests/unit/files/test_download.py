@@ -10,7 +10,7 @@ from actors import limits
 from actors.core.files.bundle import bundle
 from actors.errors import Conflict, Corrupt
 from actors.folders.packing import pack, walk
-from jobd.files.download import download
+from jobd.files.download import Download
 
 MIB = limits.FILE_CHUNK_BYTES
 FILES = {"model/weights": random.Random(1).randbytes(12 * MIB + 5), "model/a": b"a", "log": b"l"}
@@ -29,8 +29,9 @@ class Holder:
     def chunks(self, digests):
         return bundle((digest, self.packed.read(digest)) for digest in digests[:1])
 
-    def download(self, to, *paths, **options):
-        return download(self.chunks, self.packed.summary.digest, to, paths, **options)
+    def download(self, to, *paths, progress=None, **options):
+        digest = self.packed.summary.digest
+        return Download(self.chunks, digest, to, paths, **options).write(progress)
 
 
 @pytest.fixture
@@ -105,7 +106,44 @@ def test_a_different_file_in_the_way_stops_everything_unless_it_may_be_replaced(
     assert contents(to) == FILES
 
 
+def test_a_file_with_the_name_of_a_partial_file_is_kept(holder, to, tmp_path):
+    with pytest.raises(KeyboardInterrupt):
+        holder.download(to, progress=interrupt)
+    (partial,) = to.glob("model/.jobd-*.part")
+    partial.unlink()
+    (tmp_path / "node/model" / partial.name).write_bytes(b"a result")
+    holder.packed = pack(walk(tmp_path / "node"))
+    holder.download(to)
+    assert contents(to) == FILES | {f"model/{partial.name}": b"a result"}
+
+
+@pytest.mark.parametrize("overwrite", [False, True])
+def test_a_file_that_is_written_during_the_download_is_not_replaced(holder, to, overwrite):
+    def edit(_phase, done, _total):
+        if done > MIB:
+            (to / "model/weights").write_bytes(b"mine")
+
+    with pytest.raises(Conflict, match="changed during the download"):
+        holder.download(to, progress=edit, overwrite=overwrite)
+    assert (to / "model/weights").read_bytes() == b"mine"
+
+
+def test_a_file_that_is_deleted_during_the_download_does_not_come_back_empty(holder, to):
+    holder.download(to, "model/a")
+    holder.download(to, progress=lambda *_: (to / "model/a").unlink(missing_ok=True))
+    assert not (to / "model/a").exists()
+
+
+@pytest.mark.parametrize("obstacle", ["model", "model/weights/mine"])
+def test_nothing_is_written_if_a_file_and_a_folder_have_the_same_path(holder, to, obstacle):
+    (to / obstacle).parent.mkdir(parents=True)
+    (to / obstacle).write_bytes(b"mine")
+    with pytest.raises(Conflict, match="can't take its place"):
+        holder.download(to, overwrite=True)
+    assert contents(to) == {obstacle: b"mine"}
+
+
 def test_other_chunks_than_those_requested_are_refused(holder, to):
     root = holder.packed.summary.digest
     with pytest.raises(Corrupt):
-        download(lambda _: holder.chunks([root]), root, to)
+        Download(lambda _: holder.chunks([root]), root, to)

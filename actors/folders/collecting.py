@@ -1,0 +1,114 @@
+"""Find a job's artifacts in its working directory.
+
+A link stays a link if its target is an artifact too. If the target is elsewhere in the directory,
+the link is replaced with the target's contents, which would otherwise be deleted with the
+directory. No link that leads out of the directory is followed.
+"""
+
+from __future__ import annotations
+
+import os
+import stat
+from collections.abc import Iterator
+from itertools import islice
+from pathlib import Path
+
+from actors import limits
+from actors.core.files.links import Links
+from actors.core.files.listing import FileEntry
+from actors.core.files.patterns import Patterns
+from actors.errors import InvalidInput
+from actors.folders.packing import Found, Packed, Skipped, is_folder, link_of, walk
+
+
+def matching_files(top: Path, patterns: Patterns, skipped: list[Skipped]) -> Iterator[Found]:
+    """Yield the matches below a folder, without following links. Raises InvalidInput."""
+
+    def is_wanted(path: str, is_a_folder: bool) -> bool:
+        return patterns.may_cover_inside(path) if is_a_folder else patterns.covers(path)
+
+    if top.exists() and is_folder(top.lstat()):  # else the job has removed its own directory
+        found = walk(top, keep=is_wanted, skipped=skipped)
+        yield from (each for each in found if patterns.covers(each.path))
+
+
+def artifacts_in(top: Path, patterns: Patterns, skipped: list[Skipped]) -> list[Found]:
+    """Return the matches below a folder, with the contents of links. Raises InvalidInput."""
+    found = list(islice(matching_files(top, patterns, skipped), limits.FILE_SET_ENTRIES + 1))
+    entries = {each.path: _outline(each) for each in found}
+    links = Links(filter(None, entries.values()))
+    copier = _Copier(top, found, skipped)
+    artifacts = []
+    for each in found:
+        end = links.resolve(each.path) if stat.S_ISLNK(each.stat.st_mode) else each.path
+        is_whole = end is not None and (end in entries or _contains(end, each.path))
+        artifacts += [each] if is_whole else copier.contents_of(each) or [each]
+    return artifacts
+
+
+def name_dangling_links(packed: Packed) -> Packed:
+    """Add the links whose targets aren't among the artifacts to those that were skipped."""
+    packed.skipped += [
+        Skipped(path, f"it is a link to {target!r}, which isn't among the artifacts")
+        for path, target in Links(packed.entries).dangling().items()
+    ]
+    return packed
+
+
+def _outline(found: Found) -> FileEntry | None:
+    """Return an entry without contents, or None for a link that a set can't contain."""
+    try:
+        return link_of(found) if stat.S_ISLNK(found.stat.st_mode) else FileEntry(found.path)
+    except InvalidInput:
+        return None
+
+
+def _contains(folder: str, path: str) -> bool:
+    return not folder or path.startswith(f"{folder}/")
+
+
+class _Copier:
+    """Lists the contents of links for as long as they fit into the set."""
+
+    def __init__(self, top: Path, found: list[Found], skipped: list[Skipped]) -> None:
+        self._top = Path(os.path.realpath(top))
+        self._skipped = skipped
+        self._entries_left = limits.FILE_SET_ENTRIES - len(found)
+        self._bytes_left = limits.FILE_SET_BYTES - sum(each.stat.st_size for each in found)
+
+    def contents_of(self, link: Found) -> list[Found]:
+        """Return the contents of a link at its path, or nothing if they can't be kept."""
+        contents: list[Found] = []
+        skipped: list[Skipped] = []
+        pending: list[tuple[Found, tuple[Path, ...]]] = [(link, ())]
+        while pending and len(contents) + len(skipped) <= self._entries_left:
+            each, above = pending.pop()
+            above += (Path(os.path.realpath(Path(each.source).parent)),)
+            if (target := self._target_of(each, above)) is None:
+                if each is link:
+                    return []
+                skipped.append(Skipped(each.path, "it is a link whose target can't be kept"))
+                continue
+            for inner in islice(walk(target, each.path, skipped=skipped), self._entries_left + 1):
+                if stat.S_ISLNK(inner.stat.st_mode):  # its text means something else here
+                    pending.append((inner, above))
+                    self._entries_left -= 1
+                else:
+                    contents.append(inner)
+        # A link that doesn't fit uses up its entries too, which bounds the work for all links.
+        self._entries_left -= len(contents) + len(skipped)
+        size_bytes = sum(each.stat.st_size for each in contents)
+        if pending or self._entries_left < 0 or size_bytes > self._bytes_left:
+            return []
+        self._bytes_left -= size_bytes
+        self._skipped += skipped
+        return contents
+
+    def _target_of(self, link: Found, above: tuple[Path, ...]) -> Path | None:
+        """Return a link's real target, unless that is outside, missing or a folder around it."""
+        try:
+            target = Path(os.path.realpath(link.source, strict=True))
+        except (OSError, RecursionError):
+            return None
+        is_loop = any(folder.is_relative_to(target) for folder in above)
+        return target if target.is_relative_to(self._top) and not is_loop else None

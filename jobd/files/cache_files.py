@@ -1,0 +1,29 @@
+"""Keep small files in the user's cache folder. Callers work without them, so errors are ignored."""
+
+from __future__ import annotations
+
+import os
+from contextlib import suppress
+from pathlib import Path
+from typing import Final
+
+from jobd.user_folders import cache_folder
+
+_KEPT: Final = 64  # files of one kind; the least recently written go first
+
+
+def cache_of(kind: str) -> Path:
+    """Return the folder for one kind of file."""
+    return cache_folder(os.environ) / kind
+
+
+def save(file: Path, data: bytes) -> None:
+    """Write a file atomically, and delete the oldest files in its folder."""
+    with suppress(OSError):
+        file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+        partial = file.with_name(f"partial.{os.urandom(4).hex()}")
+        partial.write_bytes(data)
+        partial.replace(file)
+        by_age = sorted(file.parent.iterdir(), key=lambda each: each.stat().st_mtime)
+        for old in by_age[:-_KEPT]:
+            old.unlink()

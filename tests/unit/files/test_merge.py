@@ -1,0 +1,220 @@
+"""A job's results come back into a folder in which the user has gone on working."""
+
+from __future__ import annotations
+
+import os
+import shutil
+from pathlib import Path
+
+import pytest
+
+from actors import limits
+from actors.core.files.bundle import bundle
+from actors.core.files.patterns import Patterns
+from actors.errors import Conflict
+from actors.folders.collecting import artifacts_in
+from actors.folders.packing import pack, walk
+from actors.folders.unpacking import unpack
+from jobd.cli.jobs.job_files import _write
+from jobd.files.download import Download
+from jobd.files.merge import Before
+from jobd.files.sent_sets import recall
+from jobd.files.sources import prepare, with_sets
+
+
+def change(top, files):
+    """Write files, or links for values of the type Path. None deletes a path."""
+    for name, data in files.items():
+        place = top / name
+        if place.is_dir() and not place.is_symlink():
+            shutil.rmtree(place)
+        place.unlink(missing_ok=True)
+        if data is not None:
+            place.parent.mkdir(parents=True, exist_ok=True)
+            place.symlink_to(data) if isinstance(data, Path) else place.write_text(data)
+
+
+def contents(top):
+    found = {each.path: Path(each.source) for each in walk(top)}
+    return {
+        path: place.readlink() if place.is_symlink() else place.read_text()
+        for path, place in found.items()
+        if (place.is_symlink() or place.is_file()) and path != ".gitignore"
+    }
+
+
+class Run:
+    """The steps of `jobctl run --send … --get …`, with a folder in place of the node."""
+
+    def __init__(self, tmp_path, files, send=".", get="."):
+        self.mine, self.job, self._get = tmp_path / "mine", tmp_path / "job", [get]
+        change(self.mine, files | {".gitignore": "*.pt"})
+        self._before = Before(self.mine, self._get)
+        self._spec = with_sets({"files": [send]}, self.mine, self._send)
+
+    def _send(self, source):
+        packed = prepare(source).packed
+        target = "" if source.name or source.written == "." else source.written
+        unpack(packed.entries, self.job / target, packed.read)
+        return packed.summary.digest
+
+    def download(self, **options):
+        packed = pack(artifacts_in(self.job, Patterns(self._get), []))
+        sent = recall(self._spec, self.mine)
+
+        def chunks(digests):
+            return bundle((digest, packed.read(digest)) for digest in digests)
+
+        return Download(chunks, packed.summary.digest, self.mine, sent=sent, **options)
+
+    def plan(self):
+        return self.download(before=self._before)
+
+    def get(self):
+        (download := self.plan()).write()
+        return download.warnings
+
+
+@pytest.fixture(autouse=True)
+def cache(tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
+    return tmp_path / "cache"
+
+
+OLD, MINE, JOB = {"a": "old"}, {"a": "my edit"}, {"a": "the job's"}
+BOTH = MINE | {"a.from-job": "the job's"}
+LINKED = {"data/x": "old", "m/file": Path("../data/x"), "m/folder": Path("../data")}
+CASES = {  # the files at the start, the changes on each side, the result, and whether it's reported
+    "nobody changes it": (OLD, {}, {}, OLD, False),
+    "I change it": (OLD, MINE, {}, MINE, True),
+    "the job changes it": (OLD, {}, JOB, JOB, False),
+    "both change it": (OLD, MINE, JOB, BOTH, True),
+    "both make the same change": (OLD, JOB, JOB, JOB, False),
+    "I save it without a change": (OLD, OLD, JOB, JOB, False),
+    "I delete it": (OLD, {"a": None}, {}, {}, True),
+    "I delete it and the job changes it": (OLD, {"a": None}, JOB, JOB, False),
+    "the job deletes it": (OLD, {}, {"a": None}, OLD, False),
+    "both create it": ({}, MINE, JOB, BOTH, True),
+    "I rename its folder": ({"d/a": "1"}, {"d": None, "e/a": "1"}, {}, {"e/a": "1"}, True),
+    "I make it a folder": (OLD, {"a": None, "a/b": "1"}, {}, {"a/b": "1"}, False),
+    "I make its folder a file": ({"a/b": "1"}, MINE, {}, MINE, False),
+    "my folder, its file": ({}, {"a/b": "1"}, JOB, {"a/b": "1", "a.from-job": "the job's"}, True),
+    "my file, its folder": ({}, MINE, {"a/b/c": "1"}, MINE | {"a.from-job/b/c": "1"}, True),
+    "an ignored result is renewed": ({"w.pt": "1"}, {}, {"w.pt": "2"}, {"w.pt": "2"}, False),
+    "I change an ignored result": (
+        {"w.pt": "1"},
+        {"w.pt": "my edit"},
+        {"w.pt": "2"},
+        {"w.pt": "my edit", "w.from-job.pt": "2"},
+        True,
+    ),
+    "the other name is taken": (
+        OLD,
+        MINE | {"a.from-job": "mine too"},
+        JOB | {"a.from-job-2": "its own"},
+        MINE | {"a.from-job": "mine too", "a.from-job-2": "its own", "a.from-job-3": "the job's"},
+        True,
+    ),
+    "I redirect a link": (
+        OLD | {"l": Path("a")},
+        {"l": Path("b")},
+        {},
+        OLD | {"l": Path("b")},
+        True,
+    ),
+}
+
+
+@pytest.mark.parametrize("case", CASES)
+def test_get_loses_the_changes_of_neither_side(tmp_path, case):
+    start, mine, of_job, result, is_reported = CASES[case]
+    run = Run(tmp_path, start)
+    change(run.mine, mine)
+    change(run.job, of_job | {"new": "result"})
+    assert bool(run.get()) == is_reported
+    assert contents(run.mine) == result | {"new": "result"}
+
+
+@pytest.mark.parametrize("send", ["d", "d/a"])
+def test_an_edit_is_kept_in_a_source_that_has_a_target(tmp_path, send):
+    run = Run(tmp_path, {"d/a": "old"}, send=send)
+    if send == "d/a":
+        change(run.job, {"a": None, "d/a": "old"})
+    change(run.mine, {"d/a": "my edit"})
+    run.get()
+    run.download(overwrite=True).write()
+    assert contents(run.mine) == {"d/a": "my edit"}
+
+
+def test_a_file_from_elsewhere_does_not_replace_its_namesake(tmp_path):
+    change(tmp_path, {"other/a": "from elsewhere"})
+    run = Run(tmp_path, OLD, send="../other/a")
+    run.get()
+    assert contents(run.mine) == OLD
+
+
+def test_links_that_were_sent_stay_links(tmp_path):
+    run = Run(tmp_path, LINKED, get="m")
+    assert (run.get(), contents(run.mine)) == ([], LINKED)
+    change(run.job, {"data/y": "result"})
+    run.get()
+    assert contents(run.mine) == LINKED | {"m/folder.from-job/y": "result"}
+
+
+def test_a_link_in_place_of_the_results_folder_is_refused(tmp_path):
+    run = Run(tmp_path, OLD | {"out": Path("../elsewhere")}, send="a")
+    change(run.job, {"out/r": "result", "new": "result"})
+    with pytest.raises(Conflict, match="out is a file or a link"):
+        run.get()
+    assert "new" not in contents(run.mine)
+
+
+@pytest.mark.parametrize("damage", [b"", b"\x80", None])
+def test_an_edit_is_kept_without_the_cache(tmp_path, cache, damage):
+    run = Run(tmp_path, OLD)
+    (file,) = (cache / "jobd/sent").iterdir()
+    file.unlink() if damage is None else file.write_bytes(damage)
+    change(run.mine, MINE)
+    run.get()
+    assert contents(run.mine) == MINE | {"a.from-job": "old"}
+
+
+def test_a_later_download_replaces_a_changed_file_only_on_request(tmp_path):
+    run = Run(tmp_path, OLD | {"b": "old", "c": "old"})
+    change(run.mine, MINE | {"b": "my edit", "c": None})
+    change(run.job, JOB)
+    with pytest.raises(Conflict, match="a already exists"):
+        run.download()
+    run.download(overwrite=True).write()
+    assert contents(run.mine) == JOB | {"b": "my edit", "c": "old"}
+
+
+def test_get_keeps_an_edit_that_is_made_during_the_download(tmp_path):
+    run = Run(tmp_path, OLD)
+    change(run.job, JOB | {"new": "result"})
+    planned = run.plan()
+    change(run.mine, MINE)
+    _write(planned, run.plan, 2)
+    assert contents(run.mine) == BOTH | {"new": "result"}
+
+
+def test_among_too_many_files_to_list_the_time_decides(tmp_path, monkeypatch):
+    change(tmp_path, {"a": "", "d/old": "", "d/new": ""})
+    monkeypatch.setattr(limits, "FILE_SET_ENTRIES", 2)
+    before = Before(tmp_path, ["."])
+    os.utime(tmp_path / "d/new", (2**32, 2**32))
+    assert sorted(before.versions) == ["a", "d"]
+    assert [before.is_unchanged(path, (0, 0, 0)) for path in ("d/old", "d/new")] == [True, False]
+
+
+def test_a_link_to_an_artifact_that_is_not_downloaded_is_named(tmp_path):
+    run = Run(tmp_path, {})
+    change(run.job, LINKED)
+    assert run.download(paths=["m"]).warnings[0].endswith("ask for: m/file, m/folder")
+
+
+def test_a_link_to_a_file_that_is_not_sent_is_named(tmp_path):
+    change(tmp_path / "top", {".gitignore": "*.pt", "w.pt": "", "l": Path("w.pt")})
+    warnings = []
+    with_sets({"files": ["top"]}, tmp_path, lambda each: warnings.extend(prepare(each).warnings))
+    assert warnings == ["the targets of these links aren't sent: l"]
