@@ -88,7 +88,8 @@ VALUE_BYTES: Final = 64 * 1024
 SPEC_BYTES: Final = 48 * 1024
 # The size of a job's input. A larger input is rejected with TooLarge (413).
 CONTENT_BYTES: Final = 1024 * 1024
-# All large inputs and outputs in the store. Beyond that, requests get Busy (429) and events wait.
+# All large inputs, outputs and modules in the store. Beyond that, requests get Busy (429) and
+# events wait.
 CONTENTS_BYTES: Final = 512 * 1024 * 1024
 # The space beyond CONTENTS_BYTES that active pipeline runs may use before they fail.
 CONTENTS_RESERVE_BYTES: Final = 128 * 1024 * 1024
@@ -167,11 +168,13 @@ REQUEUES: Final = 3
 TERMINAL_KEEP_S: Final = 3600
 # Finished jobs in the store. Beyond that, the oldest leave the store early.
 TERMINAL_KEEP_JOBS: Final = 20_000
-# The API rejects a new job whose id is older than this.
+# How long the store remembers that the jobs of an hour have left it, so that no id is used twice.
 CLOSED_HOURS_KEEP_S: Final = 30 * 24 * 3600
-# The total size of a command's arguments. More is rejected with InvalidSpec.
+# The total size of a command's arguments. More is rejected with InvalidSpec. The arguments are part
+# of the spec, so SPEC_BYTES is the lower limit.
 ARGV_BYTES: Final = 128 * 1024
-# The total size of a job's environment. More is rejected with InvalidSpec.
+# The total size of the secrets in a job's environment. With more, the attempt fails. Other
+# variables are part of the spec, so SPEC_BYTES is their limit.
 ENV_BYTES: Final = 128 * 1024
 # Scheduled runs in one backfill. More are rejected with InvalidInput.
 BACKFILL_FIRES: Final = 1_000
@@ -224,8 +227,9 @@ EVENT_GAP_WAIT_S: Final = 600
 CAUSE_REPEATS: Final = 3
 # Concurrency keys of one job. More are rejected with InvalidSpec.
 CONCURRENCY_KEYS: Final = 8
-# Idempotency keys of one token, and those of all specs together. More get Busy (429).
-IDEMPOTENCY_KEYS_PER_TOKEN: Final = 100_000
+# Idempotency keys of one token, of one webhook, or of all specs together. More get Busy (429).
+# Keys that a node or a client has generated may exceed this by half.
+IDEMPOTENCY_KEYS_PER_TOKEN: Final = 200_000
 # The size of a secret. A larger secret is rejected with TooLarge (413).
 SECRET_BYTES: Final = 16 * 1024
 # Unused join tokens. A further token is rejected with Busy (429).
@@ -261,6 +265,9 @@ KV_KEYS: Final = 100_000
 IDEMPOTENCY_TTL_S: Final = 24 * 3600
 # How long an idempotency key that the node generated is remembered, unless it created a job.
 MINTED_KEY_TTL_S: Final = 60
+# How long a key that a client generated is remembered, if its token has already used half of
+# IDEMPOTENCY_KEYS_PER_TOKEN.
+CROWDED_KEY_TTL_S: Final = 600
 
 # -- Python jobs
 # Dependencies of one job. More are rejected with InvalidSpec.
@@ -309,7 +316,8 @@ EXPRESSION_BYTES: Final = 4 * 1024
 EXPRESSION_DEPTH: Final = 32
 # Items in a step's `map`. With more, the step fails with the reason `map`.
 MAP_ITEMS: Final = 10_000
-# Pipeline runs in the store, including finished runs. A further run is rejected with Busy (429).
+# Pipeline runs in the store, including finished runs. A further run is rejected with Busy (429),
+# and a step that would start a sub-run fails.
 RUNS: Final = 20_000
 # Earlier runs whose steps a rerun can reuse. A rerun that needs more fails with Conflict.
 REUSED_RUNS: Final = 16
@@ -321,7 +329,8 @@ ADVANCE_STEPS: Final = 10_000
 ADVANCE_BYTES: Final = 640 * 1024
 # Steps of finished runs in the store. Beyond that, the oldest runs leave the store early.
 TERMINAL_KEEP_STEPS: Final = 50_000
-# Finished runs in the store. Beyond that, the oldest leave the store early, with their jobs.
+# Finished runs in the store, including sub-runs. Beyond that, the oldest leave the store early,
+# with their jobs.
 TERMINAL_KEEP_RUNS: Final = 5_000
 
 # -- broadcasts

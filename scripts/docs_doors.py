@@ -124,7 +124,8 @@ If you send no key, the node generates one and returns it. A job's generated key
 valid for as long as the job is kept. Other generated keys are valid for a minute. If the outcome of
 a write is unknown, you get 503 with `accepted: unknown`, `idempotency_key` and `job_id`: repeat the
 request with that key. You can also generate such a key yourself, as a lowercase ULID of the current
-time.
+time, as JobD's clients do. Unless it becomes a job's id, it is stored for 24 hours, or for ten
+minutes once its token has half of [`IDEMPOTENCY_KEYS_PER_TOKEN`](limits.md).
 
 ## Rate limits
 

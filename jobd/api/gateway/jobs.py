@@ -8,7 +8,6 @@ from typing import Final
 
 import msgspec
 
-from actors import limits
 from actors.core.job import KeyUse, accept, cancel, evict, held_by, retry_job
 from actors.core.records import buckets
 from actors.core.store.txn import Txn, with_checks
@@ -22,12 +21,11 @@ from actors.model.job import TERMINAL, Job
 from actors.model.spec import JobSpec
 from actors.runtime.messages.trace import CURRENT
 from jobd.api.gateway import Submitted
-from jobd.api.gateway.repeats import Repeats, check_body, check_room
+from jobd.api.gateway.repeats import Repeats, check_body, check_room, is_generated, ttl_s_of
 from jobd.api.gateway.secrets import SpecCheck
 from jobd.api.gateway.writer import check_match
 from jobd.api.views.job_views import revision_of
 
-_MINTED_WITHIN_MS: Final = 600_000
 _AHEAD_S: Final = 30  # more is not drift between the clocks of nodes
 _BUCKET_PAUSE_S: Final = 0.5
 
@@ -64,7 +62,7 @@ class Jobs:
         """Accept a job durably. With `may_start`, it may be claimed in the same commit.
 
         A key that has the form of an id, and was generated within ten minutes of now, becomes the
-        job's id and needs no record. Any other key is stored for IDEMPOTENCY_TTL_S.
+        job's id and needs no record. Any other key is stored until it expires.
 
         Raises IdempotencyMismatch if the key was used with another body, Conflict if the first
         request is still in progress, and Busy, ReadOnly or OutcomeUnknown.
@@ -150,7 +148,7 @@ class Jobs:
                 return replayed
             spec, txn = make()
             for whose in {use.owner for use in known_as.uses}:
-                check_room(self._state, whose)
+                check_room(self._state, whose, known_as.key, now_ms)
             return with_checks(txn, self._check(spec))
 
         done = await self._writer.write(
@@ -170,7 +168,7 @@ class Jobs:
             minted = self._new_id()
             return _Identity(minted, minted, [])
         if is_id(key):
-            young = abs(id_time_ms(key) - now_ms) <= _MINTED_WITHIN_MS
+            young = is_generated(key, now_ms)
             if not young and self._state.get(keys.job(key)) is None:
                 await self._writer.catch_up()
             if self._state.get(keys.job(key)) is not None:
@@ -182,7 +180,7 @@ class Jobs:
                 )
             if young:
                 return _Identity(key, key, [])
-        use = KeyUse(principal, hash_key(key), limits.IDEMPOTENCY_TTL_S * 1000)
+        use = KeyUse(principal, hash_key(key), ttl_s_of(self._state, principal, key, now_ms) * 1000)
         return _Identity(self._new_id(), key, [use])
 
     def _replay(self, known_as: _Identity, body_hash: str, now_ms: int) -> Submitted | None:

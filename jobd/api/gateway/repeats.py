@@ -4,12 +4,16 @@ The idempotency key is stored in the same transaction as the write, on condition
 absent. The store therefore commits only one of a request and its repeats, whichever nodes receive
 them. A server-generated key is kept only for `MINTED_KEY_TTL_S`, because its sole use is to resend
 a request whose response was lost.
+
+JobD's clients generate a key for every request, which their users can't turn off. Such keys must
+therefore never use up the room of a token: they are kept for a shorter time once the token is half
+full, and they have some room beyond the limit.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 import msgspec
 
@@ -20,9 +24,12 @@ from actors.errors import Busy, IdempotencyMismatch
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.idempotency import IdempotencyKey, hash_key
+from actors.model.ids import id_time_ms, is_id
 from actors.runtime import Clock
 from jobd.api.gateway import RequestKey, Written
 from jobd.api.gateway.writer import Writer
+
+_GENERATED_WITHIN_MS: Final = 600_000
 
 
 class _Replayed(NamedTuple):
@@ -52,9 +59,11 @@ class Repeats:
         Returns the write and the id of the object that it created. Raises IdempotencyMismatch,
         InFlight, Busy if there are too many keys, and the errors of `Writer.write`.
         """
-        owner, key, ttl_s = request.owner, request.key, limits.IDEMPOTENCY_TTL_S
+        owner, key = request.owner, request.key
         if key is None:
             key, ttl_s = self.new_id(), limits.MINTED_KEY_TTL_S
+        else:
+            ttl_s = ttl_s_of(self.state, owner, key, self.clock.now_ms())
         name = keys.idempotency(owner, hash_key(key))
 
         def decide_once() -> Txn | _Replayed:
@@ -63,7 +72,7 @@ class Repeats:
             if held is not None and held.noun.expires_ms > now_ms:
                 check_body(key, held.noun.body_hash, request.body_hash)
                 return _Replayed(held.revision, held.noun.made)
-            check_room(self.state, owner)
+            check_room(self.state, owner, key, now_ms)
             txn = decide()
             record = IdempotencyKey(made, request.body_hash, now_ms + ttl_s * 1000)
             free = absent(name) if held is None else at(name, held.revision)
@@ -77,14 +86,41 @@ class Repeats:
         return Written(done, False, key), made
 
 
-def check_room(state: State, owner: str) -> None:
-    """Raise Busy if an owner already has the maximum number of idempotency keys."""
-    if state.count(f"idempotency/{owner}/") >= limits.IDEMPOTENCY_KEYS_PER_TOKEN:
-        whose = "specs have" if owner == "spec" else "this token has"
+def is_generated(key: str, now_ms: int) -> bool:
+    """Return whether a key is a recent id, or the key of one job in a batch that has such a key."""
+    id_ = key.partition(".")[0]
+    return is_id(id_) and abs(id_time_ms(id_) - now_ms) <= _GENERATED_WITHIN_MS
+
+
+def ttl_s_of(state: State, owner: str, key: str, now_ms: int) -> int:
+    """Return how long to remember a key that a request has brought."""
+    is_crowded = _count(state, owner) >= limits.IDEMPOTENCY_KEYS_PER_TOKEN // 2
+    if is_crowded and is_generated(key, now_ms):
+        return limits.CROWDED_KEY_TTL_S
+    return limits.IDEMPOTENCY_TTL_S
+
+
+def check_room(state: State, owner: str, key: str, now_ms: int) -> None:
+    """Raise Busy if an owner has no room for another idempotency key."""
+    most = limits.IDEMPOTENCY_KEYS_PER_TOKEN
+    if owner == "spec":
+        whose, remedy = "specs have", "wait for older keys to expire, and give keys a shorter `ttl`"
+    elif owner.startswith("webhook:"):
+        whose, remedy = "this webhook has", "wait for the ids of older deliveries to expire"
+    else:
+        whose = "this token has"
+        remedy = "wait for older keys to expire, use another token, or leave the key out"
+    spare = most // 2 if owner != "spec" and is_generated(key, now_ms) else 0
+    if (count := _count(state, owner)) >= most + spare:
         raise Busy(
-            f"{whose} {limits.IDEMPOTENCY_KEYS_PER_TOKEN} idempotency keys in use",
-            remedy="wait for older keys to expire, or let the server generate the key",
+            f"{whose} {count} idempotency keys in use; the limit is {most} "
+            "(IDEMPOTENCY_KEYS_PER_TOKEN)",
+            remedy="try again in a few minutes" if spare else remedy,
         )
+
+
+def _count(state: State, owner: str) -> int:
+    return state.count(f"idempotency/{owner}/")
 
 
 def check_body(key: str, before: str, now: str) -> None:

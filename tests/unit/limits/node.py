@@ -25,7 +25,9 @@ from jobd.node.wiring.pipelines import start_pipelines
 from tests.integration.node_process import Refused
 from tests.unit.http.facade import Facade
 
-_EVICTING = (addresses.HOME, addresses.RUNS)
+STEP = {"type": "command", "cmd": "true"}
+JOB = {"name": "test", **STEP}
+_EVICTING = (addresses.HOME, addresses.RUNS, addresses.BROADCASTS)
 
 
 class _History(LoopActor):
@@ -47,6 +49,7 @@ class ControlledNode(Facade):
     def __init__(self) -> None:
         super().__init__()
         self.actors = PinnedActors(self.node.host)
+        self.history_is_down = False
         self._timers: dict[asyncio.TimerHandle, tuple[float, Callable[[], object]]] = {}
         self.node.host.call_later = self._call_later
         self.do(self._start_controllers)
@@ -80,9 +83,14 @@ class ControlledNode(Facade):
     # -- requests and jobs
 
     def call(self, method: str, path: str, body: Any = None, **more: Any) -> Any:
-        """Call the API and return its JSON. Raises Refused for any status but 2xx."""
+        """Call the API with bytes, JSON text or a value, and return its JSON.
+
+        Raises Refused for any status but 2xx.
+        """
         if isinstance(body, bytes):
-            more["headers"] = {"Content-Type": "application/octet-stream"} | more.get("headers", {})
+            more.setdefault("headers", {"Content-Type": "application/octet-stream"})
+        elif isinstance(body, str):
+            body, more["headers"] = body.encode(), {"Content-Type": "application/json"}
         answer = self.api(method, path, body, **more)
         if answer.status >= 300:
             raise Refused(answer.status, answer.json)
@@ -90,12 +98,21 @@ class ControlledNode(Facade):
 
     def submit(self, **spec: Any) -> str:
         """Submit a command job, and return its id."""
-        job = {"name": "test", "type": "command", "command": ["true"], **spec}
-        return self.call("POST", "/jobs", job)["id"]
+        return self.call("POST", "/jobs", JOB | spec)["id"]
 
     def run(self, job_id: str, code: int = 0) -> None:
         """Run one attempt of a job to its end."""
         self.do(self.node.run, job_id, code=code)
+
+    def run_pending(self, code: int = 0) -> None:
+        """Run the jobs that are pending once the controllers have done their work."""
+        self.pass_time(0)
+        for job in self.call("GET", "/jobs?state=pending")["items"]:
+            self.run(job["id"], code)
+
+    def stored(self, kind: str) -> list[str]:
+        """Return the ids of the records of one kind in the store, in their order."""
+        return self.do(lambda: [keys.last(key) for key, _ in self.node.state.scan(f"{kind}/")])
 
     # -- time
 
@@ -115,7 +132,7 @@ class ControlledNode(Facade):
                 handle.cancel()
                 fire()
         await self._settle()
-        for address in _EVICTING:
+        for address in () if self.history_is_down else _EVICTING:
             self.node.host.tell(address, Recorded(self.node.state.revision + 1))
         await self._settle()
 

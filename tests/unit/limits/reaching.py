@@ -43,9 +43,9 @@ class Refusal:
     def remedy(self, words: str) -> Iterator[None]:
         """Check that the remedy has these words, and that the request succeeds after the block."""
         self.advises(words)
-        assert _problem(self._again), "the limit has gone without the remedy"
+        assert is_refused(self._again), "the limit has gone without the remedy"
         yield
-        until(lambda: not _problem(self._again), 20)
+        until(lambda: not is_refused(self._again), 20)
 
     def advises(self, words: str) -> None:
         """Check that the remedy has these words. Use this if the remedy is another request."""
@@ -83,7 +83,14 @@ def states(name: str, message: str) -> bool:
     """Return whether a message gives the present value of a limit."""
     value = getattr(limits, name)
     forms = (f"{value}", f"{value:,}", quantity(name, value))
+    if name.endswith("_S"):
+        forms += (f"{value * 1000}", f"{value:.1f}")
     return any(re.search(rf"(?<![\w,.]){re.escape(form)}(?![,.]?\d)", message) for form in forms)
+
+
+def is_refused(request: Callable[[], Any]) -> bool:
+    """Send a request, and return whether it was refused."""
+    return _problem(request) is not None
 
 
 def _problem(request: Callable[[], Any]) -> dict[str, Any] | None:
