@@ -23,7 +23,7 @@ from actors.model.broadcast import Broadcast
 from actors.runtime import Context, Effects, handles
 
 _LOOK_MS: Final = 1_000  # for nodes that came or went: heartbeats aren't in the feed
-_WHILE_IDLE: Final = ("broadcast", "session")
+_WHILE_IDLE: Final = ("broadcast", "session", "closed")
 
 
 class QueryAnswer(msgspec.Struct, frozen=True):

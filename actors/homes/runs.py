@@ -25,7 +25,7 @@ from actors.model.keys import Key
 from actors.model.run import RUN_TERMINAL, Run, Step
 from actors.runtime import Context, Effect, Effects, Tell, handles
 
-_WHILE_IDLE: Final = ("run", "step", "runslot", "definition", "session")
+_WHILE_IDLE: Final = ("run", "step", "runslot", "definition", "session", "closed")
 
 
 class RunHome(EvictingHome):
@@ -154,11 +154,11 @@ class RunHome(EvictingHome):
 
     def excess(self, ageing_ms: int) -> tuple[list[str], int]:
         """Return the runs to evict, and how many may go without history."""
-        steps = self.view.count("step")
-        too_many = len(self._retention) - limits.HISTORY_WAIT_RUNS
+        steps, finished = self.view.count("step"), self.view.count("run") - len(self._open)
+        too_many = self._retention.covering(finished - limits.HISTORY_WAIT_RUNS)
         if steps > limits.HISTORY_WAIT_STEPS:
             too_many = max(too_many, 1)
-        return self._retention.excess(ageing_ms, self.evicted_per_txn, steps), too_many
+        return self._retention.excess(ageing_ms, self.evicted_per_txn, steps, finished), too_many
 
     def evict(self, ids: list[str], now_ms: int) -> Txn | None:
         """Return the transaction that evicts these runs."""

@@ -13,6 +13,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Container, Iterable, Iterator
 from itertools import islice
+from typing import Final
 
 from actors import limits
 from actors.core.dag.carried import let_go
@@ -24,6 +25,8 @@ from actors.core.store.txn import Txn
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.run import RUN_TERMINAL
+
+_COVERED: Final = 256  # more runs than one transaction evicts
 
 
 def evict_runs(view: View, run_ids: Iterable[str], *, now_ms: int) -> Txn | None:
@@ -88,12 +91,23 @@ class RunRetention(Retention):
         if reuses := self._reuses.pop(run_id, ()):
             self._taken_over -= Counter(reuses)
 
-    def excess(self, now_ms: int, limit: int, steps: int = 0) -> list[str]:
-        """Return the runs to evict, oldest first, at most `limit`; `steps` is how many there are.
+    def covering(self, runs: int) -> int:
+        """Return how many of the oldest runs make up this many runs, counting their sub-runs."""
+        count = 0
+        for _, run_id in self._order:
+            if runs <= 0 or count >= _COVERED:
+                break
+            count += 1
+            runs -= 1 + len(self._held.get(run_id, ()))
+        return count
 
-        While there are too many of those, about one run at a time goes.
+    def excess(self, now_ms: int, limit: int, steps: int = 0, finished: int = 0) -> list[str]:
+        """Return the runs to evict, oldest first, at most `limit`.
+
+        `steps` and `finished` are the numbers of steps and of finished runs in the store, including
+        sub-runs. While there are too many steps, about one run at a time goes.
         """
-        count = self.count(now_ms)
+        count = max(self.count(now_ms), self.covering(finished - limits.TERMINAL_KEEP_RUNS))
         if steps > limits.TERMINAL_KEEP_STEPS:
             count = max(count, 1 + len(self._taken_over))
         oldest = self._order.islice(0, count)
