@@ -95,7 +95,7 @@ class TopicRouter(LoopActor):
                 f"{limits.TOPIC_REQUESTS} requests to topics are already in progress "
                 "(TOPIC_REQUESTS)"
             )
-            return [Fail(context.reply, Busy(busy))]
+            return [Fail(context.reply, Busy(busy, remedy="try again soon, or use another node"))]
         waits_until_s = self.clock.monotonic_s()
         if isinstance(message, Fetch):
             waits_until_s += min(message.wait_ms / 1000, limits.TOPIC_WAIT_S)

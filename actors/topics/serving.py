@@ -131,7 +131,8 @@ class Serving:
         elif request.wait_ms <= 0 or offset > request.offset:
             yield Reply(reply, self.fetched(b"", offset))
         elif len(self._waiting) >= limits.PARTITION_WAITING_READS:
-            yield Fail(reply, Busy("too many reads are waiting at this partition"))
+            busy = f"{len(self._waiting)} reads are already waiting at this partition"
+            yield Fail(reply, Busy(f"{busy} (PARTITION_WAITING_READS)", remedy="try again soon"))
         else:
             number = next(self._numbers)
             self._waiting[number] = _Waiting(request, reply)

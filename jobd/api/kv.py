@@ -77,7 +77,11 @@ async def put_value(call: Call[ChangeQuery, bytes]) -> Reply:
     """Create or update a value. Supports `If-Match` and `If-None-Match: *`."""
     namespace, key = _place(call.path("namespace"), call.path("key"))
     if len(call.body) > VALUE_BYTES:
-        raise TooLarge(f"a value can be at most {VALUE_BYTES} bytes (VALUE_BYTES)")
+        raise TooLarge(
+            f"a value can be at most {VALUE_BYTES} bytes, which are stored as {limits.VALUE_BYTES} "
+            "(VALUE_BYTES)",
+            remedy="Split the value over several keys, or keep it in a file.",
+        )
     revision = await call.gateway.kv.put(
         namespace, key, call.body, if_match=call.if_match, if_none_match=call.if_none_match
     )

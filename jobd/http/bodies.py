@@ -25,6 +25,14 @@ async def expect_later(request: web.Request) -> None:
     """Ask for a body that waits to be asked for only once it is wanted (RFC 9110 10.1.1)."""
 
 
+_REMEDIES: Final = {
+    "BODY_BYTES": "Split the data over several requests, or put a job's large input in a file.",
+    "FILE_SET_BYTES": "Leave some files out.",
+    "TOPIC_BATCH_BYTES": "Send the records in smaller batches.",
+    "WEBHOOK_BYTES": "Configure the sender to send less data, or a link to the data.",
+}
+
+
 class Bodies:
     """The bodies of all requests that are under way."""
 
@@ -106,5 +114,5 @@ def _check_size(size_bytes: int, route: Route) -> None:
         raise InvalidInput("this route takes no body")
     raise TooLarge(
         f"the body is larger than {route.body_bytes} bytes ({route.body_limit})",
-        remedy="Put large inputs where the job can fetch them.",
+        remedy=_REMEDIES.get(route.body_limit, ""),
     )

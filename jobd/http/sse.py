@@ -43,7 +43,10 @@ class EventStream:
         """Send the headers and the reconnection time. Raises Busy above SSE_STREAMS."""
         streams = request.app[_OPEN].tasks
         if len(streams) >= limits.SSE_STREAMS:
-            raise Busy(f"{limits.SSE_STREAMS} streams are already open (SSE_STREAMS)")
+            raise Busy(
+                f"{limits.SSE_STREAMS} streams are already open (SSE_STREAMS)",
+                remedy="try again when others have closed, or use another node",
+            )
         response = web.StreamResponse(
             headers={
                 "Content-Type": SSE,

@@ -91,7 +91,7 @@ def test_too_large(source: bytes, limit: str) -> None:
 
 def test_an_argv_of_a_mebibyte() -> None:
     mapping = {"name": "x", "type": "command", "cmd": "x", "args": ["x" * 1024] * 1024}
-    with pytest.raises(InvalidSpec, match=r"the limit is 131072 \(ARGV_BYTES\)"):
+    with pytest.raises(InvalidSpec, match=r"a whole spec can have 49152 \(SPEC_BYTES\)"):
         job_from_mapping(mapping, now_ms=NOW_MS)
 
 

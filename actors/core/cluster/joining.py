@@ -59,7 +59,7 @@ def mint(
     if view.count("jointoken") - len(expired) >= limits.JOIN_TOKENS:
         raise Busy(
             f"the limit of {limits.JOIN_TOKENS} join tokens has been reached",
-            remedy="wait until one expires",
+            remedy="revoke one with `jobctl cluster token revoke ID`, or wait until one expires",
         )
     place = keys.join_token(token_id)
     token = JoinToken(hash_secret(secret), now_ms, expires_ms, key)

@@ -8,7 +8,7 @@ B2  Accepting a job checks that neither bucket is closed, and jobs are evicted o
 B3  The current bucket is never closed.
 B4  The transaction that writes an hour's key also deletes that hour's fine keys, so a closed bucket
     never appears open at any revision.
-B5  Hour keys are kept for `CLOSED_HOURS_KEEP_S`. The API rejects older ids before submitting them.
+B5  Hour keys are kept for `CLOSED_HOURS_KEEP_S`. The API never gives a new job an id that old.
 """
 
 from __future__ import annotations

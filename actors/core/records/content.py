@@ -74,8 +74,10 @@ def hold(
     most = limits.CONTENTS_BYTES + (limits.CONTENTS_RESERVE_BYTES if is_under_way else 0)
     if view.size_bytes("content") >= most:
         raise Busy(
-            f"large inputs and outputs already use the limit of {most} bytes (CONTENTS_BYTES)",
-            remedy="They are deleted along with their jobs. Wait, or delete finished jobs.",
+            f"large inputs, outputs and modules already use the limit of {most} bytes "
+            "(CONTENTS_BYTES)",
+            remedy="Wait for finished jobs and runs to leave the store, or delete finished jobs "
+            "or stored modules.",
         )
     kept = zlib.compress(data, 1)
     if len(kept) > _KEPT_BYTES:

@@ -175,7 +175,7 @@ def backfill(
     if len(schedule.backfills) >= limits.SCHEDULE_BACKFILLS:
         raise Busy(
             f"{limits.SCHEDULE_BACKFILLS} backfills are already in progress (SCHEDULE_BACKFILLS)",
-            remedy="wait until one of them is done",
+            remedy="resume the schedule" if schedule.paused else "wait until one of them is done",
         )
     turn = Turn(view, name, entry, now_ms)
     asked = Backfill(new_id, from_ms, to_ms, from_ms - 1, at_once)

@@ -280,7 +280,10 @@ def _check_value(value: bytes) -> None:
     if not value:
         raise InvalidInput("a secret can't be empty")
     if len(value) > limits.SECRET_BYTES:
-        raise TooLarge(f"a secret can be at most {limits.SECRET_BYTES} bytes (SECRET_BYTES)")
+        raise TooLarge(
+            f"a secret can be at most {limits.SECRET_BYTES} bytes (SECRET_BYTES)",
+            remedy="Split the value into several secrets.",
+        )
     try:
         text = value.decode()
     except UnicodeDecodeError:

@@ -114,7 +114,8 @@ def parse_broadcast(source: bytes, *, now_ms: int) -> BroadcastSpec:
     if len(encode((spec.policy, spec.reduce))) > limits.BROADCAST_OPTIONS_BYTES:
         raise TooLarge(
             f"targets and query are larger than {limits.BROADCAST_OPTIONS_BYTES} bytes "
-            "(BROADCAST_OPTIONS_BYTES)"
+            "(BROADCAST_OPTIONS_BYTES)",
+            remedy="Select nodes by their labels, and shorten the query.",
         )
     return spec
 

@@ -137,7 +137,10 @@ def parse_hook(source: bytes, *, now_ms: int, name: str = "") -> HookSpec:
                 remedy="Store the module: `jobctl module put FILE`.",
             )
     elif len(source) > HOOK_BYTES:
-        raise TooLarge(f"a hook can be at most {HOOK_BYTES} bytes (HOOK_BYTES)")
+        raise TooLarge(
+            f"a hook can be at most {HOOK_BYTES} bytes (HOOK_BYTES)",
+            remedy="Shorten its body, or put large data in files that its job reads.",
+        )
     problems, place = document.reading.problems, document.reading.place
     hook = None
     try:

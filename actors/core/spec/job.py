@@ -198,7 +198,7 @@ def _take_environment(values: Values, problems: Problems) -> None:
     if size > ENV_BYTES:
         problems.add(
             ("environment",),
-            f"the environment is {size} bytes; the limit is {ENV_BYTES} (ENV_BYTES)",
+            f"the environment is {size} bytes; a whole spec can have {SPEC_BYTES} (SPEC_BYTES)",
         )
 
 

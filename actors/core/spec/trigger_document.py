@@ -73,7 +73,10 @@ def parse_trigger(source: bytes, *, name: str = "") -> TriggerSpec:
     """
     document = read_document(source, "", AS_WRITTEN)
     if len(source) > HOOK_BYTES:
-        raise TooLarge(f"a trigger can be at most {HOOK_BYTES} bytes (HOOK_BYTES)")
+        raise TooLarge(
+            f"a trigger can be at most {HOOK_BYTES} bytes (HOOK_BYTES)",
+            remedy="Shorten its filter.",
+        )
     problems, place, value = document.reading.problems, document.reading.place, document.value
     found: dict[str, Any] | None = None
     try:

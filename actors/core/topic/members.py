@@ -62,7 +62,8 @@ def joined(found: Found, member: Member, now_ms: int) -> tuple[Group, EventDraft
     members[member.id] = replace(member, joined=generation, generation=generation, target=target)
     if len(members) > limits.GROUP_MEMBERS:
         raise Conflict(
-            f"the group {found.name} has {limits.GROUP_MEMBERS} members already (GROUP_MEMBERS)"
+            f"the group {found.name} has {limits.GROUP_MEMBERS} members already (GROUP_MEMBERS)",
+            remedy="stop a member; one that has crashed is removed when its lease expires",
         )
     return _rebalance(found, list(members.values()), "joined", [member.id], now_ms)
 

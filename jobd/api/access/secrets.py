@@ -6,10 +6,9 @@ from typing import Final
 
 import msgspec
 
-from actors import limits
 from actors.core.security.sealing import exposed_generations
 from actors.core.store.view import Entry
-from actors.errors import InvalidInput, TooLarge
+from actors.errors import InvalidInput
 from actors.model import keys
 from actors.model.ids import NAME_RE
 from actors.model.secret import Secret
@@ -67,8 +66,6 @@ async def put_secret(call: Call[ChangeQuery, bytes]) -> Reply:
     Supports `If-Match` and `If-None-Match: *`.
     """
     name = _name(call.path("name"))
-    if len(call.body) > limits.SECRET_BYTES:
-        raise TooLarge(f"a secret can be at most {limits.SECRET_BYTES} bytes (SECRET_BYTES)")
     revision = await call.gateway.secrets.put(
         name, call.body, if_match=call.if_match, if_none_match=call.if_none_match
     )

@@ -116,7 +116,7 @@ def test_a_body_that_is_too_large(node: NodeProcess, size: int) -> None:
     error = refused(node, body)
     assert (error.status, error.body["title"]) == (413, "Too large")
     assert error.body["detail"] == "the body is larger than 2097152 bytes (BODY_BYTES)"
-    assert error.body["remedy"] == "Put large inputs where the job can fetch them."
+    assert "large input in a file" in error.body["remedy"]
 
 
 @pytest.mark.parametrize(
@@ -142,7 +142,7 @@ def test_an_argv_of_a_mebibyte(node: NodeProcess, args: list[str]) -> None:
     else:
         ((path, *_, message),) = places(error)
         assert path == "$.args"
-        assert message.endswith("; the limit is 131072 (ARGV_BYTES)")
+        assert message.endswith("; a whole spec can have 49152 (SPEC_BYTES)")
 
 
 @pytest.mark.parametrize("name", ["../../etc/passwd", "..%2f..%2fetc%2fpasswd", "a%00b", "%2e%2e"])

@@ -418,7 +418,7 @@ def test_sizes() -> None:
     assert problems(args=["x" * ARGV_BYTES])[0].startswith(
         "$.args the arguments total 131078 bytes"
     )
-    assert "ENV_BYTES" in problems(environment={"A": "x" * ENV_BYTES})[0]
+    assert "SPEC_BYTES" in problems(environment={"A": "x" * ENV_BYTES})[0]
     large = "x" * SPEC_BYTES
     assert job(input=large).input == large
     with pytest.raises(

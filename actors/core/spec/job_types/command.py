@@ -13,7 +13,7 @@ from actors.core.spec.kinds import LINE, LINES, Field, list_of, record, text
 from actors.core.spec.problems import Problems
 from actors.core.supervisor.cuda import cuda_variables
 from actors.core.supervisor.supervisor_protocol import Launch
-from actors.limits import ARGV_BYTES
+from actors.limits import ARGV_BYTES, SPEC_BYTES
 from actors.model.spec import Checkpoint, JobSpec
 
 _DIRECTORY: Final = text(r"/.*", "an absolute path (a node can't resolve a relative one)")
@@ -67,7 +67,9 @@ def _normalize(written: Values, values: Values, problems: Problems) -> None:
         if size > ARGV_BYTES:
             path = ("args",) if shell is None else ("shell",)
             problems.add(
-                path, f"the arguments total {size} bytes; the limit is {ARGV_BYTES} (ARGV_BYTES)"
+                path,
+                f"the arguments total {size} bytes; "
+                f"a whole spec can have {SPEC_BYTES} (SPEC_BYTES)",
             )
 
 
