@@ -10,6 +10,7 @@ import asyncio
 import logging
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
+from itertools import islice
 from typing import Final
 
 from actors import limits
@@ -97,9 +98,17 @@ class Upkeep:
         for digest in await files.threads.run(files.store.damaged):
             with _logging(f"the damaged file set {digest}"):
                 await holdings.release(digest, "damaged")
-        recorded = {keys.last(key) for key, _ in self._view.scan(keys.FILE_SETS)}
-        await self._check(recorded | holdings.marked)
+        await self._check(self._all_sets())
         await holdings.sweep()
+
+    def _all_sets(self) -> Iterator[str]:
+        """Yield the recorded sets, a page at a time because the state changes, then the others."""
+        unrecorded, after = set(self._files.holdings.marked), ""
+        while page := list(islice(self._view.scan(keys.FILE_SETS, after), _SETS_PER_TURN)):
+            after, digests = page[-1][0], [keys.last(key) for key, _ in page]
+            unrecorded.difference_update(digests)
+            yield from digests
+        yield from unrecorded
 
     async def _check(self, digests: Iterable[str]) -> None:
         for number, digest in enumerate(digests, 1):
