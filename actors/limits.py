@@ -595,6 +595,11 @@ FILE_SET_BYTES: Final = 256 * 1024 * 1024 * 1024
 FILE_LISTING_BYTES: Final = 16 * 1024 * 1024
 # File sets in a cluster. A further set is rejected with Busy (429).
 FILE_SETS: Final = 100_000
+# The share of FILE_SETS above which the sets that have been unused longest are deleted early.
+FILE_SETS_CROWDED_PERCENT: Final = 90
+# How long an attempt waits while its files or artifacts can't be stored because of FILE_SETS or
+# FILE_PINS. Then it fails.
+FILE_BUSY_WAIT_S: Final = 3600
 # How long a set is kept when nothing refers to it.
 FILE_SET_KEEP_S: Final = 24 * 3600
 # How long the chunks of an interrupted transfer are kept, so that it can resume.
@@ -611,6 +616,12 @@ TAR_HEADER_BYTES: Final = 1024 * 1024
 # Header blocks, pax records and sparse regions in one tar archive. More are rejected with
 # TooLarge (413).
 TAR_RECORDS: Final = 2_000_000
+# Working directories that one node fills, collects or deletes at once. Further ones wait.
+FILE_THREADS: Final = 16
+# URLs and S3 objects that one node downloads at once. Further downloads wait.
+FILE_DOWNLOADS: Final = 12
+# Attempts whose artifacts one node uploads to S3 at once. Further uploads wait.
+FILE_UPLOADS: Final = 12
 # Missing chunks that one response lists. The next response lists the rest.
 FILE_MISSING: Final = 8_192
 # A transfer between nodes that makes no progress for this long fails.
@@ -633,6 +644,8 @@ POOL_TEXT_CHARS: Final = 1_000
 KUBERNETES_REQUESTS: Final = 16
 # Copies into or out of a pool's Pods that run at once. Further copies wait.
 KUBERNETES_TRANSFERS: Final = 16
+# How often in a row a copy between a node and a pool may break midway. Then the attempt fails.
+POOL_COPY_TRIES: Final = 5
 # Logs of a pool's Pods that are followed at once. Further logs are polled.
 KUBERNETES_LOG_STREAMS: Final = 128
 # Free disk space that the gateway leaves on a Ray head. It then drops parts of logs, and fails

@@ -35,7 +35,9 @@ from actors.model.file_set import Copies, FileSet
 Duty = Literal["hold", "forget", "give up"]
 
 _STRENGTH: Final = get_args(Copies)
-_RENEW_MS: Final = 3600 * 1000  # an idle set that is uploaded again after this starts a new day
+# An idle set that is stored again after this long is marked anew, so that it can get its reference
+# before it expires early.
+_RENEW_MS: Final = limits.FILE_PIN_S * 1000 // 2
 
 
 def record_of(view: View, digest: str) -> FileSet | None:
@@ -62,7 +64,8 @@ def hold(
         if view.count("fileset") >= limits.FILE_SETS:
             raise Busy(
                 f"the cluster already has {limits.FILE_SETS} file sets (FILE_SETS)",
-                remedy="Delete finished jobs, or keep their artifacts for a shorter time.",
+                remedy="Delete finished jobs that have files or artifacts. A set that nothing uses "
+                f"makes room after {limits.FILE_PIN_S} s.",
             )
         record = FileSet(summary.size_bytes, summary.files, (), idle_since_ms=now_ms)
     held = replace(

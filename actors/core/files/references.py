@@ -9,6 +9,8 @@ R3  A deletion is decided from a view that shows the mark and no reference, and 
     revision. Every reference that this view lacks came after the mark and so has changed the
     revision (R2). Dropping a reference therefore needs no check, and jobs that share a set in use
     never conflict.
+R4  If the cluster has a `surplus` of sets, that many of the longest idle sets are deleted early,
+    but none within `FILE_PIN_S` of its mark. R3 rests on revisions, so it holds at any time.
 """
 
 from __future__ import annotations
@@ -85,7 +87,21 @@ def _is_member(view: View, node: str) -> bool:
 # -- expiry
 
 
-def expiry_due_at(view: View, digest: str) -> int | None:
+def surplus(view: View) -> int:
+    """Return how many sets should expire early, to leave room for new ones (R4)."""
+    wanted = limits.FILE_SETS * limits.FILE_SETS_CROWDED_PERCENT // 100
+    return max(0, view.count("fileset") - wanted)
+
+
+def earliest_expiry(view: View, digest: str) -> int | None:
+    """Return from when an idle set may expire early (R4), or None if the set isn't idle."""
+    entry = view.get(keys.file_set(digest))
+    if entry is None or not entry.noun.idle_since_ms:
+        return None
+    return entry.noun.idle_since_ms + limits.FILE_PIN_S * 1000
+
+
+def expiry_due_at(view: View, digest: str, *, is_early: bool = False) -> int | None:
     """Return when a set's record must be marked, unmarked or deleted. None means never."""
     entry = view.get(keys.file_set(digest))
     if entry is None:
@@ -93,12 +109,13 @@ def expiry_due_at(view: View, digest: str) -> int | None:
     idle_since_ms = entry.noun.idle_since_ms
     if is_referenced(view, digest):
         return 0 if idle_since_ms else None
-    return idle_since_ms + limits.FILE_SET_KEEP_S * 1000 if idle_since_ms else 0
+    keep_s = limits.FILE_PIN_S if is_early else limits.FILE_SET_KEEP_S
+    return idle_since_ms + keep_s * 1000 if idle_since_ms else 0
 
 
-def expire(view: View, digest: str, now_ms: int) -> Txn | None:
+def expire(view: View, digest: str, now_ms: int, *, is_early: bool = False) -> Txn | None:
     """Return the transaction that marks, unmarks or deletes a set, if that is due (R1, R3)."""
-    key, due_ms = keys.file_set(digest), expiry_due_at(view, digest)
+    key, due_ms = keys.file_set(digest), expiry_due_at(view, digest, is_early=is_early)
     entry = view.get(key)
     if entry is None or due_ms is None or due_ms > now_ms:
         return None

@@ -20,6 +20,25 @@ def test_no_accepted_job_loses_its_files_and_nothing_is_left_behind():
     assert sum(world.removed for world in worlds) > 30
 
 
+def test_sets_that_expire_early_take_no_files_from_a_job():
+    worlds = [World(seed, is_crowded=True) for seed in range(50)]
+    for world in worlds:
+        world.run(STEPS)
+    assert sum(world.accepted for world in worlds) > 100
+    assert sum(world.expired_early for world in worlds) > 20
+
+
+def test_an_early_expiry_that_checks_nothing_is_found(monkeypatch):
+    def hasty(*arguments, is_early=False, expire=references.expire):
+        txn = expire(*arguments, is_early=is_early)
+        return without_checks(txn) if txn and is_early else txn
+
+    monkeypatch.setattr(references, "expire", hasty)
+    with pytest.raises(ViolationError, match=r"F1|F2|F3|F4"):
+        for seed in range(1500):
+            World(seed, is_crowded=True).run(STEPS)
+
+
 def changed_result(module, name, change):
     original = getattr(module, name)
 

@@ -2,7 +2,7 @@
 
 Three voters and a worker decide from views that lag by any amount. Their transactions are ordered
 late and in any order, even after their node has crashed. Meanwhile pins expire, disks are swept,
-sets are evicted, and one voter may be removed. The checks, after every step:
+sets are evicted or expire early, and one voter may be removed. The checks, after every step:
 
 F1  Every reference has its set.
 F2  Every holder has the set's chunks.
@@ -46,7 +46,8 @@ class Node:
 
 
 class World:
-    def __init__(self, seed):
+    def __init__(self, seed, is_crowded=False):
+        self.is_crowded = is_crowded
         self.rng = random.Random(seed)
         self.store = Store()
         self.nodes = [Node(name) for name in ("n1", "n2", "n3", "w")]
@@ -55,6 +56,7 @@ class World:
         self.under_way = []  # transactions, each with what its node does with the result
         self.removed = 0
         self.accepted = 0
+        self.expired_early = 0
         for node in self.nodes:
             self.open_session(node)
 
@@ -74,6 +76,8 @@ class World:
             self.crash: 0.5,
             self.remove_voter: 0.1,
         }
+        if self.is_crowded:
+            weights |= {self.expire_early: 3, self.let_minutes_pass: 2}
         for step in self.rng.choices(list(weights), list(weights.values()), k=steps):
             step(self.rng.choice(self.nodes), self.rng.choice(SETS))
             self.check()
@@ -152,6 +156,15 @@ class World:
         if (txn := references.expire(node.view, digest, self.now_ms)) is not None:
             self.submit(node, txn)
 
+    def expire_early(self, node, digest):
+        """Any node may take any set for the surplus, because its view may be old."""
+        txn = references.expire(node.view, digest, self.now_ms, is_early=True)
+        if txn is not None and references.expire(node.view, digest, self.now_ms) is None:
+            self.submit(node, txn, self.count_early_expiry)
+
+    def count_early_expiry(self, is_committed):
+        self.expired_early += is_committed
+
     def evict(self, node, digest):
         if digest in node.marked - node.changing:
             txn = holders.release(node.view, digest, node.name, self.voters, self.now_ms)
@@ -176,6 +189,9 @@ class World:
     def sweep(self, node, digest):
         node.pinned.discard(digest)
         node.chunks &= node.pinned | node.marked
+
+    def let_minutes_pass(self, *_):
+        self.now_ms += limits.FILE_PIN_S * 1000
 
     def let_a_day_pass(self, *_):
         self.now_ms += DAY_MS

@@ -1,0 +1,71 @@
+"""A cluster with many file sets expires idle sets early, and checks its sets a few at a time."""
+
+import asyncio
+
+import pytest
+
+from actors import limits
+from actors.core.files import holders
+from actors.core.files.listing import Summary, digest_of
+from actors.core.store.txn import Txn
+from actors.model import keys
+from actors.model.codec import encode
+from actors.model.file_set import FileSet
+from tests.unit.files.nodes import cluster, eventually, pass_time
+from tests.unit.files.test_nodes import on_loop, upkeep
+
+
+def record(node, count):
+    """Record idle sets, each a second younger than the one before, and return their digests."""
+    digests = [digest_of(b"%d" % number) for number in range(count)]
+    first_ms = node.host.clock.now_ms() - count * 1000
+    for number, digest in enumerate(digests):
+        idle = FileSet(1, 1, (), idle_since_ms=first_ms + number * 1000)
+        node.commit(Txn((), ((keys.file_set(digest), encode(idle)),)))
+    return digests
+
+
+@pytest.mark.limits(FILE_SETS=20)
+@on_loop
+async def test_only_the_longest_idle_sets_expire_early():
+    async with cluster() as nodes:
+        node = nodes[0]
+        digests = record(node, 20)
+        node.refer(digests[0], sent=False)
+        pass_time(nodes, limits.FILE_PIN_S)
+        node.open_session()  # wakes the controllers, whose timers know nothing of the jump
+        await eventually(lambda: node.state.count("fileset") <= 18)
+        await upkeep(node)
+        assert [each for each in digests if not holders.record_of(node.state, each)] == digests[1:3]
+
+
+@on_loop
+async def test_a_set_that_is_stored_again_has_time_to_get_its_reference():
+    async with cluster(1) as (node,):
+        (digest,) = record(node, 1)
+        now_ms = node.host.clock.now_ms() + limits.FILE_PIN_S * 1000
+        node.commit(holders.hold(node.state, Summary(digest, 1, 1), node.name, now_ms))
+        assert holders.record_of(node.state, digest).idle_since_ms == now_ms
+
+
+@pytest.mark.parametrize("is_cut_off", [False, True])
+@on_loop
+async def test_the_upkeep_reads_few_records_in_one_turn_of_the_loop(monkeypatch, is_cut_off):
+    async with cluster(1) as (node,):
+        record(node, 400)
+        await upkeep(node)
+        monkeypatch.setattr(node.peers, "in_contact", not is_cut_off)
+        turns, scan = [0], type(node.state).scan
+
+        def counted(*arguments, **options):
+            for row in scan(*arguments, **options):
+                turns[-1] += row[0].startswith(keys.FILE_SETS)
+                yield row
+
+        monkeypatch.setattr(type(node.state), "scan", counted)
+        checking = asyncio.ensure_future(upkeep(node))
+        while not checking.done():
+            turns.append(0)
+            await asyncio.sleep(0)
+        assert max(turns) < 200
+        assert sum(turns) < 200 if is_cut_off else sum(turns) >= 400
