@@ -13,6 +13,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Final
 
+from actors import limits
 from actors.core.storage.ports import DiskUsage
 from actors.errors import JobdError, ReadOnly, StorageFailed
 
@@ -47,6 +48,16 @@ def disk_usage(path: Path) -> DiskUsage:
     found = os.statvfs(path)
     used = (found.f_blocks - found.f_bfree) * found.f_frsize
     return DiskUsage(used, used + found.f_bavail * found.f_frsize)
+
+
+def check_room(path: Path, size_bytes: int) -> None:
+    """Raise OSError unless the disk of a path can spare this much for the files of a job."""
+    if size_bytes and size_bytes > (spare_bytes := disk_usage(path).spare_bytes):
+        raise OSError(
+            errno.ENOSPC,
+            f"{size_bytes} more bytes are needed, but the node's disk can spare only "
+            f"{max(0, spare_bytes)} and stay below {limits.DISK_PERCENT}% (DISK_PERCENT)",
+        )
 
 
 @contextmanager

@@ -15,10 +15,9 @@ own files are never synced. After a restart of the machine they may be incomplet
 
 from __future__ import annotations
 
+import logging
 import os
 import pwd
-import shutil
-import stat
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -26,18 +25,24 @@ from typing import Final
 
 import msgspec
 
-from actors.backends.disk import refusing, sync_path
+from actors.backends.disk import check_room, refusing, sync_path
 from actors.backends.job_supervisor.spool import PASSABLE, attempt_of, directory_name
 from actors.backends.job_supervisor.succession import boot_id
 from actors.core.files.listing import FileEntry, Read
 from actors.core.files.patterns import Patterns
-from actors.core.files.work_port import ARCHIVE, ENTRIES, FILES, Stage
+from actors.core.files.work_port import ARCHIVE, ENTRIES, FILES, PARTIAL, Check, Stage
 from actors.folders.archives import pack_tar
 from actors.folders.packing import Found, Packed, Store, is_folder, pack, walk
+from actors.folders.removing import remove_tree
 from actors.folders.unpacking import unpack
 from actors.limits import UNCOLLECTED_KEEP_S
 
+_log: Final = logging.getLogger(__name__)
 _WHAT: Final = "the working directory"
+
+
+def _go_on() -> None:
+    """The check of work that can't be cancelled."""
 
 
 class WorkDirectories:
@@ -62,14 +67,19 @@ class WorkDirectories:
 
     @refusing(_WHAT)
     def fill(
-        self, attempt: str, entries: Sequence[FileEntry], user: str | None, read: Read
+        self,
+        attempt: str,
+        entries: Sequence[FileEntry],
+        user: str | None,
+        read: Read,
+        check: Check = _go_on,
     ) -> None:
         """Write an attempt's working directory, which belongs to `user`."""
-        files = self._begin(attempt) / FILES
+        files = self._begin(attempt, check) / FILES
         files.mkdir(0o700)
-        unpack(entries, files, read)
+        write_files(entries, files, read, check)
         if user is not None:
-            _hand_over(files, user)
+            _hand_over(files, user, check)
         self._finish(attempt)
 
     @refusing(_WHAT)
@@ -78,8 +88,8 @@ class WorkDirectories:
         (self._begin(attempt) / ENTRIES).write_bytes(msgspec.msgpack.encode(entries))
         self._finish(attempt)
 
-    def _begin(self, attempt: str) -> Path:
-        self.discard(attempt)  # an earlier try may have been interrupted
+    def _begin(self, attempt: str, check: Check = _go_on) -> Path:
+        self.discard(attempt, check)  # an earlier try may have been interrupted
         directory = self.path(attempt)
         for each in (self._root, directory):
             each.mkdir(exist_ok=True)
@@ -94,34 +104,40 @@ class WorkDirectories:
 
     @refusing(_WHAT)
     def pack_directory(
-        self, attempt: str, cwd: str | None, patterns: Patterns, store: Store
+        self, attempt: str, cwd: str | None, patterns: Patterns, store: Store, check: Check
     ) -> Packed:
         """Read the artifacts in an attempt's working directory, or in its job's `cwd`."""
         top = self.path(attempt) / FILES if cwd is None else Path(cwd).resolve()
-        return pack(matching_files(top, patterns), store=store, strict=False)
+        found = matching_files(top, patterns, check)
+        return pack(found, store=store, progress=lambda _: check(), strict=False)
 
     @refusing(_WHAT)
-    def pack_archive(self, attempt: str, store: Store) -> Packed:
+    def pack_archive(self, attempt: str, store: Store, check: Check) -> Packed:
         """Read the artifacts that were copied out of an attempt's container."""
         with (self.path(attempt) / ARCHIVE).open("rb") as archive:
-            return pack_tar(archive, store=store, strict=False)
+
+            def same_path(path: str) -> str:
+                check()
+                return path
+
+            return pack_tar(archive, store=store, rename=same_path, strict=False)
 
     def has_archive(self, attempt: str) -> bool:
         """Return whether artifacts were copied out of an attempt's container."""
         return (self.path(attempt) / ARCHIVE).exists()
 
     @refusing(_WHAT)
-    def discard(self, attempt: str) -> None:
+    def discard(self, attempt: str, check: Check = _go_on) -> None:
         """Delete an attempt's directory, if it has one."""
         directory = self.path(attempt)
         if directory.exists():
             trash = self._root / ".trash" / f"{directory.name}.{os.urandom(4).hex()}"
             trash.parent.mkdir(0o700, exist_ok=True)
             directory.rename(trash)
-            remove_tree(trash)
+            _empty_out(trash, check)
 
     @refusing(_WHAT)
-    def sweep(self, open_attempts: Collection[str], now_ms: int) -> None:
+    def sweep(self, open_attempts: Collection[str], now_ms: int, check: Check = _go_on) -> None:
         """Delete the directories whose attempts ended more than `UNCOLLECTED_KEEP_S` ago."""
         for directory in sorted(self._root.glob("*.*.*")):
             attempt, ended = attempt_of(directory.name), directory / "ended"
@@ -131,39 +147,47 @@ class WorkDirectories:
                 if attempt in open_attempts:
                     ended.unlink()
                 elif not ended.exists():
+                    (directory / f"{ARCHIVE}{PARTIAL}").unlink(missing_ok=True)
                     ended.touch()
                 elif now_ms / 1000 - ended.stat().st_mtime > UNCOLLECTED_KEEP_S:
-                    self.discard(attempt)
+                    self.discard(attempt, check)
         for left in self._root.glob(".trash/*"):
-            remove_tree(left)
+            _empty_out(left, check)
 
 
-def matching_files(top: Path, patterns: Patterns) -> Iterator[Found]:
+def matching_files(top: Path, patterns: Patterns, check: Check = _go_on) -> Iterator[Found]:
     """Yield the artifacts below a folder, without following links. Raises InvalidInput."""
 
     def is_wanted(path: str, is_a_folder: bool) -> bool:
+        check()
         return patterns.may_cover_inside(path) if is_a_folder else patterns.covers(path)
 
     if top.exists() and is_folder(top.lstat()):  # else the job has removed its own directory
         yield from (found for found in walk(top, keep=is_wanted) if patterns.covers(found.path))
 
 
-def _hand_over(top: Path, user: str) -> None:
+def write_files(entries: Sequence[FileEntry], top: Path, read: Read, check: Check) -> None:
+    """Write a job's files, and leave the disk's reserve alone. Raises JobdError, OSError."""
+
+    def progress(size_bytes: int) -> None:
+        check()
+        check_room(top, size_bytes)  # others use the disk meanwhile
+
+    check_room(top.parent, sum(entry.size_bytes for entry in entries))
+    unpack(entries, top, read, progress=progress)
+
+
+def _hand_over(top: Path, user: str, check: Check) -> None:
     """Give a directory to a user. If that is impossible, the spawn fails too, and says why."""
     with suppress(KeyError, PermissionError):
         found = pwd.getpwnam(user)
         for path in [str(top), *(each.source for each in walk(top))]:
+            check()
             os.lchown(path, found.pw_uid, found.pw_gid)
 
 
-def remove_tree(top: Path) -> None:
-    """Delete a directory, including folders that a job has made read-only."""
-    shutil.rmtree(top, ignore_errors=True)
-    if not top.exists():
-        return
-    for parent, folders, _ in os.walk(top):
-        for folder in (Path(parent, name) for name in folders):
-            with suppress(OSError):
-                if is_folder(folder.lstat()):
-                    folder.chmod(stat.S_IRWXU)
-    shutil.rmtree(top, ignore_errors=True)  # the next sweep tries again
+def _empty_out(trash: Path, check: Check) -> None:
+    try:
+        remove_tree(trash, check)
+    except OSError as error:
+        _log.warning("%s can't be deleted, and will be tried again: %s", trash, error)

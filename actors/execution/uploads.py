@@ -27,7 +27,7 @@ class Uploads:
                 for to in dict.fromkeys(upload.to for upload in uploads):
                     objects.check(ObjectUrl.parse(to))
 
-        await files.threads.run_long(check)
+        await files.threads.run_long("check", check)
 
     async def write(
         self, uploads: Sequence[Upload], packed: Packed, task: int | None, files: NodeFiles
@@ -46,4 +46,4 @@ class Uploads:
             return links
 
         with files.using(packed.summary.digest):
-            return await files.threads.run_long(write)
+            return await files.threads.run_long("upload", write)

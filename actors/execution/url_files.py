@@ -56,10 +56,11 @@ class UrlFiles:
 
     async def _fetch(self, source: FileSource, files: NodeFiles) -> str:
         if is_object_url(source.url):
-            return (await files.take_from(partial(self._pack_from_s3, source))).summary.digest
+            packed = await files.take_from("download", partial(self._pack_from_s3, source))
+            return packed.summary.digest
         try:
             async with aclosing(self._download(source.url)) as pieces:
-                packed = await files.take_from(partial(_pack, source, pieces))
+                packed = await files.take_from("download", partial(_pack, source, pieces))
         except InvalidInput as error:
             why = "; ".join(filter(None, (error.message, error.remedy)))
             raise InvalidInput(f"{source.url} can't be used: {why}") from None

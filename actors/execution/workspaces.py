@@ -1,27 +1,29 @@
 """Prepare the working directories of attempts, and collect their artifacts.
 
 The methods run as tasks of the node's file service, one at a time for each attempt. A failure that
-is final becomes part of the result. A passing failure is raised, and the slot asks again.
+is final becomes part of the result. A passing failure is raised, and the slot asks again. At
+a limit that frees itself, the attempt waits for `FILE_BUSY_WAIT_S`.
 """
 
 from __future__ import annotations
 
+import asyncio
 import logging
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Awaitable, Callable, Collection, Sequence
 from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
-from typing import Final, Protocol
+from typing import Final, Protocol, TypeVar
 
 import msgspec
 from msgspec.structs import replace
 
-from actors import addresses
+from actors import addresses, limits
 from actors.core.files.layout import CONTAINER_WORK, Part, lay_out
 from actors.core.files.listing import FileEntry, Read
 from actors.core.files.objects import OpenObjects
 from actors.core.files.patterns import Patterns
-from actors.core.files.work_port import FILES, Download, Stage
+from actors.core.files.work_port import FILES, Check, Download, Stage
 from actors.core.job.artifacts import Collected
 from actors.core.job.work import brief
 from actors.core.spec.job_types import JOB_TYPES
@@ -39,9 +41,11 @@ from actors.model.job_files import Artifacts, JobResult
 from actors.model.spec import JobSpec
 from actors.runtime import After, Answered, Ask, Context, Effects, Failed, LoopActor, handles
 
+T = TypeVar("T")
 _log: Final = logging.getLogger(__name__)
 _SKIPPED_TOLD: Final = 8
 _SWEEP_EVERY_S: Final = 600.0
+_BUSY_PAUSE_S: Final = 5.0
 
 
 class WorkStore(Protocol):
@@ -54,7 +58,7 @@ class WorkStore(Protocol):
         """Return how far an attempt has got."""
 
     def fill(
-        self, attempt: str, entries: Sequence[FileEntry], user: str | None, read: Read
+        self, attempt: str, entries: Sequence[FileEntry], user: str | None, read: Read, check: Check
     ) -> None:
         """Write an attempt's working directory, and make the attempt ready."""
 
@@ -62,20 +66,20 @@ class WorkStore(Protocol):
         """Write the list of the files that an attempt's container gets, and make it ready."""
 
     def pack_directory(
-        self, attempt: str, cwd: str | None, patterns: Patterns, store: Store
+        self, attempt: str, cwd: str | None, patterns: Patterns, store: Store, check: Check
     ) -> Packed:
         """Read the artifacts in an attempt's working directory, or in its job's `cwd`."""
 
     def has_archive(self, attempt: str) -> bool:
         """Return whether artifacts were copied out of an attempt's container."""
 
-    def pack_archive(self, attempt: str, store: Store) -> Packed:
+    def pack_archive(self, attempt: str, store: Store, check: Check) -> Packed:
         """Read the artifacts that were copied out of an attempt's container."""
 
-    def discard(self, attempt: str) -> None:
+    def discard(self, attempt: str, check: Check) -> None:
         """Delete an attempt's directory, if it has one."""
 
-    def sweep(self, open_attempts: Collection[str], now_ms: int) -> None:
+    def sweep(self, open_attempts: Collection[str], now_ms: int, check: Check) -> None:
         """Delete the directories of attempts that ended long ago."""
 
 
@@ -99,7 +103,7 @@ class Workspaces:
         """Fetch an attempt's files and lay them out. Return why that failed, or an empty text."""
         try:
             if not await self.may_have_run(attempt, files):
-                await self._prepare(attempt, spec, files)
+                await _patiently(attempt, partial(self._prepare, attempt, spec, files))
         except Exception as error:
             return f"its files could not be prepared: {_final_cause(error)}"
         return ""
@@ -114,7 +118,10 @@ class Workspaces:
             await self._prepare(attempt, spec, files)
         except Exception as error:
             _log.warning("%s is adopted without its files: %s", attempt, _final_cause(error))
-            await files.threads.run(self.store.fill, attempt, (), None, files.store.read)
+            await files.threads.run_long(
+                "disk",
+                lambda worker: self.store.fill(attempt, (), None, files.store.read, worker.check),
+            )
         return ""
 
     async def _prepare(self, attempt: str, spec: JobSpec, files: NodeFiles) -> None:
@@ -127,7 +134,7 @@ class Workspaces:
             in_use.enter_context(files.using(digest))
             await files.fetch(digest)
             parts.append((replace(source, set=digest), await files.entries(digest)))
-        await files.threads.run_long(partial(self._write, attempt, spec, parts, files))
+        await files.threads.run_long("disk", partial(self._write, attempt, spec, parts, files))
         if not _runs_apart(spec):  # else its supervisor has yet to read the chunks
             self._in_use.pop(attempt).close()
 
@@ -144,7 +151,9 @@ class Workspaces:
                 return files.store.read(chunk)
 
         if not _runs_apart(spec):
-            self.store.fill(attempt, lay_out(parts), spec.user, read)
+            entries = lay_out(parts)
+            worker.call(files.holdings.spare_disk(sum(entry.size_bytes for entry in entries)))
+            self.store.fill(attempt, entries, spec.user, read, worker.check)
             return
         entries = lay_out(parts, CONTAINER_WORK if _has_volume(spec) else "")
         for chunk in {chunk for entry in entries for chunk in entry.chunks}:
@@ -176,12 +185,15 @@ class Workspaces:
             stay = f"they are in {spec.cwd}"
         try:
             stage = await files.threads.run(self.store.stage, attempt)
-            if stage == "new" or (_runs_apart(spec) and not self.store.has_archive(attempt)):
+            if stage == "new":
+                return Collected()
+            if _runs_apart(spec) and not await files.threads.run(self.store.has_archive, attempt):
                 return Collected()
             if stage == "restarted":
                 cause = "the machine was restarted, so its artifacts may be incomplete"
                 return Collected(problem=f"{cause}; {stay}", is_lost=True)
-            packed = await files.take(self._packer(attempt, spec, spec.artifacts), copies="one")
+            pack = partial(self._pack, attempt, spec)
+            packed = await _patiently(attempt, partial(files.take_from, "disk", pack, "one"))
         except Exception as error:
             cause = _final_cause(error)
             return Collected(problem=f"its artifacts could not be kept ({cause}); {stay}")
@@ -196,24 +208,42 @@ class Workspaces:
             return Collected(result, problem)
         return Collected(result, links=tuple(map(brief, links[:_SKIPPED_TOLD])))
 
-    def _packer(
-        self, attempt: str, spec: JobSpec, artifacts: Artifacts
-    ) -> Callable[[Store], Packed]:
+    def _pack(self, attempt: str, spec: JobSpec, store: Store, worker: Worker) -> Packed:
+        assert spec.artifacts is not None, "only a job with artifacts has them collected"
         if _runs_apart(spec):
-            return partial(self.store.pack_archive, attempt)
-        return partial(self.store.pack_directory, attempt, spec.cwd, Patterns(artifacts.paths))
+            return self.store.pack_archive(attempt, store, worker.check)
+        patterns = Patterns(spec.artifacts.paths)
+        return self.store.pack_directory(attempt, spec.cwd, patterns, store, worker.check)
 
     async def discard(self, attempt: str, stays: bool, files: NodeFiles) -> None:
         """Forget an attempt. If its directory `stays`, or can't be deleted, a sweep deletes it."""
         self._in_use.pop(attempt, ExitStack()).close()
         if not stays:
-            await files.threads.run_long(lambda _: self.store.discard(attempt))
+            await files.threads.run_long(
+                "disk", lambda worker: self.store.discard(attempt, worker.check)
+            )
         elif await self.may_have_run(attempt, files):
             _log.warning(
                 "the artifacts of %s were not recorded; for a day, they stay in %s",
                 attempt,
                 self.store.path(attempt),
             )
+
+
+async def _patiently(attempt: str, work: Callable[[], Awaitable[T]]) -> T:
+    """Repeat work while it raises Busy, as it does until unused file sets have expired."""
+    now_s, since_s = asyncio.get_running_loop().time, None
+    while True:
+        try:
+            return await work()
+        except Busy as error:
+            if since_s is None:
+                since_s = now_s()
+                _log.warning("%s waits to store its files: %s", attempt, error.message)
+            if now_s() - since_s >= limits.FILE_BUSY_WAIT_S:
+                waited = f"even after {limits.FILE_BUSY_WAIT_S} s (FILE_BUSY_WAIT_S)"
+                raise Busy(f"{error.message}, {waited}") from None
+        await asyncio.sleep(_BUSY_PAUSE_S)
 
 
 def _final_cause(error: Exception) -> str:
@@ -270,7 +300,9 @@ class WorkSweeper(LoopActor):
         open_, now_ms = {key for key, _ in self._view.scan(keys.ATTEMPTS)}, self.clock.now_ms()
 
         async def work(files: NodeFiles) -> None:
-            await files.threads.run_long(lambda _: self._store.sweep(open_, now_ms))
+            await files.threads.run_long(
+                "disk", lambda worker: self._store.sweep(open_, now_ms, worker.check)
+            )
 
         return [Ask(addresses.FILES, RunFileTask(self.address, work), None, timeout_s=None)]
 

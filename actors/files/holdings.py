@@ -216,6 +216,12 @@ class Holdings:
                     remedy="Free some space on its disk, or delete jobs that have large artifacts.",
                 )
 
+    async def spare_disk(self, size_bytes: int) -> None:
+        """Evict sets if that may let the disk spare this many bytes for a working directory."""
+        usage = await self._usage()
+        if size_bytes and 0 < size_bytes - usage.spare_bytes <= usage.used_bytes:
+            await self.evict(size_bytes - usage.spare_bytes)
+
     async def evict(self, size_bytes: int) -> int:
         """Free this many bytes if possible, least recently used sets first. Return how many."""
         async with self._evicting:

@@ -28,7 +28,7 @@ from actors.files.durability import Durability
 from actors.files.holdings import Holdings
 from actors.files.messages import ChunkData, ReadChunks, SetCopied
 from actors.files.peer_chunks import PeerChunks, serve
-from actors.files.threads import FileThreads, Worker
+from actors.files.threads import FileThreads, Lane, Worker
 from actors.files.transfers import Progress, Transfer, Transfers
 from actors.folders.archives import TAR_END, pack_tar, tar_header, tar_padding
 from actors.folders.packing import Packed, Store
@@ -128,7 +128,7 @@ class NodeFiles:
         With `copies` "one", a voter copies the set once it has a reference, unless it is too large.
         Raises what `make` raises, and TooLarge, ReadOnly, Busy.
         """
-        return await self.take_from(lambda store, _: make(store), copies)
+        return await self.take_from("disk", lambda store, _: make(store), copies)
 
     async def take_archive(self, pieces: AsyncIterator[bytes]) -> Packed:
         """Store a tar archive as it arrives, and hold its set. Raises what `take` raises."""
@@ -149,20 +149,23 @@ class NodeFiles:
 
         self._archives += 1
         try:
-            return await self.take_from(make)
+            return await self.take_from("archive", make)
         finally:
             self._archives -= 1
 
     async def take_from(
-        self, make: Callable[[Store, Worker], Packed], copies: Literal["none", "one"] = "none"
+        self,
+        lane: Lane,
+        make: Callable[[Store, Worker], Packed],
+        copies: Literal["none", "one"] = "none",
     ) -> Packed:
-        """Like `take`, for a `make` that gets its data from the event loop."""
+        """Like `take`, for a `make` that needs its worker, or that waits for the network."""
         name = secrets.token_hex(32)
         self.holdings.check_recordable(name)
         with self.using(name):
             await self.holdings.pin(name)
             try:
-                packed = await self.threads.run_long(partial(self._collect, name, make))
+                packed = await self.threads.run_long(lane, partial(self._collect, name, make))
                 digest = packed.summary.digest
                 if packed.summary.size_bytes > self._copied_bytes:
                     copies = "none"

@@ -7,13 +7,17 @@ import threading
 from collections.abc import Callable, Coroutine
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from typing import Any, Final, TypeVar
+from typing import Any, Final, Literal, TypeVar
 
+from actors import limits
 from actors.errors import Cancelled
 
 T = TypeVar("T")
+# What long work waits for: this node's disk, a client that sends an archive, a server that sends or
+# receives files, or the trial request to S3 before a job starts.
+Lane = Literal["disk", "archive", "download", "upload", "check"]
+
 _SHORT_THREADS: Final = 4
-_LONG_THREADS: Final = 16
 _LOOK_S: Final = 0.1
 
 
@@ -47,27 +51,34 @@ class Worker:
 
 
 class FileThreads:
-    """Two pools, so that unpacking large sets doesn't delay the requests for single chunks.
+    """A pool for short work, and one for each lane, so that no kind of work delays another.
 
     A cancelled call returns only when its thread has stopped, so the caller may then clean up.
     """
 
     def __init__(self) -> None:
         self._short = ThreadPoolExecutor(_SHORT_THREADS, "jobd-chunks")
-        self._long = ThreadPoolExecutor(_LONG_THREADS, "jobd-files")
+        sizes: dict[Lane, int] = {
+            "disk": limits.FILE_THREADS,
+            "archive": limits.FILE_ARCHIVES,
+            "download": limits.FILE_DOWNLOADS,
+            "upload": limits.FILE_UPLOADS,
+            "check": limits.FILE_UPLOADS,
+        }
+        self._long = {lane: ThreadPoolExecutor(n, f"jobd-{lane}") for lane, n in sizes.items()}
 
     async def run(self, work: Callable[..., T], *args: object) -> T:
         """Run work that takes a moment."""
         return await _run(self._short, lambda: work(*args), None)
 
-    async def run_long(self, work: Callable[[Worker], T]) -> T:
+    async def run_long(self, lane: Lane, work: Callable[[Worker], T]) -> T:
         """Run work that may take hours. It must call `Worker.check` regularly."""
         worker = Worker()
-        return await _run(self._long, lambda: work(worker), worker)
+        return await _run(self._long[lane], lambda: work(worker), worker)
 
     def close(self) -> None:
         """Let the threads end."""
-        for pool in (self._short, self._long):
+        for pool in (self._short, *self._long.values()):
             pool.shutdown(wait=False)
 
 

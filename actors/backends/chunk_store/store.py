@@ -340,10 +340,9 @@ class DiskChunks:
     def usage(self) -> ChunkUsage:
         """Return how much space the chunks take, and how much they may take."""
         with refusing(_FAILED):
-            used, total = self._disk(self._directory.parent)
-        # Files must not be the reason why the node stops accepting work.
-        spare_bytes = total * (limits.DISK_PERCENT - 1) // 100 - used
-        return ChunkUsage(self._used_bytes, total * limits.FILES_DISK_PERCENT // 100, spare_bytes)
+            disk = self._disk(self._directory.parent)
+        budget_bytes = disk.total * limits.FILES_DISK_PERCENT // 100
+        return ChunkUsage(self._used_bytes, budget_bytes, disk.spare_bytes)
 
     # -- deleting
 

@@ -9,9 +9,13 @@ from typing import Final, Literal
 FILES: Final = "files"
 ENTRIES: Final = "entries"
 ARCHIVE: Final = "artifacts.tar"
+PARTIAL: Final = ".part"  # follows the name of a file that is still arriving
 
 # new: the attempt has never run. restarted: it was made ready before the machine last started.
 Stage = Literal["new", "ready", "restarted"]
+
+# Long work calls this regularly. It raises if the work has been cancelled.
+Check = Callable[[], None]
 
 # Yields the body at a URL, within the URL policy. Raises InvalidInput, which says what went wrong.
 Download = Callable[[str], AsyncGenerator[bytes, None]]

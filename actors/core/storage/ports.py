@@ -8,6 +8,7 @@ from typing import NamedTuple, Protocol, Self
 
 import msgspec
 
+from actors import limits
 from actors.core.supervisor.log_record import LogRecord
 from actors.core.supervisor.supervisor_protocol import NodeFrame
 from actors.model.event import Event
@@ -185,6 +186,11 @@ class DiskUsage(NamedTuple):
 
     used: int
     total: int
+
+    @property
+    def spare_bytes(self) -> int:
+        """The room for the files of jobs, which must not be why the node stops accepting work."""
+        return self.total * (limits.DISK_PERCENT - 1) // 100 - self.used
 
 
 class SupervisorPort(Protocol):

@@ -15,9 +15,10 @@ from contextlib import closing, suppress
 import msgspec
 import pytest
 
+from actors.backends.job_supervisor.pools import copying
 from actors.backends.job_supervisor.pools.ray.locator import new_identity
 from actors.backends.ray_gateway import CERTIFICATE
-from actors.backends.ray_gateway.wire import pinning
+from actors.backends.ray_gateway.wire import Channel, pinning
 from actors.core.files.listing import FileEntry
 from actors.core.files.work_port import ARCHIVE, ENTRIES
 from actors.core.python import groups
@@ -26,6 +27,7 @@ from tests.integration.node_process import until
 from tests.integration.ray_gateway.conftest import Gateway, shell
 from tests.integration.supervisor.node import is_alive, wait_gone
 from tests.parts import need
+from tests.small_disk import shrink_disk
 
 DAEMON = "setsid sh -c 'echo $$; exec sleep 600' &"  # it leaves the job's group and session
 
@@ -56,6 +58,61 @@ def test_an_output_stays_recognisable_as_too_large_or_no_file(holder):
     holder.end_of(folder)
     assert (holder.spool(large) / "output").stat().st_size == 101
     assert (holder.spool(folder) / "output").is_dir()
+
+
+def leaving(holder, directory, script):
+    """Run a script that leaves `out`, and return the error of copying its artifacts."""
+    (directory / ENTRIES).write_bytes(msgspec.msgpack.encode([]))
+    work = Work(
+        directory=str(directory), chunks="", has_volume=True, first_folder="", artifacts=("out",)
+    )
+    end = holder.end_of(holder.attach(shell(script, work=work)))
+    assert (end.code, holder.problems) == (0, [])
+    return end.artifacts_error
+
+
+def test_artifacts_do_not_fill_the_disk_of_the_node(holder, tmp_path, monkeypatch):
+    seen = shrink_disk(monkeypatch, tmp_path, 4_000_000)
+    assert "DISK_PERCENT" in leaving(holder, tmp_path, "head -c 5000000 /dev/zero > out")
+    assert max(seen) < 3_800_000
+    assert [path.name for path in tmp_path.iterdir()] == [ENTRIES]
+
+
+@pytest.mark.limits(POOL_COPY_TRIES=3)
+@pytest.mark.parametrize("breaks", [2, 3])
+def test_a_copy_that_keeps_breaking_is_given_up(holder, tmp_path, monkeypatch, breaks):
+    pieces, left = Channel.pieces, iter(range(breaks, 0, -1))
+
+    async def breaking(channel):
+        async for piece in pieces(channel):
+            yield piece
+            if next(left, 0):
+                channel.abort()
+                raise ConnectionResetError("cut by a proxy")
+
+    monkeypatch.setattr(Channel, "pieces", breaking)
+    monkeypatch.setattr(copying, "_FIRST_PAUSE_S", 0)
+    error = leaving(holder, tmp_path, "touch out")
+    if breaks == 3:
+        assert "broke 3 times (POOL_COPY_TRIES)" in error and "cut by a proxy" in error
+    else:
+        assert (error, (tmp_path / ARCHIVE).exists()) == ("", True)
+
+
+def test_a_failed_transfer_is_reported_with_its_cause(holder, tmp_path, monkeypatch):
+    async def failing(_):
+        raise ConnectionResetError("cut by a firewall")
+        yield
+
+    monkeypatch.setattr(Channel, "pieces", failing)
+    holder.attach(shell("head -c 500000 /dev/zero > $JOBD_OUTPUT"))
+    assert "cut by a firewall" in until(lambda: holder.problems)[0][1]
+
+
+@pytest.mark.slow
+def test_a_deep_tree_is_packed_and_deleted(gateway, holder, tmp_path):
+    assert leaving(holder, tmp_path, f"mkdir -p out{'/d' * 1100}") == ""
+    until(lambda: not list(gateway.directory.glob("jobd-*")))
 
 
 def run_python_job(holder):

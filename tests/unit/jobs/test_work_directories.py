@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import os
 import time
 
 import pytest
 
+from actors.backends.checkpoints import CheckpointDirectories
 from actors.backends.work_directories import WorkDirectories
 from actors.core.files.listing import FileEntry, digest_of
-from actors.errors import Cancelled
+from actors.errors import Cancelled, ReadOnly
 from actors.limits import UNCOLLECTED_KEEP_S
+from tests.small_disk import shrink_disk
 
 OPEN, ENDED = "attempt/a/00000/0001", "attempt/b/00000/0001"
 ENTRIES = [FileEntry("a"), FileEntry("d/b", size_bytes=1, chunks=(digest_of(b"x"),))]
@@ -38,3 +41,56 @@ def test_a_sweep_deletes_a_directory_a_day_after_its_attempt_has_gone(tmp_path):
     assert directories.stage(ENDED) == "ready"
     directories.sweep([OPEN], now_ms + (UNCOLLECTED_KEEP_S + 3600) * 1000)
     assert [path.parent.parent.parent.name for path in tmp_path.rglob("b")] == ["a.00000.0001"]
+
+
+def dig(top, outside):
+    """Make a tree that is deeper than any path can be, with locked folders and a link."""
+    folder = os.open(top, os.O_RDONLY)
+    for depth in range(1100):
+        os.mkdir("deep", dir_fd=folder)
+        inner = os.open("deep", os.O_RDONLY, dir_fd=folder)
+        if depth % 500 == 0:
+            os.symlink(outside, "link", dir_fd=folder)
+            os.fchmod(folder, 0o500 if depth else 0)
+        os.close(folder)
+        folder = inner
+    os.close(folder)
+
+
+def test_a_deep_or_locked_tree_is_deleted_without_following_links(tmp_path):
+    (outside := tmp_path / "outside").mkdir()
+    (outside / "kept").touch()
+    directories = WorkDirectories(tmp_path / "work")
+    directories.fill(OPEN, [], None, lambda _: b"")
+    dig(directories.path(OPEN) / "files", outside)
+    directories.discard(OPEN)
+    (checkpoint := tmp_path / "checkpoints/job/0").mkdir(parents=True)
+    dig(checkpoint, outside)
+    CheckpointDirectories(tmp_path / "checkpoints").delete("job", 0)
+    left = {str(path.relative_to(tmp_path)) for path in tmp_path.rglob("*")}
+    assert left == {"outside", "outside/kept", "checkpoints", "work", "work/.trash"}
+
+
+def test_a_fill_stops_when_others_use_up_the_room(tmp_path, monkeypatch):
+    piece = bytes(2**20)
+    seen = shrink_disk(monkeypatch, tmp_path, 20 * len(piece))
+
+    def read(_):
+        with (tmp_path / "other").open("ab") as other:
+            other.write(piece)
+        return piece
+
+    entries = [FileEntry("a", "file", 15 * len(piece), (digest_of(piece),) * 15)]
+    with pytest.raises(ReadOnly, match="DISK_PERCENT"):
+        WorkDirectories(tmp_path / "work").fill(OPEN, entries, None, read)
+    assert max(seen) < 19 * len(piece)
+
+
+def test_a_sweep_deletes_the_partial_archive_of_a_lost_attempt_at_once(tmp_path):
+    directories = WorkDirectories(tmp_path / "work")
+    directories.describe(ENDED, [])
+    (partial := directories.path(ENDED) / "artifacts.tar.part").touch()
+    directories.sweep([ENDED], 0)
+    assert partial.exists()
+    directories.sweep([], 0)
+    assert not partial.exists()

@@ -7,6 +7,7 @@ import re
 import pytest
 import yaml
 
+from actors.backends.job_supervisor.pools.copying import CopyError
 from actors.backends.job_supervisor.pools.kubernetes.holding import PERMISSIONS
 from actors.backends.job_supervisor.pools.kubernetes.manifest import (
     Holder,
@@ -14,7 +15,7 @@ from actors.backends.job_supervisor.pools.kubernetes.manifest import (
     secret_manifest,
 )
 from actors.backends.job_supervisor.pools.kubernetes.pod import Metadata, Pod
-from actors.backends.job_supervisor.pools.kubernetes.sidecar import CopyError, Matches
+from actors.backends.job_supervisor.pools.kubernetes.sidecar import Matches
 from actors.core.files.listing import FileEntry
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
 from actors.core.supervisor.supervisor_protocol import SecretValues

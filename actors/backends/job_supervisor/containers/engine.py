@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection
 from pathlib import Path
-from typing import Final, NamedTuple, Protocol
+from typing import BinaryIO, Final, NamedTuple, Protocol
 
 from actors.backends.job_supervisor.spool import directory_name
 from actors.core.files.patterns import Patterns
@@ -114,7 +114,7 @@ class Handle(Protocol):
         that is no readable file becomes a directory.
         """
 
-    def copy_artifacts(self, patterns: Patterns, archive: Path) -> None:
+    def copy_artifacts(self, patterns: Patterns, archive: BinaryIO) -> None:
         """Write the matching files to a tar archive. Raises CopyError, OSError, TarError."""
 
     def rescue_command(self) -> str:

@@ -6,16 +6,15 @@ The artifacts become a tar archive that is never unpacked: the node reads it int
 from __future__ import annotations
 
 import tarfile
-from pathlib import Path
 from typing import Final
 
 from actors.backends.job_supervisor.containers.engine import CopyError, Handle, Image
 from actors.backends.job_supervisor.containers.problems import CannotStartError
+from actors.backends.job_supervisor.incoming import incoming_artifacts
 from actors.backends.job_supervisor.work_files import entries_of
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
-from actors.core.files.work_port import ARCHIVE
 from actors.core.supervisor.supervisor_protocol import Launch, Work
 
 WORK: Final = f"/{CONTAINER_WORK}"
@@ -45,12 +44,10 @@ def copy_out(handle: Handle, work: Work) -> str:
 
     Returns why that is impossible, or an empty text. Raises EngineAwayError.
     """
-    partial = Path(work.directory, f"{ARCHIVE}.part")
     try:
-        handle.copy_artifacts(Patterns(work.artifacts), partial)
-        partial.replace(Path(work.directory, ARCHIVE))
+        with incoming_artifacts(work) as archive:
+            handle.copy_artifacts(Patterns(work.artifacts), archive)
     except (CopyError, OSError, tarfile.TarError) as error:
-        partial.unlink(missing_ok=True)
         why = getattr(error, "strerror", None) or error
         return (
             f"its artifacts can't be copied out of the container ({why}); for a day, you can get "

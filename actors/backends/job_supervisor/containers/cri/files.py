@@ -12,22 +12,22 @@ import stat
 import tarfile
 from collections.abc import Callable, Sequence
 from pathlib import Path, PurePosixPath
-from typing import Final
+from typing import BinaryIO, Final
 
 from actors.backends.chunk_store import ChunkReader
 from actors.backends.cri.messages import Mount
+from actors.backends.disk import refusing
 from actors.backends.job_supervisor.containers.cri.directories import share
 from actors.backends.job_supervisor.containers.engine import CopyError
 from actors.backends.job_supervisor.containers.environment import INPUT, OUTPUT
 from actors.backends.job_supervisor.containers.problems import CannotStartError
 from actors.backends.job_supervisor.containers.work import WORK, files_of
-from actors.backends.work_directories import matching_files
+from actors.backends.work_directories import matching_files, write_files
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
 from actors.core.supervisor.supervisor_protocol import Launch, Work
 from actors.errors import JobdError
-from actors.folders.unpacking import unpack
 from actors.limits import CRI_FILE_MOUNTS
 
 _FILES: Final = "files"
@@ -60,12 +60,13 @@ def file_mounts(
     entries, top = files_of(work), disk / _FILES
     paths = mounted_paths(entries, [volume.target for volume in volumes])
 
-    def progress(_: int) -> None:
+    def check() -> None:
         if is_given_up():
             raise _GivenUpError
 
     try:
-        unpack(entries, top, ChunkReader(Path(work.chunks)).read, progress=progress)
+        with refusing("the working directory"):
+            write_files(entries, top, ChunkReader(Path(work.chunks)).read, check)
     except _GivenUpError:
         return []
     except JobdError as error:
@@ -123,9 +124,9 @@ def fetch_output(disk: Path, path: Path, most: int) -> None:
         shutil.copyfile(source, path, follow_symlinks=False)
 
 
-def write_artifacts(disk: Path, patterns: Patterns, path: Path) -> None:
+def write_artifacts(disk: Path, patterns: Patterns, file: BinaryIO) -> None:
     """Write the matching files to a tar archive. Raises CopyError, OSError."""
-    with tarfile.open(path, "w") as archive:
+    with tarfile.open(fileobj=file, mode="w") as archive:
         try:
             for found in matching_files(work_directory(disk), patterns):
                 archive.add(found.source, found.path, recursive=False)

@@ -8,7 +8,7 @@ import signal
 import time
 from collections.abc import Callable
 from pathlib import Path
-from typing import Final
+from typing import BinaryIO, Final
 
 from actors.backends.cri import messages as cri
 from actors.backends.cri.client import CriError
@@ -146,7 +146,7 @@ class CriHandle:
         """Copy $JOBD_OUTPUT to a path."""
         fetch_output(self._places.disk, path, most)
 
-    def copy_artifacts(self, patterns: Patterns, archive: Path) -> None:
+    def copy_artifacts(self, patterns: Patterns, archive: BinaryIO) -> None:
         """Write the matching files to a tar archive."""
         write_artifacts(self._places.disk, patterns, archive)
 

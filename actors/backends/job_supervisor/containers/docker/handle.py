@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from datetime import datetime
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, BinaryIO, Final
 
 from docker.api.client import APIClient
 from docker.errors import APIError
@@ -207,7 +207,7 @@ class DockerHandle:
             self._log.note(f"the container engine can't read $JOBD_OUTPUT: {error}")
             path.mkdir(exist_ok=True)
 
-    def copy_artifacts(self, patterns: Patterns, archive: Path) -> None:
+    def copy_artifacts(self, patterns: Patterns, archive: BinaryIO) -> None:
         """Write the matching files to a tar archive."""
         self._copy(lambda client: write_artifacts(client, self._id, patterns, archive))
 

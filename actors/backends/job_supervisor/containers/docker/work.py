@@ -9,14 +9,16 @@ from __future__ import annotations
 import io
 import tarfile
 from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
 from itertools import takewhile
 from pathlib import Path, PurePosixPath
-from typing import Any, Final
+from typing import Any, BinaryIO, Final
 
 from docker.api.client import APIClient
 from docker.errors import NotFound
 from requests.exceptions import HTTPError
 
+from actors.backends.disk import check_room
 from actors.backends.job_supervisor.containers.docker.files import Pieces, stat_of
 from actors.backends.job_supervisor.containers.docker.mounts import VOLUME
 from actors.backends.job_supervisor.containers.problems import CannotStartError
@@ -47,6 +49,7 @@ def work_mount(container: str, labels: Mapping[str, str]) -> dict[str, Any]:
 def copy_in(client: APIClient, container: str, work: Work, is_given_up: Callable[[], bool]) -> None:
     """Copy a job's files into its container. Raises CannotStartError, and the engine's errors."""
     entries = _without_existing_tops(client, container, files_of(work))
+    _check_room(client, Path(work.directory), sum(entry.size_bytes for entry in entries))
     failures: list[JobdError] = []
 
     def archive() -> Iterator[bytes]:
@@ -63,6 +66,18 @@ def copy_in(client: APIClient, container: str, work: Work, is_given_up: Callable
     if not answer.ok and not is_given_up():
         why = answer.text.strip()
         raise CannotStartError(f"its files can't be copied into the container: {why}", "files")
+
+
+def _check_room(client: APIClient, directory: Path, size_bytes: int) -> None:
+    """Refuse files that would fill the node's disk, if the engine keeps its volumes there too."""
+    try:
+        check_room(directory, size_bytes)
+    except OSError as error:
+        root = Path(client.info()["DockerRootDir"])
+        with suppress(OSError):  # the engine runs in a virtual machine, for example
+            if root.stat().st_dev == directory.stat().st_dev:
+                why = f"its files can't be copied into the container: {error.strerror}"
+                raise CannotStartError(why, "files") from None
 
 
 def _without_existing_tops(
@@ -95,18 +110,19 @@ def _without_existing_tops(
     ]
 
 
-def write_artifacts(client: APIClient, container: str, patterns: Patterns, path: Path) -> None:
+def write_artifacts(client: APIClient, container: str, patterns: Patterns, file: BinaryIO) -> None:
     """Write the artifacts of an exited container to a tar archive. Raises as its client does."""
     try:
-        _write_archive(client, container, patterns.roots(), patterns, path)
+        _write_archive(client, container, patterns.roots(), patterns, file)
     except HTTPError:  # Podman fails on some paths that are links, but not on their folder
-        _write_archive(client, container, [""], patterns, path)
+        file.truncate(file.seek(0))
+        _write_archive(client, container, [""], patterns, file)
 
 
 def _write_archive(
-    client: APIClient, container: str, roots: list[str], patterns: Patterns, path: Path
+    client: APIClient, container: str, roots: list[str], patterns: Patterns, file: BinaryIO
 ) -> None:
-    with tarfile.open(path, "w", copybufsize=_PIECE_BYTES) as archive:  # type: ignore[call-overload]
+    with tarfile.open(fileobj=file, mode="w", copybufsize=_PIECE_BYTES) as archive:  # type: ignore[call-overload]
         for root in roots:
             if _has_folders_above(client, container, root):
                 _copy_matches(client, container, root, patterns, archive)

@@ -25,6 +25,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from actors.backends.job_supervisor.attempt import NEVER
+from actors.backends.job_supervisor.pools.copying import CopyError
 from actors.backends.job_supervisor.pools.kubernetes import outcome
 from actors.backends.job_supervisor.pools.kubernetes.api import Api
 from actors.backends.job_supervisor.pools.kubernetes.errors import PoolError, RejectedError
@@ -38,7 +39,7 @@ from actors.backends.job_supervisor.pools.kubernetes.manifest import (
 )
 from actors.backends.job_supervisor.pools.kubernetes.pod import INIT, JOB, PODS, SIDECAR, Pod
 from actors.backends.job_supervisor.pools.kubernetes.pods import Pods
-from actors.backends.job_supervisor.pools.kubernetes.sidecar import CopyError, Sidecars
+from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
 from actors.backends.job_supervisor.pools.port import End, Events, Handover
 from actors.backends.job_supervisor.work_files import entries_of
 from actors.core.files.listing import FileEntry
@@ -325,7 +326,8 @@ class PodAttempt:
                     raise CopyError("its sidecar was killed")
                 await sidecars.fetch_artifacts(pod, work)
             except (CopyError, OSError) as error:
-                artifacts_error = f"its artifacts can't be copied out of its Pod: {error}"
+                why = getattr(error, "strerror", None) or error
+                artifacts_error = f"its artifacts can't be copied out of its Pod: {why}"
         await self._finish_log()
         return outcome.result(pod, self._launch, cause)._replace(artifacts_error=artifacts_error)
 

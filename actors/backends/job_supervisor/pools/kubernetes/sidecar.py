@@ -9,8 +9,9 @@ from __future__ import annotations
 import asyncio
 import signal
 import tarfile
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Awaitable, Callable, Iterable, Iterator
 from contextlib import suppress
+from functools import partial
 from importlib.resources import files
 from itertools import chain
 from pathlib import Path
@@ -18,13 +19,14 @@ from typing import BinaryIO, Final
 
 from msgspec.structs import replace
 
+from actors.backends.job_supervisor.incoming import incoming_artifacts
+from actors.backends.job_supervisor.pools.copying import BrokenCopyError, CopyError, repeated
 from actors.backends.job_supervisor.pools.kubernetes.api import RESPONSE_S, Api
-from actors.backends.job_supervisor.pools.kubernetes.errors import RejectedError
+from actors.backends.job_supervisor.pools.kubernetes.errors import PoolError, RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.pod import INIT, SIDECAR, Pod
 from actors.backends.job_supervisor.work_files import archive_of
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
-from actors.core.files.work_port import ARCHIVE
 from actors.core.supervisor.supervisor_protocol import Launch, Work
 from actors.folders.archives import TAR_END, tar_header, tar_padding, tar_size
 from actors.folders.tar_reader import TarReader
@@ -45,10 +47,6 @@ _FAILED: Final = 3  # the exit code of a copy that would fail again
 _PIECE_BYTES: Final = 256 * 1024
 _COMMAND_BYTES: Final = 64 * 1024
 _NO_WORK: Final = Work(directory="", chunks="", has_volume=False, first_folder="")
-
-
-class CopyError(Exception):
-    """Files can't be copied, and trying again would not help."""
 
 
 def command(*arguments: object) -> list[str]:
@@ -78,9 +76,13 @@ class Sidecars:
             head = header + given + tar_padding(len(given))
         members = [replace(entry, path=ROOT + entry.path) for entry in entries]
         members.append(FileEntry("complete", "file"))
-        archive = chain([head], archive_of(launch.work or _NO_WORK, members, world_writable=True))
         size = len(head) + tar_size(members)
-        await self._run(pod, ("unpack", size), stdin=archive, is_long=True)
+
+        def unpack() -> Awaitable[str]:
+            archive = archive_of(launch.work or _NO_WORK, members, world_writable=True)
+            return self._run(pod, ("unpack", size), stdin=chain([head], archive), is_long=True)
+
+        await repeated(unpack)
 
     async def stop(self, pod: Pod, launch: Launch, cause: str, grace_s: float) -> None:
         """Send the kill signal, and SIGKILL after the grace period. The sidecar keeps `cause`."""
@@ -114,18 +116,21 @@ class Sidecars:
 
     async def fetch_artifacts(self, pod: Pod, work: Work) -> None:
         """Copy the artifacts, and no other files, into an archive. Raises CopyError, OSError."""
+        matches = await repeated(partial(self._list, pod, work))
+        with incoming_artifacts(work) as archive:
+            for names in matches.batches():
+                await repeated(partial(self._pack, pod, names, archive, archive.tell()))
+            archive.write(TAR_END)
+
+    async def _list(self, pod: Pod, work: Work) -> Matches:
         matches = Matches(work.artifacts)
         await self._run(pod, ("list",), take=matches.feed, is_long=True)
-        partial = Path(work.directory, f"{ARCHIVE}.part")
-        with partial.open("w+b") as archive:
-            for names in matches.batches():
-                start = archive.tell()
-                await self._run(
-                    pod, ("pack", len(names)), stdin=[names], take=archive.write, is_long=True
-                )
-                await asyncio.to_thread(_cut_off_end, archive, start)
-            archive.write(TAR_END)
-        partial.replace(Path(work.directory, ARCHIVE))
+        return matches
+
+    async def _pack(self, pod: Pod, names: bytes, archive: BinaryIO, start: int) -> None:
+        archive.truncate(archive.seek(start))
+        await self._run(pod, ("pack", len(names)), stdin=[names], take=archive.write, is_long=True)
+        await asyncio.to_thread(_cut_off_end, archive, start)
 
     async def _run(
         self,
@@ -136,15 +141,29 @@ class Sidecars:
         take: Callable[[bytes], object] = len,
         is_long: bool = False,
     ) -> str:
-        """Run a function of the script, and return its stderr."""
+        """Run a function of the script, and return its stderr. A long one may break midway."""
         query = [("command", word) for word in command(*arguments)]
         query += [("container", INIT if arguments[0] == "unpack" else SIDECAR)]
         query += [("stdout", "1"), ("stderr", "1"), ("stdin", "0" if stdin is None else "1")]
         silent_s = FILE_SILENT_S if is_long else RESPONSE_S
+        has_begun = False
+
+        def flowing(data: bytes) -> bytes:
+            nonlocal has_begun
+            has_begun = True
+            return data
+
+        given = map(flowing, _in_pieces(stdin or ()))
         async with self._long if is_long else self._short:
-            code, errors = await self._api.execute(
-                f"{pod.path}/exec", query, _in_pieces(stdin or ()), take, silent_s
-            )
+            try:
+                code, errors = await self._api.execute(
+                    f"{pod.path}/exec", query, given, lambda data: take(flowing(data)), silent_s
+                )
+            except (PoolError, RejectedError) as error:
+                is_cut = isinstance(error, PoolError) or error.status == 502
+                if is_long and has_begun and is_cut:
+                    raise BrokenCopyError(error) from None
+                raise
         if code == _FAILED:
             complaints = (line for line in errors.splitlines() if ": " in line)
             raise CopyError(next(complaints, "the sidecar's command has failed"))
@@ -196,7 +215,7 @@ def _cut_off_end(file: BinaryIO, start: int) -> None:
         if file.tell() == start + archive.end_offset + len(TAR_END):
             file.truncate(file.seek(start + archive.end_offset))
             return
-    raise RejectedError(502, "the artifacts have arrived incomplete")
+    raise BrokenCopyError("the artifacts have arrived incomplete")
 
 
 def _in_pieces(pieces: Iterable[bytes]) -> Iterator[bytes]:

@@ -1,7 +1,8 @@
 """One connection of a holder to a gateway, with the transfers of files that belong to it.
 
-Large files travel over connections of their own, so they never delay a kill or a log. If a download
-breaks, the whole link is opened again, and the gateway repeats what is still needed.
+Large files travel over connections of their own, so they never delay a kill or a log. A download
+that breaks midway is repeated. After any other failure, the whole link is opened again, and the
+gateway repeats what is still needed.
 """
 
 from __future__ import annotations
@@ -9,17 +10,19 @@ from __future__ import annotations
 import asyncio
 import os
 from collections.abc import Callable, Coroutine
-from contextlib import suppress
+from contextlib import AbstractContextManager, suppress
+from functools import partial
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, BinaryIO, Final
 
 import msgspec
 
-from actors.backends.job_supervisor.journal import write_whole
+from actors.backends.job_supervisor.complaints import complain
+from actors.backends.job_supervisor.incoming import CannotStoreError, incoming, incoming_artifacts
+from actors.backends.job_supervisor.pools.copying import BrokenCopyError, CopyError, repeated
 from actors.backends.job_supervisor.pools.port import End, Events, Handover
 from actors.backends.job_supervisor.pools.ray.launches import files_of, launch_for_gateway
 from actors.backends.ray_gateway.wire import NOT_A_FILE, Channel, Message, Watchdog
-from actors.core.files.work_port import ARCHIVE
 from actors.core.supervisor.supervisor_protocol import Work
 from actors.errors import JobdError
 from actors.limits import OUTPUT_BYTES
@@ -29,10 +32,7 @@ _UPLOAD_AGAIN_S: Final = 0.1
 
 # Opens a further connection to the same gateway, and sends its first message.
 Dial = Callable[..., Coroutine[Any, Any, Channel]]
-
-
-class _NodeFileError(Exception):
-    """A file of this node can't be written. That is no reason to connect again."""
+_OpenFile = Callable[[], AbstractContextManager[BinaryIO]]
 
 
 class Link:
@@ -47,6 +47,7 @@ class Link:
         self._transfers: dict[str, asyncio.Task[None]] = {}  # by attempt, or by digest of files
         self._uploads = asyncio.Semaphore(_TRANSFERS)
         self._downloads = asyncio.Semaphore(_TRANSFERS)
+        self._failure: BaseException | None = None  # of the transfer that has ended the link
 
     def attach(self, handover: Handover) -> None:
         """Ask the gateway to follow an attempt, and to start it if that is allowed."""
@@ -81,6 +82,8 @@ class Link:
                     self._events.listed(message["keys"])
                 elif (handover := self._attached.get(message.get("key", ""))) is not None:
                     self._report(handover, message, data)
+        except OSError as error:
+            raise self._failure or error from None
         finally:
             for task in (watching, *self._transfers.values()):
                 task.cancel()
@@ -103,7 +106,9 @@ class Link:
         def done(task: asyncio.Task[None]) -> None:
             if self._transfers.get(name) is task:
                 del self._transfers[name]
-            if not task.cancelled() and task.exception() is not None:
+            if not task.cancelled() and (error := task.exception()) is not None:
+                complain(f"a transfer for {name} to or from a Ray pool has failed: {error!r}")
+                self._failure = error
                 self.channel.abort()
 
         self._transfers[name] = asyncio.create_task(transfer)
@@ -127,14 +132,14 @@ class Link:
         end, work = End(**known), handover.launch.work
         try:
             await self._store_output(handover, message["output_bytes"], inline)
-        except _NodeFileError as error:
+        except CopyError as error:
             if (end.reason, end.code) == ("exit", 0):
                 why = f"its output can't be stored on the node: {error}"
                 end = end._replace(reason="spawn", obstacle="output", detail=why)
         if message["has_artifacts"] and work is not None:
             try:
-                await self._download(handover.key, "artifacts", Path(work.directory, ARCHIVE))
-            except _NodeFileError as error:
+                await self._download(handover.key, "artifacts", partial(incoming_artifacts, work))
+            except CopyError as error:
                 why = f"its artifacts can't be stored on the node: {error}"
                 end = end._replace(artifacts_error=why)
         self._events.ended(handover.key, msgspec.convert(end, End))
@@ -151,22 +156,31 @@ class Link:
             _on_node(path.touch)
             _on_node(os.truncate, path, most + 1)
         elif size > len(inline):
-            await self._download(handover.key, "output", path)
+            await self._download(handover.key, "output", partial(incoming, path))
         elif size:
             _on_node(path.write_bytes, inline)
 
-    async def _download(self, key: str, part: str, path: Path) -> None:
-        partial = path.with_suffix(".part")
-        async with self._downloads:
-            channel = await self._dial("get", key=key, part=part)
+    async def _download(self, key: str, part: str, open_file: _OpenFile) -> None:
+        """Raises CopyError if that is hopeless, and OSError if the gateway can't be reached."""
+
+        async def download() -> None:
+            channel, has_begun = await self._dial("get", key=key, part=part), False
             try:
-                with _on_node(partial.open, "wb", buffering=0) as file:
+                with open_file() as file:
                     async for piece in channel.pieces():
-                        _on_node(write_whole, file.fileno(), piece)
-                _on_node(partial.replace, path)
+                        has_begun = True
+                        file.write(piece)
+            except CannotStoreError as error:
+                raise CopyError(error.strerror) from None
+            except OSError as error:
+                if has_begun:
+                    raise BrokenCopyError(error) from None
+                raise
             finally:
                 channel.abort()
-                partial.unlink(missing_ok=True)
+
+        async with self._downloads:
+            await repeated(download)
 
 
 async def _send_files(channel: Channel, work: Work) -> None:
@@ -187,4 +201,4 @@ def _on_node(operation: Callable[..., Any], *arguments: Any, **options: Any) -> 
     try:
         return operation(*arguments, **options)
     except OSError as error:
-        raise _NodeFileError(error.strerror) from None
+        raise CopyError(error.strerror) from None

@@ -1,0 +1,60 @@
+"""Write a file that is copied out of a container or a pool, so that it is complete or absent."""
+
+from __future__ import annotations
+
+import io
+from collections.abc import Iterator
+from contextlib import AbstractContextManager, contextmanager, suppress
+from pathlib import Path
+from typing import Any, BinaryIO
+
+from actors.backends.disk import check_room
+from actors.core.files.work_port import ARCHIVE, PARTIAL
+from actors.core.supervisor.supervisor_protocol import Work
+
+
+class CannotStoreError(OSError):
+    """The failure is that of this node's disk, and not of the connection that brings the data."""
+
+
+@contextmanager
+def _on_this_disk() -> Iterator[None]:
+    try:
+        yield
+    except OSError as error:
+        raise CannotStoreError(error.errno, error.strerror) from None
+
+
+class _File(io.FileIO):
+    def __init__(self, path: Path, keeps_reserve: bool) -> None:
+        super().__init__(path, "w+")
+        self._directory = path.parent
+        self._keeps_reserve = keeps_reserve
+
+    def write(self, data: Any, /) -> int:
+        with _on_this_disk():
+            if self._keeps_reserve:
+                check_room(self._directory, len(data))
+            return super().write(data)
+
+
+@contextmanager
+def incoming(path: Path, *, keeps_reserve: bool = False) -> Iterator[BinaryIO]:
+    """Yield a file that gets its name if the block succeeds. Raises CannotStoreError."""
+    partial = path.with_name(path.name + PARTIAL)
+    with _on_this_disk():
+        file = io.BufferedRandom(_File(partial, keeps_reserve))
+    try:
+        yield file
+        with _on_this_disk():
+            file.close()
+            partial.replace(path)
+    finally:
+        with suppress(OSError):
+            file.raw.close()  # without another try at writing the buffer
+            partial.unlink()
+
+
+def incoming_artifacts(work: Work) -> AbstractContextManager[BinaryIO]:
+    """Return `incoming` for an attempt's archive, which must leave the disk's reserve alone."""
+    return incoming(Path(work.directory, ARCHIVE), keeps_reserve=True)

@@ -1,0 +1,226 @@
+"""The files of attempts on a node that is short of file sets, threads or disk space."""
+
+import asyncio
+import os
+import threading
+from contextlib import asynccontextmanager
+
+import pytest
+
+from actors import limits
+from actors.backends.work_directories import WorkDirectories
+from actors.core.files.listing import FileEntry, digest_of
+from actors.execution import workspaces as module
+from actors.execution.workspaces import Workspaces
+from actors.folders.packing import Packed
+from actors.model import keys
+from actors.model.job_files import Artifacts, FileSource, Upload
+from actors.model.spec import JobSpec
+from tests.small_disk import shrink_disk
+from tests.unit.files.nodes import cluster, eventually, pass_time
+from tests.unit.files.test_nodes import MIB, on_loop
+
+LEAVES = JobSpec(name="j", type="command", artifacts=Artifacts(("out",)))
+UPLOADS = JobSpec(
+    name="j",
+    type="command",
+    artifacts=Artifacts(("out",), uploads=(Upload("out", "s3://bucket/"),)),
+)
+
+
+def attempt(number):
+    return keys.attempt("a", number, 1)
+
+
+def needing(**source):
+    return JobSpec(name="j", type="command", files=(FileSource(**source),))
+
+
+class SlowNetwork:
+    """Stands for servers that keep every transfer waiting until they are opened."""
+
+    def __init__(self):
+        self.is_open = threading.Event()
+        self.waiting = []
+
+    async def download(self, url):
+        self.waiting.append(url)
+        await eventually(self.is_open.is_set)
+        yield b"data"
+
+    def write(self, url, *_):
+        self.waiting.append(url)
+        self.is_open.wait(60)
+
+    def check(self, folder):
+        pass
+
+    def close(self):
+        pass
+
+
+class Bench:
+    def __init__(self, node, directory):
+        self.node, self.files, self.network = node, node.files, SlowNetwork()
+        self.directories = WorkDirectories(directory / "work")
+        self.workspaces = Workspaces(
+            self.directories, directory, self.network.download, lambda _: self.network
+        )
+
+    def prepare(self, number, spec):
+        return self.workspaces.prepare(attempt(number), spec, self.files)
+
+    async def run(self, number, spec=LEAVES):
+        """Prepare an attempt, let it leave a file, and collect that."""
+        assert await self.prepare(number, spec) == ""
+        (self.directories.path(attempt(number)) / "files/out").write_text(str(number))
+        return await self.workspaces.collect(attempt(number), spec, True, self.files)
+
+    async def store(self, *entries, data=b""):
+        def make(store):
+            store(digest_of(data), data)
+            return Packed(list(entries), [], {})
+
+        return (await self.files.take(make)).summary.digest
+
+
+@asynccontextmanager
+async def bench(directory):
+    async with cluster(1) as (node,), asyncio.timeout(60):
+        made = Bench(node, directory)
+        try:
+            yield made
+        finally:
+            made.network.is_open.set()
+
+
+def repeated(path, data, times):
+    return FileEntry(path, "file", len(data) * times, (digest_of(data),) * times)
+
+
+# -- too many file sets
+
+
+@pytest.mark.limits(FILE_SETS=2)
+@on_loop
+async def test_finished_work_waits_until_an_idle_set_has_made_room(tmp_path, monkeypatch, caplog):
+    monkeypatch.setattr(module, "_BUSY_PAUSE_S", 0.01)
+    async with bench(tmp_path) as it:
+        oldest = (await it.run(0)).result.set
+        it.node.refer(used := (await it.run(1)).result.set, sent=False)
+        collecting = asyncio.ensure_future(it.run(2))
+        downloading = asyncio.ensure_future(it.prepare(3, needing(url="https://host/a")))
+        await eventually(lambda: collecting.done() or caplog.text.count("(FILE_SETS)") == 2)
+        assert not collecting.done() and not downloading.done()
+        downloading.cancel()
+        pass_time([it.node], limits.FILE_PIN_S)
+        it.node.open_session()  # wakes the controller, whose timer knows nothing of the jump
+        assert (await collecting).problem == ""
+        assert (it.node.holders(oldest), it.node.holders(used)) == (set(), {"n1"})
+
+
+@pytest.mark.limits(FILE_SETS=1, FILE_BUSY_WAIT_S=0)
+@on_loop
+async def test_the_wait_for_room_among_the_sets_ends(tmp_path):
+    async with bench(tmp_path) as it:
+        await it.run(0)
+        problem = (await it.run(1)).problem
+        assert "already has 1 file sets (FILE_SETS)" in problem
+        assert "FILE_BUSY_WAIT_S" in problem
+        assert problem.endswith(f"they stay on its node in {it.directories.path(attempt(1))}")
+
+
+# -- slow transfers
+
+
+@pytest.mark.limits("FILE_DOWNLOADS", "FILE_THREADS")
+@on_loop
+async def test_slow_downloads_delay_only_other_downloads(tmp_path):
+    async with bench(tmp_path) as it:
+        specs = [needing(url=f"https://host/{number}") for number in range(17)]
+        slow = asyncio.gather(*(it.prepare(number, spec) for number, spec in enumerate(specs, 1)))
+        await eventually(lambda: len(it.files.holdings._in_use) == len(specs))
+        assert (await it.run(0)).result.files == 1
+        assert await it.prepare(99, UPLOADS) == ""
+        await it.workspaces.discard(attempt(0), False, it.files)
+        await eventually(lambda: len(it.network.waiting) == limits.FILE_DOWNLOADS)
+        it.network.is_open.set()
+        assert set(await slow) == {""}
+
+
+@pytest.mark.limits("FILE_UPLOADS")
+@on_loop
+async def test_slow_uploads_delay_only_other_uploads(tmp_path):
+    async with bench(tmp_path) as it:
+        slow = asyncio.gather(*(it.run(number, UPLOADS) for number in range(1, 18)))
+        await eventually(lambda: len(it.files.holdings.marked) == 17)
+        assert (await it.run(0)).result.files == 1
+        assert await it.prepare(99, UPLOADS) == ""
+        await eventually(lambda: len(it.network.waiting) == limits.FILE_UPLOADS)
+        it.network.is_open.set()
+        assert {each.problem for each in await slow} == {""}
+
+
+# -- a small disk
+
+
+@pytest.mark.limits("DISK_PERCENT")
+@on_loop
+async def test_files_that_would_fill_the_disk_are_refused_before_any_is_written(
+    tmp_path, monkeypatch
+):
+    async with bench(tmp_path) as it:
+        digest = await it.store(repeated("zeros", bytes(MIB), 10), data=bytes(MIB))
+        seen = shrink_disk(monkeypatch, tmp_path, 10 * MIB)
+        problem = await it.prepare(0, needing(set=digest))
+        assert f"{10 * MIB} more bytes" in problem and "DISK_PERCENT" in problem
+        assert max(seen) == 0
+        shrink_disk(monkeypatch, tmp_path, 20 * MIB)
+        assert await it.prepare(1, needing(set=digest)) == ""
+
+
+@on_loop
+async def test_spare_sets_make_room_for_a_working_directory(tmp_path, monkeypatch):
+    async with bench(tmp_path) as it:
+        spare = await it.store(repeated("a", b"a" * MIB, 1), data=b"a" * MIB)
+        pass_time([it.node], limits.FILE_PIN_S + 1)
+        digest = await it.store(repeated("zeros", bytes(MIB), 8), data=bytes(MIB))
+        shrink_disk(monkeypatch, it.files.store._directory / "chunks", 10 * MIB)
+        assert await it.prepare(0, needing(set=digest)) == ""
+        assert not it.node.holders(spare)
+
+
+# -- cancelling
+
+
+@pytest.mark.parametrize("step", ["fill", "collect", "discard"])
+@on_loop
+async def test_work_on_many_empty_files_stops_when_it_is_cancelled(tmp_path, monkeypatch, step):
+    async with bench(tmp_path) as it:
+        digest = await it.store(*(FileEntry(f"out/{number}/a") for number in range(50)))
+        spec = JobSpec(
+            name="j", type="command", files=(FileSource(set=digest),), artifacts=LEAVES.artifacts
+        )
+        if step != "fill":
+            await it.prepare(0, spec)
+        work, call = {
+            "fill": (lambda: it.prepare(0, spec), "mkdir"),
+            "collect": (lambda: it.workspaces.collect(attempt(0), spec, True, it.files), "scandir"),
+            "discard": (lambda: it.workspaces.discard(attempt(0), False, it.files), "unlink"),
+        }[step]
+        calls, is_cancelled, original = [], threading.Event(), getattr(os, call)
+
+        def held_at_the_tenth(*arguments, **options):
+            calls.append(arguments)
+            if len(calls) == 10:
+                is_cancelled.wait(60)
+            return original(*arguments, **options)
+
+        monkeypatch.setattr(os, call, held_at_the_tenth)
+        task = asyncio.ensure_future(work())
+        await eventually(lambda: len(calls) == 10)
+        task.cancel()
+        await asyncio.sleep(0)
+        is_cancelled.set()
+        await asyncio.wait([task])
+        assert len(calls) < 15

@@ -1,0 +1,82 @@
+"""Copies to and from a Pod on a small disk, and over a connection that breaks."""
+
+import asyncio
+import tarfile
+from types import SimpleNamespace
+
+import pytest
+
+from actors.backends.job_supervisor.pools import copying
+from actors.backends.job_supervisor.pools.kubernetes.errors import PoolError, RejectedError
+from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
+from actors.core.files.listing import FileEntry
+from actors.core.files.work_port import ARCHIVE
+from actors.core.supervisor.supervisor_protocol import Launch, Work
+from actors.folders.archives import TAR_END, tar_header
+from tests.small_disk import shrink_disk
+
+POD = SimpleNamespace(path="pod")
+PIECE = bytes(100 * 1024)
+CUT = RejectedError(502, "`exec` was disconnected before its command ended")
+
+
+class Exec:
+    """Stands for a Pod with the file `out`. Each copy first meets the next of the `breaks`."""
+
+    def __init__(self, *breaks):
+        self.breaks = list(breaks)
+
+    async def execute(self, path, query, stdin, take, silent_s):
+        if ("command", "list") in query:
+            take(b"./out\0")
+            return 0, ""
+        list(stdin)
+        take(tar_header(FileEntry("out", "file", 20 * len(PIECE))))
+        if self.breaks:
+            raise self.breaks.pop()
+        for piece in (*[PIECE] * 20, TAR_END):
+            take(piece)
+        return 0, ""
+
+
+@pytest.fixture(autouse=True)
+def no_pauses(monkeypatch):
+    monkeypatch.setattr(copying, "_FIRST_PAUSE_S", 0)
+
+
+def fetch(api, directory):
+    work = Work(
+        directory=str(directory), chunks="", has_volume=True, first_folder="", artifacts=("out",)
+    )
+    asyncio.run(Sidecars(api).fetch_artifacts(POD, work))
+
+
+def test_artifacts_do_not_fill_the_disk_of_the_node(tmp_path, monkeypatch):
+    seen = shrink_disk(monkeypatch, tmp_path, 15 * len(PIECE))
+    with pytest.raises(OSError, match="DISK_PERCENT"):
+        fetch(Exec(), tmp_path)
+    assert max(seen) < 0.95 * 15 * len(PIECE)
+    assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.limits(POOL_COPY_TRIES=3)
+def test_a_copy_that_keeps_breaking_is_given_up(tmp_path):
+    silence = PoolError("unreachable", "no response")
+    with pytest.raises(copying.CopyError, match=r"broke 3 times \(POOL_COPY_TRIES\).*disconnected"):
+        fetch(Exec(CUT, silence, CUT), tmp_path)
+    assert not list(tmp_path.iterdir())
+    launch = Launch(argv=(), input_json=b"1")
+    with pytest.raises(copying.CopyError, match="POOL_COPY_TRIES"):
+        asyncio.run(Sidecars(Exec(CUT, CUT, CUT)).copy_in(POD, launch, []))
+    fetch(Exec(CUT, silence), tmp_path)
+    with tarfile.open(tmp_path / ARCHIVE) as archive:
+        assert [(each.name, each.size) for each in archive] == [("out", 20 * len(PIECE))]
+
+
+@pytest.mark.limits(POOL_COPY_TRIES=1)
+def test_an_outage_does_not_count_as_a_broken_copy(tmp_path):
+    async def unreachable(*_):
+        raise PoolError("unreachable", "no response")
+
+    with pytest.raises(PoolError):
+        fetch(SimpleNamespace(execute=unreachable), tmp_path)
