@@ -5,12 +5,25 @@ A job's interpreter may have no other packages, so its modules import only the s
 
 from __future__ import annotations
 
+import os
+import sys
 from collections.abc import Mapping
 from typing import Final
 
 READY: Final = "ready"  # the file that marks an environment as complete
 REASONS: Final = ("output",)  # with which a job may fail, besides `exit`
 _PASSED: Final = ("PATH", "HOME", "LANG", "SSL_CERT_FILE", "SSL_CERT_DIR")
+
+
+def hold_environment() -> None:
+    """Keep this interpreter's environment from being deleted until the process has exited."""
+    import fcntl
+
+    try:
+        mark = os.open(f"{sys.prefix}/{READY}", os.O_RDONLY)
+        fcntl.flock(mark, fcntl.LOCK_SH)
+    except OSError:
+        return  # JobD hasn't installed this interpreter, or the file system has no locks
 
 
 def installer_variables(environment: Mapping[str, str]) -> dict[str, str]:

@@ -6,6 +6,7 @@ from functools import partial
 from typing import Any
 
 from actors.backends.fork_server.server import Run, serve
+from actors.backends.python import hold_environment
 from actors.backends.python.job_module import JobModule
 from actors.backends.python.running import run
 
@@ -18,4 +19,5 @@ def _load(what: Any, preload: bool) -> Run:
 
 
 if __name__ == "__main__":
+    hold_environment()
     serve(_load)

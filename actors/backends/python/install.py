@@ -18,13 +18,12 @@ import shutil
 import ssl
 import subprocess
 import sys
-import time
 from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
 from actors.backends.python import READY
-from actors.limits import PYTHON_ENVIRONMENT_KEEP_S
+from actors.backends.python.retention import remove, remove_unused
 
 _OWN: Final = ("jobd", "actors")
 # The packages that `jobd.client` imports, and the distribution of each.
@@ -52,12 +51,12 @@ def main(path: Path, python: str, requirements: list[str]) -> None:
         fcntl.flock(lock, fcntl.LOCK_EX)  # an installer may have outlived its job supervisor
         if (path / READY).exists() and (path / "bin/python").exists():
             return
-        _remove_unused(path.parent)
+        make_room(path.parent)
         shutil.rmtree(path, ignore_errors=True)
         try:
             _build(path, python, requirements)
         except BaseException:
-            _remove(path)
+            remove(path)
             raise
 
 
@@ -125,25 +124,11 @@ def _find_uv() -> str:
     )
 
 
-def _remove_unused(folder: Path) -> None:
-    """Delete the environments that no job has started in for a long time, and then uv's cache."""
-    oldest = time.time() - PYTHON_ENVIRONMENT_KEEP_S
-    marks = [path / READY if (path / READY).exists() else path for path in _environments(folder)]
-    unused = [mark for mark in marks if mark.stat().st_mtime < oldest]
-    for mark in unused:
-        _remove(mark.parent if mark.name == READY else mark)
-    if unused and os.environ["UV_CACHE_DIR"] == str(folder / "cache"):
+def make_room(folder: Path) -> None:
+    """Delete unused environments, and uv's cache, which holds links to the same files."""
+    cache = folder / "cache"
+    if remove_unused(folder, cache) and os.environ["UV_CACHE_DIR"] == str(cache):
         _uv("cache", "clean")
-
-
-def _environments(folder: Path) -> list[Path]:
-    return [file.parent for file in folder.glob("*/pyvenv.cfg")]
-
-
-def _remove(path: Path) -> None:
-    (path / READY).unlink(missing_ok=True)
-    shutil.rmtree(path, ignore_errors=True)
-    path.with_suffix(".lock").unlink(missing_ok=True)
 
 
 if __name__ == "__main__":

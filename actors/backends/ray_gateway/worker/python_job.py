@@ -5,10 +5,12 @@ from __future__ import annotations
 import json
 import sys
 
+from actors.backends.python import hold_environment
 from actors.backends.python.job_module import JobModule
 from actors.backends.python.running import run
 
 if __name__ == "__main__":
+    hold_environment()
     with open(sys.argv[1], "rb") as _file:  # noqa: PTH123 - pathlib is slow to import
         _job, _secrets = json.load(_file)
     run(JobModule(_job["module"], _job["code"]), (_job["function"], _job["args"], _secrets))
