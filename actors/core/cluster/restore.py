@@ -15,6 +15,7 @@ B6  A node that continues alone after a permanent loss of quorum keeps its id, s
 B7  The records of the old cluster's nodes are deleted, so they are no longer dialled.
 B8  The node becomes the only replica of every partition, and offsets jump too
     (`topic/only_copy.py`).
+B9  Invites and join tokens are withdrawn, because the old cluster may have used or revoked them.
 """
 
 from __future__ import annotations
@@ -24,6 +25,7 @@ from typing import Final
 
 from actors.core.cluster.node_tokens import revocations
 from actors.core.cluster.session import end_session
+from actors.core.security.invites import withdrawals
 from actors.core.store.txn import Op, Txn
 from actors.core.store.view import View
 from actors.errors import Conflict
@@ -54,7 +56,7 @@ def starting_txns(
     """
     data = {"cluster": cluster, "revision": backup}
     told = EventDraft("jobd:cluster:restored", "cluster", data)
-    ops = (*sealing, *_records(view))
+    ops = (*sealing, *_records(view), *withdrawals(view))
     return [*_losses(view, made_ms), Txn((), ops, (told,), now_ms=now_ms)]
 
 
@@ -68,7 +70,7 @@ def forced_txns(
     data = {"cluster": old, "new_cluster": cluster, "node": node, "revision": revision}
     told = EventDraft("jobd:cluster:forced", "cluster", data)
     lost = {keys.last(key) for key, _ in view.scan(keys.SESSIONS)} - {node}
-    ops = (*_records(view, but=node), *revocations(view, lost))
+    ops = (*_records(view, but=node), *revocations(view, lost), *withdrawals(view))
     return [*_losses(view, now_ms, but=node), Txn((), ops, (told,), now_ms=now_ms)]
 
 

@@ -9,7 +9,8 @@ A3  The CA's private key is stored only as wraps for the X25519 keys of the vote
     has a wrap, so a change of voters never loses the key.
 A4  A certificate is signed again when a third of its time is left, when the clock is outside its
     time, and when the CA has been replaced.
-A5  Replacing the CA deletes the invites of people, because each contains the old fingerprint.
+A5  Replacing the CA deletes the invites of people, because each contains the old fingerprint. It
+    also deletes the join tokens, which the thief of a node may have created.
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ from collections.abc import Collection, Iterable, Iterator
 from typing import Final, Protocol
 
 from actors import limits
+from actors.core.security.invites import withdrawals
 from actors.core.store.txn import Txn, absent, at
 from actors.core.store.view import Entry, View
 from actors.errors import NotFound
@@ -153,11 +155,10 @@ def sign(view: View, node: str, signer: Signer, now_ms: int) -> Txn:
 def replace(view: View, new: Authority, now_ms: int) -> Txn:
     """Return the transaction that replaces the CA (A5). Raises NotFound."""
     old = find_authority(view)
-    invites = [(key, None) for key, _ in view.scan(keys.INVITES)]
     data = {"fingerprint": new.fingerprint.hex(), "before": old.noun.fingerprint.hex()}
     return Txn(
         (at(keys.AUTHORITY, old.revision),),
-        ((keys.AUTHORITY, encode(new)), *invites),
+        ((keys.AUTHORITY, encode(new)), *withdrawals(view)),
         (EventDraft("jobd:cluster:ca_replaced", "cluster", data),),
         now_ms=now_ms,
     )

@@ -37,6 +37,12 @@ def create(view: View, invite_id: str, invite: Invite) -> Txn:
     return Txn((absent(key),), (*expired, (key, encode(invite))), now_ms=now_ms)
 
 
+def withdrawals(view: View) -> tuple[Op, ...]:
+    """Return the operations that delete all unused invites, of people and of nodes."""
+    kinds = (view.scan(keys.INVITES), view.scan(keys.JOIN_TOKENS))
+    return tuple((key, None) for entries in kinds for key, _ in entries)
+
+
 def accept(
     view: View, invite_id: str, secret: str, *, token_hash: bytes, client_key: bytes, now_ms: int
 ) -> Txn | None:

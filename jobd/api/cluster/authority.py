@@ -29,8 +29,8 @@ async def get_ca(call: Call[NoQuery, None]) -> Reply:
 async def replace_ca(call: Call[ChangeQuery, None]) -> Reply:
     """Replace the cluster's CA, for example after a voter was stolen.
 
-    The nodes get new certificates, and the unused invites of people are withdrawn. Everybody who
-    has logged in needs a new invite.
+    The nodes get new certificates, and all unused invites and join tokens are withdrawn. Everybody
+    who has logged in needs a new invite.
     """
     revision = await call.gateway.access.replace_authority()
     return Reply(_shown(call.gateway.view), revision=revision)

@@ -67,6 +67,10 @@ def list_(session: Session, form: str) -> None:
 @click.argument("token_id", metavar="ID", type=TOKEN)
 @pass_session
 def revoke(session: Session, token_id: str) -> None:
-    """Revoke the API token with this id."""
+    """Revoke the API token with this id.
+
+    Its sessions end too. Tokens, invites and definitions that it has created keep working; `jobctl
+    audit --actor ID` lists those changes.
+    """
     session.client.request("DELETE", f"/tokens/{token_id}")
     note(f"token/{token_id} revoked")

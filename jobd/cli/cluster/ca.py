@@ -45,6 +45,7 @@ def replace(session: Session, yes: bool) -> None:
     config = ConfigFile.read(os.environ)
     new = client.request("POST", "/cluster/ca/replace").json
     note(f"The CA has been replaced. Its fingerprint is {new['fingerprint']}.")
+    note("Unused invites and join tokens have been withdrawn. Tokens and client keys still work.")
     for context in [each for each in config.contexts.values() if each.ca == old]:
         config.add(context._replace(ca=inline(new["certificate"])))
         config.write()

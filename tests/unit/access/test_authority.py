@@ -18,6 +18,7 @@ from actors.model import keys
 from actors.model.certificate import CertificateRequest
 from actors.model.codec import encode
 from actors.model.invite import Invite
+from actors.model.join_token import JoinToken
 from actors.model.node import NodeRecord
 
 NOW_MS, DAY_MS = 1_800_000_000_000, 86_400_000
@@ -116,9 +117,10 @@ def test_a_certificate_is_renewed_early_and_after_a_wrong_clock(cluster, days, i
 def test_replacing_the_authority_renews_certificates_and_withdraws_invites(cluster):
     cluster.sign("a")
     cluster.apply(Txn((), ((keys.invite("i"), encode(Invite("n", ("read",), b"", 0, 1))),)))
+    cluster.apply(Txn((), ((keys.join_token("j"), encode(JoinToken(b"", 0, 1))),)))
     signer = cluster.signers["a"]
     cluster.apply(authority.replace(cluster.state, signer.new_authority([signer.own_key]), NOW_MS))
-    assert not cluster.state.count("invite")
+    assert (cluster.state.count("invite"), cluster.state.count("jointoken")) == (0, 0)
     assert authority.public_addresses(cluster.state, "a") == ()
     assert cluster.sign("a") == ["worker"]
     cluster.verify(x509.DNSName(NAMES[0]))

@@ -14,6 +14,8 @@ from actors.core.store.txn import Committed, Conflict, Txn, absent, at
 from actors.errors import Conflict as ConflictError
 from actors.model import keys
 from actors.model.codec import encode
+from actors.model.invite import Invite
+from actors.model.join_token import JoinToken
 from actors.model.session import Session
 
 
@@ -78,3 +80,16 @@ def test_secrets_open_under_the_nodes_new_id(tmp_path: Path, lost: bool) -> None
     assert isinstance(state.apply(Txn((), ops)), Committed)
     assert state.count("sealkey") == 1
     assert Vault(state, "new", lambda: KeyFileBox(tmp_path)).open("db") == "swordfish"
+
+
+def test_invites_and_join_tokens_do_not_come_back() -> None:
+    """They work once, and may have been used or withdrawn since the backup."""
+    rows = [
+        (keys.invite("i"), 1, encode(Invite("n", ("admin",), b"", 0, 1000))),
+        (keys.join_token("j"), 2, encode(JoinToken(b"", 0, 1000))),
+    ]
+    state = State()
+    state.restore(leaped(9), rows, b"")
+    for txn in starting_txns(state, cluster="old", backup=9, made_ms=500, now_ms=900, sealing=()):
+        state.apply(txn)
+    assert (state.count("invite"), state.count("jointoken")) == (0, 0)
