@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from actors.errors import Conflict, DataDirectory, JobdError
+from actors.errors import Conflict, Corrupt, DataDirectory, JobdError
 from jobd.cli.base.failure import CONFLICT, SERVER_ERROR, UNREACHABLE, Failure
 from jobd.cli.base.output import moment, note
 from jobd.cli.base.progress import StatusLine
@@ -30,6 +30,11 @@ if TYPE_CHECKING:
 
 
 _TELL_EVERY_S: Final = 0.1
+_NAMED_SETS: Final = 20
+_REPAIR: Final = (
+    "The node repairs a set from another node when a job next uses the set. If no other node has "
+    "it, that job fails, and you can send the files again. Then create a new backup."
+)
 _BACKUP: Final = click.Path(exists=True, file_okay=False, path_type=Path)
 
 
@@ -59,6 +64,8 @@ def create(session: Session, directory: Path) -> None:
             with _progress("copying", _size(source)) as progress:
                 manifest = save(source, dest, origin, progress)
             note(_told(manifest))
+        if damage := _damage_in(dest):
+            note(f"jobctl: warning: {damage}", f"  {_REPAIR}")
     click.echo(dest)
 
 
@@ -76,6 +83,8 @@ def verify(backup: Path) -> None:
         from jobd.node.wiring.backup import check_state
 
         rows = check_state(backup, manifest.origin)
+        if damage := _damage_in(backup):
+            raise Corrupt(damage, remedy=f"Everything else can be restored. {_REPAIR}")
     note(f"{_told(manifest)}, {rows} keys: intact")
 
 
@@ -105,6 +114,18 @@ def restore(session: Session, backup: Path) -> None:
     for sentence in lacking:
         note(sentence)
     note(f"start it with `jobd start --data {data}`")
+
+
+def _damage_in(backup: Path) -> str:
+    """Return a sentence about the damaged file sets in a backup, or "" if there are none."""
+    from jobd.node.wiring.backup import check_file_sets
+    from jobd.node.wiring.files import FILES
+
+    with _progress("checking files", _size(backup / FILES)) as progress:
+        sets = check_file_sets(backup, progress)
+    more = f" and {len(sets) - _NAMED_SETS} more" if len(sets) > _NAMED_SETS else ""
+    named = ", ".join(sets[:_NAMED_SETS]) + more
+    return named and f"these file sets were damaged on the node's disk: {named}"
 
 
 @contextmanager

@@ -12,6 +12,7 @@ from typing import NamedTuple
 from actors.backends.artifacts import Artifacts
 from actors.backends.audit_log import copy_trail
 from actors.backends.chunk_store import DiskChunks
+from actors.backends.chunk_store.scrub import damaged_sets, scrub
 from actors.backends.disk import refusing
 from actors.backends.event_segments import EventSegments
 from actors.backends.job_log_archive import copy_archive
@@ -153,6 +154,11 @@ def check_state(backup: Path, origin: Origin) -> int:
     return rows
 
 
+def check_file_sets(backup: Path, progress: Progress) -> list[str]:
+    """Return the file sets that were already damaged on the node. Raises StorageFailed."""
+    return damaged_sets(backup / FILES, progress)
+
+
 def restore(backup: Path, data: Path, *, now_ms: int, progress: Progress) -> Restored:
     """Make an empty directory a node's that goes on from a backup.
 
@@ -180,7 +186,8 @@ def _begin_anew(data: Path, node: str, origin: Origin, now_ms: int) -> Restored:
             logs = logs_of(log)
             topics = only_copy(state, node, logs, now_ms)
             log.write(topics.writes, now_ms)
-        sets = marked_sets(data)
+        damaged = scrub(data / FILES)
+        sets = marked_sets(data).difference(damaged)
         rows += _applied(state, [*topics.txns, *only_holder(state, node, sets, now_ms)])
         store.write(
             rows,

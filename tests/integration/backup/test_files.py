@@ -2,12 +2,15 @@
 
 import random
 import shutil
+import sqlite3
+from contextlib import closing
 
 import pytest
 
 from tests.cluster.files import VERIFY, make_files, upload
 from tests.integration.backup.conftest import backup, made
-from tests.integration.node_process import running
+from tests.integration.job_files import conftest as job_files
+from tests.integration.node_process import running, until
 
 
 @pytest.mark.slow
@@ -27,3 +30,41 @@ def test_a_restored_node_has_its_file_sets_or_names_those_that_it_lacks(tmp_path
     with running(tmp_path / "restored") as node:
         job_id = node.call("POST", "/schedules/s/fire", {})["id"]
         assert node.ended(job_id)["state"] == "succeeded"
+
+
+def damage_a_large_chunk(files):
+    chunk = max(files.glob("chunks/*/*"), key=lambda path: path.stat().st_size)
+    chunk.write_bytes(b"no" + chunk.read_bytes()[2:])
+
+
+def damage_a_small_chunk(files):
+    with closing(sqlite3.connect(files / "index.sqlite")) as index, index:
+        index.execute("UPDATE small SET data = x'00' WHERE data = ?", (b"small",))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("damage", [damage_a_large_chunk, damage_a_small_chunk])
+def test_a_damaged_chunk_is_reported_and_sending_the_files_again_repairs_it(tmp_path, damage):
+    files = {"large": random.Random(1).randbytes(200_000), "small": b"small"}
+    with running(tmp_path / "data") as node:
+        sent = job_files.upload(node, files)
+        spec = {"name": "s", "type": "command", "cmd": "true", "trigger": {"every": "24h"}}
+        node.call("PUT", "/schedules/s", spec | {"files": [sent]})
+        damage(node.data / "files")
+        created = backup(node.data, "create", tmp_path / "backups")
+        assert (created.returncode, sent["set"] in created.stderr) == (0, True)
+        assert node.ended(node.call("POST", "/schedules/s/fire", {})["id"])["reason"] == "files"
+        until(lambda: job_files.upload(node, files) and _runs(node))
+        assert "intact" in backup(node.data, "verify", made(node.data, tmp_path / "new")).stderr
+    path = created.stdout.strip()
+    verified = backup(tmp_path / "restored", "verify", path)
+    assert (verified.returncode != 0, sent["set"] in verified.stderr) == (True, True)
+    said = backup(tmp_path / "restored", "restore", path).stderr
+    assert f"doesn't have the file set {sent['set']}, which template/s uses" in said
+    with running(tmp_path / "restored") as node:
+        job_files.upload(node, files)
+        assert _runs(node)
+
+
+def _runs(node):
+    return node.ended(node.call("POST", "/schedules/s/fire", {})["id"])["state"] == "succeeded"
