@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 
 from actors import limits
 from actors.core.cluster.peers import Peers
+from actors.core.cluster.restore import is_former
 from actors.core.ownership.homes import ranked
 from actors.core.placement import NodeRoom, feasible
 from actors.core.scheduling.room import cordoned
@@ -34,6 +35,7 @@ class Node(NamedTuple):
     room: NodeRoom | None
     absence: str  # lost, left, cordoned, or ""
     is_new: bool
+    is_former: bool
 
 
 def nodes_of(view: View, peers: Peers, rooms: Iterable[NodeRoom], now_ms: int) -> list[Node]:
@@ -48,7 +50,8 @@ def nodes_of(view: View, peers: Peers, rooms: Iterable[NodeRoom], now_ms: int) -
         if absence == "up":
             absence = "cordoned" if cordoned(view, id_) else ""
         is_new = now_ms < session.noun.since_ms + _BOOT_MS
-        nodes.append(Node(id_, session.noun.name or id_, labels, alive.get(id_), absence, is_new))
+        name, room = session.noun.name or id_, alive.get(id_)
+        nodes.append(Node(id_, name, labels, room, absence, is_new, is_former(view, id_)))
     return nodes
 
 
@@ -109,7 +112,7 @@ def share(total: int, percent: int) -> int:
 
 def _matches(node: Node, targets: Targets) -> bool:
     """A node whose labels are unknown may match: it is reported rather than left out."""
-    if node.id in targets.exclude or node.name in targets.exclude:
+    if node.is_former or node.id in targets.exclude or node.name in targets.exclude:
         return False
     return node.labels is None or targets.labels.items() <= node.labels.items()
 

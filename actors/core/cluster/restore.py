@@ -74,6 +74,16 @@ def forced_txns(
     return [*_losses(view, now_ms, but=node), Txn((), ops, (told,), now_ms=now_ms)]
 
 
+def is_former(view: View, node: str) -> bool:
+    """Return whether a node belonged to the cluster before a restore, and so can't return (B7).
+
+    Its session remains, because the loss of its attempts counts from the end of that session.
+    """
+    session = view.get(keys.session(node))
+    has_ended = session is not None and session.noun.state != "up"
+    return view.revision >= LEAP and has_ended and view.get(keys.node(node)) is None
+
+
 def _records(view: View, but: str = "") -> Iterator[Op]:
     for key, _ in view.scan(keys.NODES):
         if keys.last(key) != but:

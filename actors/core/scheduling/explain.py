@@ -16,6 +16,7 @@ from actors.core import placement
 from actors.core.cluster.absence import obstacles, recorded_room
 from actors.core.cluster.node_names import with_node_names
 from actors.core.cluster.pool_lease import is_adopted, node_of
+from actors.core.cluster.restore import is_former
 from actors.core.gpu.outlook import Holder, outlook
 from actors.core.job import permits
 from actors.core.job.accept import first_due_ms, first_state
@@ -344,7 +345,9 @@ def _unheard(view: View, spec: JobSpec, nodes: Sequence[NodeRoom]) -> Iterable[d
     for key, entry in view.scan(keys.SESSIONS):
         node, session = keys.last(key), entry.noun
         found = obstacles(view, node, spec)
-        if node not in heard and (session.state != "left" or found is not None):
+        if node in heard or is_former(view, node):
+            continue
+        if session.state != "left" or found is not None:
             reasons = [_reason("unheard", _SILENCES[session.state], permanent=False)]
             reasons += (_reason(each.code, each.message, permanent=True) for each in found or ())
             yield {"node": node, "name": session.name, "reasons": reasons}

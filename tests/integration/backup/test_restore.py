@@ -160,3 +160,20 @@ def test_a_node_that_was_killed(tmp_path: Path, engine: str) -> None:
         assert node.job(last)["name"] == "test"
         assert node.job(jobs["small"])["state"] == "succeeded"
         until(lambda: node.job(jobs["running"])["state"] == "failed")
+
+
+def test_the_old_node_takes_no_part_in_the_restored_cluster(source: Source, tmp_path: Path) -> None:
+    old = source.node.call("GET", "/nodes")["items"][0]["id"]
+    with running(restored(source.path, tmp_path / "data"), "--name", "new") as node:
+        for targets in ({}, {"exclude": [old]}):
+            spec = {
+                "name": "b",
+                "type": "command",
+                "cmd": "true",
+                "broadcast": {"targets": targets},
+            }
+            path = f"/broadcast/{node.call('POST', '/broadcast', spec)['group_id']}"
+            until(lambda: node.call("GET", path)["state"] != "running")  # noqa: B023
+            assert node.call("GET", path)["state"] == "succeeded"
+        waits = node.submit(cmd="true", placement={"labels": {"a": "b"}})
+        assert old not in str(node.call("GET", f"/jobs/{waits}/why"))
