@@ -7,7 +7,8 @@ U2  An attempt may use its grant. Any excess counts as taken, never as foreign. 
 U3  After an attempt ends, memory that remains in use counts as unreturned, up to the amount that
     the attempt had used.
 U4  Under WSL and in a container, a node can't see processes. Attempts then count as using exactly
-    their grants; the rest is foreign. Unreturned memory becomes foreign after `_UNSEEN_MS`.
+    their grants; the rest is foreign. Unreturned memory becomes foreign after `_UNSEEN_MS`. A grant
+    can hide other programs, so the memory that they used before it never counts as unreturned.
 """
 
 from __future__ import annotations
@@ -36,6 +37,7 @@ class MemoryUse:
     def __init__(self) -> None:
         self._used: dict[int, int] = {}  # mark of an attempt → its bytes, at the reading before
         self._nobodys = 0  # bytes that no process was shown to use, likewise
+        self._idle = 0  # the foreign part of those, when no attempt last held the card
         self._ended: set[int] = set()  # marks of attempts that have used it
         self._owed = 0  # bytes that ended attempts may not have returned
         self._owed_above = 0  # what was nobody's before they ended
@@ -62,6 +64,8 @@ class MemoryUse:
         if not unreturned and not left_bytes:
             self._owed = 0
         self._used, self._nobodys = used, nobodys
+        if not any(granted.values()):
+            self._idle = nobodys - unreturned
         return Shares(
             foreign_bytes + nobodys - unreturned,
             unreturned + left_bytes,
@@ -75,7 +79,7 @@ class MemoryUse:
         """Return what of the bytes that are nobody's attempts have left behind."""
         if gone := sum([used for mark, used in self._used.items() if mark not in granted]):
             if not self._owed:
-                self._owed_above = self._nobodys
+                self._owed_above = max(self._nobodys, self._idle if is_unseen else 0)
             self._owed += gone
             self._owed_ms = now_ms
         if is_unseen and now_ms - self._owed_ms >= _UNSEEN_MS:

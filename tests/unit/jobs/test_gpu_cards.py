@@ -141,6 +141,18 @@ def test_a_card_says_whose_programs_are_in_the_way_and_whether_jobs_make_room() 
     assert [process.name for process in card.foreign] == ["game", "Xorg"]
 
 
+@pytest.mark.parametrize("left", [0, 3])
+def test_without_processes_the_desktop_is_not_taken_for_memory_that_a_job_left(left) -> None:
+    watch, desktop = Watch(), 3 * GIB // 2
+    watch.see(processes=None, used_bytes=desktop)
+    for _ in range(2):
+        watch.granted = {JOB: grant(20)}
+        watch.see(processes=None, used_bytes=desktop + 4 * GIB)
+        watch.granted = {}
+        ended = watch.see(processes=None, used_bytes=desktop + left * GIB)
+        assert (ended.unreturned_bytes, ended.foreign_bytes) == (left * GIB, desktop)
+
+
 def test_without_processes_all_beyond_the_grants_is_foreign() -> None:
     watch = Watch(granted={JOB: grant(8)})
     assert watch.see(processes=None, used_bytes=9 * GIB).foreign_bytes == GIB
