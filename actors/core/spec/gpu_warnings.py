@@ -9,12 +9,13 @@ from actors.core.spec.job_types.job_type import Values
 from actors.core.spec.problems import Path
 
 _NVIDIA: Final = "NVIDIA_VISIBLE_DEVICES"
-_CUDA: Final = ("CUDA_VISIBLE_DEVICES", "CUDA_DEVICE_ORDER")
-_NO_GPU: Final = ("", "none", "void")
+_VISIBLE: Final = "CUDA_VISIBLE_DEVICES"
+_CUDA: Final = (_VISIBLE, "CUDA_DEVICE_ORDER")
+_NO_GPU: Final = ("", "none", "void", "-1")
 
 
 def gpu_variable_warnings(obj: Values) -> Iterator[tuple[Path, str]]:
-    """Yield the variables of a spec that the job won't get as they are written."""
+    """Yield the variables of a spec that won't have the effect that they suggest."""
     environment, resources = obj.get("environment"), obj.get("resources")
     if not isinstance(environment, dict):
         return
@@ -24,6 +25,24 @@ def gpu_variable_warnings(obj: Values) -> Iterator[tuple[Path, str]]:
             if name in environment:
                 text = "JobD replaces this value; to choose a GPU, set resources.gpu.uuid"
                 yield ("environment", name), text
-    elif is_container and environment.get(_NVIDIA, "") not in _NO_GPU:
-        text = "the container won't get a GPU unless you set resources.gpu"
-        yield ("environment", _NVIDIA), text
+        if is_container and _hides_gpus(environment.get(_VISIBLE, 0), resources["gpu"]):
+            text = (
+                "the container's GPUs are numbered from 0, so this value may hide them; remove it, "
+                "and to choose a GPU, set resources.gpu.uuid"
+            )
+            yield ("environment", _VISIBLE), text
+    elif is_container:
+        for name in (_NVIDIA, _VISIBLE):
+            if str(environment.get(name, "")) not in _NO_GPU:
+                yield (
+                    ("environment", name),
+                    "the container won't get a GPU unless you set resources.gpu",
+                )
+
+
+def _hides_gpus(devices: object, gpu: object) -> bool:
+    """Return whether a list of devices has anything but the numbers of a container's own GPUs."""
+    count = gpu.get("count", 1) if isinstance(gpu, dict) else gpu
+    most = count if isinstance(count, int) else 1
+    numbers = [each.strip() for each in str(devices).split(",")]
+    return not all(len(n) < 4 and n.isdecimal() and int(n) < most for n in numbers)

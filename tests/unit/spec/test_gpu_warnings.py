@@ -10,6 +10,7 @@ from actors.core.spec import parse_job
 
 CONTAINER, COMMAND = {"type": "container", "image": "x"}, {"type": "command", "cmd": "x"}
 GPU = {"resources": {"gpu": 1}}
+TWO_GPUS = {"resources": {"gpu": {"count": 2}}}
 
 
 @pytest.mark.parametrize(
@@ -19,6 +20,15 @@ GPU = {"resources": {"gpu": 1}}
         (CONTAINER, "NVIDIA_VISIBLE_DEVICES", 0, "won't get a GPU unless"),
         (CONTAINER, "NVIDIA_VISIBLE_DEVICES", "void", None),
         (CONTAINER | GPU, "NVIDIA_VISIBLE_DEVICES", "all", "JobD replaces this value"),
+        (CONTAINER | GPU, "CUDA_VISIBLE_DEVICES", "1", "numbered from 0"),
+        (CONTAINER | GPU, "CUDA_VISIBLE_DEVICES", "0,1", "numbered from 0"),
+        (CONTAINER | GPU, "CUDA_VISIBLE_DEVICES", "", "numbered from 0"),
+        (CONTAINER | GPU, "CUDA_VISIBLE_DEVICES", "GPU-8f2a", "numbered from 0"),
+        (CONTAINER | GPU, "CUDA_VISIBLE_DEVICES", 0, None),
+        (CONTAINER | TWO_GPUS, "CUDA_VISIBLE_DEVICES", "1, 0", None),
+        (CONTAINER | TWO_GPUS, "CUDA_VISIBLE_DEVICES", "2,3", "numbered from 0"),
+        (CONTAINER, "CUDA_VISIBLE_DEVICES", "0", "won't get a GPU unless"),
+        (CONTAINER, "CUDA_VISIBLE_DEVICES", "-1", None),
         (COMMAND | GPU, "CUDA_VISIBLE_DEVICES", "1", "JobD replaces this value"),
         (COMMAND | GPU, "CUDA_DEVICE_ORDER", "FASTEST_FIRST", "JobD replaces this value"),
         (COMMAND, "CUDA_VISIBLE_DEVICES", "1", None),
