@@ -19,4 +19,5 @@ def names_of(base: str, specifier: str) -> list[str]:
     names = [path + ending for ending in _ENDINGS]
     if path.endswith(".js"):  # so TypeScript names what is a `.ts`
         names.append(path.removesuffix(".js") + ".ts")
-    return names
+    # In `stripe.js`, the specifier `stripe` means the package.
+    return [name for name in names if name != base or specifier.startswith((".", base))]

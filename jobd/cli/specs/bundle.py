@@ -24,6 +24,7 @@ _OPTIONS: Final = (
     "--bundle",
     "--format=esm",
     "--platform=browser",  # selects the variants of packages that need no Node.js
+    "--conditions=worker,module",  # and among those, the variants that need no `document`
     "--external:jobd:*",
     "--footer:js=export{}",  # or a package's own function `main` could pass for the job's
     "--minify-whitespace",
@@ -40,6 +41,7 @@ def first_package(file: Path, sources: Mapping[str, str]) -> str | None:
     """Return a package that a module needs, if there is one. `sources` has its local imports.
 
     A package that is only imported on demand counts if it is installed, as the job may not need it.
+    An installed package takes precedence over a local file of the same name.
     """
     waiting, seen = [(file.name, False)], set()
     while waiting:
@@ -48,11 +50,11 @@ def first_package(file: Path, sources: Mapping[str, str]) -> str | None:
         for specifier, is_call in _imports(name, sources[name]):
             is_optional = is_late or is_call
             local = next((each for each in names_of(name, specifier) if each in sources), None)
+            is_bare = not specifier.startswith((".", "/", "jobd:"))
+            if is_bare and (_is_installed(file, specifier) or (local is None and not is_optional)):
+                return specifier
             if local is not None and (local, is_optional) not in seen:
                 waiting.append((local, is_optional))
-            is_package = local is None and not specifier.startswith((".", "/", "jobd:"))
-            if is_package and (not is_optional or _is_installed(file, specifier)):
-                return specifier
     return None
 
 

@@ -4,6 +4,7 @@ import pytest
 
 from jobd.cli.base.failure import Failure
 from jobd.cli.specs.module_files import module_files
+from tests.unit.javascript.scripts import ran
 
 
 def sent(folder, files):
@@ -17,6 +18,9 @@ def sent(folder, files):
     [
         {"a.js": "import { z } from 'zod'"},
         {"a.js": 'import"zod"'},
+        {"zod.js": "import { z } from 'zod'"},
+        {"zod.ts": "import { z } from 'zod'; export const a: unknown = z"},
+        {"a.js": "import './zod.js'", "zod.js": "import { z } from 'zod'"},
         {"a.js": "import './b.js'", "b.js": "import './a.js'; export *\n  from 'zod'"},
         {"a.ts": "import { z } from 'zod'; export const a: unknown = z"},
     ],
@@ -39,3 +43,18 @@ def test_a_package_needs_esbuild(tmp_path, files):
 )
 def test_a_module_that_runs_without_packages_is_sent_as_it_is(tmp_path, files):
     assert sent(tmp_path, files)["code"] == next(iter(files.values()))
+
+
+@pytest.mark.parametrize("package", ["zod", "chart.js"])
+def test_an_installed_package_is_preferred_to_a_file_of_its_name(tmp_path, package):
+    local = package.removesuffix(".js") + ".js"
+    files = {"a.js": f"import './{local}'; import '{package}'", local: "export {}"}
+    assert sent(tmp_path, files)["modules"] == {local: "export {}"}
+    (tmp_path / "node_modules" / package).mkdir(parents=True)
+    with pytest.raises(Failure, match=f"imports the package {package}"):
+        sent(tmp_path, files)
+
+
+def test_a_module_that_was_not_bundled_does_not_import_itself_as_a_package():
+    error = ran("import Stripe from 'stripe'", name="stripe.js").end.error
+    assert "to use an npm package, submit or store the module's file with jobctl" in error
