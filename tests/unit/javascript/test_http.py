@@ -245,6 +245,19 @@ def test_a_wrong_content_length_does_not_cut_the_body(server, fetch):
 
 
 @pytest.mark.parametrize(
+    "options",
+    [
+        "{ referrer: 'about:client' }",
+        "{ referrer: '' }",
+        "{ agent: null, proxy: false, timeout: 0 }",
+    ],
+)
+def test_an_option_that_asks_for_nothing_has_no_warning(server, options):
+    result = run(server, f"await get(url, {options})", "fetch")
+    assert (result.end.how, result.log) == ("done", "")
+
+
+@pytest.mark.parametrize(
     ("fetch", "options", "warning"),
     [
         ("fetch", "{ method: 'patch' }", "sent as PATCH"),

@@ -5,10 +5,11 @@
   const { bytesOf } = host.web("bytes");
   const LATER_MS = 100; // so that the signal comes first
   const REDIRECTS = ["follow", "error", "manual"];
+  const USUAL = [undefined, null, false, 0, "", "about:client"]; // ignoring these changes nothing
 
   const warnOfIgnored = (caller, options, names) => {
     for (const name of names) {
-      if (options[name] !== undefined) warnOnce(`${caller} ignores the option ${name}`);
+      if (!USUAL.includes(options[name])) warnOnce(`${caller} ignores the option ${name}`);
     }
   };
 
