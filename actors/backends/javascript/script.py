@@ -73,6 +73,7 @@ class Script:
         self._timers: dict[int, float] = {}
         self._in_background: set[int] = set()  # timers that no job goes on for once it is done
         self._queue: list[tuple[float, int]] = []  # of timers; one that was stopped stays here
+        self._origins: dict[int, str] = {}  # of pending calls and timers: a phrase and a stack
         self._native: dict[int, tuple[str, str]] = {}  # operations, which queue like timers
         self._operations: Operations | None = None
         self._output: str | None = None  # once its function has returned
@@ -111,7 +112,7 @@ class Script:
 
     def answered(self, answer: Answer) -> Ended | None:
         """Continue with the answer of a call."""
-        self._calls.discard(answer.call)
+        self._forget(answer.call)
         return self._give(answer.call, answer.is_good, answer.value)
 
     def on_time(self) -> Ended | None:
@@ -119,7 +120,7 @@ class Script:
         if self.due() > self._now():
             return None
         _, timer = heapq.heappop(self._queue)
-        self._forget_timer(timer)
+        self._forget(timer)
         if timer not in self._native:
             return self._give(timer, True, b"null")
         self._operations = self._operations or Operations()
@@ -137,7 +138,7 @@ class Script:
 
     def stopped(self) -> Ended | None:
         """End it, unless it listens: then it is told, and may finish."""
-        return self._step(self._abort) if self._listens else Ended("stopped")
+        return self._step(self._abort) if self._listens else Ended("stopped", self._awaited())
 
     def _give(self, number: int, is_good: bool, value: bytes) -> Ended | None:
         good = "true" if is_good else "false"
@@ -177,12 +178,28 @@ class Script:
         return Ended("done")
 
     def _failed(self, error: ScriptError) -> Ended:
-        stack = self._modules.with_origins(error.stack).splitlines()
-        places = [line for line in stack if line.startswith("    at ") and HOST not in line]
+        places = self._places(error.stack)
         text = "\n".join([str(error).strip() or _UNREADABLE, *places])
         if self._is_stopped:
-            return Ended("stopped", "\n".join(places))
+            return Ended("stopped", "\n".join(places) or self._awaited())
         return Ended("memory" if (error.name, error.message) == _NO_MEMORY else "failed", text)
+
+    def _places(self, stack: str) -> list[str]:
+        lines = self._modules.with_origins(stack).splitlines()
+        return [line for line in lines if line.startswith("    at ") and HOST not in line]
+
+    def _awaited(self) -> str:
+        """Describe the call, or else the timer, that has held the job up for longest."""
+        holding = self._origins.keys() - self._in_background
+        if not holding:
+            return ""
+        oldest = min(holding, key=lambda number: (number not in self._calls, number))
+        what, _, stack = self._origins[oldest].partition("\n")
+        places = [place.strip() for place in self._places(stack) if "(native)" not in place]
+        text = " ".join(["waiting for", what, *places[:1]])
+        if self._output is None or oldest in self._calls:
+            return text
+        return f"{text}, although its function had returned; clear it, or call its unref()"
 
     # -- while it runs
 
@@ -195,9 +212,12 @@ class Script:
         self._timers[timer] = due = self._now() + wait_ms / 1000
         heapq.heappush(self._queue, (due, timer))
 
-    def _forget_timer(self, timer: int) -> None:
-        self._timers.pop(timer, None)
-        self._in_background.discard(timer)
+    def _forget(self, number: int) -> None:
+        """Stop waiting for a call or a timer."""
+        self._calls.discard(number)
+        self._timers.pop(number, None)
+        self._in_background.discard(number)
+        self._origins.pop(number, None)
 
     def _flush(self) -> None:
         """Take what the script has left in the outbox; lines in a row go together."""
@@ -226,7 +246,7 @@ class Script:
                 self._registered |= operation == "put_registration"
                 self._send(Call(int(number), operation, arguments.encode()))
             case "a":
-                self._calls.discard(int(text))
+                self._forget(int(text))
                 self._send(Call(int(text), ABORT_HTTP, b"[]"))
             case "t":
                 number, wait_ms = text.split(" ")
@@ -236,9 +256,14 @@ class Script:
                 self._native[int(number)] = operation, arguments
                 self._add_timer(int(number), 0)
             case "x":
-                self._forget_timer(int(text))
+                self._forget(int(text))
             case "b":
                 self._in_background.add(int(text))
+            case "f":
+                self._in_background.discard(int(text))
+            case "p":
+                number, origin = text.split(" ", 1)
+                self._origins[int(number)] = origin
             case "h":
                 self._send(Alive())
             case "s":

@@ -8,6 +8,7 @@
   const { outbox } = host;
   const { Error, Promise, RangeError } = globalThis;
   const MOST = 10000; // calls and timers at a time
+  const STACK_CHARACTERS = 2000;
 
   Object.setPrototypeOf(outbox, null); // so that no script listens at it
   const waiting = { __proto__: null }; // by number: what an answer is given to
@@ -36,12 +37,19 @@
     outbox[outbox.length] = kind + text;
   };
 
+  // Return a text with the current stack, so that a job that is stopped can say what it waited for.
+  host.withStack = (text) => {
+    const { stack } = new Error(); // a script can make this any value
+    return `${text}\n${typeof stack === "string" && stack.length < STACK_CHARACTERS ? stack : ""}`;
+  };
+
   // Call something outside, and return the call's number. `answer` has `resolve` and `reject`.
   // The arguments must be JSON.
   host.begin = (answer, operation, args) => {
     const given = host.toJson(args);
     const id = wait(answer);
     host.send("c", `${id} ${operation} ${given}`);
+    host.send("p", `${id} ${host.withStack(`the call ${operation}`)}`);
     return id;
   };
 
@@ -69,14 +77,16 @@
   host.now = () => clock.now() - began;
 
   // Call a function after so many milliseconds; the number that is returned stops it.
-  host.after = (ms, callback) => {
+  // `what` describes the timer, as a result of `withStack`.
+  host.after = (ms, callback, what) => {
     const id = wait({ resolve: callback });
     host.send("t", `${id} ${ms > 0 ? +ms : 0}`);
+    if (what !== undefined) host.send("p", `${id} ${what}`);
     return id;
   };
 
-  // Have a timer not keep a job from ending that is done.
-  host.inBackground = (id) => host.send("b", `${id}`);
+  // Choose whether a job that is otherwise done ends without waiting for a timer.
+  host.inBackground = (id, isWanted = true) => host.send(isWanted ? "b" : "f", `${id}`);
 
   host.stop = (id) => {
     if (waiting[id]?.reject !== undefined || waiting[id] === undefined) return; // no timer
