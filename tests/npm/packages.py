@@ -3,11 +3,12 @@
 import fcntl
 import hashlib
 import shutil
-import subprocess
 import sys
 from functools import cache
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
+from jobd.cli.specs.module_files import module_files
 from jobd.ui.npm import Npm, has_system_node
 from tests.parts import need
 
@@ -32,7 +33,9 @@ def installed():
     return project
 
 
-def bundled(source):
-    """Return a module together with the packages that it imports."""
-    command = ["node_modules/.bin/esbuild", "--bundle", "--format=esm", "--platform=browser"]
-    return subprocess.check_output([*command, "--minify"], cwd=installed(), input=source, text=True)
+def sent(source, name="main.js"):
+    """Return the keys of a spec with which `jobctl` sends a module of that project."""
+    with TemporaryDirectory() as folder:
+        Path(folder, "node_modules").symlink_to(installed() / "node_modules")
+        Path(folder, name).write_text(source)
+        return module_files(Path(folder, name))

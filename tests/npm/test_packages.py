@@ -14,7 +14,7 @@ from cryptography.hazmat.primitives.asymmetric import padding
 
 from tests.integration.node_process import running
 from tests.integration.scripts.test_scripts import ended
-from tests.npm.packages import bundled, installed
+from tests.npm.packages import installed, sent
 from tests.unit.javascript.server import WAIT_S, response, serving
 
 pytestmark = pytest.mark.slow
@@ -34,10 +34,12 @@ def server():
         yield started
 
 
-def output(node, source, given=None):
-    node.call("PUT", "/modules/bundle.js", {"code": bundled(source)})
-    job = node.ended(node.submit(type="js", module="bundle.js", input=given))
-    assert job["state"] == "succeeded", job["detail"]
+def output(node, source, given=None, name="main.js"):
+    """Run a module that logs nothing, and return its output."""
+    code = sent(source, name)["code"].partition("//# sourceMappingURL")[0]  # to fit into a request
+    node.call("PUT", f"/modules/{name}", {"code": code})
+    job = node.ended(node.submit(type="js", module=name, input=given, timeout="30s"))
+    assert (job["state"], node.logs(job["id"])) == ("succeeded", []), job["detail"]
     return node.call("GET", f"/jobs/{job['id']}/output")
 
 
@@ -142,6 +144,69 @@ def test_aws4fetch(node, server):
         auth.string_to_sign(request, auth.canonical_request(request)), request
     )
     assert (seen.headers["authorization"].rpartition("=")[2], seen.body) == (expected, b"hi")
+
+
+def test_octokit(node, server):
+    """Its rate limiter starts intervals that it never clears."""
+    more = f'Link: <{server.url}/page/2>; rel="next"'.encode()
+    server.answers["/repos/o/r/issues"] = response(200, b'[{"number": 1}]', JSON, more)
+    server.answers["/page/2"] = response(200, b'[{"number": 2}]', JSON)
+    server.answers["/repos/o/r/issues/2/comments"] = response(201, b'{"id": 7}', JSON)
+    source = """import { Octokit } from "octokit";
+        export async function run({ input }) {
+            const { paginate, rest } = new Octokit({ auth: "t", baseUrl: input });
+            const repo = { owner: "o", repo: "r" };
+            const issues = await paginate(rest.issues.listForRepo, repo);
+            const made = await rest.issues.createComment({ ...repo, issue_number: 2, body: "hi" });
+            return [...issues, made.data];
+        }"""
+    expected = [{"number": 1}, {"number": 2}, {"id": 7}]
+    assert output(node, source, server.url, "octokit.js") == expected
+
+
+def test_aws_sdk(node, server):
+    listing = """<?xml version="1.0" encoding="UTF-8"?>
+        <ListBucketResult xmlns="http://s3.amazonaws.com/doc/2006-03-01/">
+        <Contents><Key>a &amp; ö</Key><Size>2</Size></Contents>
+        <Contents><Key>b</Key><Size>0</Size></Contents></ListBucketResult>"""
+    server.answers["/bucket/?list-type=2"] = response(200, listing.encode())
+    server.answers["/bucket/a?x-id=GetObject"] = response(200, b"hi")
+    missing = b"<Error><Code>NoSuchKey</Code><Message>No.</Message></Error>"
+    server.answers["/bucket/c?x-id=GetObject"] = response(404, missing)
+    source = """import { S3 } from "@aws-sdk/client-s3";
+        export async function run({ input: endpoint }) {
+            const credentials = { accessKeyId: "id", secretAccessKey: "secret" };
+            const s3 = new S3({ endpoint, credentials, region: "here", forcePathStyle: true });
+            const Bucket = "bucket";
+            await s3.putObject({ Bucket, Key: "a", Body: "hi" });
+            return [
+                await (await s3.getObject({ Bucket, Key: "a" })).Body.transformToString(),
+                (await s3.listObjectsV2({ Bucket })).Contents,
+                await s3.getObject({ Bucket, Key: "c" }).catch((error) => error.name),
+            ];
+        }"""
+    keys = [{"Key": "a & ö", "Size": 2}, {"Key": "b", "Size": 0}]
+    assert output(node, source, server.url) == ["hi", keys, "NoSuchKey"]
+    assert server.seen[0].body == b"hi"
+
+
+def test_axios(node, server):
+    server.answers["/a?b=1"] = response(200, b'{"c": 2}', JSON)
+    server.answers["/missing"] = response(404)
+    source = """import axios from "axios";
+        export async function run({ input: baseURL }) {
+            const client = axios.create({ baseURL, timeout: 20_000 });
+            const { data } = await client.post("/a", { d: 3 }, { params: { b: 1 } });
+            return [data, await client.get("/missing").catch((error) => error.response.status)];
+        }"""
+    assert output(node, source, server.url, "axios.js") == [{"c": 2}, 404]
+    assert server.seen[0].body == b'{"d":3}'
+
+
+def test_a_package_with_a_build_for_workers_does_not_get_the_one_that_needs_a_page(node):
+    source = """import { decodeNamedCharacterReference } from "decode-named-character-reference";
+        export const run = () => decodeNamedCharacterReference("ouml")"""
+    assert output(node, source) == "ö"
 
 
 def test_csv_parse_and_zod(node, server):

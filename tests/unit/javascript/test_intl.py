@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from tests.npm.packages import bundled, installed
+from tests.npm.packages import installed, sent
 from tests.unit.javascript.scripts import ran
 
 SUMMER = "new Date('2024-07-04T15:05:09Z')"
@@ -114,7 +114,7 @@ def test_luxon_computes_across_a_change_of_the_clocks():
     export const run = () => [next.toISO(), next.diff(start).toFormat("hh:mm"),
       next.setZone("America/New_York").toLocaleString(DateTime.DATETIME_FULL),
       next.toFormat("cccc d LLLL"), next.setZone("Mars").isValid]"""
-    assert ran(bundled(code)).output == [
+    assert ran(sent(code)["code"]).output == [
         "2024-03-31T12:00:00.000+02:00",
         "23:00",
         "March 31, 2024 at 6:00 AM EDT",
