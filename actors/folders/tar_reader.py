@@ -19,7 +19,7 @@ from typing import Final, Protocol
 from actors import limits
 
 _ZEROS: Final = bytes(BLOCKSIZE)
-_SKIPPED_BYTES: Final = 1024 * 1024  # at a time
+_PIECE_BYTES: Final = 1024 * 1024
 _DIGITS: Final = 20  # of a decimal number
 _OCTAL: Final = re.compile(rb"[0-7]*")
 _RECORD: Final = re.compile(rb"([0-9]{1,20}) ([^=]+)=")
@@ -61,12 +61,12 @@ class TarReader:
         """Yield the members. A sparse file appears as a regular file."""
         while True:
             while (left := self._member_end - self._offset) > 0:
-                self._take(min(left, _SKIPPED_BYTES))
+                self._take(min(left, _PIECE_BYTES))
             if (member := self._next_member()) is None:
                 return
             yield member
 
-    def read(self, size: int, /) -> bytes:
+    def read(self, size: int = _PIECE_BYTES, /) -> bytes:
         """Return the next `size` bytes of the current member, or fewer at its end."""
         pieces = []
         while size and self._runs:
