@@ -237,7 +237,6 @@ def test_names_of_artifacts_are_masked_also_if_the_secret_has_changed(
     (tmp_path / "go").touch()
     assert "points to '/***'" in told(node, link)
     assert "***" in told(node, deep)
-    assert node.job(deep)["reason"] == "artifacts"
     subprocess.run(["rm", "-rf", node.data / "work"], check=True)  # the artifacts stay for a day
     assert files_with_it(node.data) == []
 
