@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import os
-import shutil
 import signal
 import threading
 import time
@@ -18,6 +17,7 @@ from typing import Final
 import click
 
 from actors.errors import ConfigError, DataDirectory
+from actors.folders.removing import remove_tree
 from jobd.cli.base.client import Client
 from jobd.cli.base.discovery import Given, discover
 from jobd.cli.base.failure import Failure
@@ -74,7 +74,8 @@ def run(count: int, data: str | None, http: str, fork_server: ForkServer) -> Non
         raise
     finally:
         if is_removed:
-            shutil.rmtree(directory, ignore_errors=True)
+            with suppress(OSError):
+                remove_tree(directory)
 
 
 def _remove_leftover(directory: Path) -> None:
@@ -91,7 +92,7 @@ def _remove_leftover(directory: Path) -> None:
                 f"{directory} is in use by process {pid}",
                 remedy="choose another directory with --data",
             )
-    shutil.rmtree(directory)
+    remove_tree(directory)
 
 
 async def _main(

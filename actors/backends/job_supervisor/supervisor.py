@@ -52,6 +52,8 @@ _WRITE_AGAIN_S: Final = 1.0
 _LOOK_S: Final = 5.0  # whether the data directory is there, while no node is
 _SPAWNS: Final = 3  # then the node hears what has ended, and works while more are spawned
 _PEERS: Final = 16  # more connections are closed at once
+# Only root can delete the contents of a read-only folder, such as those in Go's module cache.
+_REMOVE: Final = 'rm -rf -- "$0" 2>/dev/null || { chmod -R u+rwX -- "$0"; rm -rf -- "$0"; }'
 
 
 class Supervisor:
@@ -305,7 +307,7 @@ class Supervisor:
         with suppress(OSError):
             trash = self._spool.take_trash()
             if trash is not None:
-                self._removal = os.posix_spawn("/bin/rm", ("rm", "-rf", "--", str(trash)), {})
+                self._removal = os.posix_spawn("/bin/sh", ("sh", "-c", _REMOVE, str(trash)), {})
                 self._children.watch(self._removal, self._trash_removed)
 
     def _trash_removed(self, *_: object) -> None:

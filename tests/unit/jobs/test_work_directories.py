@@ -12,9 +12,11 @@ from actors.backends.work_directories import WorkDirectories
 from actors.core.files.listing import FileEntry, digest_of
 from actors.errors import Cancelled, ReadOnly
 from actors.limits import UNCOLLECTED_KEEP_S
+from jobd.dev.parent import _remove_leftover
 from tests.small_disk import shrink_disk
 
 OPEN, ENDED = "attempt/a/00000/0001", "attempt/b/00000/0001"
+DEEP = 1100  # beyond Python's recursion limit, and the longest path
 ENTRIES = [FileEntry("a"), FileEntry("d/b", size_bytes=1, chunks=(digest_of(b"x"),))]
 
 
@@ -43,13 +45,13 @@ def test_a_sweep_deletes_a_directory_a_day_after_its_attempt_has_gone(tmp_path):
     assert [path.parent.parent.parent.name for path in tmp_path.rglob("b")] == ["a.00000.0001"]
 
 
-def dig(top, outside):
-    """Make a tree that is deeper than any path can be, with locked folders and a link."""
+def dig(top, outside, levels=DEEP):
+    """Make a chain of folders, of which the first two are locked and have a link."""
     folder = os.open(top, os.O_RDONLY)
-    for depth in range(1100):
+    for depth in range(levels):
         os.mkdir("deep", dir_fd=folder)
         inner = os.open("deep", os.O_RDONLY, dir_fd=folder)
-        if depth % 500 == 0:
+        if depth < 2:
             os.symlink(outside, "link", dir_fd=folder)
             os.fchmod(folder, 0o500 if depth else 0)
         os.close(folder)
@@ -57,18 +59,28 @@ def dig(top, outside):
     os.close(folder)
 
 
-def test_a_deep_or_locked_tree_is_deleted_without_following_links(tmp_path):
+@pytest.mark.parametrize("levels", [3, pytest.param(DEEP, marks=pytest.mark.slow)])
+def test_a_deep_or_locked_tree_is_deleted_without_following_links(tmp_path, levels):
     (outside := tmp_path / "outside").mkdir()
     (outside / "kept").touch()
     directories = WorkDirectories(tmp_path / "work")
     directories.fill(OPEN, [], None, lambda _: b"")
-    dig(directories.path(OPEN) / "files", outside)
+    dig(directories.path(OPEN) / "files", outside, levels)
     directories.discard(OPEN)
     (checkpoint := tmp_path / "checkpoints/job/0").mkdir(parents=True)
-    dig(checkpoint, outside)
+    dig(checkpoint, outside, levels)
     CheckpointDirectories(tmp_path / "checkpoints").delete("job", 0)
     left = {str(path.relative_to(tmp_path)) for path in tmp_path.rglob("*")}
     assert left == {"outside", "outside/kept", "checkpoints", "work", "work/.trash"}
+
+
+@pytest.mark.slow
+def test_a_development_cluster_deletes_a_deep_tree_too(tmp_path):
+    (tree := tmp_path / "dev/n1").mkdir(parents=True)
+    (tmp_path / "dev/dev.json").touch()
+    dig(tree, tmp_path)
+    _remove_leftover(tmp_path / "dev")
+    assert not list(tmp_path.iterdir())
 
 
 def test_a_fill_stops_when_others_use_up_the_room(tmp_path, monkeypatch):
