@@ -99,6 +99,19 @@ def test_a_copy_that_keeps_breaking_is_given_up(holder, tmp_path, monkeypatch, b
         assert (error, (tmp_path / ARCHIVE).exists()) == ("", True)
 
 
+@pytest.mark.limits(POOL_COPY_TRIES=2)
+def test_files_whose_copy_keeps_breaking_fail_their_attempt(holder, tmp_path, monkeypatch):
+    async def breaking(*_):
+        raise ConnectionResetError("cut by a proxy")
+
+    monkeypatch.setattr(Channel, "send", breaking)
+    (tmp_path / ENTRIES).write_bytes(msgspec.msgpack.encode([FileEntry("jobd/work/b", "file")]))
+    work = Work(directory=str(tmp_path), chunks="", has_volume=True, first_folder="")
+    end = holder.end_of(holder.attach(shell("true", work=work)))
+    assert (end.reason, end.obstacle) == ("spawn", "files")
+    assert "broke 2 times (POOL_COPY_TRIES)" in end.detail and "cut by a proxy" in end.detail
+
+
 def test_a_failed_transfer_is_reported_with_its_cause(holder, tmp_path, monkeypatch):
     async def failing(_):
         raise ConnectionResetError("cut by a firewall")

@@ -20,6 +20,15 @@ class BrokenCopyError(Exception):
     """A copy broke after data had begun to flow. A pool that can't be reached is not this error."""
 
 
+def check_tries(tries: int, cause: str) -> None:
+    """Raise CopyError if a copy has broken too often."""
+    if tries >= limits.POOL_COPY_TRIES:
+        raise CopyError(
+            f"the copy broke {tries} times (POOL_COPY_TRIES), perhaps at the time limit of a "
+            f"proxy: {cause}"
+        ) from None
+
+
 async def repeated(copy: Callable[[], Awaitable[T]]) -> T:
     """Run a copy until it doesn't break. Raises CopyError after `POOL_COPY_TRIES` tries."""
     tries = 0
@@ -28,9 +37,5 @@ async def repeated(copy: Callable[[], Awaitable[T]]) -> T:
             return await copy()
         except BrokenCopyError as error:
             tries += 1
-            if tries >= limits.POOL_COPY_TRIES:
-                raise CopyError(
-                    f"the copy broke {tries} times (POOL_COPY_TRIES), perhaps at the time limit "
-                    f"of a proxy: {error}"
-                ) from None
+            check_tries(tries, str(error))
         await asyncio.sleep(_FIRST_PAUSE_S * 2 ** (tries - 1))

@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 import os
 from collections.abc import Callable, Coroutine
-from contextlib import AbstractContextManager, suppress
+from contextlib import AbstractContextManager
 from functools import partial
 from pathlib import Path
 from typing import Any, BinaryIO, Final
@@ -19,7 +19,12 @@ import msgspec
 
 from actors.backends.job_supervisor.complaints import complain
 from actors.backends.job_supervisor.incoming import CannotStoreError, incoming, incoming_artifacts
-from actors.backends.job_supervisor.pools.copying import BrokenCopyError, CopyError, repeated
+from actors.backends.job_supervisor.pools.copying import (
+    BrokenCopyError,
+    CopyError,
+    check_tries,
+    repeated,
+)
 from actors.backends.job_supervisor.pools.port import End, Events, Handover
 from actors.backends.job_supervisor.pools.ray.launches import files_of, launch_for_gateway
 from actors.backends.ray_gateway.wire import NOT_A_FILE, Channel, Message, Watchdog
@@ -47,6 +52,7 @@ class Link:
         self._transfers: dict[str, asyncio.Task[None]] = {}  # by attempt, or by digest of files
         self._uploads = asyncio.Semaphore(_TRANSFERS)
         self._downloads = asyncio.Semaphore(_TRANSFERS)
+        self._broken_uploads: dict[str, list[str]] = {}  # the causes, by attempt
         self._failure: BaseException | None = None  # of the transfer that has ended the link
 
     def attach(self, handover: Handover) -> None:
@@ -68,6 +74,7 @@ class Link:
     def forget(self, key: str) -> None:
         """Ask the gateway to remove an attempt."""
         self._attached.pop(key, None)
+        self._broken_uploads.pop(key, None)
         self.channel.post("forget", key=key)
 
     async def run(self) -> None:
@@ -98,7 +105,7 @@ class Link:
             case "wrote":
                 self._events.wrote(key, message["position"], message["stream"], data)
             case "want" if work is not None and message["digest"] not in self._transfers:
-                self._transfer(message["digest"], self._upload(message["digest"], work))
+                self._transfer(message["digest"], self._upload(key, message["digest"], work))
             case "ended":
                 self._transfer(key, self._collect(handover, message, data))
 
@@ -114,13 +121,16 @@ class Link:
         self._transfers[name] = asyncio.create_task(transfer)
         self._transfers[name].add_done_callback(done)
 
-    async def _upload(self, digest: str, work: Work) -> None:
+    async def _upload(self, key: str, digest: str, work: Work) -> None:
         async with self._uploads:
             channel = await self._dial("put", digest=digest)
+            breaks = self._broken_uploads.get(key, [])
             try:
-                with suppress(OSError):  # the gateway hangs up if it has no room or no more need
-                    await _send_files(channel, work)
-                    await channel.receive()
+                await _send_files(channel, work, breaks)
+                await channel.receive()
+            except OSError as error:  # the gateway also hangs up if it has no room or no more need
+                if key in self._attached:
+                    self._broken_uploads[key] = [*breaks, str(error)]
             finally:
                 channel.abort()
         await asyncio.sleep(_UPLOAD_AGAIN_S)
@@ -183,7 +193,13 @@ class Link:
             await repeated(download)
 
 
-async def _send_files(channel: Channel, work: Work) -> None:
+async def _send_files(channel: Channel, work: Work, breaks: list[str]) -> None:
+    try:
+        if breaks:
+            check_tries(len(breaks), breaks[-1])
+    except CopyError as error:
+        channel.post("failed", detail=f"its files can't be sent to the Ray cluster: {error}")
+        return
     pieces = files_of(work)
     while True:
         try:
