@@ -18,7 +18,7 @@ from __future__ import annotations
 import logging
 import os
 import pwd
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Final
@@ -32,7 +32,8 @@ from actors.core.files.listing import FileEntry, Read
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import ARCHIVE, ENTRIES, FILES, PARTIAL, Check, Stage
 from actors.folders.archives import pack_tar
-from actors.folders.packing import Found, Packed, Store, is_folder, pack, walk
+from actors.folders.collecting import artifacts_in, dangling_links, skipped_in_archive
+from actors.folders.packing import Packed, Skipped, Store, pack, walk
 from actors.folders.removing import remove_tree
 from actors.folders.unpacking import unpack
 from actors.limits import UNCOLLECTED_KEEP_S
@@ -108,8 +109,11 @@ class WorkDirectories:
     ) -> Packed:
         """Read the artifacts in an attempt's working directory, or in its job's `cwd`."""
         top = self.path(attempt) / FILES if cwd is None else Path(cwd).resolve()
-        found = matching_files(top, patterns, check)
-        return pack(found, store=store, progress=lambda _: check(), strict=False)
+        skipped: list[Skipped] = []
+        found = artifacts_in(top, patterns, skipped, check)
+        packed = pack(found, store=store, progress=lambda _: check(), strict=False)
+        packed.skipped += skipped + dangling_links(packed)
+        return packed
 
     @refusing(_WHAT)
     def pack_archive(self, attempt: str, store: Store, check: Check) -> Packed:
@@ -120,7 +124,9 @@ class WorkDirectories:
                 check()
                 return path
 
-            return pack_tar(archive, store=store, rename=same_path, strict=False)
+            packed = pack_tar(archive, store=store, rename=same_path, strict=False)
+        packed.skipped = skipped_in_archive(packed)
+        return packed
 
     def has_archive(self, attempt: str) -> bool:
         """Return whether artifacts were copied out of an attempt's container."""
@@ -153,17 +159,6 @@ class WorkDirectories:
                     self.discard(attempt, check)
         for left in self._root.glob(".trash/*"):
             _empty_out(left, check)
-
-
-def matching_files(top: Path, patterns: Patterns, check: Check = _go_on) -> Iterator[Found]:
-    """Yield the artifacts below a folder, without following links. Raises InvalidInput."""
-
-    def is_wanted(path: str, is_a_folder: bool) -> bool:
-        check()
-        return patterns.may_cover_inside(path) if is_a_folder else patterns.covers(path)
-
-    if top.exists() and is_folder(top.lstat()):  # else the job has removed its own directory
-        yield from (found for found in walk(top, keep=is_wanted) if patterns.covers(found.path))
 
 
 def write_files(entries: Sequence[FileEntry], top: Path, read: Read, check: Check) -> None:

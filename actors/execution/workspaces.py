@@ -269,12 +269,15 @@ def _has_volume(spec: JobSpec) -> bool:
 def _result(packed: Packed, artifacts: Artifacts) -> JobResult:
     """Return the record of artifacts. The finish adds the attempt and the times."""
     paths = [each.path for each in packed.entries] + [each.path for each in packed.skipped]
+    skipped = [brief(": ".join(each)) for each in packed.skipped[:_SKIPPED_TOLD]]
+    if others := len(packed.skipped) - len(skipped):
+        skipped.append(f"{others:,} more")
     return JobResult(
         set=packed.summary.digest,
         files=packed.summary.files,
         size_bytes=packed.summary.size_bytes,
         unmatched=Patterns(artifacts.paths).unmatched(paths),
-        skipped=tuple(brief(": ".join(each)) for each in packed.skipped[:_SKIPPED_TOLD]),
+        skipped=tuple(skipped),
     )
 
 

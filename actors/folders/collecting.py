@@ -3,28 +3,39 @@
 A link stays a link if its target is an artifact too. If the target is elsewhere in the directory,
 the link is replaced with the target's contents, which would otherwise be deleted with the
 directory. No link that leads out of the directory is followed.
+
+The artifacts of a container or a pool arrive as a tar archive, in which a pipe stands for each
+entry that couldn't be copied.
 """
 
 from __future__ import annotations
 
 import os
 import stat
+import tarfile
 from collections.abc import Iterator
 from itertools import islice
 from pathlib import Path
+from typing import Final
 
 from actors import limits
 from actors.core.files.links import Links
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
+from actors.core.files.work_port import Check
 from actors.errors import InvalidInput
-from actors.folders.packing import Found, Packed, Skipped, is_folder, link_of, walk
+from actors.folders.packing import SPECIAL, Found, Packed, Skipped, is_folder, link_of, walk
+
+_NOT_COPIED: Final = "it couldn't be copied, or isn't a regular file, a folder or a link"
 
 
-def matching_files(top: Path, patterns: Patterns, skipped: list[Skipped]) -> Iterator[Found]:
+def matching_files(
+    top: Path, patterns: Patterns, skipped: list[Skipped], check: Check = lambda: None
+) -> Iterator[Found]:
     """Yield the matches below a folder, without following links. Raises InvalidInput."""
 
     def is_wanted(path: str, is_a_folder: bool) -> bool:
+        check()
         return patterns.may_cover_inside(path) if is_a_folder else patterns.covers(path)
 
     if top.exists() and is_folder(top.lstat()):  # else the job has removed its own directory
@@ -32,27 +43,44 @@ def matching_files(top: Path, patterns: Patterns, skipped: list[Skipped]) -> Ite
         yield from (each for each in found if patterns.covers(each.path))
 
 
-def artifacts_in(top: Path, patterns: Patterns, skipped: list[Skipped]) -> list[Found]:
+def artifacts_in(
+    top: Path, patterns: Patterns, skipped: list[Skipped], check: Check = lambda: None
+) -> list[Found]:
     """Return the matches below a folder, with the contents of links. Raises InvalidInput."""
-    found = list(islice(matching_files(top, patterns, skipped), limits.FILE_SET_ENTRIES + 1))
+    found = list(islice(matching_files(top, patterns, skipped, check), limits.FILE_SET_ENTRIES + 1))
     entries = {each.path: _outline(each) for each in found}
     links = Links(filter(None, entries.values()))
     copier = _Copier(top, found, skipped)
     artifacts = []
     for each in found:
+        check()
         end = links.resolve(each.path) if stat.S_ISLNK(each.stat.st_mode) else each.path
         is_whole = end is not None and (end in entries or _contains(end, each.path))
         artifacts += [each] if is_whole else copier.contents_of(each) or [each]
     return artifacts
 
 
-def name_dangling_links(packed: Packed) -> Packed:
-    """Add the links whose targets aren't among the artifacts to those that were skipped."""
-    packed.skipped += [
+def dangling_links(packed: Packed) -> list[Skipped]:
+    """Return the links whose targets aren't among the artifacts."""
+    return [
         Skipped(path, f"it is a link to {target!r}, which isn't among the artifacts")
         for path, target in Links(packed.entries).dangling().items()
     ]
-    return packed
+
+
+def stand_in(path: str) -> tarfile.TarInfo:
+    """Return the member of an archive for an entry that can't be copied."""
+    member = tarfile.TarInfo(path)
+    member.type = tarfile.FIFOTYPE
+    return member
+
+
+def skipped_in_archive(packed: Packed) -> list[Skipped]:
+    """Return the entries that are missing from the artifacts of a container or a pool."""
+    return [
+        each._replace(reason=_NOT_COPIED) if each.reason == SPECIAL else each
+        for each in packed.skipped
+    ] + dangling_links(packed)
 
 
 def _outline(found: Found) -> FileEntry | None:

@@ -138,6 +138,23 @@ def test_a_file_with_a_line_break_in_its_name_is_served(laptop, node):
     assert [node.call("GET", f"{files}/{name}") for name in ("a%0Ab", "a%0A", "a")] == [1, 2, 3]
 
 
+def test_a_link_among_the_results_arrives_with_its_contents(laptop, tmp_path):
+    script = (
+        "mkdir -p out/blobs out/snap/r; echo w > out/blobs/1; cd out/snap/r;"
+        "ln -s ../../blobs/1 model.bin; ln -s nothing broken"
+    )
+    ran = laptop("run", "--get", "out/snap/", "--", "sh", "-c", script)
+    assert (ran.code, (tmp_path / "out/snap/r/model.bin").read_text()) == (0, "w\n")
+    assert not (tmp_path / "out/blobs").exists()
+    assert ran.err.count("out/snap/r/broken") == 1
+
+
+def test_the_skipped_files_that_are_not_named_are_counted(laptop):
+    ran = laptop("run", "--get", ".", "--", "sh", "-c", "mkfifo $(seq 11)")
+    assert (ran.code, ran.err.count("regular file")) == (0, 8)
+    assert "the node could not keep 3 more" in ran.err
+
+
 def test_a_job_without_artifacts_says_how_to_get_some(laptop):
     assert laptop("run", "--name", "plain", "--", "true").code == 0
     ran = laptop("job", "download", "plain")

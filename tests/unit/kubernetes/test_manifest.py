@@ -7,7 +7,6 @@ import re
 import pytest
 import yaml
 
-from actors.backends.job_supervisor.pools.copying import CopyError
 from actors.backends.job_supervisor.pools.kubernetes.holding import PERMISSIONS
 from actors.backends.job_supervisor.pools.kubernetes.manifest import (
     Holder,
@@ -111,8 +110,8 @@ def test_only_the_outermost_matches_are_packed():
     for byte in b"./out\0./out/a\0./outer\0./outer/b.pt\0./other\0":
         matches.feed(bytes([byte]))
     assert matches.names == [b"./out", b"./outer/b.pt"]
-    with pytest.raises(CopyError, match="line break"):
-        matches.feed(b"./a\nb.pt\0")
+    matches.feed(b"./a\nb.pt\0./a\nb.pt/c\0")
+    assert (len(matches.names), matches.unpackable) == (2, ["a\nb.pt"])
 
 
 def test_the_guides_role_has_exactly_the_permissions_that_are_checked():

@@ -69,16 +69,30 @@ async def pack_artifacts(channel: Channel, top: Path, patterns: Sequence[str]) -
 def _pack(stream: _Stream, top: Path, patterns: Patterns) -> None:
     with tarfile.open(fileobj=stream, mode="w|", bufsize=PIECE_BYTES) as archive:
         if top.is_dir() and not top.is_symlink():  # else the job has removed its own directory
-            for path in _matches(top, patterns):
-                archive.add(top / path, path, recursive=False)
+            unreadable: list[str] = []
+            for path in _matches(top, patterns, unreadable):
+                try:
+                    archive.add(top / path, path, recursive=False)
+                except PermissionError:
+                    unreadable.append(path)
+            for path in unreadable:  # the node skips a pipe, and reports its name
+                member = tarfile.TarInfo(path)
+                member.type = tarfile.FIFOTYPE
+                archive.addfile(member)
 
 
-def _matches(top: Path, patterns: Patterns) -> Iterator[str]:
+def _matches(top: Path, patterns: Patterns, unreadable: list[str]) -> Iterator[str]:
     prefixes = [""]
     while prefixes:
         prefix = prefixes.pop()
-        with os.scandir(top / prefix) as entries:
-            found = sorted((prefix + e.name, e.is_dir(follow_symlinks=False)) for e in entries)
+        try:
+            with os.scandir(top / prefix) as entries:
+                found = sorted((prefix + e.name, e.is_dir(follow_symlinks=False)) for e in entries)
+        except PermissionError:
+            if not prefix:
+                raise
+            unreadable.append(prefix.removesuffix("/"))
+            continue
         for path, is_folder in found:
             if patterns.covers(path):
                 yield path

@@ -22,12 +22,14 @@ from actors.backends.job_supervisor.containers.engine import CopyError
 from actors.backends.job_supervisor.containers.environment import INPUT, OUTPUT
 from actors.backends.job_supervisor.containers.problems import CannotStartError
 from actors.backends.job_supervisor.containers.work import WORK, files_of
-from actors.backends.work_directories import matching_files, write_files
+from actors.backends.work_directories import write_files
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
 from actors.core.supervisor.supervisor_protocol import Launch, Work
 from actors.errors import JobdError
+from actors.folders.collecting import artifacts_in, stand_in
+from actors.folders.packing import Skipped
 from actors.limits import CRI_FILE_MOUNTS
 
 _FILES: Final = "files"
@@ -126,10 +128,17 @@ def fetch_output(disk: Path, path: Path, most: int) -> None:
 
 def write_artifacts(disk: Path, patterns: Patterns, file: BinaryIO) -> None:
     """Write the matching files to a tar archive. Raises CopyError, OSError."""
+    skipped: list[Skipped] = []
+    try:
+        artifacts = artifacts_in(work_directory(disk), patterns, skipped)
+    except JobdError as error:
+        raise CopyError(error.message) from None
     with tarfile.open(fileobj=file, mode="w") as archive:
-        try:
-            for found in matching_files(work_directory(disk), patterns):
+        for found in artifacts:
+            try:
                 archive.add(found.source, found.path, recursive=False)
-                archive.members.clear()  # type: ignore[attr-defined]
-        except JobdError as error:
-            raise CopyError(error.message) from None
+            except PermissionError:
+                archive.addfile(stand_in(found.path))
+            archive.members.clear()  # type: ignore[attr-defined]
+        for each in skipped:
+            archive.addfile(stand_in(each.path))

@@ -29,6 +29,7 @@ from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
 from actors.core.supervisor.supervisor_protocol import Launch, Work
 from actors.folders.archives import TAR_END, tar_header, tar_padding, tar_size
+from actors.folders.collecting import stand_in
 from actors.folders.tar_reader import TarReader
 from actors.limits import (
     FILE_SET_ENTRIES,
@@ -120,6 +121,8 @@ class Sidecars:
         with incoming_artifacts(work) as archive:
             for names in matches.batches():
                 await repeated(partial(self._pack, pod, names, archive, archive.tell()))
+            for path in matches.unpackable:
+                archive.write(stand_in(path).tobuf())
             archive.write(TAR_END)
 
     async def _list(self, pod: Pod, work: Work) -> Matches:
@@ -177,23 +180,27 @@ class Matches:
 
     def __init__(self, patterns: Iterable[str]) -> None:
         self.names: list[bytes] = []
+        self.unpackable: list[str] = []  # the script reads one name a line
         self._patterns = Patterns(patterns)
+        self._last = b""
         self._rest = b""
 
     def feed(self, data: bytes) -> None:
         """Take the next piece of the listing. Raises CopyError."""
         *names, self._rest = (self._rest + data).split(b"\0")
         for name in names:
-            if self.names and name.startswith(self.names[-1] + b"/"):
+            if self._last and name.startswith(self._last + b"/"):
                 continue
             path = name.decode(errors="replace").removeprefix("./")
             if not self._patterns.covers(path):
                 continue
-            if "\n" in path:
-                raise CopyError(f"the name {path!r} contains a line break")
-            if len(self.names) == FILE_SET_ENTRIES:
+            if len(self.names) + len(self.unpackable) == FILE_SET_ENTRIES:
                 raise CopyError(f"there are more than {FILE_SET_ENTRIES} (FILE_SET_ENTRIES)")
-            self.names.append(name)
+            self._last = name
+            if "\n" in path:
+                self.unpackable.append(path)
+            else:
+                self.names.append(name)
 
     def batches(self) -> Iterator[bytes]:
         """Yield the names, one a line, in batches that fit on a command line."""

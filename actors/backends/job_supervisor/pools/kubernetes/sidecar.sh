@@ -111,6 +111,7 @@ result() { # MOST_BYTES: prints the output, and on stderr its size and the cause
 
 list() {
     cd $ROOT/jobd/work 2>/dev/null || return 0
+    chmod -R u+rX . 2>/dev/null # else one unreadable file would fail the whole archive
     find . -mindepth 1 -print0 2>/dev/null || :
 }
 
