@@ -6,15 +6,17 @@ that no browser shows them as a page of this node.
 
 from __future__ import annotations
 
-from bisect import bisect_right
+from functools import partial
 from typing import TYPE_CHECKING, Annotated, Final, Literal
 
 import msgspec
 
-from actors.core.files.listing import FileEntry, select
+from actors import limits
+from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import names_of
 from actors.core.store.view import Entry
 from actors.errors import InvalidInput, NotFound
+from actors.files.listing_pages import ListingPages
 from actors.folders.archives import tar_size
 from actors.model import keys
 from actors.model.job_files import JobResult
@@ -134,10 +136,10 @@ def _result_view(task: str, entry: Entry[JobResult]) -> ResultView:
 async def list_job_files(call: Call[FilesQuery, None]) -> Reply:
     """List the files, folders and links that a job has left as `artifacts`."""
     job_id, query = call.path("id"), call.query
-    _, entries = await _selected(call.gateway, job_id, query.task, query.path)
-    first = bisect_right(entries, read_cursor(query), key=lambda entry: entry.path)
-    page = entries[first : first + query.limit]
-    cursor = make_cursor(page[-1].path, query) if first + query.limit < len(entries) else None
+    after, limit = read_cursor(query), query.limit
+    _, entries = await _selected(call.gateway, job_id, query.task, query.path, after, limit + 1)
+    page = entries[:limit]
+    cursor = make_cursor(page[-1].path, query) if len(entries) > limit else None
     return Reply(JobFilePage([_file_view(entry) for entry in page], cursor))
 
 
@@ -154,7 +156,7 @@ def _file_view(entry: FileEntry) -> JobFileView:
 async def get_job_file(call: Call[FileQuery, None]) -> Pieces:
     """Download one file of a job's `artifacts`. With `offset`, you can resume a download."""
     job_id, path, offset = call.path("id"), call.path("path"), call.query.offset
-    digest, entries = await _selected(call.gateway, job_id, call.query.task, path)
+    digest, entries = await _selected(call.gateway, job_id, call.query.task, path, limit=1)
     entry = entries[0] if entries else None
     if entry is None or entry.kind != "file" or entry.path.split("/") != names_of(path):
         raise NotFound(
@@ -188,12 +190,18 @@ async def read_job_chunks(call: Call[TaskQuery, ChunksBody]) -> Reply:
 
 
 async def _selected(
-    gateway: Gateway, job_id: str, task: int, path: str
+    gateway: Gateway,
+    job_id: str,
+    task: int,
+    path: str,
+    after: str = "",
+    limit: int = limits.FILE_SET_ENTRIES,
 ) -> tuple[str, list[FileEntry]]:
     """Return the digest of a result, and its entries at or below a path. Raises NotFound."""
     digest, wanted = gateway.job_files.result(job_id, task).set, "/".join(names_of(path))
-    entries = await gateway.files.entries(digest)
-    if wanted and not (entries := select(entries, wanted)):
+    pages = await ListingPages.open(digest, partial(gateway.files.read, digest))
+    entries = await pages.select(wanted, after, limit)
+    if wanted and not entries and not await pages.select(wanted, limit=1):
         raise NotFound(
             f"the artifacts of job {job_id} contain no {path}",
             remedy=f"GET /jobs/{job_id}/files lists them.",
