@@ -8,9 +8,11 @@ import random
 import pytest
 
 from actors.core.dag.definition import define
+from actors.core.spec.effort import TooManyStepsError, within
 from actors.core.spec.job import job_from_mapping
 from actors.core.spec.job_types.requirements import Needs, script_needs
 from actors.errors import InvalidSpec
+from actors.limits import SPEC_DEPTH
 from actors.model.codec import encode
 from actors.model.pipeline import PipelineSpec, StepSpec
 from jobd.api.jobs.written_job import written_job
@@ -38,6 +40,31 @@ def _spec(**keys):
 @pytest.mark.parametrize("newline", ["\n", "\r\n"])
 def test_a_script_block_ends_at_its_last_closing_line(newline):
     assert script_needs(_BLOCK.replace("\n", newline)) == Needs(("rich<15",), ">=3.11")
+
+
+@pytest.mark.parametrize("form", ["{} = 1", "[{}]", "x = {{{} = 1}}"])
+@pytest.mark.parametrize("part", ["a.", "'a' . ", '"\\".".'])
+def test_a_deep_key_is_refused_because_toml_needs_quadratic_time_for_it(form, part):
+    def block(depth):
+        return f"# /// script\n# {form.format(part * (depth - 1) + 'a')}\n# ///\n"
+
+    assert script_needs(block(SPEC_DEPTH)) == Needs()
+    with pytest.raises(ValueError, match="SPEC_DEPTH"):
+        script_needs(block(SPEC_DEPTH + 1))
+
+
+@pytest.mark.parametrize(
+    "keys",
+    [
+        {"code": "# /// script\n# a = [" + "1," * 5000 + "]\n# ///\n"},
+        {"code": f"# /// script\n# requires-python = '{'>=3,' * 500}'\n# ///\n"},
+        {"dependencies": [f"a{n}" + ">=1," * 200 + ">0" for n in range(12)]},
+    ],
+    ids=["block", "python", "dependencies"],
+)
+def test_long_requirements_count_as_work_so_that_they_leave_the_event_loop(keys):
+    with pytest.raises(TooManyStepsError):
+        within(1000, lambda: _spec(**keys))
 
 
 def test_the_keys_add_to_the_script_block_and_read_back_the_same():

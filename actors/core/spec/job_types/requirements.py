@@ -11,11 +11,17 @@ from functools import lru_cache
 from itertools import takewhile
 from typing import Any, Final, NamedTuple
 
-from actors.limits import PYTHON_DEPENDENCIES
+from actors.core.spec.effort import take
+from actors.limits import PYTHON_DEPENDENCIES, SPEC_DEPTH
 
 _OPENING: Final = "# /// script"
 _CLOSING: Final = "# ///"
 _REQUIREMENT_CHARS: Final = 1024
+_CHARS_PER_STEP: Final = 3  # of the parsers' work
+# tomllib needs time and memory that are quadratic in the number of a key's parts.
+_DEEP_KEY: Final = re.compile(
+    rf"""(?:\.[ \t]*+(?:[\w-]++|'[^'\n]*+'|"(?:[^"\\\n]|\\.)*+")[ \t]*+){{{SPEC_DEPTH}}}"""
+)
 
 
 class Needs(NamedTuple):
@@ -49,6 +55,7 @@ def _name_of(text: str) -> str:
     from packaging.requirements import InvalidRequirement, Requirement
     from packaging.utils import canonicalize_name
 
+    take(len(text) // _CHARS_PER_STEP)
     try:
         if len(text) <= _REQUIREMENT_CHARS:
             return canonicalize_name(Requirement(text).name)
@@ -64,6 +71,7 @@ def checked_versions(text: str) -> str:
         return ""
     from packaging.specifiers import InvalidSpecifier, SpecifierSet
 
+    take(len(text) // _CHARS_PER_STEP)
     try:
         return str(SpecifierSet(f"=={text}.*" if re.fullmatch(r"[0-9.]+", text) else text))
     except InvalidSpecifier:
@@ -91,6 +99,11 @@ def script_needs(code: str) -> Needs:
 def _read_block(text: str) -> Needs:
     import tomllib
 
+    take(len(text) // _CHARS_PER_STEP)
+    if _DEEP_KEY.search(text):
+        raise ValueError(
+            f"a key in the `{_OPENING}` block has more than {SPEC_DEPTH} parts (SPEC_DEPTH)"
+        )
     try:
         block = tomllib.loads(text)
     except (tomllib.TOMLDecodeError, RecursionError) as error:
