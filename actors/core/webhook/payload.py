@@ -30,6 +30,7 @@ _OF_TRANSPORT: Final = re.compile(
     r"|te|trailer|transfer-encoding|upgrade(-.*)?|via"
 )
 _FIELDS: Final = 1_000
+_QUICK_BYTES: Final = 32 * 1024
 _COMPRESSED: Final = ("gzip", "x-gzip", "deflate")
 _EITHER_HEADER: Final = 32 + zlib.MAX_WBITS  # gzip's or zlib's
 _CHARSET: Final = re.compile(
@@ -69,6 +70,11 @@ def payload_of(
     if boundary is not None:
         return Payload(_given(named), _form(_parts(body, boundary[1])), asked)
     return Payload(_given(named), _read(type_, _text_of(body, whole_type)), asked)
+
+
+def is_quick(headers: Mapping[str, str], body: bytes) -> bool:
+    """Return whether `payload_of` is sure to take only milliseconds for a request."""
+    return len(body) <= _QUICK_BYTES and "content-encoding" not in map(str.lower, headers)
 
 
 def _grouped(pairs: Iterable[tuple[str, str]]) -> Given:

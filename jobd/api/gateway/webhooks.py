@@ -17,7 +17,7 @@ from actors.core.store.txn import Txn
 from actors.core.trigger import receive
 from actors.core.trigger.start import Refused
 from actors.core.webhook.inbound import Unproven, prove
-from actors.core.webhook.payload import payload_of
+from actors.core.webhook.payload import is_quick, payload_of
 from actors.core.webhook.sender import answer_to_test, is_ping, manner_of, patience_ms
 from actors.errors import Busy, Conflict, JobdError, NotFound, TooLarge, Unauthenticated
 from actors.model import keys
@@ -115,7 +115,10 @@ class Webhooks:
         """Take a request by its trigger as that is now. Raises _ChangedError when it is not."""
         found = name, webhook, target = self._trigger_of(path)
         delivery = await self._prove(path, webhook, headers, body)
-        payload = payload_of(headers, body, query)
+        if is_quick(headers, body):
+            payload = payload_of(headers, body, query)
+        else:  # not `beside_loop`, which may refuse: many senders never try again
+            payload = await asyncio.to_thread(payload_of, headers, body, query)
         manner = manner_of(headers, payload.body)
 
         def unchanged() -> int:

@@ -8,6 +8,7 @@ import hashlib
 import hmac
 import json
 import time
+from threading import get_ident
 from typing import Any
 from urllib.parse import urlencode
 
@@ -19,6 +20,7 @@ from actors.model.codec import encode
 from actors.model.spec import JobSpec
 from actors.model.target import Target
 from actors.model.trigger import TriggerRecord, WebhookSource
+from jobd.api.gateway import webhooks
 from tests.integration.node_process import until
 from tests.unit.http.facade import Answer, Facade
 from tests.unit.memory.node import NOW_MS
@@ -213,6 +215,18 @@ def test_an_inflated_body_is_bounded(served: Facade) -> None:
     packed = gzip.compress(bytes(50_000_000))
     assert send(served, packed, {"Content-Encoding": "gzip"}).status == 413
     assert send(served, b"no gzip", {"Content-Encoding": "gzip"}).status == 400
+
+
+def test_a_body_that_may_be_large_is_parsed_beside_the_event_loop(
+    served: Facade, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    threads, parse = [], webhooks.payload_of
+    monkeypatch.setattr(webhooks, "payload_of", lambda *a: threads.append(get_ident()) or parse(*a))
+    starts_a_job(served, "none")
+    assert send(served, b"a=1", FORM).status == 202
+    assert send(served, b"a=" + b"%61" * 20_000, FORM).status == 202
+    assert send(served, gzip.compress(b"a=2"), FORM | {"Content-Encoding": "gzip"}).status == 202
+    assert threads[0] not in threads[1:]
 
 
 def test_the_url_and_the_headers_are_the_senders_affair(served: Facade) -> None:
