@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import os
+import shutil
+import tempfile
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from actors import limits
-from tests.integration.node_process import NodeProcess
+from tests.integration.node_process import NodeProcess, running
 from tests.parts import need
 
 
@@ -29,6 +31,7 @@ def programs(tmp_path_factory: pytest.TempPathFactory) -> Path:
         ("binary", b"\x7fELF\x00\x01garbage", 0o755),
         ("lost", b"#!/no/such/interpreter\n", 0o755),
         ("locked", b"#!/bin/sh\n", 0o644),
+        ("misled", b"#!/etc/passwd -e\n", 0o755),
         ("empty", b"", 0o755),
     ):
         (folder / name).write_bytes(content)
@@ -53,7 +56,11 @@ def programs(tmp_path_factory: pytest.TempPathFactory) -> Path:
         ),
         (
             ".", "Permission denied",
-            "it is not executable: chmod +x it, or name its interpreter first",
+            "it is a folder: name a program",
+        ),
+        (
+            "misled", "Permission denied",
+            "its interpreter '/etc/passwd' is not executable: fix its first line",
         ),
         (
             "plain", "Exec format error",
@@ -121,6 +128,27 @@ def test_a_user_that_cannot_reach_its_files(node: NodeProcess) -> None:
     assert reason == "spawn"
     assert detail.startswith("user 'nobody' can't reach ")
     assert detail.endswith("(every directory above it needs o+x)")
+
+
+def test_a_program_in_a_closed_folder() -> None:
+    need("root", os.geteuid() == 0, "another user can only be become by root")
+    with tempfile.TemporaryDirectory() as name:
+        place, home = Path(name), Path(name, "home")
+        place.chmod(0o711)
+        home.mkdir(0o700)
+        shutil.copy("/bin/sh", home)
+        (place / "link").symlink_to(home / "sh")
+        (place / "script").write_text(f"#!{place}/link\n")
+        (place / "script").chmod(0o755)
+        programs = [str(each) for each in (home / "sh", place / "link", place / "script")]
+        with running(place / "data") as node:
+            for program in programs:
+                detail = node.ended(node.submit(cmd=program, user="nobody"))["detail"]
+                assert f"can't enter the folder {home}: install the program" in detail
+                assert detail.endswith(f"`chmod o+x {home}`")
+            home.chmod(0o701)
+            for program in programs:
+                assert node.ended(node.submit(cmd=program, user="nobody"))["state"] == "succeeded"
 
 
 def test_it_is_tried_again_only_if_asked(node: NodeProcess) -> None:

@@ -183,6 +183,9 @@ def test_a_job_and_its_server_run_as_the_job_s_user():
     with tempfile.TemporaryDirectory() as folder:
         Path(folder).chmod(0o711)
         with running(Path(folder) / "data") as node:
+            detail = _run(node, code, user="nobody")["detail"]
+            if "can't enter the folder" in detail:  # as with the interpreters of pyenv and uv
+                pytest.skip(detail)
             assert _output(node, code, user="nobody") == [pwd.getpwnam("nobody").pw_uid] * 2
             failed = _run(node, "raise KeyError(1)", user="nobody")
             assert failed["detail"] == "KeyError: 1"

@@ -19,6 +19,7 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import Final, NamedTuple, NoReturn
 
+from actors.backends.job_supervisor.commands.denial import explain_denial
 from actors.backends.job_supervisor.commands.posix_spawn import DEFAULTED, spawn_session
 from actors.backends.job_supervisor.commands.process_tree import ATTEMPT_VARIABLE, marking
 from actors.core.supervisor.supervisor_protocol import Command
@@ -145,6 +146,8 @@ def _posix_spawn(plan: Plan, fds: tuple[int, int, int]) -> int:
         program = find_program(plan.command.argv[0], plan.environment["PATH"])
         try:
             pid = spawn_session(program, plan.command.argv, plan.environment, fds)
+        except PermissionError as error:
+            raise _denied(program, error, plan) from error
         except (OSError, ValueError) as error:
             raise SpawnError(explain("exec", error, plan)) from error
     for _, kind, value in limits:
@@ -213,7 +216,11 @@ def _become(plan: Plan, fds: tuple[int, int, int], report: int) -> NoReturn:
         step = "program"
         program = find_program(plan.command.argv[0], plan.environment["PATH"])
         step = "exec"
-        os.execve(program, plan.command.argv, plan.environment)  # noqa: S606
+        try:
+            os.execve(program, plan.command.argv, plan.environment)  # noqa: S606
+        except PermissionError as error:
+            step = "program"  # only this process can look with the rights of the job's user
+            raise _denied(program, error, plan) from error
     except BaseException as error:
         number, cause = 0, str(error)
         if isinstance(error, OSError):
@@ -248,6 +255,11 @@ def _join(procs: str) -> None:
     os.write(os.open(procs, os.O_WRONLY | os.O_CLOEXEC), b"0")
 
 
+def _denied(program: str, error: PermissionError, plan: Plan) -> SpawnError:
+    name = plan.command.argv[0]
+    return SpawnError(f"{name!r} can't be executed ({error.strerror}); {explain_denial(program)}")
+
+
 def explain(step: str, error: Exception, plan: Plan) -> str:
     """Return one sentence with cause and remedy."""
     command = plan.command
@@ -274,7 +286,6 @@ def explain(step: str, error: Exception, plan: Plan) -> str:
         errno.ENOENT: _WORDS
         if " " in program
         else "the program, or the interpreter in its first line, does not exist: fix the path",
-        errno.EACCES: "it is not executable: chmod +x it, or name its interpreter first",
         errno.ENOEXEC: "it is not a program: begin it with #!, or name its interpreter first",
         errno.E2BIG: "arguments and environment are too large: pass them as `input`",
         errno.EAGAIN: "too many processes are running: raise `nproc` or run fewer jobs",
