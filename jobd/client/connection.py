@@ -33,7 +33,8 @@ HELLO_S: Final = float(limits.PEER_TIMEOUT_S)
 SLICE_S: Final = 0.2  # between two looks at the time and at the connection
 _LINGER_MS: Final = 200
 _ENDS: Final = (
-    zmq.EVENT_DISCONNECTED
+    zmq.EVENT_CLOSED  # the connection was refused, and ZeroMQ won't try again
+    | zmq.EVENT_DISCONNECTED
     | zmq.EVENT_HANDSHAKE_FAILED_AUTH
     | zmq.EVENT_HANDSHAKE_FAILED_PROTOCOL
     | zmq.EVENT_HANDSHAKE_FAILED_NO_DETAIL
@@ -103,6 +104,8 @@ def broken(address: str, monitor: zmq.Socket[bytes], session: Session) -> ActorU
     event = parse_monitor_message(monitor.recv_multipart())["event"]
     if session.welcome.done:
         return unreachable(address, "the connection broke", maybe_executed=True)
+    if event == zmq.EVENT_CLOSED:
+        return unreachable(address, "connection refused")
     why = (
         "the node closed the connection before the handshake; if it requires a key, use "
         "KEY@HOST:PORT"
@@ -238,6 +241,8 @@ class Connection:
         try:
             self._dealer.send_multipart(message_of([part]), zmq.NOBLOCK)
         except zmq.Again:
+            if not self.session.welcome.done and self._monitor.poll(0):
+                raise broken(self.address, self._monitor, self.session) from None
             raise unreachable(self.address, "the send queue is full") from None
         self._sent_s = time.monotonic()
 

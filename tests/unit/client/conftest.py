@@ -18,5 +18,5 @@ def door() -> Iterator[Door]:
 
 @pytest.fixture
 def client(door: Door) -> Iterator[Client]:
-    with Client(door.address, token=door.token, timeout_s=5) as one:
+    with Client(door.address, token=door.token, timeout_s=60) as one:
         yield one

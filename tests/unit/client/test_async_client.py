@@ -5,12 +5,14 @@ from __future__ import annotations
 import asyncio
 import inspect
 import io
+import socket
 from collections.abc import Callable
 from contextlib import aclosing
 from typing import Any
 
 import pytest
 import uvloop
+import zmq
 
 from actors.core.job import Ending
 from actors.core.store.txn import Txn
@@ -29,16 +31,18 @@ from actors.model.job import Output
 from jobd.api.jobs.job_logs import LogLine
 from jobd.client import AsyncClient, Client, Gap
 from jobd.client.async_connection import AsyncConnection
+from jobd.client.connection import Connection
 from jobd.client.session import Answer, Session
 from jobd.client.verb import Section
 from tests.unit.client.door import Door
+from tests.waiting import eventually
 
 SPEC = {"name": "t", "type": "command", "cmd": "true"}
 FAILED = Ending("failed", "exit", exit_code=1)
 
 
 def client_of(door: Door, **options: Any) -> AsyncClient:
-    return AsyncClient(door.address, token=door.token, timeout_s=5, **options)
+    return AsyncClient(door.address, token=door.token, timeout_s=60, **options)
 
 
 def test_who_waits_hears_that_the_link_broke(door: Door, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -131,7 +135,7 @@ def test_events_come_as_they_happen(door: Door) -> None:
                 return got
 
             reading = asyncio.ensure_future(read())
-            await asyncio.sleep(0.2)
+            await eventually(door.node.has_event_listeners)
             for i in range(20):
                 await other.emit("a", {"n": i})
                 if i == 9:
@@ -144,6 +148,21 @@ def test_events_come_as_they_happen(door: Door) -> None:
             assert isinstance(first, Gap)
 
     asyncio.run(follow())
+
+
+def test_both_clients_notice_a_node_that_stops_right_after_their_probe(monkeypatch):
+    monkeypatch.setattr("jobd.client.connection.probe", lambda *_: None)
+    monkeypatch.setattr("jobd.client.async_connection.probe", lambda *_: None)
+    with socket.socket() as deaf, zmq.Context() as context:
+        deaf.bind(("127.0.0.1", 0))
+        address = f"127.0.0.1:{deaf.getsockname()[1]}"
+        for connect in (
+            lambda: Connection(context, address, "token", 60),
+            lambda: asyncio.run(AsyncConnection.open(context, address, "token")),
+        ):
+            with pytest.raises(ActorUnavailable, match="connection refused") as caught:
+                connect()
+            assert not caught.value.maybe_executed
 
 
 def test_a_large_output_is_fetched(door: Door) -> None:

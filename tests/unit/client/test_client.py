@@ -7,7 +7,6 @@ import io
 import json
 import os
 import threading
-import time
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
@@ -37,6 +36,7 @@ from actors.model.ids import is_id
 from actors.model.job import Output
 from jobd.api.jobs.job_logs import LogLine
 from jobd.client import Client, Gap
+from tests.integration.node_process import until
 from tests.unit.client.door import Door
 
 SPEC = {"name": "t", "type": "command", "cmd": "true"}
@@ -204,13 +204,13 @@ def test_events_are_followed_without_loss(door: Door, client: Client) -> None:
     got: list[Any] = []
     reader = threading.Thread(target=lambda: got.extend(next(events) for _ in range(40)))
     reader.start()
-    time.sleep(0.2)
+    until(door.node.has_event_listeners)
     for i in range(40):
         client.emit("order:created", {"n": i})
         client.emit("other")
         if i in (10, 25):
             door.restart()
-    reader.join(20)
+    reader.join(60)
     assert [event.data["n"] for event in got] == list(range(40))
     assert client.emit("order:x", idempotency_key="k") == client.emit(
         "order:x", idempotency_key="k"

@@ -12,6 +12,7 @@ from actors.errors import ActorUnavailable, Busy
 from jobd.api.base.message import ApiReply, ApiRequest
 from jobd.node.serving.door import ApiDoor
 from tests.unit.memory.node import LoneNode
+from tests.waiting import eventually
 
 SPEC = b"{name: t, type: command, cmd: 'true'}"
 
@@ -23,6 +24,9 @@ class House:
         self.node = LoneNode()
         self.host = self.node.host
         self.host.spawn(lambda: ApiDoor(self.node.gateway, self.node.clock.now_ms), addresses.API)
+
+    def open_requests(self) -> int:
+        return sum(not task.done() for task in self.host.cells[addresses.API].actor._tasks)
 
     async def ask(self, operation: str, **fields: Any) -> ApiReply:
         reply: ApiReply = await self.host.ask(addresses.API, ApiRequest(operation, **fields))
@@ -76,14 +80,15 @@ def test_too_many_at_once_are_refused(monkeypatch: pytest.MonkeyPatch) -> None:
         house = House()
         made = await house.ask("submit_job", body=SPEC)
         params = {"id": made.headers["Location"][13:]}
-        query = (("wait", "1s"),)
+        query = (("wait", "60s"),)
         waiting = [
             asyncio.ensure_future(house.ask("get_job", params=params, query=query))
             for _ in range(2)
         ]
-        await asyncio.sleep(0.05)
+        await eventually(lambda: house.open_requests() == 2)
         with pytest.raises(Busy, match="DOOR_REQUESTS"):
             await house.ask("get_status")
+        house.node.run(params["id"])
         assert [reply.status for reply in await asyncio.gather(*waiting)] == [200, 200]
         await house.host.shutdown()
 
@@ -95,14 +100,13 @@ def test_a_stream_ends_with_its_reader() -> None:
         house = House()
         stream: Any = house.host.stream(addresses.API, ApiRequest("stream_events"))
         first = asyncio.ensure_future(anext(stream))
-        await asyncio.sleep(0.05)
+        await eventually(house.node.has_event_listeners)
         await house.ask("emit_event", body=b'{"type": "a"}')
         ((event, _, data),) = await first
         assert (event, b'"a"' in data) == ("event", True)
         before = len(asyncio.all_tasks())
         await stream.aclose()
-        await asyncio.sleep(0.05)
-        assert len(asyncio.all_tasks()) == before - 1
+        await eventually(lambda: len(asyncio.all_tasks()) == before - 1)
         await house.host.shutdown()
 
     asyncio.run(read())
@@ -116,7 +120,7 @@ def test_who_waits_hears_that_the_node_stops() -> None:
         waiting = asyncio.ensure_future(
             house.ask("get_job", params=params, query=(("wait", "30s"),))
         )
-        await asyncio.sleep(0.05)
+        await eventually(house.open_requests)
         await house.host.shutdown()
         with pytest.raises(ActorUnavailable):
             await waiting

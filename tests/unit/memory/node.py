@@ -287,6 +287,10 @@ class MemoryNode:
         """Revoke the token with this text."""
         self.commit(Txn((), ((keys.token(text.split("_")[1]), None),)))
 
+    def has_event_listeners(self) -> bool:
+        """Whether an event stream has begun, and will get every later event."""
+        return bool(self._tails._by_subject)
+
     def drop_events(self, upto: int) -> None:
         """Have no events any more up to a revision."""
         kept = [event for event in self._events if event.revision > upto]
