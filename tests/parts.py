@@ -12,6 +12,7 @@ PARTS = frozenset(
     | {"compiler", "models", "processes"}  # of C; of the Hugging Face Hub; of the whole machine
     | {"conda", "wine"}  # of scripts/test-elsewhere
     | {"kafka"}  # its clients: kcat, and those that the tests install
+    | {"history"}  # of Git, with the commits of the releases
     | {"ray"}  # of scripts/ray
 )
 

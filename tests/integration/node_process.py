@@ -58,6 +58,11 @@ class NodeProcess:
         self.url = ""
         self.token = ""
 
+    def use_python(self, python: Path) -> None:
+        """Run the JobD of another environment. Its child processes would ignore PYTHONPATH."""
+        self.prefix = ("sh", "-c", 'shift; exec "$0" "$@"', str(python))
+        self.environment["PYTHONSAFEPATH"] = "1"  # or the working directory's JobD comes first
+
     def start(self) -> NodeProcess:
         """Start it and wait until it takes work."""
         self.launch()
