@@ -37,7 +37,12 @@ _HEADER = "# The public surface of JobD {version}. Written by listing.py; never 
 _STARTED_MODULES = (
     "actors.backends.gpu",
     "actors.backends.javascript",
+    "actors.backends.javascript.check",
     "actors.backends.job_supervisor",
+    "actors.backends.job_supervisor.pools.kubernetes.kubeconfig",
+    "actors.backends.python",
+    "actors.backends.python.install",
+    "actors.backends.wasm",
     "jobd.node.wiring.history",
 )
 

@@ -44,9 +44,10 @@ def test_everything_in_a_release_is_still_there(version, present):
     assert not lost, f"users of {version} rely on these names, so put them back:\n{lost}"
 
 
-def test_the_enumerations_of_responses_have_no_new_values(present):
+@pytest.mark.parametrize("version", [each for each in VERSIONS if each != "0.1.0-preview"])
+def test_the_enumerations_of_responses_have_no_new_values(version, present):
     """Generated clients reject a whole response for one unknown value: add a field instead."""
-    released = promised("0.1.0")
+    released = promised(version)
     responses = {subject for subject, name in released if name.endswith("!")}
     closed = {(subject, name.partition("=")[0]) for subject, name in released if "=" in name}
     # The one exception, which docs/reference/compatibility.md describes.

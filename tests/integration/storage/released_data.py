@@ -1,10 +1,10 @@
 """Makes a data directory with a node of a release, and notes what its API answers about it.
 
-    python -m tests.integration.storage.released_data CHECKOUT VERSION
+    python -m tests.integration.storage.released_data VERSION
 
-CHECKOUT is a checkout of that release in which `scripts/setup` has run. `released/VERSION.tar.xz`
-gets the data directory, with each kind of record that the release stores, and the answers. The node
-was killed while a job ran, and its job supervisor after that job had ended.
+`released/VERSION.tar.xz` gets the data directory, with each kind of record that the release stores,
+and the answers. The node was killed while a job ran, and its job supervisor after that job had
+ended.
 """
 
 from __future__ import annotations
@@ -22,8 +22,11 @@ from typing import Any, Final
 
 from actors.backends.job_supervisor.spool import read_exit
 from actors.model import keys
+from tests.integration.access.conftest import invite_of, public_node
 from tests.integration.hooks.receiver import receiving
+from tests.integration.job_files.conftest import succeeded, upload
 from tests.integration.node_process import NodeProcess, until
+from tests.upgrade.releases import checkout_of
 
 RELEASED: Final = Path(__file__).with_name("released")
 _ALLOWED: Final = "JOBD_CFG_HOOKS__ALLOWED_NETWORKS"
@@ -61,6 +64,12 @@ export const run = () => twice(21);
 export const note = (ctx) => twice(ctx.input.event.data.n);
 export const sum = (ctx) => ctx.input.events.map((event) => event.offset);
 """
+_SUMMING: Final = """
+def run():
+    print("summing")
+    return sum(map(int, open("data/rows.txt")))
+"""
+WEIGHTS: Final = bytes(range(251)) * 10_000  # several chunks, which compress well in the archive
 _ORDERS: Final = [
     {"partition": 0, "key": "anna", "data": {"id": 1669859068457630241}, "headers": {"a": "b"}},
     {"partition": 0, "text": "poison"},
@@ -102,6 +111,11 @@ def _questions(ids: dict[str, str]) -> list[str]:
         "/streams/prices/partitions/0/records",
         f"/streams/{ids['dead_letters']}/partitions/0/records",
         *(f"/streams/orders/groups/{group}" for group in ("billing", "summing", "picky")),
+        *(f"/jobs/{ids['trained']}{part}" for part in ("", "/results", "/files")),
+        *(f"/jobs/{ids['function']}{part}" for part in ("", "/output", "/logs")),
+        "/pipelines/evaluate",
+        "/cluster/ca",
+        "/invites",
     ]
 
 
@@ -151,7 +165,7 @@ def _fill(node: NodeProcess, receiver: str) -> dict[str, str]:
     ids["ordered"] = started[0]["id"]
     node.ended(ids["ordered"])
     until(lambda: "delivered" in json.dumps(call("GET", "/hooks/tell/deliveries")))
-    return ids | _fill_streams(node) | _fill_scripts(node)
+    return ids | _fill_streams(node) | _fill_scripts(node) | _fill_files(node) | _fill_tls(node)
 
 
 def _has_caught_up(node: NodeProcess, group: str) -> bool:
@@ -196,14 +210,33 @@ def _fill_scripts(node: NodeProcess) -> dict[str, str]:
     return {"script": script, "broadcast": broadcast, "container": container}
 
 
-def main(checkout: Path, name: str) -> None:
+def _fill_files(node: NodeProcess) -> dict[str, str]:
+    """Store artifacts, a Python job with files, and a pipeline that keeps both."""
+    sent = upload(node, {"data/rows.txt": b"3\n4\n", "weights": WEIGHTS})
+    training = "mkdir -p model/empty; mv weights model; ln -s weights model/latest"
+    kept = {"paths": ["model/"], "keep": "365d"}
+    trained = succeeded(node, node.submit(shell=training, files=[sent], artifacts=kept))
+    summing = {"type": "python", "code": _SUMMING, "function": "run"}
+    function = succeeded(node, node.submit(name="function", files=[sent], **summing))
+    node.call(
+        "PUT",
+        "/pipelines/evaluate",
+        {"name": "evaluate", "files": [sent], "jobs": {"sum": summing}},
+    )
+    return {"trained": trained, "function": function}
+
+
+def _fill_tls(node: NodeProcess) -> dict[str, str]:
+    """Store an invite, which contains the fingerprint of the certificate authority."""
+    return {"invite": invite_of(node, "read", ttl="7d")}
+
+
+def main(name: str) -> None:
     """Write the archive of a release."""
     with tempfile.TemporaryDirectory() as place:
-        node = NodeProcess(Path(place) / "data")
-        # The release's own interpreter replaces ours: child processes ignore PYTHONPATH.
-        python = checkout.resolve() / ".venv" / "bin" / "python"
-        node.prefix = ("sh", "-c", 'shift; exec "$0" "$@"', str(python))
-        node.environment = {"PYTHONSAFEPATH": "1", _ALLOWED: "127.0.0.1/32"}
+        node = public_node(Path(place) / "data")
+        node.use_python(checkout_of(name) / ".venv" / "bin" / "python")
+        node.environment[_ALLOWED] = "127.0.0.1/32"
         try:
             node.start()
             with receiving() as receiver:
@@ -238,4 +271,4 @@ def _but_run(file: tarfile.TarInfo) -> tarfile.TarInfo | None:
 
 
 if __name__ == "__main__":
-    main(Path(sys.argv[1]), sys.argv[2])
+    main(sys.argv[1])

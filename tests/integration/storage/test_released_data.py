@@ -3,15 +3,24 @@
 from __future__ import annotations
 
 import json
+import ssl
 import tarfile
 import time
 from collections.abc import Iterator
+from contextlib import suppress
 from typing import Any, NamedTuple
 
 import pytest
 
+from actors.core.security.invite_text import parse_person_invite
+from jobd.dev.free_port import free_port
+from tests.integration.access.conftest import public_url
+from tests.integration.access.test_login import fetch
+from tests.integration.job_files.conftest import artifacts, succeeded
 from tests.integration.node_process import NodeProcess, until
-from tests.integration.storage.released_data import RELEASED
+from tests.integration.storage.released_data import RELEASED, WEIGHTS
+
+NO_CHECK_TIME = 0x200000  # OpenSSL's flag; the node's clock stays at the day of the release
 
 
 class Opened(NamedTuple):
@@ -22,7 +31,7 @@ class Opened(NamedTuple):
     answers: dict[str, Any]
 
 
-@pytest.fixture(scope="module", params=["0.1.0", "format_2"])
+@pytest.fixture(scope="module", params=["0.2.0", "0.1.0", "format_2"])
 def opened(
     request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[Opened]:
@@ -33,6 +42,8 @@ def opened(
     clock = place / "clock"  # it is opened five minutes after it was made: nothing is too old
     clock.write_text(str(noted["made_ms"] + 300_000 - time.time_ns() // 1_000_000))
     node = NodeProcess(place / "data")
+    if "invite" in noted["ids"]:
+        node.environment["JOBD_CFG_HTTP__PUBLIC"] = f"127.0.0.2:{free_port()}"
     node.program = ("-m", "tests.integration.bad_input.stepped", str(clock))
     try:
         yield Opened(node.start(), noted["ids"], noted["answers"])
@@ -85,7 +96,8 @@ def test_its_secrets_open(opened: Opened) -> None:
     assert opened.node.ended(job)["state"] == "succeeded"
 
 
-since_0_1_0 = pytest.mark.parametrize("opened", ["0.1.0"], indirect=True)
+since_0_1_0 = pytest.mark.parametrize("opened", ["0.2.0", "0.1.0"], indirect=True)
+since_0_2_0 = pytest.mark.parametrize("opened", ["0.2.0"], indirect=True)
 
 
 def outputs(node, name):
@@ -115,3 +127,37 @@ def test_its_modules_and_registrations_run(opened):
     job = node.submit(name="again", type="js", module="setup.js")
     assert node.ended(job)["state"] == "succeeded"
     assert outputs(node, "again") == [42]
+
+
+@since_0_2_0
+def test_its_artifacts_can_be_downloaded_and_passed_on(opened):
+    node, trained = opened.node, opened.ids["trained"]
+    assert artifacts(node, trained) == {"model/weights": WEIGHTS}
+    spec = {"files": [{"job": trained}], "artifacts": ["copy"]}
+    job = succeeded(node, node.submit(shell="test -d model/empty && cp model/latest copy", **spec))
+    assert artifacts(node, job) == {"copy": WEIGHTS}
+
+
+@since_0_2_0
+def test_its_python_pipeline_runs_with_its_files(opened):
+    node = opened.node
+    run = node.call("POST", "/pipelines/evaluate/trigger", {})["run_id"]
+    (step,) = node.call("GET", f"/runs/{run}?wait=60s")["graph"]
+    assert node.call("GET", f"/jobs/{succeeded(node, step['job'])}/output") == 7
+
+
+@since_0_2_0
+def test_its_authority_signs_for_a_new_address_where_its_invite_works(opened):
+    invite, authority = parse_person_invite(opened.ids["invite"]), opened.answers["/cluster/ca"]
+    trusting = ssl.create_default_context(cadata=authority["certificate"])
+    trusting.verify_flags |= NO_CHECK_TIME
+
+    def is_served():
+        with suppress(OSError):
+            return fetch(f"{public_url(opened.node)}/healthz", context=trusting)
+
+    until(is_served)
+    body = {"id": invite.id, "secret": invite.secret.hex(), "token_hash": "a" * 64, "key": "b" * 64}
+    url = f"{public_url(opened.node)}/api/v1/invites/accept"
+    status, answer = fetch(url, body=body, context=trusting)
+    assert (status, answer.get("token_id")) == (200, invite.id)
