@@ -21,10 +21,14 @@ EXAMPLES = {
     for page in pages()
     if (found := list(blocks(page.read_text("utf-8"))))
 }
+QUICK = ("README.md", "docs/start/first-node.md", "docs/guides/files.md")
 
 
 @pytest.mark.timeout(300)
-@pytest.mark.parametrize("page", EXAMPLES)
+@pytest.mark.parametrize(
+    "page",
+    [pytest.param(page, marks=() if page in QUICK else pytest.mark.slow) for page in EXAMPLES],
+)
 def test_examples_run(page: str, node: NodeProcess, tmp_path: Path) -> None:
     (tmp_path / "jobd-data").symlink_to(node.data)
     for name in ("LICENSE", "docs"):
