@@ -204,10 +204,11 @@ def test_a_session_at_a_terminal(node: NodeProcess, terminal: Terminal, tmp_path
     terminal.until("tab-job")
     os.kill(terminal.pid, signal.SIGINT)
     terminal.until(PROMPT)
-    terminal.type(
-        "client.wait(jobs.submit({'name': 'w', 'type': 'command', 'shell': 'sleep 60'}))\r"
-    )
-    time.sleep(0.5)
+    terminal.type("w = jobs.submit({'name': 'w', 'type': 'command', 'shell': 'sleep 60'})\r")
+    terminal.until(PROMPT)
+    terminal.type("print(6 * 7); client.wait(w)\r")
+    terminal.until(r"\r\n42\r\n")
+    time.sleep(0.2)  # so that the signal usually finds it waiting
     os.kill(terminal.pid, signal.SIGINT)
     assert "KeyboardInterrupt" in terminal.until(PROMPT)
     terminal.type("jobs['w'].cancel().cancel_requested\r")

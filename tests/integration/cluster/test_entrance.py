@@ -16,6 +16,7 @@ from jobd.node.data.link_keys import LinkKeys
 from jobd.node.wiring import link_trouble
 from jobd.node.wiring.entrance import Entrance
 from jobd.node.wiring.port_keys import open_keys
+from tests.waiting import eventually
 
 
 def test_it_says_why_a_node_does_not_answer(
@@ -28,8 +29,7 @@ def test_it_says_why_a_node_does_not_answer(
         directory = NodeDirectory.open(tmp_path, new_id=new_node_id())
         entrance = Entrance(Config(), directory, "tcp://127.0.0.1:0", None)
         joining = asyncio.ensure_future(entrance.join([nobody], ""))
-        while "can't be reached" not in caplog.text:
-            await asyncio.sleep(0.05)
+        await eventually(lambda: "can't be reached" in caplog.text)
         joining.cancel()
         await entrance.close()
 
@@ -47,8 +47,7 @@ def test_who_proves_no_key_is_nobody_also_where_it_dials_without_one(tmp_path: P
             await entrance.join([f"127.0.0.1:{free_port()}"], "")
         directory.belong(new_node_id())  # it was let in before, by a token that is used up
         joining = asyncio.ensure_future(entrance.join([f"127.0.0.1:{free_port()}"], ""))
-        await asyncio.sleep(0.1)
-        assert entrance._keys is not None
+        await eventually(lambda: entrance._keys is not None)
         assert entrance._keys.allow(b"") == ""
         joining.cancel()
         await entrance.close()

@@ -121,9 +121,8 @@ def test_a_key_in_the_store_is_let_in_until_it_is_deleted(
     with jobd.client.Client(address_of(locked), token=locked.token) as client:
         assert client.status().slots_total > 0
         client.members.delete_key("laptop")
-        time.sleep(2.5)
         with pytest.raises((ActorUnavailable, Forbidden)):
-            client.status()
+            until(lambda: not client.status())
 
 
 def test_an_impostor_without_the_nodes_key_gets_no_token(

@@ -19,7 +19,7 @@ from jobd.node.data.data_directory import NodeDirectory
 from jobd.node.data.identities import Identities
 from jobd.node.wiring.links import NodeLinks
 from tests.integration.runtime.mesh_node import MeshNode
-from tests.integration.runtime.test_clients import until
+from tests.waiting import eventually
 
 SILENCE_S = 0.3
 
@@ -39,10 +39,10 @@ def test_it_looks_where_the_configuration_says_also_once_its_only_link_is_gone(t
         links = NodeLinks(host, State(), "a", lambda: epoch, SILENCE_S, identities, Peers("a"))
         links.open(link, ClusterSection(bootstrap_peers=(b.address,)))
         c.mesh.connect("a", link.endpoint.removeprefix("tcp://"))
-        await until(lambda: links.is_linked("c"))
+        await eventually(lambda: links.is_linked("c"))
         await asyncio.sleep(2 * SILENCE_S)
         await c.close()
-        await until(lambda: links.is_linked("b"))
+        await eventually(lambda: links.is_linked("b"))
         links.close()
         link.close()
         directory.close()

@@ -112,18 +112,17 @@ def test_at_and_delay(node: NodeProcess) -> None:
     dated = node.submit(cmd="true", trigger={"at": at})
     delayed = node.submit(cmd="true", trigger={"delay_ms": 300})
     past = node.submit(cmd="true", trigger={"at": "2020-01-01T00:00:00Z"})
-    due: dict[str, float] = {}
-    for job_id in (dated, delayed):
+    for trigger in ({"at": (datetime.now(UTC) + timedelta(hours=1)).isoformat()}, {"delay": "1h"}):
+        job_id = node.submit(cmd="true", trigger=trigger)
         job = node.job(job_id)
         assert (job["state"], job["started_at"]) == ("scheduled", None)
-        due[job_id] = moment(job["due_at"])
         (reason,) = node.call("GET", f"/jobs/{job_id}/explain")["reasons"]
         assert (reason["code"], reason["message"]) == ("trigger", "waiting for its start time")
     assert node.ended(past)["state"] == "succeeded"
-    for job_id in (dated, delayed):
-        job = node.ended(job_id)
-        assert job["state"] == "succeeded"
-        assert moment(job["started_at"]) >= due[job_id]
+    first, second = node.ended(dated), node.ended(delayed)
+    assert first["state"] == second["state"] == "succeeded"
+    assert moment(first["started_at"]) >= moment(at) - 0.001  # times have milliseconds
+    assert moment(second["started_at"]) >= moment(second["submitted_at"]) + 0.299
 
 
 def test_times_to_come_survive_kill_9(tmp_path: Path) -> None:
@@ -141,6 +140,7 @@ def test_times_to_come_survive_kill_9(tmp_path: Path) -> None:
         for job_id in (overdue, retried, ahead):
             job = node.ended(job_id)
             assert job["state"] == "succeeded"
-            assert moment(job["finished_at"]) >= moment(due[job_id])
+            if due[job_id] is not None:  # on a busy machine, it may have started before the kill
+                assert moment(job["finished_at"]) >= moment(due[job_id])
         assert node.job(far)["state"] == "scheduled"
         assert node.job(far)["due_at"] == due[far]

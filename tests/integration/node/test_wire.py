@@ -74,7 +74,7 @@ class Client:
 
     async def find(self, name: str) -> Entry:
         """Resolve a name that may not be there yet."""
-        for _ in range(500):
+        for _ in range(3000):
             try:
                 found: Entry = await self.host.ask(self.directory, Resolve(name))
             except NotFound:

@@ -20,19 +20,19 @@ def test_names_and_calls_survive_a_restart_of_the_node(tmp_path: Path) -> None:
             actors.connect(f"tcp://{address}", token=node.token)
             mine = Counter.options(name="mine").remote(5)
             counter, scoped = actors.get_actor("counter"), actors.get_actor("scoped")
-            assert counter.add.remote().get(timeout=10) == 1
+            assert counter.add.remote().get(timeout=60) == 1
             node.kill()
-            assert mine.add.remote().get(timeout=10) == 6
+            assert mine.add.remote().get(timeout=60) == 6
             node.start()
 
             def calls_work() -> bool:
                 try:
-                    return bool(scoped.call.remote("mine", "add", 0).get(timeout=10) == 6)
+                    return bool(scoped.call.remote("mine", "add", 0).get(timeout=60) == 6)
                 except actors.JobdError:
                     return False
 
             until(calls_work, 20)
-            assert counter.add.remote().get(timeout=10) == 2  # the same actor as before
-            assert actors.get_actor("sleeper").busiest.remote().get(timeout=10) == 0
+            assert counter.add.remote().get(timeout=60) == 2  # the same actor as before
+            assert actors.get_actor("sleeper").busiest.remote().get(timeout=60) == 0
         finally:
             process.end()

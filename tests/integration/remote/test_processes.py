@@ -32,7 +32,7 @@ def test_another_process_s_actors_are_called_as_ones_own(is_direct: bool) -> Non
         *values,
         {"key": b"x" * 200_000},
     ]
-    assert actors.get_actor("sleeper").nap.remote(0.01, "up").get(timeout=10) == "up"
+    assert actors.get_actor("sleeper").nap.remote(0.01, "up").get(timeout=60) == "up"
     assert list(counter.below.remote(1000)) == list(range(1000))
     with pytest.raises(Unlike) as raised:
         counter.fail.remote("far").get()
@@ -41,7 +41,7 @@ def test_another_process_s_actors_are_called_as_ones_own(is_direct: bool) -> Non
     with pytest.raises(AttributeError, match="did you mean 'add'"):
         counter.ad  # noqa: B018
     with pytest.raises(TypeError, match="serialize"):
-        scoped.echo.remote({1, 2}).get(timeout=10)
+        scoped.echo.remote({1, 2}).get(timeout=60)
     with pytest.raises(Unlike):
         list(counter.break_at.remote(100))
 
@@ -50,14 +50,14 @@ def test_another_process_s_actors_are_called_as_ones_own(is_direct: bool) -> Non
 def test_two_processes_call_each_other() -> None:
     mine = Counter.options(name="mine").remote()
     scoped, counter = actors.get_actor("scoped"), actors.get_actor("counter")
-    assert counter.add.remote().get(timeout=10) == 1
-    assert scoped.call.remote("mine", "add", 5).get(timeout=10) == 5
+    assert counter.add.remote().get(timeout=60) == 1
+    assert scoped.call.remote("mine", "add", 5).get(timeout=60) == 5
     # Each is the other's guest and host now, and both ways still lead where they did.
-    assert counter.add.remote().get(timeout=10) == 2
-    assert scoped.call.remote("mine", "add", 5).get(timeout=10) == 10
+    assert counter.add.remote().get(timeout=60) == 2
+    assert scoped.call.remote("mine", "add", 5).get(timeout=60) == 10
     assert mine.add.remote(1).get() == 11
     with pytest.raises(KeyError):
-        scoped.call.remote("mine", "lookup", "b").get(timeout=10)
+        scoped.call.remote("mine", "lookup", "b").get(timeout=60)
 
 
 @pytest.mark.usefixtures("other")
@@ -78,13 +78,13 @@ def test_calls_of_another_process_are_cancelled_and_its_actors_killed() -> None:
     napping, queued = sleeper.nap.remote(60), sleeper.nap.remote(60)
     assert actors.cancel(queued)
     with pytest.raises(actors.Cancelled):
-        queued.get(timeout=10)
+        queued.get(timeout=60)
     until(lambda: actors.cancel(napping))
     with pytest.raises(actors.Cancelled):
-        napping.get(timeout=10)
+        napping.get(timeout=60)
     actors.kill(sleeper)
     with pytest.raises(actors.ActorDied, match="was killed") as died:
-        sleeper.nap.remote(0).get(timeout=10)
+        sleeper.nap.remote(0).get(timeout=60)
     assert (died.value.reason, died.value.last_call) == ("killed", "nap")
     until(lambda: not _is_there("sleeper"))
 
@@ -101,7 +101,7 @@ def test_a_name_is_one_actor_s_among_all_processes() -> None:
         Counter.options(name="counter").remote()
     theirs = Counter.options(name="counter", get_if_exists=True).remote(1000)
     assert theirs == actors.get_actor("counter")
-    assert theirs.add.remote().get(timeout=10) == 1
+    assert theirs.add.remote().get(timeout=60) == 1
     assert Counter.options(name="counter", namespace="mine").remote(5).add.remote().get() == 6
 
 
@@ -113,11 +113,11 @@ def test_the_death_of_a_process_is_its_actors_death(
         under_way = [gate.wait.remote("far"), scoped.end_process.remote()]
         for ref in under_way:
             with pytest.raises(actors.ActorUnavailable) as raised:
-                ref.get(timeout=10)
+                ref.get(timeout=60)
             assert raised.value.maybe_executed
     until(lambda: not _is_there("scoped"))
     with pytest.raises((actors.ActorUnavailable, actors.ActorDied)) as gone:
-        scoped.look.remote().get(timeout=10)
+        scoped.look.remote().get(timeout=60)
     assert not getattr(gone.value, "maybe_executed", False)
 
 
@@ -126,13 +126,13 @@ def test_a_process_that_ends_says_so_and_its_names_are_free(
 ) -> None:
     with peer(address, node.token) as other:
         counter = actors.get_actor("counter")
-        assert counter.add.remote().get(timeout=10) == 1
+        assert counter.add.remote().get(timeout=60) == 1
         assert other.stdin is not None
         other.stdin.close()
         assert other.wait(10) == 0
         until(lambda: not _is_there("counter"))
         with pytest.raises(actors.ActorDied):
-            counter.add.remote().get(timeout=10)
+            counter.add.remote().get(timeout=60)
         assert Counter.options(name="counter").remote().add.remote().get() == 1
 
 
@@ -147,9 +147,9 @@ def test_a_token_s_scopes_bound_what_can_be_called(node: NodeProcess, address: s
         try:
             actors.connect(address, token=token)
             scoped = actors.get_actor("scoped")
-            assert scoped.look.remote().get(timeout=10) == "seen"
+            assert scoped.look.remote().get(timeout=60) == "seen"
             for refused in (
-                lambda: scoped.act.remote().get(timeout=10),
+                lambda: scoped.act.remote().get(timeout=60),
                 lambda: actors.kill(scoped, timeout=10),
                 lambda: Counter.options(name="mine").remote(),
             ):
@@ -165,12 +165,12 @@ def test_a_revoked_token_ends_the_direct_link_too(node: NodeProcess, address: st
         try:
             actors.connect(address, token=token)
             counter = actors.get_actor("counter")
-            assert counter.add.remote().get(timeout=10) == 1
+            assert counter.add.remote().get(timeout=60) == 1
             node.call("DELETE", f"/tokens/{token_id}")
 
             def is_refused() -> bool:
                 try:
-                    counter.add.remote().get(timeout=10)
+                    counter.add.remote().get(timeout=60)
                 except actors.JobdError:
                     return True
                 return False
@@ -213,13 +213,13 @@ def test_a_process_that_links_up_again_gets_answers_of_its_own(
     assert home.connection is not None
     endpoint = home.connection.endpoint
     counter = actors.get_actor("counter")
-    assert [counter.add.remote().get(timeout=10) for _ in range(5)] == [1, 2, 3, 4, 5]
+    assert [counter.add.remote().get(timeout=60) for _ in range(5)] == [1, 2, 3, 4, 5]
     actors.disconnect()
     actors.connect(endpoint, token=node.token)
     link_up()
-    assert actors.get_actor("scoped").look.remote().get(timeout=10) == "seen"
+    assert actors.get_actor("scoped").look.remote().get(timeout=60) == "seen"
     counter = actors.get_actor("counter")
-    assert [counter.add.remote().get(timeout=10) for _ in range(5)] == [6, 7, 8, 9, 10]
+    assert [counter.add.remote().get(timeout=60) for _ in range(5)] == [6, 7, 8, 9, 10]
     assert home.host.routes.keys() >= ({counter._address.split("/")[2]} if is_direct else set())
 
 

@@ -31,10 +31,10 @@ from tests.integration.runtime.test_clients import (
     Porter,
     Producer,
     run,
-    until,
     vocabulary,
 )
 from tests.unit.runtime.messages import Count
+from tests.waiting import eventually
 
 WORDS = 30_000
 
@@ -126,8 +126,12 @@ class Proxy:
         self._returns.set()
 
     async def close(self) -> None:
+        # asyncio leaks a connection that it has accepted if the server closes in the next turns.
+        asyncio.get_running_loop().remove_reader(self._server.sockets[0].fileno())
+        for _ in range(5):
+            await asyncio.sleep(0)
         self.let_go()
-        self.cut()
+        await eventually(lambda: self.cut() or not self.serves)
         self._server.close()
         await self._server.wait_closed()
 
@@ -216,7 +220,7 @@ def test_a_stream_of_a_broken_connection_ends_on_both_sides() -> None:
         with pytest.raises(ActorUnavailable):
             async for _ in stream:
                 pass
-        await until(lambda: producer.log[-1:] == ["closed"])
+        await eventually(lambda: producer.log[-1:] == ["closed"])
         assert await numbers(host) == list(range(50))
         await proxy.close()
 
@@ -234,7 +238,7 @@ def test_a_silent_connection_is_lost_in_time(monkeypatch: pytest.MonkeyPatch) ->
         with pytest.raises(ActorUnavailable) as caught:
             await pending
         assert caught.value.maybe_executed
-        await until(lambda: not cluster.link.peers)
+        await eventually(lambda: not cluster.link.peers)
         await proxy.close()
 
     run(scenario)
@@ -332,7 +336,7 @@ def test_large_bytes_for_who_does_not_read_take_bounded_memory(
             await caller.ask("jobd://n1/porter", Ping())
             await asyncio.sleep(0.01)
         proxy.let_go()
-        await until(lambda: not cluster.link.sockets.main._outboxes)
+        await eventually(lambda: not cluster.link.sockets.main._outboxes)
         assert await caller.ask("jobd://b/echo", Invoke("size", (large,))) == len(large)
         await proxy.close()
 
@@ -346,13 +350,13 @@ def test_a_watch_outlives_a_broken_connection() -> None:
         watcher = Watcher()
         host.spawn(lambda: watcher, "jobd://a/watcher")
         host.tell("jobd://a/watcher", Invoke("jobd://n1/porter"))
-        await until(lambda: cluster.link.peers["a"].watched)
+        await eventually(lambda: cluster.link.peers["a"].watched)
         before = proxy.connections
         proxy.cut()
-        await until(lambda: proxy.connections > before and "a" in cluster.link.peers)
+        await eventually(lambda: proxy.connections > before and "a" in cluster.link.peers)
         assert await host.ask("jobd://n1/porter", Ping()) is not None
         await cluster.host.stop("/porter")
-        await until(lambda: watcher.ended)
+        await eventually(lambda: watcher.ended)
         assert watcher.ended == ["jobd://n1/porter"]
         await proxy.close()
 
@@ -367,10 +371,10 @@ def test_watches_of_what_has_ended_take_no_room() -> None:
         for n in range(3):
             cluster.host.spawn(Echo, f"/echo/{n}")
             host.tell("jobd://a/watcher", Invoke(f"jobd://n1/echo/{n}"))
-            await until(lambda: cluster.link.peers["a"].watched)
+            await eventually(lambda: cluster.link.peers["a"].watched)
             await cluster.host.stop(f"/echo/{n}")
-            await until(lambda: not cluster.link.peers["a"].watched)
-        await until(lambda: len(watcher.ended) == 3)
+            await eventually(lambda: not cluster.link.peers["a"].watched)
+        await eventually(lambda: len(watcher.ended) == 3)
 
     run(scenario)
 
@@ -383,7 +387,7 @@ def test_a_refused_watch_is_answered(monkeypatch: pytest.MonkeyPatch) -> None:
         watcher = Watcher()
         host.spawn(lambda: watcher, "jobd://a/watcher")
         host.tell("jobd://a/watcher", Invoke("jobd://n1/porter"))
-        await until(lambda: watcher.ended)
+        await eventually(lambda: watcher.ended)
 
     run(scenario)
 
@@ -396,7 +400,7 @@ def test_a_connection_lost_with_its_second_lane_holds_up_nobody(
     async def scenario(cluster: Cluster) -> None:
         proxy = Proxy(cluster.link.endpoint)
         await behind(cluster, proxy, "a")
-        await until(lambda: cluster.link.peers["a"].bulk)
+        await eventually(lambda: cluster.link.peers["a"].bulk)
         other, _ = await cluster.linked("b")
         peer = cluster.link.peers["a"]
         node = cluster.link.sockets.main

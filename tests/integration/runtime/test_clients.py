@@ -45,6 +45,7 @@ from actors.runtime.codec.vocabulary import Vocabulary
 from actors.runtime.link.handshake import NotKnownYet
 from actors.runtime.link.link import Link, Refusal
 from tests.unit.runtime.messages import Bang, Count, Counter, Finish
+from tests.waiting import eventually
 
 TOKENS = {
     "reader": Principal("reader", frozenset({"read"})),
@@ -225,12 +226,6 @@ def run(scenario: Callable[[Cluster], Awaitable[None]]) -> None:
     asyncio.run(main())
 
 
-async def until(condition: Callable[[], object], timeout_s: float = 60) -> None:
-    async with asyncio.timeout(timeout_s):
-        while not condition():
-            await asyncio.sleep(0.01)
-
-
 def test_a_client_is_who_the_node_admitted() -> None:
     async def scenario(cluster: Cluster) -> None:
         host, _ = await cluster.linked("a", "reader")
@@ -251,7 +246,7 @@ def test_what_is_not_exposed_is_forbidden_and_reported() -> None:
             with pytest.raises(Forbidden, match=type(message).__name__):
                 await host.ask("jobd://n1/porter", message)
         host.tell("jobd://n1/porter", Finish())
-        await until(lambda: len(cluster.refusals) == 5)
+        await eventually(lambda: len(cluster.refusals) == 5)
         first = cluster.refusals[0]
         assert (first.process, first.principal, first.what) == ("a", "reader", "Secret")
         assert cluster.porter.sum == 0
@@ -323,7 +318,7 @@ def test_nobody_takes_over_a_name(monkeypatch: pytest.MonkeyPatch) -> None:
             await thief.ready
         assert await first.ask("jobd://n1/porter", Count()) == 1
         link.close()
-        await until(lambda: not cluster.link.peers)
+        await eventually(lambda: not cluster.link.peers)
         _, late = cluster.client("a", "chief")
         with pytest.raises(JobdError, match="another process"):
             await late.ready
@@ -341,11 +336,11 @@ def test_a_revoked_token_closes_the_link(monkeypatch: pytest.MonkeyPatch) -> Non
     async def scenario(cluster: Cluster) -> None:
         host, link = await cluster.linked("a")
         cluster.tokens["runner"] = Principal("runner", frozenset({"read"}))
-        await until(lambda: cluster.link.peers["a"].principal == cluster.tokens["runner"])
+        await eventually(lambda: cluster.link.peers["a"].principal == cluster.tokens["runner"])
         with pytest.raises(Forbidden):
             await host.ask("jobd://n1/porter", Count())
         del cluster.tokens["runner"]
-        await until(lambda: link.refusal is not None)
+        await eventually(lambda: link.refusal is not None)
         assert not cluster.link.peers
         with pytest.raises(Unauthenticated):
             await host.ask("jobd://n1/porter", Who())
@@ -400,7 +395,7 @@ def test_a_lost_process_fails_its_callers_and_ends_watches() -> None:
         with pytest.raises(ActorUnavailable):
             async for _ in stream:
                 pass
-        await until(lambda: watcher.got and node_watcher.got)
+        await eventually(lambda: watcher.got and node_watcher.got)
         for gone in ("jobd://b/silent", "jobd://never/was"):
             with pytest.raises(DeadLetter):
                 await caller.ask(gone, Count())
@@ -413,7 +408,7 @@ def test_large_bytes_take_frames_of_their_own() -> None:
         caller, _ = await cluster.linked("a")
         callee, _ = await cluster.linked("b")
         callee.spawn(Echo, "jobd://b/echo")
-        await until(lambda: all(peer.bulk for peer in cluster.link.peers.values()))
+        await eventually(lambda: all(peer.bulk for peer in cluster.link.peers.values()))
         large = bytes(range(256)) * (4 * 1024)
         for value in (large, [large, "x", {"deep": [large[:70_000]]}]):
             answer = await caller.ask("jobd://b/echo", Invoke("put", (value, 1), {"k": value}))
@@ -444,20 +439,20 @@ def test_a_stream_is_the_same_from_anywhere(address: str) -> None:
         producer = producers[address]
         assert isinstance(producer, Producer)
         stream = caller.stream(address, Numbers(500), credit_items=10)
-        await until(lambda: producer.sent)
+        await eventually(lambda: producer.sent)
         await asyncio.sleep(0.05)
         assert producer.sent == 10  # never ahead of the credit
         assert [each async for each in stream] == list(range(500))
         assert stream.value == "done" and "credit" in producer.log
         by_bytes = caller.stream(address, Numbers(6, 100_000), credit_bytes=150_000)
-        await until(lambda: by_bytes._next == 3)
+        await eventually(lambda: by_bytes._next == 3)
         await asyncio.sleep(0.05)
         assert by_bytes._next == 3  # the second one overdraws, the third waits
         assert [len(each) async for each in by_bytes] == [100_000] * 6
         closed = caller.stream(address, Numbers(500), credit_items=10)
         assert await anext(closed) == 0
         await closed.aclose()
-        await until(lambda: producer.log[-1] == "closed")
+        await eventually(lambda: producer.log[-1] == "closed")
         assert [each async for each in closed] == []
         assert not caller.cells.get("jobd://a/producer", cluster.host.cells["/porter"]).streams
         in_thread = caller.stream(address, Numbers(300), credit_items=10)
@@ -496,11 +491,11 @@ def test_a_node_that_comes_back_is_found_again() -> None:
         caller, link = await cluster.linked("a")
         endpoint = cluster.link.endpoint
         cluster.link.close()
-        await until(lambda: not link.lanes)
+        await eventually(lambda: not link.lanes)
         with pytest.raises(ActorUnavailable):
             await caller.ask("jobd://n1/porter", Who())
         cluster.link = cluster.bind(endpoint)
-        await until(lambda: link.lanes)
+        await eventually(lambda: link.lanes)
         assert await caller.ask("jobd://n1/porter", Count()) == 1
 
     run(scenario)
@@ -535,7 +530,7 @@ def test_tells_keep_their_order_through_the_relay() -> None:
         callee.spawn(lambda: notes, "jobd://b/notes")
         caller.spawn(Sender, "jobd://a/sender")
         caller.tell("jobd://a/sender", Count())
-        await until(lambda: len(notes.got) == 900)
+        await eventually(lambda: len(notes.got) == 900)
         assert notes.got == list(range(900))
 
     run(scenario)

@@ -9,9 +9,10 @@ import pytest
 from actors import limits
 from actors.errors import ActorUnavailable, Busy, DeadLetter
 from actors.runtime import Invoke
-from tests.integration.runtime.test_clients import Numbers, until
+from tests.integration.runtime.test_clients import Numbers
 from tests.integration.runtime.test_mesh import linked, run
 from tests.unit.runtime.messages import Count
+from tests.waiting import eventually
 
 MIB = 1024 * 1024
 
@@ -80,7 +81,7 @@ def test_the_reader_paces_the_producer_and_can_close_the_stream():
             assert await anext(stream) == 0
             await laptop.host.ask("jobd://pc/counter", Count())
             assert producer.sent == 8
-        await until(lambda: not pc.link.peers["cloud"].outlets)
+        await eventually(lambda: not pc.link.peers["cloud"].outlets)
         assert is_idle(cloud)
 
     run(scenario)
@@ -125,6 +126,6 @@ def test_forwarded_requests_are_bounded_until_their_sender_is_gone(monkeypatch):
         with pytest.raises(Busy, match="forwarded requests"):
             await laptop.host.ask("jobd://pc/counter", Count())
         laptop.link.close()
-        await until(lambda: is_idle(cloud))
+        await eventually(lambda: is_idle(cloud))
 
     run(scenario)

@@ -20,9 +20,9 @@ from actors.runtime.transport.curve import Curve, key_of_text, new_curve, public
 from actors.runtime.transport.keys import Keys
 from actors.runtime.transport.origin import Origin
 from tests.integration.runtime.mesh_node import MeshNode
-from tests.integration.runtime.test_clients import until
 from tests.integration.runtime.test_mesh import Nodes, linked, run
 from tests.unit.runtime.messages import Count
+from tests.waiting import eventually
 
 SERVER = new_curve()
 
@@ -77,7 +77,7 @@ def test_nodes_that_know_each_others_keys_are_linked() -> None:
         a.mesh.connect("b", b.address, pairs["b"].public)
         b.mesh.connect("a", a.address, pairs["a"].public)
         await linked(a, b)
-        await until(lambda: len(a.link.peers["b"].lanes) == 4)
+        await eventually(lambda: len(a.link.peers["b"].lanes) == 4)
         assert a.link.peers["b"].origin.key == pairs["b"].public
         assert b.link.peers["a"].origin.key == pairs["a"].public
         blob = bytes(1024 * 1024)
@@ -85,8 +85,8 @@ def test_nodes_that_know_each_others_keys_are_linked() -> None:
         assert await b.host.ask("jobd://a/counter", Count()) == 1
         # A key that is taken off the list ends its links, and gets in no more.
         del ring.roles[pairs["b"].public]
-        await until(lambda: not a.mesh.linked() and not b.mesh.linked())
-        await until(lambda: "doesn't know this node's key" in b.mesh.rows()[0].error)
+        await eventually(lambda: not a.mesh.linked() and not b.mesh.linked())
+        await eventually(lambda: "doesn't know this node's key" in b.mesh.rows()[0].error)
         ring.roles[pairs["b"].public] = "node"
         await linked(a, b)
 
@@ -100,7 +100,7 @@ def test_an_unknown_key_is_refused_before_it_says_a_word() -> None:
         a = nodes.node("a", keys=ring.keys(known))
         b = nodes.node("b", keys=Keys(unknown))
         b.mesh.connect("a", a.address, known.public)
-        await until(lambda: "doesn't know this node's key" in b.mesh.rows()[0].error)
+        await eventually(lambda: "doesn't know this node's key" in b.mesh.rows()[0].error)
         assert not a.refusals
         assert not a.link.peers
 
@@ -132,7 +132,7 @@ def test_a_key_of_one_role_is_none_of_another() -> None:
         a = nodes.node("a", keys=ring.keys(own), tokens=("t",))
         posing = nodes.node("b", keys=Keys(laptop))
         posing.mesh.connect("a", a.address, own.public)
-        await until(lambda: a.refusals)
+        await eventually(lambda: a.refusals)
         assert "as a client, not as a node" in str(a.refusals[0].error)
         a.refusals.clear()
         host, link = client(a, Keys(other.to(own.public)))
@@ -143,7 +143,7 @@ def test_a_key_of_one_role_is_none_of_another() -> None:
         assert await link.ready == "a"
         assert await host.ask("jobd://a/echo", Invoke("any", (1,))) == 1
         del ring.roles[laptop.public]
-        await until(lambda: not a.link.peers)
+        await eventually(lambda: not a.link.peers)
         link.close()
         await host.shutdown()
 
@@ -221,17 +221,17 @@ def test_a_join_token_admits_a_guest_and_nobody_else() -> None:
         a = nodes.node("a", keys=ring.keys(own))
         b = nodes.node("b", cluster="", keys=ring.keys(joining))
         b.mesh.connect("", a.address, own.public, curve=ticket)
-        await until(lambda: b.mesh.guests())
+        await eventually(lambda: b.mesh.guests())
         assert await b.host.ask("jobd://a/join", Count()) == 1
         with pytest.raises(Forbidden, match="guests"):
             await b.host.ask("jobd://a/counter", Count())
         b.mesh.belong("c1")  # it is a guest as long as it comes with the token
-        await until(lambda: any("join token" in str(each.error) for each in a.refusals))
+        await eventually(lambda: any("join token" in str(each.error) for each in a.refusals))
         assert not a.mesh.linked()
         b.mesh.belong("")
-        await until(lambda: a.mesh.guests())
+        await eventually(lambda: a.mesh.guests())
         del ring.roles[ticket.public]  # used up: its connections end with it
-        await until(lambda: not a.mesh.guests())
+        await eventually(lambda: not a.mesh.guests())
         ring.roles[joining.public] = "node"
         b.mesh.belong("c1")
         b.mesh.connect("", a.address, own.public)
@@ -251,8 +251,8 @@ def test_without_keys_a_connection_is_vouched_for_by_its_ends() -> None:
 
         a, b = nodes.node("a", vouch=vouch), nodes.node("b")
         b.mesh.connect("a", a.address)
-        await until(lambda: a.refusals)
-        await until(lambda: a.mesh.linked())
+        await eventually(lambda: a.refusals)
+        await eventually(lambda: a.mesh.linked())
         assert f"127.0.0.1:{seen[0].local[1]}" == a.address
         assert seen[0].remote[0] == "127.0.0.1"
         assert seen[0].remote != seen[1].remote
@@ -275,9 +275,9 @@ def test_who_says_no_hello_is_cut_off(monkeypatch: pytest.MonkeyPatch) -> None:
         monitor = mute.get_monitor_socket(zmq.EVENT_HANDSHAKE_SUCCEEDED | zmq.EVENT_DISCONNECTED)
         mute.connect(a.link.endpoint)
         began = time.monotonic()
-        await until(lambda: monitor.poll(0))
+        await eventually(lambda: monitor.poll(0))
         monitor.recv_multipart()
-        await until(lambda: monitor.poll(0))
+        await eventually(lambda: monitor.poll(0))
         assert time.monotonic() - began > 0.4
         assert a.link.sockets.callers.cut > before
         await asyncio.sleep(0.7)  # who has said hello stays
@@ -301,13 +301,13 @@ def test_connections_of_an_address_are_bounded_until_they_say_hello(
         a = nodes.node("a")
         host, _, port = a.address.rpartition(":")
         flood = [socket.create_connection((host, int(port))) for _ in range(100)]
-        await until(lambda: a.link.sockets.callers.cut >= 80, 20)
+        await eventually(lambda: a.link.sockets.callers.cut >= 80, 20)
         for each in flood:
             each.close()
         b = nodes.node("b")
         b.mesh.connect("a", a.address)
         await linked(a, b)
-        await until(lambda: not a.link.sockets.callers._ungreeted)
+        await eventually(lambda: not a.link.sockets.callers._ungreeted)
 
     run(scenario)
 
@@ -322,7 +322,7 @@ def test_words_before_a_hello_are_bounded() -> None:
         for _ in range(500):
             strange.send_multipart([b"\x91\x01", bytes(limits.HELLO_BYTES + 1)])
             await asyncio.sleep(0)
-        await until(lambda: len(a.refusals) == 500)
+        await eventually(lambda: len(a.refusals) == 500)
         assert not a.link.lanes
         strange.close()
         context.term()

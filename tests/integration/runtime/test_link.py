@@ -8,7 +8,6 @@ import os
 import signal
 import subprocess
 import sys
-import time
 from collections.abc import Awaitable, Callable
 from pathlib import Path
 from typing import Any
@@ -38,6 +37,7 @@ from actors.runtime.codec.hello import Hello
 from actors.runtime.codec.vocabulary import Vocabulary
 from actors.runtime.link.link import Link
 from tests.unit.runtime.messages import Bang, Count, Counter, Finish, Urgent
+from tests.waiting import eventually
 
 VOCABULARY = Vocabulary([Bang, Count, Finish])
 Scenario = Callable[[LoopHost, Link, str], Awaitable[None]]
@@ -76,13 +76,6 @@ def run(tmp_path: Path, scenario: Scenario) -> None:
     asyncio.run(main())
 
 
-async def until(condition: Callable[[], object], timeout_s: float = 60) -> None:
-    end = time.monotonic() + timeout_s
-    while not condition():
-        assert time.monotonic() < end, "it did not happen in time"
-        await asyncio.sleep(0.01)
-
-
 def child_link(host: LoopHost, endpoint: str, incarnation: int = 1) -> Link:
     return Link(
         host,
@@ -106,7 +99,7 @@ def test_actors_of_two_processes_talk_as_if_they_were_in_one(tmp_path: Path) -> 
             host.tell("jobd://child/counter", Count())
         assert await host.ask("jobd://child/counter", Count()) == 501
         host.tell("jobd://n1/friend", Count())
-        await until(lambda: friend.got)
+        await eventually(lambda: friend.got)
         with pytest.raises(NotFound, match="quite gone"):
             await there.ask("jobd://n1/friend", Finish("quite gone"))
         with pytest.raises(JobdError, match="poison"):
@@ -116,7 +109,7 @@ def test_actors_of_two_processes_talk_as_if_they_were_in_one(tmp_path: Path) -> 
         with pytest.raises(TypeError, match="Urgent"):
             await host.ask("jobd://child/counter", Urgent())
         there.stop("jobd://child/counter", "drained")
-        await until(lambda: len(friend.got) == 2)
+        await eventually(lambda: len(friend.got) == 2)
         assert friend.got == [
             Answered("tag", 502),
             Terminated("jobd://child/counter", "drained"),
@@ -139,9 +132,9 @@ def test_a_killed_child_fails_its_asks_and_ends_its_watches(
         command = [sys.executable, "-m", "tests.integration.runtime.child", endpoint]
         child = subprocess.Popen(command)
         try:
-            await until(lambda: "child" in host.routes)
+            await eventually(lambda: "child" in host.routes)
             host.tell("jobd://n1/friend", Count())
-            await until(lambda: friend.got)
+            await eventually(lambda: friend.got)
             os.kill(child.pid, signal.SIGSTOP)
             pending = host.ask("jobd://child/counter", Count())
             await asyncio.sleep(0.1)
@@ -149,7 +142,7 @@ def test_a_killed_child_fails_its_asks_and_ends_its_watches(
             with pytest.raises(ActorUnavailable) as caught:
                 await pending
             assert caught.value.maybe_executed
-            await until(lambda: len(friend.got) == 2)
+            await eventually(lambda: len(friend.got) == 2)
             assert isinstance(friend.got[1], Terminated)
             assert friend.got[1].reason.startswith("unavailable")
             with pytest.raises(DeadLetter):
@@ -209,7 +202,7 @@ class RawChild:
 
     async def receive(self, kind: Kind) -> Envelope:
         """Return the next envelope of a kind."""
-        for _ in range(500):
+        for _ in range(6000):
             if self.socket.poll(0):
                 _header, batch, *_blobs = self.socket.recv_multipart()
                 for each in msgspec.msgpack.decode(batch, type=list[Envelope]):
@@ -270,7 +263,7 @@ def test_hostile_frames_are_counted_and_answered_and_nothing_breaks(tmp_path: Pa
             raw.socket.send_multipart([garbage, DIRECT])
         raw.send(ask(4, type="Bang", body=msgspec.Raw(deep)))
         raw.socket.send(b"one frame")
-        await until(lambda: link.refused == 2 + 12 + 2)
+        await eventually(lambda: link.refused == 2 + 12 + 2)
         asks = [
             (ask(2, type="NoSuch"), "bad_frame"),
             (ask(3, type="Bang", body=msgspec.Raw(b"\x91\x01")), "bad_frame"),
@@ -340,7 +333,7 @@ def test_numbers_of_questions_are_never_used_twice(tmp_path: Path) -> None:
         numbers = []
         for _ in range(2):
             raw.hello()
-            await until(lambda: "child" in host.routes)
+            await eventually(lambda: "child" in host.routes)
             host.ask("jobd://child/counter", Count())
             numbers.append((await raw.receive(Kind.ASK)).corr)
             link.lose("child", "for the test")

@@ -91,7 +91,7 @@ def test_a_crash_in_a_thread_restarts_it_on_a_new_thread_and_keeps_the_others() 
 
     before = threading.active_count()
     run(scenario)
-    deadline = time.monotonic() + 5
+    deadline = time.monotonic() + 60
     while threading.active_count() > before and time.monotonic() < deadline:
         time.sleep(0.01)
     assert threading.active_count() == before

@@ -20,9 +20,10 @@ from actors.runtime.codec.vocabulary import Vocabulary
 from actors.runtime.link.link import Link
 from tests.integration.runtime.mesh_node import MeshNode
 from tests.integration.runtime.test_broken_links import Proxy
-from tests.integration.runtime.test_clients import Numbers, until
+from tests.integration.runtime.test_clients import Numbers
 from tests.integration.runtime.test_link import Friend, RawChild, ask
 from tests.unit.runtime.messages import Bang, Count, Counter
+from tests.waiting import eventually
 
 
 class Nodes:
@@ -62,7 +63,7 @@ class Nodes:
 
 
 async def linked(a: MeshNode, b: MeshNode) -> None:
-    await until(lambda: b.name in a.mesh.linked() and a.name in b.mesh.linked(), 20)
+    await eventually(lambda: b.name in a.mesh.linked() and a.name in b.mesh.linked(), 20)
 
 
 def run(scenario: Callable[[Nodes], Awaitable[None]]) -> None:
@@ -116,7 +117,7 @@ def test_a_node_reaches_itself_by_its_own_address() -> None:
 def test_bytes_take_the_bulk_lane() -> None:
     async def scenario(nodes: Nodes) -> None:
         a, b = await nodes.pair(both=False)
-        await until(lambda: a.link.peers["b"].bulk and b.link.peers["a"].bulk)
+        await eventually(lambda: a.link.peers["b"].bulk and b.link.peers["a"].bulk)
         blob = bytes(1024 * 1024)
         for source, target in ((a, "b"), (b, "a")):
             assert await source.host.ask(f"jobd://{target}/echo", Invoke("any", (blob,))) == blob
@@ -137,7 +138,7 @@ def test_one_connection_breaks_and_the_other_goes_on() -> None:
             ends = ((a, "b"), (b, "a"))
             return {(peer, lane) for node, peer in ends for lane in node.link.peers[peer].lanes}
 
-        await until(lambda: len(lanes()) == 8)
+        await eventually(lambda: len(lanes()) == 8)
         answers = []
         for proxy in (to_a, to_b, to_a, to_b):
             futures = [a.host.ask("jobd://b/counter", Count()) for _ in range(100)]
@@ -147,7 +148,7 @@ def test_one_connection_breaks_and_the_other_goes_on() -> None:
             proxy.cut()
             answers += [await future for future in futures]
             # All answers may have come before the cut, so wait for newly accepted lanes.
-            await until(lambda old=before: len(lanes()) == 8 and len(lanes() - old) >= 2)
+            await eventually(lambda old=before: len(lanes()) == 8 and len(lanes() - old) >= 2)
         assert sorted(answers) == sorted([*range(1, 401)] * 2)  # each done once, none lost
         assert a.log == [("up", "b")]
         assert b.log == [("up", "a")]
@@ -164,14 +165,14 @@ def test_a_lost_node_is_found_again_and_asks_meanwhile_fail_at_once() -> None:
         friend = Friend("jobd://b/counter")
         a.host.spawn(lambda: friend, "jobd://a/friend")
         a.host.tell("jobd://a/friend", Count())
-        await until(lambda: friend.got)
+        await eventually(lambda: friend.got)
         proxy.hold()
         pending = a.host.ask("jobd://b/counter", Count())
         with pytest.raises(ActorUnavailable, match="silent") as caught:
             await pending
         assert caught.value.maybe_executed
-        await until(lambda: not b.mesh.linked())
-        await until(lambda: isinstance(friend.got[-1], Terminated))
+        await eventually(lambda: not b.mesh.linked())
+        await eventually(lambda: isinstance(friend.got[-1], Terminated))
         with pytest.raises(ActorUnavailable, match="no link") as caught:
             await a.host.ask("jobd://b/counter", Count())
         assert not caught.value.maybe_executed
@@ -190,7 +191,9 @@ def test_a_node_that_ends_is_lost_at_once() -> None:
     async def scenario(nodes: Nodes) -> None:
         a, b = await nodes.pair()
         b.link.close()
-        await until(lambda: not a.mesh.linked(), limits.PEER_TIMEOUT_S - 1)  # none is waited for
+        await eventually(
+            lambda: not a.mesh.linked(), limits.PEER_TIMEOUT_S - 1
+        )  # none is waited for
         assert a.log[-1][:2] == ("down", "b")
         with pytest.raises(DeadLetter):
             await a.host.ask("jobd://stranger/counter", Count())
@@ -207,7 +210,7 @@ def test_a_new_incarnation_takes_the_place_of_the_old_one() -> None:
             await pending
         newer = nodes.node("b", 2)
         newer.mesh.connect("a", a.address)
-        await until(lambda: a.link.peers["b"].incarnation == 2)
+        await eventually(lambda: a.link.peers["b"].incarnation == 2)
         await linked(a, newer)
         assert await newer.host.ask("jobd://a/counter", Count()) == 1
         assert await a.host.ask("jobd://b/counter", Count()) == 1
@@ -215,7 +218,7 @@ def test_a_new_incarnation_takes_the_place_of_the_old_one() -> None:
         assert b.counter.sum == 0
         # The old one, which still runs, is fenced.
         b.mesh.connect("a", a.address)
-        await until(lambda: any("newer process" in str(each.error) for each in a.refusals))
+        await eventually(lambda: any("newer process" in str(each.error) for each in a.refusals))
         assert a.link.peers["b"].incarnation == 2
 
     run(scenario)
@@ -225,12 +228,12 @@ def test_an_empty_node_that_starts_anew_has_answers_of_its_own() -> None:
     async def scenario(nodes: Nodes) -> None:
         a, first = nodes.node("a"), nodes.node("b", 0, cluster="")
         first.mesh.connect("", a.address)
-        await until(first.mesh.guests)
+        await eventually(first.mesh.guests)
         assert await first.host.ask("jobd://a/join", Count()) == 1
         await first.close()
         second = nodes.node("b", 0, cluster="")
         second.mesh.connect("", a.address)
-        await until(second.mesh.guests)
+        await eventually(second.mesh.guests)
         assert await second.host.ask("jobd://a/join", Count()) == 2
 
     run(scenario)
@@ -241,12 +244,12 @@ def test_a_copied_data_directory_is_refused() -> None:
         a, _ = await nodes.pair(both=False)
         copy = nodes.node("b", 1)
         copy.mesh.connect("a", a.address)
-        await until(lambda: a.refusals)
+        await eventually(lambda: a.refusals)
         assert "copied" in str(a.refusals[0].error)
-        await until(lambda: "copied" in copy.mesh.rows()[0].error)
+        await eventually(lambda: "copied" in copy.mesh.rows()[0].error)
         own = nodes.node("a", 1)
         own.mesh.connect("", a.address)
-        await until(
+        await eventually(
             lambda: any("two nodes have the id a" in str(each.error) for each in a.refusals)
         )
 
@@ -257,7 +260,7 @@ def test_a_node_that_dials_itself_lets_it_be() -> None:
     async def scenario(nodes: Nodes) -> None:
         a = nodes.node("a")
         a.mesh.connect("", a.address)
-        await until(lambda: not a.mesh.rows())
+        await eventually(lambda: not a.mesh.rows())
         assert not a.link.lanes
         assert not a.refusals
 
@@ -273,7 +276,7 @@ def test_two_addresses_of_a_node_are_dialled_as_one() -> None:
         a.mesh.connect("", other)
         a.mesh.connect("b", b.address)
         await linked(a, b)
-        await until(lambda: len(a.mesh.rows()) == 1)
+        await eventually(lambda: len(a.mesh.rows()) == 1)
         assert a.mesh.node_at(b.address) == a.mesh.node_at(other) == "b"
         assert a.log == [("up", "b")]
 
@@ -284,7 +287,7 @@ def test_another_node_than_was_expected_is_not_linked() -> None:
     async def scenario(nodes: Nodes) -> None:
         a, b = nodes.node("a"), nodes.node("b")
         a.mesh.connect("c", b.address)
-        await until(lambda: a.refusals)
+        await eventually(lambda: a.refusals)
         assert f"expected node c at {b.address}, but found b" in str(a.refusals[0].error)
         assert not a.mesh.linked()
 
@@ -297,10 +300,10 @@ def test_a_port_that_does_not_speak_the_wire_is_given_as_the_reason() -> None:
         with zmq.Context() as context, context.socket(zmq.ROUTER) as other:
             other.linger = 0
             a.mesh.connect("", f"127.0.0.1:{other.bind_to_random_port('tcp://127.0.0.1')}")
-            await until(lambda: other.poll(0))
+            await eventually(lambda: other.poll(0))
             lane, *_ = other.recv_multipart()
             other.send_multipart([lane, b"anything"])
-            await until(lambda: "1 frames in a message" in a.mesh.rows()[0].error, 20)
+            await eventually(lambda: "1 frames in a message" in a.mesh.rows()[0].error, 20)
 
     run(scenario)
 
@@ -311,9 +314,9 @@ def test_nodes_of_other_clusters_and_other_versions_are_refused(
     async def scenario(nodes: Nodes) -> None:
         a, b = nodes.node("a"), nodes.node("b", cluster="c2")
         b.mesh.connect("a", a.address)
-        await until(lambda: a.refusals)
+        await eventually(lambda: a.refusals)
         assert "cluster" in str(a.refusals[0].error)
-        await until(lambda: "cluster" in b.mesh.rows()[0].error)
+        await eventually(lambda: "cluster" in b.mesh.rows()[0].error)
         for oldest, is_in in ((1, True), (2, False)):
             a.refusals.clear()
             c = nodes.node(f"n{oldest}")
@@ -329,7 +332,7 @@ def test_nodes_of_other_clusters_and_other_versions_are_refused(
             if is_in:
                 await linked(a, c)
                 continue
-            await until(lambda: a.refusals)
+            await eventually(lambda: a.refusals)
             assert "versions 2 to 9" in str(a.refusals[0].error)
 
     run(scenario)
@@ -339,7 +342,7 @@ def test_a_guest_reaches_the_doors_for_guests_only() -> None:
     async def scenario(nodes: Nodes) -> None:
         a, b = nodes.node("a"), nodes.node("b", cluster="")
         b.mesh.connect("", a.address)
-        await until(lambda: b.mesh.guests() and a.mesh.guests())
+        await eventually(lambda: b.mesh.guests() and a.mesh.guests())
         assert b.mesh.node_at(a.address) == "a"
         assert await b.host.ask("jobd://a/join", Count()) == 1
         for source, target in ((b, "a"), (a, "b")):
@@ -351,7 +354,7 @@ def test_a_guest_reaches_the_doors_for_guests_only() -> None:
         friend = Friend("jobd://a/counter")
         b.host.spawn(lambda: friend, "jobd://b/friend")
         b.host.tell("jobd://b/friend", Count())
-        await until(lambda: any(isinstance(each, Terminated) for each in friend.got))
+        await eventually(lambda: any(isinstance(each, Terminated) for each in friend.got))
         assert not a.mesh.linked() | b.mesh.linked()
         b.mesh.belong("c1")
         await linked(a, b)
@@ -365,8 +368,8 @@ def test_a_node_that_is_admitted_no_more_is_put_out() -> None:
     async def scenario(nodes: Nodes) -> None:
         a, b = await nodes.pair()
         a.banned["b"] = Forbidden("its key was taken away")
-        await until(lambda: not a.mesh.linked() and not b.mesh.linked())
-        await until(lambda: "taken away" in b.mesh.rows()[0].error)
+        await eventually(lambda: not a.mesh.linked() and not b.mesh.linked())
+        await eventually(lambda: "taken away" in b.mesh.rows()[0].error)
         a.banned.clear()
         await linked(a, b)
 
@@ -378,7 +381,7 @@ def test_a_forgotten_node_is_dialled_no_more() -> None:
         a, b = await nodes.pair(both=False)
         a.mesh.forget("b")
         assert not a.mesh.rows()
-        await until(lambda: not b.mesh.linked())
+        await eventually(lambda: not b.mesh.linked())
         await asyncio.sleep(0.3)
         assert not a.mesh.linked() | b.mesh.linked()
 
@@ -467,7 +470,7 @@ def test_nobody_is_who_its_routing_id_says(chosen: str) -> None:
         raw = RawChild(a.link.endpoint, lane)
         raw.hello()
         raw.send(ask(1, "jobd://a/counter"))
-        await until(lambda: len(a.refusals) == 2)
+        await eventually(lambda: len(a.refusals) == 2)
         assert {refusal.error.message for refusal in a.refusals} == {"it chose a routing id"}
         assert await b.host.ask("jobd://a/counter", Count()) == 1  # it was the first
         raw.close()

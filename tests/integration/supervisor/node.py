@@ -12,6 +12,7 @@ from typing import Any, TypeVar
 
 from actors.backends.job_logs import JobLogs
 from actors.backends.job_supervisor.client import SupervisorClient
+from actors.backends.job_supervisor.journal import find_entry
 from actors.core.supervisor.log_record import LogRecord
 from actors.core.supervisor.supervisor_protocol import (
     Exited,
@@ -126,6 +127,12 @@ class Node:
             lambda: next((f for f in self.frames if isinstance(f, Listing)), None)
         )
         return {held.attempt: held for held in listing.held}
+
+
+def recorded(data: Path, name: str) -> bool:
+    """Whether the journal has an attempt's exit."""
+    entry = find_entry(data / "spool", attempt(name))
+    return entry is not None and entry.exit is not None
 
 
 def records_of(data: Path, name: str = "j", stream: int | None = None) -> list[LogRecord]:

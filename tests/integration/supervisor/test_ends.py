@@ -22,6 +22,7 @@ from actors.core.supervisor.supervisor_protocol import (
 )
 from tests.integration.supervisor.node import Node, attempt, is_alive, run, shell, spooled, text_of
 from tests.parts import need
+from tests.waiting import eventually
 
 
 def one(data: Path, launch: Launch) -> ExitRecord:
@@ -208,11 +209,7 @@ def test_a_full_working_directory_goes_with_the_ack(tmp_path: Path) -> None:
         await node.run(shell("mkdir -p a/b; for i in 1 2 3; do echo $i >a/b/$i; done"))
         node.client.send(Ack(attempt("j")))
         assert await node.held() == {}
-        for _ in range(200):
-            if not list((tmp_path / "spool").glob("[!.]*")):
-                return
-            await asyncio.sleep(0.01)
-        raise AssertionError(list((tmp_path / "spool").glob("[!.]*")))
+        await eventually(lambda: not list((tmp_path / "spool").glob("[!.]*")))
 
     run(scenario, tmp_path)
 
@@ -322,10 +319,6 @@ def test_what_jobs_leave_is_removed_while_others_leave_more(tmp_path: Path) -> N
             node.client.send(Ack(attempt(name)))
         assert await node.held() == {}
         assert not node.lost
-        for _ in range(300):
-            if not list((tmp_path / "spool").glob(".trash*")):
-                return
-            await asyncio.sleep(0.01)
-        raise AssertionError(list((tmp_path / "spool").glob(".trash*")))
+        await eventually(lambda: not list((tmp_path / "spool").glob(".trash*")))
 
     run(scenario, tmp_path)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import os
+import signal
 import subprocess
 import sys
 import time
@@ -14,7 +15,6 @@ from pathlib import Path
 import pytest
 
 from actors.backends.job_supervisor.endpoint import run_directory
-from actors.backends.job_supervisor.journal import find_entry
 from actors.core.supervisor.log_record import SUPERVISOR
 from actors.core.supervisor.supervisor_protocol import Ack, Output, Start
 from tests.integration.supervisor.node import (
@@ -22,11 +22,13 @@ from tests.integration.supervisor.node import (
     Node,
     attempt,
     is_alive,
+    recorded,
     records_of,
     run,
     shell,
 )
 from tests.parts import need
+from tests.waiting import eventually
 
 SERVE = """
 import sys
@@ -34,6 +36,7 @@ from pathlib import Path
 from actors.backends.job_supervisor.__main__ import serve
 serve(Path(sys.argv[1]), linger_s=0.3)
 """
+EXITS_ON_SIGNAL = shell("trap 'exit 6' USR1; echo ready; while :; do sleep 0.02; done", cwd="/")
 
 
 def test_it_ends_when_it_holds_nothing_and_nobody_comes(tmp_path: Path) -> None:
@@ -49,7 +52,8 @@ def test_it_ends_when_it_holds_nothing_and_nobody_comes(tmp_path: Path) -> None:
         assert node.welcome.pid == process.pid
         await node.start(shell("sleep 0.2; echo done"))
         await node.client.close()
-        await asyncio.sleep(0.8)
+        await eventually(lambda: recorded(tmp_path, "j"))
+        await asyncio.sleep(0.6)  # twice as long as it lingers
         assert process.poll() is None  # an exit that nobody took is held
         node = await Node(tmp_path, 2).connect()
         assert (await node.held())[attempt("j")].state == "exited"
@@ -89,12 +93,6 @@ def fill(disk: Path) -> Path:
     return ballast
 
 
-def recorded(disk: Path, name: str) -> bool:
-    """Whether the journal has an attempt's exit."""
-    entry = find_entry(disk / "spool", attempt(name))
-    return entry is not None and entry.exit is not None
-
-
 def test_a_full_disk_ends_no_job_and_no_supervisor(small_disk: Path) -> None:
     go = small_disk.parent / "go"
     writer = f"until [ -e {go} ]; do printf '%04000d\\n' 0; sleep 0.01; done; echo after; exit 5"
@@ -102,8 +100,10 @@ def test_a_full_disk_ends_no_job_and_no_supervisor(small_disk: Path) -> None:
     async def scenario(node: Node) -> None:
         await node.start(shell(writer, cwd="/"))
         await node.until(lambda: node.of(Output, "j"))
-        held = await node.start(shell("sleep 0.3; exit 6", cwd="/"), "k")
+        held = await node.start(EXITS_ON_SIGNAL, "k")
+        await node.until(lambda: node.of(Output, "k"))
         ballast = fill(small_disk)
+        os.kill(held, signal.SIGUSR1)
         assert (await node.ended("k")).code == 6  # told, though it is not on disk
         assert not recorded(small_disk, "k")
         refused = await node.run(shell("true"), "r")
@@ -111,7 +111,9 @@ def test_a_full_disk_ends_no_job_and_no_supervisor(small_disk: Path) -> None:
         assert is_alive(node.welcome.pid)
         assert not is_alive(held)
         ballast.unlink()
-        await asyncio.sleep(0.2)  # `j` writes into the room that there is again
+        await eventually(lambda: recorded(small_disk, "k"))
+        node.frames.clear()
+        await node.until(lambda: node.of(Output, "j"))  # it writes into the room that is free again
         go.touch()
         end = await node.ended()
         assert end.code == 5
@@ -121,8 +123,6 @@ def test_a_full_disk_ends_no_job_and_no_supervisor(small_disk: Path) -> None:
         told = [r.data.split() for r in records if r.stream == SUPERVISOR]
         assert sum(int(words[1]) for words in told) == end.log_dropped_bytes
         assert all(b" ".join(words).endswith(b"No space left on device") for words in told)
-        while not recorded(small_disk, "k"):
-            await asyncio.sleep(0.05)
         for name in "jkr":
             node.client.send(Ack(attempt(name)))
         assert await node.held() == {}
@@ -133,10 +133,12 @@ def test_a_full_disk_ends_no_job_and_no_supervisor(small_disk: Path) -> None:
 
 def test_an_exit_that_never_fit_is_told_to_the_next_node(small_disk: Path) -> None:
     async def scenario(node: Node) -> None:
-        await node.start(shell("sleep 0.3; exit 6", cwd="/"))
+        pid = await node.start(EXITS_ON_SIGNAL)
+        await node.until(lambda: node.of(Output, "j"))
         fill(small_disk)
         await node.client.close()
-        await asyncio.sleep(0.6)
+        os.kill(pid, signal.SIGUSR1)
+        await eventually(lambda: not Path(f"/proc/{pid}").exists())
         again = await Node(small_disk, 2).connect()
         assert again.welcome.pid == node.welcome.pid
         again.client.send(Start(attempt("j"), 1, shell("exit 9")))

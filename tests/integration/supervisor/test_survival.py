@@ -37,12 +37,14 @@ from tests.integration.supervisor.node import (
     Node,
     attempt,
     is_alive,
+    recorded,
     run,
     shell,
     spooled,
     text_of,
 )
 from tests.integration.supervisor.test_trees import daemon, need_cgroup
+from tests.waiting import eventually
 
 NODE = """
 import asyncio, sys
@@ -89,7 +91,7 @@ def test_an_end_while_no_node_runs_is_held(tmp_path: Path) -> None:
         await node.start(shell("echo x; sleep 0.2; exit 5"))
         await node.start(shell("sleep 60", timeout_ms=100), "t")
         await node.client.close()
-        await asyncio.sleep(0.6)
+        await eventually(lambda: recorded(tmp_path, "j") and recorded(tmp_path, "t"))
         node = await Node(tmp_path, 2).connect()
         try:
             held = await node.held()

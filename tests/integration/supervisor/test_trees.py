@@ -21,6 +21,7 @@ from tests.integration.supervisor.node import (
     wait_gone,
 )
 from tests.parts import need
+from tests.waiting import eventually
 
 # Prints the pid of a daemon in a session of its own that holds the pipes. It may `scrub` its
 # environment and files, and `shed` the mark that every process of a job carries.
@@ -152,8 +153,9 @@ def test_a_fork_bomb_stays_within_nproc(tmp_path: Path) -> None:
 
     async def scenario(node: Node) -> None:
         await node.start(shell(bomb, user="nobody", nproc=24))
-        await asyncio.sleep(0.3)
-        assert 10 < len(descendants_of(node.welcome.pid)) <= 24
+        await eventually(lambda: len(descendants_of(node.welcome.pid)) > 10)
+        await asyncio.sleep(0.3)  # time to grow too far
+        assert len(descendants_of(node.welcome.pid)) <= 24
         node.client.send(Kill(attempt("j"), "cancelled", 0))
         await node.ended()
         assert not any(map(is_alive, descendants_of(node.welcome.pid)))

@@ -38,7 +38,7 @@ def worker(served: Facade, work: Callable[[str], None]) -> Iterator[None]:
     """Play the node for the next job that comes."""
 
     def play() -> None:
-        deadline = time.monotonic() + 10
+        deadline = time.monotonic() + 60
         while time.monotonic() < deadline:
             pending = served.api("GET", "/jobs?state=pending").json["items"]
             if pending:

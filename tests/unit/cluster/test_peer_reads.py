@@ -35,6 +35,7 @@ from actors.store.wakeups import Unwatch, Watch
 from jobd.api.base.message import ApiReply, ApiRequest
 from jobd.api.gateway.peer_reader import PeerReader
 from jobd.api.gateway.reads import Reads
+from tests.waiting import eventually
 
 JOB = make_id(1_700_000_000_000, 1)
 ATTEMPT = keys.attempt(JOB, 0, 1)
@@ -281,8 +282,7 @@ def test_growth_elsewhere_wakes_and_is_looked_for_no_more_at_the_end() -> None:
             await asyncio.sleep(0.05)
             waker.waiters[JOB]()
             await asyncio.wait_for(woken.wait(), 60)
-        await asyncio.sleep(0.05)
-        assert waker.waiters == {}
+        await eventually(lambda: waker.waiters == {})
 
     run(scenario)
 
@@ -293,8 +293,7 @@ def test_a_deleted_job_is_forgotten_elsewhere() -> None:
         forgotten: list[str] = []
         host.spawn(lambda: PeerDoor(forgotten.append), f"jobd://n2{addresses.PEER_DOOR}")
         PeerReader(host, "n1", lambda: {"n1", "n2"}).forget(JOB)
-        await asyncio.sleep(0.01)
-        assert forgotten == [JOB]
+        await eventually(lambda: forgotten == [JOB])
         await host.shutdown()
 
     asyncio.run(act())

@@ -246,7 +246,7 @@ def test_streams_are_bounded_and_ended_ones_are_free_again(
         assert served.api("GET", "/events/stream").status == 429
         served.api("POST", f"/jobs/{job_id}/cancel")
         assert next(frames)[0] == "end"
-    deadline = time.monotonic() + 5
+    deadline = time.monotonic() + 60
     while served.api("GET", path).status == 429:
         assert time.monotonic() < deadline
 

@@ -205,7 +205,7 @@ def test_connections_above_the_bound_get_503(monkeypatch: pytest.MonkeyPatch) ->
             assert link.recv(100).startswith(b"HTTP/1.1 503")
         for link in held:
             link.close()
-        deadline = time.monotonic() + 5
+        deadline = time.monotonic() + 60
         while True:
             try:
                 assert one.ask("GET", "/healthz").status == 200

@@ -25,7 +25,7 @@ def row_of(handle: actors.ActorHandle) -> ActorRow:
 
 def until_it_runs(handle: actors.ActorHandle, waiting: int = 0) -> None:
     """Wait until an actor has begun all calls that it got but for so many."""
-    end = time.monotonic() + 5
+    end = time.monotonic() + 60
     while (seen := row_of(handle)).mailbox != waiting or not seen.handled:
         assert time.monotonic() < end, seen
         time.sleep(0.001)

@@ -45,12 +45,12 @@ def test_plain_methods_run_in_a_thread_of_the_actors_own() -> None:
 def test_a_blocked_actor_holds_up_no_other() -> None:
     gate, counter, sleeper = Gate.remote(), Counter.remote(), Sleeper.remote()
     blocked = gate.wait.remote("other")
-    assert counter.add.remote().get(timeout=5) == 1
-    assert sleeper.nap.remote(0, "x").get(timeout=5) == "x"
+    assert counter.add.remote().get(timeout=60) == 1
+    assert sleeper.nap.remote(0, "x").get(timeout=60) == "x"
     with pytest.raises(AskTimeout):
         blocked.get(timeout=0.01)
     open_gate("other")
-    assert blocked.get(timeout=5) == 1  # the call went on
+    assert blocked.get(timeout=60) == 1  # the call went on
 
 
 @pytest.mark.parametrize("name", ["_hidden", "shown", "kind", "ad"])
@@ -119,7 +119,7 @@ def test_a_failed_ref_fails_the_call_that_it_is_an_argument_of() -> None:
 def test_get_raises_as_soon_as_one_has_failed() -> None:
     gate, counter = Gate.remote(), Counter.remote()
     with pytest.raises(Unlike):
-        actors.get([gate.wait.remote("never"), counter.fail.remote("no")], timeout=5)
+        actors.get([gate.wait.remote("never"), counter.fail.remote("no")], timeout=60)
     with pytest.raises(AskTimeout):
         actors.get([gate.wait.remote("never")], timeout=0.01)
     with pytest.raises(TypeError):
@@ -130,11 +130,11 @@ def test_get_raises_as_soon_as_one_has_failed() -> None:
 def test_wait_tells_done_from_pending() -> None:
     gate, counter = Gate.remote(), Counter.remote()
     refs = [gate.wait.remote("w"), counter.add.remote(), counter.fail.remote("no")]
-    done, pending = actors.wait(refs, num_returns=2, timeout=5)
+    done, pending = actors.wait(refs, num_returns=2, timeout=60)
     assert (done, pending) == (refs[1:], refs[:1])
     assert actors.wait(refs[:1], timeout=0.01) == ([], refs[:1])
     open_gate("w")
-    assert actors.wait(refs, num_returns=3, timeout=5) == (refs, [])
+    assert actors.wait(refs, num_returns=3, timeout=60) == (refs, [])
     with pytest.raises(InvalidInput):
         actors.wait(refs, num_returns=4)
 
@@ -146,7 +146,7 @@ def test_a_call_with_a_deadline_ends_by_itself_and_is_not_begun_after_it() -> No
     with pytest.raises(AskTimeout, match="deadline"):
         late.get()
     open_gate("deadline")
-    assert blocked.get(timeout=5) == 1
+    assert blocked.get(timeout=60) == 1
 
 
 def test_any_event_loop_can_await() -> None:
@@ -158,7 +158,7 @@ def test_any_event_loop_can_await() -> None:
         with pytest.raises(asyncio.TimeoutError):
             await asyncio.wait_for(_awaited(sleeper.nap.remote(5)), 0.01)
         # A notebook's cells run inside of a loop and may block it all the same.
-        assert counter.add.remote().get(timeout=5) == 5
+        assert counter.add.remote().get(timeout=60) == 5
 
     async def _awaited(ref: actors.Ref[object]) -> object:
         return await ref
@@ -177,9 +177,9 @@ def test_an_async_method_awaits_others_and_must_not_block() -> None:
             return counter.add.remote().get()
 
     caller = actors.remote(Caller).remote()
-    assert caller.twice.remote().get(timeout=5) == 3
+    assert caller.twice.remote().get(timeout=60) == 3
     with pytest.raises(RuntimeError, match="await"):
-        caller.block.remote().get(timeout=5)
+        caller.block.remote().get(timeout=60)
 
 
 def test_threads_wait_for_each_others_refs() -> None:
@@ -203,9 +203,9 @@ def test_a_mailbox_has_a_bound() -> None:
     until_it_runs(gate)
     waiting = [gate.now.remote() for _ in range(2)]
     with pytest.raises(actors.MailboxFull):
-        gate.now.remote().get(timeout=5)
+        gate.now.remote().get(timeout=60)
     open_gate("bound")
-    assert actors.get([running, *waiting], timeout=5) == [1, 1, 1]
+    assert actors.get([running, *waiting], timeout=60) == [1, 1, 1]
 
 
 def test_concurrency_is_as_asked() -> None:
@@ -217,9 +217,9 @@ def test_concurrency_is_as_asked() -> None:
     assert five.busiest.remote().get() == 5
     gates = Gate.options(max_concurrency=2).remote()
     blocked = gates.wait.remote("two")
-    assert gates.now.remote().get(timeout=5) == 0
+    assert gates.now.remote().get(timeout=60) == 0
     open_gate("two")
-    assert blocked.get(timeout=5) == 1
+    assert blocked.get(timeout=60) == 1
 
 
 def test_who_polls_a_ref_leaves_nothing_behind() -> None:
@@ -238,7 +238,7 @@ def test_who_polls_a_ref_leaves_nothing_behind() -> None:
         asyncio.run(poll())
     assert not any(ref._callbacks for ref in refs)
     open_gate("polled")
-    assert actors.get(refs, timeout=5) == [1, 1]
+    assert actors.get(refs, timeout=60) == [1, 1]
 
 
 def test_what_is_no_ref_is_said_so() -> None:

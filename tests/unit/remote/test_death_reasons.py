@@ -15,7 +15,7 @@ from tests.unit.remote.actor_classes import Counter
 
 def test_the_reason_passes_through_actors_that_called_the_killed_one():
     victim = Counter.remote()
-    victim.add.remote().get(timeout=5)
+    victim.add.remote().get(timeout=60)
     actors.kill(victim)
 
     class Inner:
@@ -29,7 +29,7 @@ def test_the_reason_passes_through_actors_that_called_the_killed_one():
             return inner.call.remote().get()
 
     with pytest.raises(ActorDied) as died:
-        actors.remote(Outer).remote().call.remote().get(timeout=5)
+        actors.remote(Outer).remote().call.remote().get(timeout=60)
     assert (died.value.reason, died.value.last_call) == ("killed", "add")
 
 

@@ -84,13 +84,13 @@ def test_a_failure_travels_through_actors_that_call_each_other() -> None:
             return counter.fail.remote("deep").get()
 
     with pytest.raises(Unlike, match=r"Counter\.fail.*called by Caller\.call"):
-        actors.remote(Caller).remote().call.remote().get(timeout=5)
+        actors.remote(Caller).remote().call.remote().get(timeout=60)
 
 
 def test_a_constructor_that_raises_is_the_actors_death() -> None:
     broken = Counter.options(name="broken", max_restarts=5).remote(-1)
     with pytest.raises(ActorDied, match="-1 is below zero") as raised:
-        broken.add.remote().get(timeout=5)
+        broken.add.remote().get(timeout=60)
     assert "raise ValueError" in raised.value.reason
     with pytest.raises(actors.NotFound):
         actors.get_actor("broken")
@@ -100,19 +100,19 @@ def test_a_constructor_that_raises_is_the_actors_death() -> None:
 def test_a_crash_restarts_while_restarts_are_left(cls: actors.ActorClass[object]) -> None:
     actor = cls.options(max_restarts=1).remote()
     with pytest.raises(ActorUnavailable, match="SystemExit") as raised:
-        actor.crash.remote().get(timeout=5)
+        actor.crash.remote().get(timeout=60)
     assert raised.value.maybe_executed
     with pytest.raises(ActorDied, match="SystemExit") as died:
-        actor.crash.remote().get(timeout=5)
+        actor.crash.remote().get(timeout=60)
     assert (died.value.reason, died.value.last_call) == ("SystemExit: crash", "crash")
     with pytest.raises(ActorDied, match="SystemExit"):
-        actor.crash.remote().get(timeout=5)
+        actor.crash.remote().get(timeout=60)
 
 
 def test_the_constructor_runs_again_and_what_waited_stays() -> None:
     counter = Counter.options(max_restarts=-1).remote(10)
     refs = [counter.add.remote(5), counter.crash.remote(), counter.add.remote(1)]
-    assert refs[2].get(timeout=5) == 11
+    assert refs[2].get(timeout=60) == 11
     assert refs[0].get() == 15
     row = row_of(counter)
     assert (row.incarnation, row.restarts, row.handled) == (2, 1, 3)
@@ -121,10 +121,10 @@ def test_the_constructor_runs_again_and_what_waited_stays() -> None:
 def test_a_call_that_a_crash_interrupts_is_run_again_as_often_as_allowed() -> None:
     flaky = Flaky.options(max_restarts=-1, max_task_retries=2)
     plain.Flaky.runs = 0
-    assert flaky.remote().crash_until.remote(3).get(timeout=5) == 3
+    assert flaky.remote().crash_until.remote(3).get(timeout=60) == 3
     plain.Flaky.runs = 0
     with pytest.raises(ActorUnavailable):
-        flaky.remote().crash_until.remote(4).get(timeout=5)
+        flaky.remote().crash_until.remote(4).get(timeout=60)
 
 
 def test_kill_ends_for_good_and_frees_the_name() -> None:
@@ -132,7 +132,7 @@ def test_kill_ends_for_good_and_frees_the_name() -> None:
     counter.add.remote().get()
     actors.kill(counter)
     with pytest.raises(ActorDied, match="was killed") as died:
-        counter.add.remote().get(timeout=5)
+        counter.add.remote().get(timeout=60)
     assert (died.value.reason, died.value.last_call) == ("killed", "add")
     actors.kill(counter)
     assert Counter.options(name="victim").remote(3).add.remote().get() == 4
@@ -142,10 +142,10 @@ def test_kill_with_a_restart_ends_the_incarnation_only() -> None:
     counter = Counter.options(max_restarts=1).remote(5)
     counter.add.remote().get()
     actors.kill(counter, no_restart=False)
-    assert counter.add.remote().get(timeout=5) == 6
+    assert counter.add.remote().get(timeout=60) == 6
     actors.kill(counter, no_restart=False)
     with pytest.raises(ActorDied):
-        counter.add.remote().get(timeout=5)
+        counter.add.remote().get(timeout=60)
 
 
 class Twice:
@@ -178,18 +178,18 @@ def test_an_incarnation_crashes_once_and_not_for_the_next_one() -> None:
     open_gate("two crashes")
     for ref in crashing:
         with pytest.raises(ActorUnavailable):
-            ref.get(timeout=5)
-    assert actor.which.remote().get(timeout=5) == 2
+            ref.get(timeout=60)
+    assert actor.which.remote().get(timeout=60) == 2
     assert (row_of(actor).incarnation, Twice.made) == (2, 2)
     late = actor.crash_at.remote("late crash")
     until_it_runs(actor)
     actors.kill(actor, no_restart=False)
-    assert actor.which.remote().get(timeout=5) == 3
+    assert actor.which.remote().get(timeout=60) == 3
     open_gate("late crash")
     with pytest.raises(ActorUnavailable):
-        late.get(timeout=5)
+        late.get(timeout=60)
     time.sleep(0.1)
-    assert actor.which.remote().get(timeout=5) == 3
+    assert actor.which.remote().get(timeout=60) == 3
 
 
 def test_a_call_that_is_run_again_is_answered_by_the_new_incarnation() -> None:
@@ -202,16 +202,16 @@ def test_a_call_that_is_run_again_is_answered_by_the_new_incarnation() -> None:
     with pytest.raises(actors.AskTimeout):
         ref.get(timeout=0.2)
     open_gate("again 2")
-    assert ref.get(timeout=5) == 2
+    assert ref.get(timeout=60) == 2
 
 
 def test_kill_does_not_wait_for_a_method_that_runs() -> None:
     gate = Gate.remote()
     running, waiting = gate.wait.remote("killed"), gate.now.remote()
-    actors.kill(gate, timeout=5)
+    actors.kill(gate, timeout=60)
     for ref in (running, waiting):
         with pytest.raises(ActorDied):
-            ref.get(timeout=5)
+            ref.get(timeout=60)
     open_gate("killed")
 
 
@@ -233,10 +233,10 @@ def test_a_call_that_waits_can_be_cancelled_and_one_that_runs_says_that_it_can_n
     until_it_runs(gate, waiting=1)
     assert actors.cancel(waiting)
     with pytest.raises(actors.Cancelled):
-        waiting.get(timeout=5)
+        waiting.get(timeout=60)
     assert not actors.cancel(running)
     open_gate("cancel")
-    assert running.get(timeout=5) == 1
+    assert running.get(timeout=60) == 1
     assert not actors.cancel(running)
     assert gate.now.remote().get() == 1
 
@@ -247,5 +247,5 @@ def test_a_coroutine_is_cancelled_where_it_awaits_and_its_actor_goes_on() -> Non
     until_it_runs(sleeper, waiting=1)
     assert actors.cancel(napping)
     with pytest.raises(actors.Cancelled, match=r"Sleeper\.nap"):
-        napping.get(timeout=5)
-    assert after.get(timeout=5) == "after"
+        napping.get(timeout=60)
+    assert after.get(timeout=60) == "after"

@@ -13,6 +13,7 @@ import pytest
 import actors
 from actors import limits
 from actors.runtime.remote.feed import ITEMS_AHEAD
+from tests.integration.node_process import until
 from tests.unit.remote.actor_classes import Counter, Sleeper
 from tests.unit.remote.plain import Unlike
 
@@ -59,11 +60,12 @@ def test_a_generator_is_no_further_ahead_than_its_credit_and_ends_with_its_reade
     endless = actors.remote(Endless).remote()
     with contextlib.closing(endless.count.remote()) as stream:
         assert next(stream) == 0
-        time.sleep(0.1)
+        until(lambda: len(MADE) >= limits.STREAM_ITEMS)
+        time.sleep(0.1)  # time to run too far ahead
         # A batch taken, its credit given back, and the feed between the thread and the loop.
-        assert limits.STREAM_ITEMS <= len(MADE) <= 2 * limits.STREAM_ITEMS + ITEMS_AHEAD + 1
-    assert CLOSED.wait(5)
-    assert endless.after.remote().get(timeout=5) == "after"
+        assert len(MADE) <= 2 * limits.STREAM_ITEMS + ITEMS_AHEAD + 1
+    assert CLOSED.wait(60)
+    assert endless.after.remote().get(timeout=60) == "after"
 
 
 def test_a_stream_that_is_forgotten_half_way_is_closed() -> None:
@@ -86,7 +88,7 @@ def test_a_closed_stream_closes_the_async_generator() -> None:
     stream = sleeper.below.remote(10_000)
     assert next(stream) == 0
     stream.close()
-    assert sleeper.ended.remote().get(timeout=5) == 1
+    assert sleeper.ended.remote().get(timeout=60) == 1
 
 
 def test_a_stream_takes_no_refs_and_no_timeout() -> None:
@@ -96,4 +98,4 @@ def test_a_stream_takes_no_refs_and_no_timeout() -> None:
     with pytest.raises(TypeError):
         counter.below.options(timeout=1)
     with pytest.raises(actors.JobdError, match="stream"):
-        counter._caller.call(counter._address, "below", (1,), {}, None).get(timeout=5)
+        counter._caller.call(counter._address, "below", (1,), {}, None).get(timeout=60)

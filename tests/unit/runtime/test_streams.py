@@ -24,6 +24,7 @@ from actors.runtime import (
 )
 from actors.runtime.engine.stream import Stream
 from tests.unit.runtime.messages import Bang, Finish
+from tests.waiting import eventually
 
 
 class Subscribe(msgspec.Struct, frozen=True):
@@ -198,8 +199,7 @@ def test_an_entity_with_a_reader_is_not_idle() -> None:
         await asyncio.sleep(0.3)
         assert "/sources/1" in host.cells
         await stream.aclose()
-        await asyncio.sleep(0.3)
-        assert "/sources/1" not in host.cells
+        await eventually(lambda: "/sources/1" not in host.cells)
 
     run(scenario)
 
