@@ -5,6 +5,7 @@ Each page has one source:
 - `reference/errors.md`: the classes in `actors/errors.py`
 - the API, jobctl and client references: `docs_doors.py` and `docs_client.py`
 - the history and import references: `docs_history.py` and `docs_import.py`
+- `reference/job-types.md`: the table of a test, through `docs_features.py`
 - `decisions/README.md`: the titles and subjects of the decisions
 - `README.md`: the titles and first sentences of all other pages
 
@@ -29,6 +30,8 @@ sys.path.insert(0, str(ROOT / "scripts"))  # also when a test loads this file by
 
 from docs_client import client_page  # noqa: E402
 from docs_doors import http_page, jobctl_page, openapi_page  # noqa: E402
+from docs_features import SOURCE as FEATURES  # noqa: E402
+from docs_features import features_page  # noqa: E402
 from docs_history import history_page  # noqa: E402
 from docs_import import import_page  # noqa: E402
 
@@ -223,6 +226,7 @@ PAGES = {
         NOTICE.format(source="actors/backends/history/schema.py") + history_page()
     ),
     "reference/import.md": lambda: NOTICE.format(source="jobd/cli/importers") + import_page(),
+    "reference/job-types.md": lambda: NOTICE.format(source=FEATURES) + features_page(),
     "decisions/README.md": decisions_page,
     "README.md": index_page,
     "../tests/golden/http/openapi.json": openapi_page,

@@ -86,12 +86,6 @@ def test_what_a_script_gets(node: NodeProcess) -> None:
     assert node.call("GET", f"/jobs/{job['id']}/output") == ["hello", "data", 1]
 
 
-def test_a_failure_is_tried_again(node: NodeProcess) -> None:
-    code = "function main(ctx) { if (ctx.job.attempt < 3) throw new Error('later') }"
-    job = ended(node, code, retry={"max_attempts": 3, "delay_ms": 0})
-    assert (job["state"], job["attempt"]) == ("succeeded", 3)
-
-
 @pytest.mark.parametrize(
     ("code", "reason", "detail"),
     [
@@ -123,34 +117,6 @@ def test_cancel(node: NodeProcess) -> None:
     until(lambda: node.logs(job))
     node.call("POST", f"/jobs/{job}/cancel")
     assert node.ended(job)["state"] == "cancelled"
-
-
-def test_a_script_that_listens_may_finish(node: NodeProcess) -> None:
-    code = """export async function run(ctx) {
-        const told = new Promise((resolve) => ctx.signal.addEventListener('abort', resolve));
-        ctx.log('begun');
-        await told;
-        await new Promise((resolve) => setTimeout(resolve, 500));
-        ctx.log('cleaned up');
-    }"""
-    job = submit(node, code)
-    until(lambda: node.logs(job))
-    node.call("POST", f"/jobs/{job}/cancel")
-    assert node.ended(job)["state"] == "cancelled"
-    assert lines(node, {"id": job}) == ["begun", "cleaned up"]
-
-
-def test_a_script_goes_on_while_its_node_is_away(node: NodeProcess) -> None:
-    code = """function main(ctx) {
-        ctx.log('begun');
-        for (const end = Date.now() + 1500; Date.now() < end; );
-    }"""
-    job = submit(node, code)
-    until(lambda: node.logs(job))
-    node.kill()
-    node.start()
-    ended = node.ended(job)
-    assert (ended["state"], ended["attempt"]) == ("succeeded", 1)
 
 
 def test_a_worker_that_dies_fails_its_job_only(node: NodeProcess) -> None:

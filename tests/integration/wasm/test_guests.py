@@ -10,7 +10,7 @@ from contextlib import ExitStack
 
 import pytest
 
-from tests.integration.job_files.conftest import artifacts, upload
+from tests.integration.job_files.conftest import upload
 from tests.integration.node_process import Refused, until
 from tests.integration.wasm import guests
 from tests.integration.wasm.conftest import printed, run, submit
@@ -63,11 +63,6 @@ def test_a_bare_module_has_only_its_own_variables_and_no_directory(node):
     assert job["exit_code"] == guests.BAD_DESCRIPTOR
 
 
-def test_input_and_output_are_files(node):
-    module = program(f"(call $copy {reading(JOBD)} {writing(JOBD, 1)})", "input.json", "output")
-    assert output(node, run(node, module, input={"width": 200})) == {"width": 200}
-
-
 def test_the_input_can_arrive_on_standard_input(node):
     job = run(node, program(f"(call $copy {STDIN} {STDOUT})"), input=[1], stdin="input", bare=True)
     assert printed(node, job) == ["[1]"]
@@ -87,12 +82,6 @@ def test_an_output_that_is_a_link_is_neither_read_nor_written(node, tmp_path, en
         (call $check (call $path_rename {JOBD} {{1}} {JOBD} {{2}})) {end}"""
     job = run(node, program(body, "../" * 20 + str(outside)[1:], "link", "output"))
     assert (job["reason"], outside.read_text()) == (reason, "1")
-
-
-def test_a_module_reads_its_files_and_leaves_artifacts(node):
-    module = program(f"(call $copy {reading(WORK)} {writing(WORK, 1)})", "in/a.txt", "b.txt")
-    job = run(node, module, {"in/a.txt": b"pixels"}, artifacts=["b.txt"])
-    assert artifacts(node, job["id"]) == {"b.txt": b"pixels"}
 
 
 @pytest.mark.parametrize("directory", [WORK, JOBD])
@@ -237,17 +226,6 @@ def test_a_module_must_be_one_of_the_files(node):
     for module, detail in (("app.wasm", "not among the job's files"), ("../a.wasm", "is outside")):
         job = node.ended(node.submit(type="wasm", module=module, files=files))
         assert detail in last_attempt(node, job)["detail"]
-
-
-def test_a_module_survives_a_restart_of_its_node(node):
-    job_id = submit(node, guests.SLEEP)
-    until(lambda: node.logs(job_id))
-    node.kill()
-    node.start()
-    assert run(node, guests.NO_OP)["state"] == "succeeded"
-    assert (node.job(job_id)["state"], len(node.logs(job_id))) == ("running", 1)
-    node.call("POST", f"/jobs/{job_id}/cancel")
-    assert node.ended(job_id)["state"] == "cancelled"
 
 
 def test_tables_cannot_be_used_to_exceed_the_memory_limit(node):

@@ -84,6 +84,10 @@ JS: Final = JobType[ScriptKeys, tuple[str, ...]](
     name="js",
     form=_FORM,
     needs=("module", "code"),
+    hints=dict.fromkeys(
+        ("kill_grace", "kill_signal"),
+        "a JavaScript job has no signals; to clean up after a cancellation, use `ctx.signal`",
+    ),
     keys=ScriptKeys,
     summary=lambda _, keys: keys.module or keys.code or "",
     has_modules=True,

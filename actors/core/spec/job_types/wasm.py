@@ -74,6 +74,10 @@ WASM: Final = JobType(
     name="wasm",
     form=_FORM,
     needs=("module",),
+    hints=dict.fromkeys(
+        ("kill_grace", "kill_signal"),
+        "a WebAssembly job has no signals, so it stops at once; remove this key",
+    ),
     keys=WasmKeys,
     normalize=_normalize,
     summary=_summary,

@@ -1,0 +1,46 @@
+# The features that all job types have in common. test_features.py checks each one with each type,
+# and scripts/docs turns this file into docs/reference/job-types.md.
+#
+# `refused` has the error with which a type rejects the job, and `notes` says how a type differs.
+types:
+  command: "[Command](../guides/jobs.md)"
+  container: "[Container](../guides/containers.md)"
+  python: "[Python](../guides/python.md)"
+  js: "[JavaScript](../guides/javascript.md)"
+  wasm: "[WebAssembly](../guides/webassembly.md)"
+
+features:
+  live_output:
+    title: "[Live output](../guides/logs.md), even without a line end"
+    notes:
+      js: "`console.log` and `ctx.log` always end the line."
+  secrets_in_errors:
+    title: "[Secrets](../guides/secrets.md), masked in logs and errors"
+  cancel:
+    title: Cancellation
+  grace:
+    title: Time to clean up after a cancellation
+    refused:
+      wasm: a WebAssembly job has no signals, so it stops at once; remove this key
+    notes:
+      js: Your code gets 10 seconds if it uses `ctx.signal`. You can't set `kill_grace`.
+  timeout:
+    title: Timeouts
+  retry:
+    title: "[Retries](../guides/jobs.md#retries)"
+  large_input_and_output:
+    title: Large input and output
+  files:
+    title: "[Files](../guides/files.md) that you send with the job"
+    notes:
+      js: The files are modules that your code can import, including JSON files.
+  artifacts:
+    title: Artifacts
+    refused:
+      js: a job of type js has no working directory, so no artifacts
+  pipeline_step:
+    title: "[Pipeline steps](../guides/pipelines.md) that pass on their output"
+  fan_out:
+    title: Fan-out with `tasks`
+  node_restart:
+    title: Continues while its node restarts

@@ -1,0 +1,188 @@
+"""Every job type either supports each common feature, or rejects it when the job is submitted.
+
+`features.yaml` has the table. Each feature is a method of `Cell`, and the cells of a row run at the
+same time on one node.
+"""
+
+from __future__ import annotations
+
+import json
+import threading
+from concurrent.futures import Future, ThreadPoolExecutor
+from functools import cache, partial
+from pathlib import Path
+
+import pytest
+import yaml
+
+from actors import limits
+from actors.core.spec.job_types import JOB_TYPES
+from tests.integration.containers.engines import running_engine
+from tests.integration.job_files.conftest import artifacts, succeeded
+from tests.integration.job_types.programs import spec_of
+from tests.integration.node_process import NodeProcess, Refused, running, until
+
+TABLE = yaml.safe_load(Path(__file__).with_name("features.yaml").read_text())
+SECRET = "sesame-sesame-sesame"
+
+
+class Cell:
+    """Checks the features with one job type."""
+
+    def __init__(self, node: NodeProcess, type_: str, restart: threading.Barrier) -> None:
+        self.node, self.type, self.restart = node, type_, restart
+
+    def check(self, feature):
+        try:
+            getattr(self, feature)()
+        except BaseException:  # so that a failure holds up no other cell
+            self.restart.abort()
+            for job in self.node.call("GET", f"/jobs?state=running&type={self.type}")["items"]:
+                self.node.call("POST", f"/jobs/{job['id']}/cancel")
+            raise
+
+    def live_output(self):
+        job_id = self.started("progress")
+        assert "50%" in self.log(job_id)
+        self.cancelled(job_id)
+
+    def secrets_in_errors(self):
+        job_id = self.submit("leak", environment={"PASSWORD": {"secret": "password"}})
+        assert self.node.ended(job_id)["state"] == "failed"
+        assert "***" in self.log(job_id)
+        for part in ("", "/attempts", "/events", "/logs", "/why"):
+            assert "sesame" not in json.dumps(self.node.call("GET", f"/jobs/{job_id}{part}"))
+
+    def cancel(self):
+        self.cancelled(self.started("sleep"))
+
+    def grace(self):
+        job_id = self.started("tidy", **({} if self.type == "js" else {"kill_grace": "50s"}))
+        self.cancelled(job_id)
+        assert self.log(job_id).splitlines()[-1] == "bye"
+
+    def timeout(self):
+        job = self.node.ended(self.submit("sleep", timeout="500ms"))
+        assert (job["state"], job["reason"]) == ("failed", "timeout")
+
+    def retry(self):
+        job_id = self.submit("flaky", retry={"max_attempts": 3, "delay": "1ms"})
+        attempts = self.node.call("GET", f"/jobs/{succeeded(self.node, job_id)}/attempts")
+        assert [attempt["exit_code"] for attempt in attempts["items"]] == [1, 0]
+
+    def large_input_and_output(self):
+        given = {"text": "ö€😀" * (limits.CONTENT_BYTES // 10)}
+        spec = {"name": "large", "input": given} | spec_of(self.node, self.type, "echo", {})
+        body = json.dumps(spec, ensure_ascii=False).encode()
+        assert self.output(self.node.call("POST", "/jobs", body)["id"]) == given
+
+    def files(self):
+        assert self.output(self.submit("read", {"data.json": b'{"a": 1}'})) == {"a": 1}
+
+    def artifacts(self):
+        job_id = succeeded(self.node, self.submit("write", artifacts=["out.txt"]))
+        assert artifacts(self.node, job_id) == {"out.txt": b"made"}
+
+    def pipeline_step(self):
+        echo = spec_of(self.node, self.type, "echo", {})
+        steps = {
+            "a": echo | {"input": {"n": "${inputs.n}"}},
+            "b": echo | {"input_from": {"job": "a"}},
+        }
+        inputs, outputs = {"properties": {"n": {"type": "integer"}}}, {"n": "${steps.b.output.n}"}
+        pipeline = {"name": self.type, "inputs": inputs, "jobs": steps, "outputs": outputs}
+        self.node.call("PUT", f"/pipelines/{self.type}", pipeline)
+        made = self.node.call("POST", f"/pipelines/{self.type}/trigger", {"inputs": {"n": 7}})
+        run = self.node.call("GET", f"/runs/{made['run_id']}?wait=60s")
+        assert (run["state"], run["outputs"]) == ("succeeded", {"n": 7}), run
+
+    def fan_out(self):
+        job_id = self.submit("index", tasks=3)
+        assert [self.output(job_id, f"?task={task}") for task in range(3)] == [0, 1, 2]
+
+    def node_restart(self):
+        endless, short = self.started("progress"), self.started("nap", input={"a": 1})
+        self.restart.wait()
+        seen = self.node.call("GET", f"/jobs/{endless}/logs?tail=1")["next_from"]
+        until(lambda: self.node.call("GET", f"/jobs/{endless}/logs?from={seen}")["items"])
+        assert (self.output(short), self.log(short).split()) == ({"a": 1}, ["up"])
+        self.cancelled(endless)
+        assert [self.node.job(job_id)["attempt"] for job_id in (endless, short)] == [1, 1]
+
+    def submit(self, program, files=None, **keys):
+        return self.node.submit(**spec_of(self.node, self.type, program, files or {}), **keys)
+
+    def started(self, program, **keys):
+        job_id = self.submit(program, **keys)
+        until(partial(self.log, job_id))
+        return job_id
+
+    def cancelled(self, job_id):
+        self.node.call("POST", f"/jobs/{job_id}/cancel")
+        assert self.node.ended(job_id)["state"] == "cancelled"
+
+    def log(self, job_id):
+        records = self.node.call("GET", f"/jobs/{job_id}/logs")["items"]
+        return "".join(each["text"] for each in records if each["stream"] in ("stdout", "stderr"))
+
+    def output(self, job_id, query=""):
+        return self.node.call("GET", f"/jobs/{succeeded(self.node, job_id)}/output{query}")
+
+
+def rows(directory: Path, types: list[str], environment: dict[str, str]):
+    """Start a node, and yield a function that returns the results of a feature by type."""
+
+    def restart() -> None:
+        node.kill()
+        node.start()
+
+    @cache
+    def row(feature: str) -> dict[str, Future]:
+        barrier = threading.Barrier(len(types), restart, timeout=120)
+        with ThreadPoolExecutor(len(types)) as pool:
+            return {each: pool.submit(Cell(node, each, barrier).check, feature) for each in types}
+
+    environment = environment | {"JOBD_CFG_EXECUTION__JS__WORKERS": "3"}
+    with running(directory / "data", "--slots=9", environment=environment) as node:
+        binary = {"Content-Type": "application/octet-stream"}
+        node.call("PUT", "/secrets/password", SECRET.encode(), binary)
+        yield row
+
+
+@pytest.fixture(scope="module")
+def without_engine(tmp_path_factory):
+    types = [each for each in TABLE["types"] if not JOB_TYPES[each].needs_engine]
+    yield from rows(tmp_path_factory.mktemp("features"), types, {})
+
+
+@pytest.fixture(scope="module")
+def with_engine(tmp_path_factory):
+    types = [each for each in TABLE["types"] if JOB_TYPES[each].needs_engine]
+    with running_engine("docker") as engine:
+        yield from rows(tmp_path_factory.mktemp("features"), types, engine.environment)
+
+
+@pytest.mark.parametrize(
+    "type_",
+    [
+        pytest.param(each, marks=[pytest.mark.slow] if JOB_TYPES[each].needs_engine else [])
+        for each in TABLE["types"]
+    ],
+)
+@pytest.mark.parametrize("feature", TABLE["features"])
+def test_a_job_type_has_a_feature_or_refuses_it(request, feature, type_):
+    row = request.getfixturevalue(
+        "with_engine" if JOB_TYPES[type_].needs_engine else "without_engine"
+    )
+    result, refusal = row(feature)[type_], TABLE["features"][feature].get("refused", {}).get(type_)
+    if refusal is None:
+        result.result()
+        return
+    with pytest.raises(Refused) as raised:
+        result.result()
+    assert raised.value.body["type"].endswith("invalid_spec")
+    assert [each["message"] for each in raised.value.body["errors"]] == [refusal]
+
+
+def test_the_table_has_every_job_type():
+    assert TABLE["types"].keys() == JOB_TYPES.keys()
