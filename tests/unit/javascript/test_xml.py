@@ -24,3 +24,8 @@ def test_xml_is_read_and_written():
 @pytest.mark.parametrize("text", ["", "Bad Gateway", "<a><b></a>", "<a>&b;</a>", "<a b=c/>"])
 def test_malformed_xml_gives_a_document_with_the_error(text):
     assert parsed(text, "[root.nodeName, root.textContent !== '']") == ["parsererror", True]
+
+
+def test_html_is_refused_rather_than_read_as_xml():
+    error = ran("new DOMParser().parseFromString('<p>a<p>b', 'text/html')").end.error
+    assert "reads only XML; for HTML, use a package" in error

@@ -6,11 +6,12 @@
   // Unlike the package's parser, the standard's neither logs nor throws for a malformed document.
   class DOMParser {
     parseFromString(text, type) {
-      const isHtml = type === "text/html";
+      if (type === "text/html")
+        throw new TypeError("this DOMParser reads only XML; for HTML, use a package such as cheerio");
       const parser = new xmldom.DOMParser({
         normalizeLineEndings: (source) => source.replace(/\r\n?/g, "\n"), // as in XML 1.0
         onError: (level, message) => {
-          if (!isHtml && !message.includes("replacement character")) throw new SyntaxError(message);
+          if (!message.includes("replacement character")) throw new SyntaxError(message);
         },
       });
       try {
