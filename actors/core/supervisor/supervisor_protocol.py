@@ -41,6 +41,7 @@ CAPABILITIES: Final = (
     "container_options",
     "files",
     "module_files",
+    "live_lines",
 )
 FRAME_BYTES: Final = ENVELOPE_BYTES
 ANSWER_BYTES: Final = FRAME_BYTES - 1024  # of the value of an answer
