@@ -180,6 +180,7 @@ while True:
 
 
 @pytest.mark.parametrize("name", ON_DISK)
+@pytest.mark.slow
 def test_a_killed_writer_leaves_whole_batches_and_all_flushed_ones(
     name: str, tmp_path: Path
 ) -> None:

@@ -74,6 +74,7 @@ def test_a_restored_topic_has_its_records_and_goes_on_higher(
         assert node.call("GET", "/streams/orders")["records"] == 4
 
 
+@pytest.mark.slow
 def test_a_killed_node_is_backed_up_and_what_it_lacks_is_named(
     source: Source, tmp_path: Path
 ) -> None:
@@ -115,6 +116,7 @@ def test_force_epoch_names_what_the_node_lacks(source: Source, tmp_path: Path) -
         assert produce(node, "orders", "new") == LEAP
 
 
+@pytest.mark.slow
 def test_jobs_go_on_consuming_across_the_leap_also_where_their_records_are_lost(
     tmp_path: Path,
 ) -> None:

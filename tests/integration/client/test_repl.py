@@ -85,6 +85,7 @@ watch(status().name.upper, 0.01, 2)
         ("import sys; sys.exit('enough')", "enough"),
     ],
 )
+@pytest.mark.slow
 def test_a_program_that_fails(node: NodeProcess, tmp_path: Path, program: str, says: str) -> None:
     code, _, err = run(node, tmp_path, program)
     assert code == 1
@@ -92,10 +93,12 @@ def test_a_program_that_fails(node: NodeProcess, tmp_path: Path, program: str, s
     assert "jobd/repl" not in err
 
 
+@pytest.mark.slow
 def test_its_exit_code_is_the_program_s(node: NodeProcess, tmp_path: Path) -> None:
     assert run(node, tmp_path, "raise SystemExit(3)")[0] == 3
 
 
+@pytest.mark.slow
 def test_nobody_there_is_said(node: NodeProcess, tmp_path: Path) -> None:
     code, _, err = run(node, tmp_path, "", "127.0.0.1:1")
     assert code == 69
@@ -104,6 +107,7 @@ def test_nobody_there_is_said(node: NodeProcess, tmp_path: Path) -> None:
     assert code == 77
 
 
+@pytest.mark.slow
 def test_an_actor_of_a_user_is_called(node: NodeProcess, tmp_path: Path) -> None:
     host = f"""
 import sys, actors

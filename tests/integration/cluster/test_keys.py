@@ -233,6 +233,7 @@ def test_a_node_without_keys_refuses_to_listen_elsewhere(tmp_path: Path) -> None
         node.end()
 
 
+@pytest.mark.slow
 def test_nodes_with_keys_form_a_cluster_and_one_joins(tmp_path: Path) -> None:
     nodes = Three(tmp_path)
     try:

@@ -64,6 +64,7 @@ def test_any_bytes_and_long_lines_come_through(jobctl: Jobctl, tmp_path: Path) -
     assert (ran.code, ran.out == wanted) == (0, True)
 
 
+@pytest.mark.slow
 def test_a_fast_writer_loses_nothing(jobctl: Jobctl) -> None:
     ran = jobctl("run", "--", "seq", "200000")
     assert ran.code == 0
@@ -113,6 +114,7 @@ def test_lines_are_live_within_200_ms(jobctl: Jobctl) -> None:
     assert sorted(late)[4] < 0.2, late
 
 
+@pytest.mark.slow
 def test_why_cancel_retry(jobctl: Jobctl) -> None:
     job_id = jobctl("job", "create", "later", "--delay", "1h", "--", "true").out.decode().strip()
     assert "scheduled" in jobctl("job", "why", job_id, "-o", "json").out.decode()

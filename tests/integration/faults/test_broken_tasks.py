@@ -31,6 +31,7 @@ main()
         ("from jobd.node.serving.audit import NodeAudit", "NodeAudit._write"),
     ],
 )
+@pytest.mark.slow
 def test_a_node_ends_when_its_work_breaks(tmp_path: Path, imported: str, broken: str) -> None:
     node = NodeProcess(tmp_path / "data")
     node.program = ("-c", BREAK.format(imported, broken))

@@ -105,6 +105,7 @@ def test_a_job_goes_on_from_its_checkpoint_when_its_card_is_back(
     assert said == ["0: 41\n"]
 
 
+@pytest.mark.slow
 def test_a_pause_frees_the_card_with_a_checkpoint_and_outlasts_a_restart(node: NodeProcess) -> None:
     (card,) = until(lambda: node.call("GET", "/gpus")["items"])
     script = """

@@ -9,6 +9,7 @@ import sys
 from pathlib import Path
 
 import msgspec
+import pytest
 
 from actors import limits
 from jobd.client import Client
@@ -38,6 +39,7 @@ def test_a_schema_holds_for_it(node: NodeProcess) -> None:
     assert node.ended(job_id)["state"] == "succeeded"
 
 
+@pytest.mark.slow
 def test_it_is_there_after_a_restart_and_for_a_retry(tmp_path: Path) -> None:
     push = github_push()
     with running(tmp_path / "data") as node:

@@ -98,6 +98,7 @@ def test_bad_input(node: NodeProcess, code: str, error: str) -> None:
     assert job["detail"].startswith(error)
 
 
+@pytest.mark.slow
 def test_calls_wait_for_the_node_and_are_made_once(tmp_path: Path) -> None:
     """The node is killed, then stopped, while a script submits: no job is lost or doubled."""
     code = """

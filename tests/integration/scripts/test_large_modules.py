@@ -35,6 +35,7 @@ def create(laptop, name, module, *more):
     return laptop("job", "create", name, "-t", "js", "--module", module, "--follow", *more)
 
 
+@pytest.mark.slow
 def test_large_modules_run_instead_of_a_stored_module_of_that_name(node, laptop):
     node.call("PUT", "/modules/main.js", {"code": "export const run = () => 'stored'"})
     imports = "import { text } from './lib/text.js'; import '../shared.js';"
@@ -74,6 +75,7 @@ def test_large_code_needs_no_name(node, laptop):
     assert outputs(node, "unnamed", 1) == [33_000]
 
 
+@pytest.mark.slow
 def test_a_stored_module_of_several_mib_runs_as_a_job_and_as_a_reducer(node, laptop):
     text = f"export const text = '{'x' * 3 * CONTENT_BYTES}'"
     write(laptop, {"text.js": text, "main.js": f"import {{ text }} from './text.js'; {RUN}"})

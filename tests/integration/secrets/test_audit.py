@@ -72,6 +72,7 @@ def test_a_flood_of_refusals_writes_little(node: NodeProcess) -> None:
     assert sum(file.stat().st_size for file in (node.data / "audit").iterdir()) < 4096
 
 
+@pytest.mark.slow
 def test_tampering_is_found_by_jobctl(node: NodeProcess) -> None:
     for i in range(5):
         node.call("PUT", f"/kv/a/{i}", b"x", BYTES)

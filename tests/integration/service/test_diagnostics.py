@@ -55,6 +55,7 @@ def test_the_client_library_does_both(nodes):
         assert client.node_logs(node, after=first.seq, limit=1) == [second]
 
 
+@pytest.mark.slow
 def test_the_log_of_another_node_is_followed_across_its_crash(nodes):
     cloud, pc, _ = nodes
     with Jobctl(cloud.data).start("node", "logs", "pc", "--follow", "--json") as following:

@@ -42,6 +42,7 @@ def test_a_dry_run_and_bad_options_change_nothing(pc):
     assert list(pc.home.iterdir()) == []
 
 
+@pytest.mark.slow
 def test_a_folder_that_cannot_be_created_is_reported(pc):
     (pc.home / ".config").touch()
     assert f"{pc.config.parent}: Not a directory" in pc.run("jobd", "install", code=78)
@@ -56,6 +57,7 @@ def test_a_revoked_invite_leaves_nothing_behind(pc, cloud):
     assert not pc.data.exists()
 
 
+@pytest.mark.slow
 def test_a_worker_is_installed_and_uninstalled(pc, cloud):
     invite = cloud.call("POST", "/invites/nodes", {})["invite"]
     installed = pc.run("jobd", "install", "--join", invite)

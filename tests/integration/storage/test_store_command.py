@@ -6,6 +6,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 from tests.integration.node_process import running
 
 
@@ -14,6 +16,7 @@ def jobctl(data: Path, *args: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(command, capture_output=True, text=True, timeout=60)
 
 
+@pytest.mark.slow
 def test_a_state_moves_to_rocksdb_and_back(tmp_path: Path) -> None:
     data, config = tmp_path / "data", tmp_path / "jobd.yaml"
     config.write_text("storage: {engine: rocksdb}\n")
