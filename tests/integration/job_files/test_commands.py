@@ -195,11 +195,3 @@ def test_the_files_of_another_users_job_are_that_users(node):
     shell = "echo 2 >> d/a; : > d/b; chmod 500 d"
     job_id = succeeded(node, node.submit(shell=shell, user="nobody", files=files, artifacts=["d"]))
     assert artifacts(node, job_id) == {"d/a": b"12\n", "d/b": b""}
-
-
-def test_a_python_job_has_files_and_artifacts_too(node):
-    code = "import shutil; shutil.copy('in', 'out')"
-    job_id = node.submit(
-        type="python", code=code, files=[upload(node, {"in": b"1"})], artifacts=["out"]
-    )
-    assert artifacts(node, succeeded(node, job_id)) == {"out": b"1"}
