@@ -2,15 +2,22 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Sequence
+from contextlib import suppress
+from typing import Final
 
+from actors import limits
 from actors.core.files.objects import OpenObjects, destinations
 from actors.core.text.object_url import ObjectUrl
+from actors.errors import JobdError
 from actors.execution.url_files import objects_for
 from actors.files.node_files import NodeFiles
 from actors.files.threads import Worker
 from actors.folders.packing import Packed
 from actors.model.job_files import Upload
+
+_RENEW_S: Final = limits.FILE_PIN_S / 4
 
 
 class Uploads:
@@ -45,5 +52,17 @@ class Uploads:
                         objects.write(url, entry.size_bytes, map(files.store.read, entry.chunks))
             return links
 
-        with files.using(packed.summary.digest):
-            return await files.threads.run_long("upload", write)
+        renewing = asyncio.ensure_future(_renew(packed.summary.digest, files))
+        try:
+            with files.using(packed.summary.digest):
+                return await files.threads.run_long("upload", write)
+        finally:
+            renewing.cancel()
+
+
+async def _renew(digest: str, files: NodeFiles) -> None:
+    """Keep a result from expiring early. It gets its reference only after the upload."""
+    while True:
+        await asyncio.sleep(_RENEW_S)
+        with suppress(JobdError):  # if it does expire, the slot collects it again
+            await files.holdings.hold(digest)

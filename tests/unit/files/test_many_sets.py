@@ -5,14 +5,16 @@ import asyncio
 import pytest
 
 from actors import limits
-from actors.core.files import holders
+from actors.core.files import holders, references
 from actors.core.files.listing import Summary, digest_of
 from actors.core.store.txn import Txn
+from actors.execution import uploads
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.file_set import FileSet
 from tests.unit.files.nodes import cluster, eventually, pass_time
 from tests.unit.files.test_nodes import on_loop, upkeep
+from tests.unit.files.test_workspaces import UPLOADS, bench
 
 
 def record(node, count):
@@ -46,6 +48,20 @@ async def test_a_set_that_is_stored_again_has_time_to_get_its_reference():
         now_ms = node.host.clock.now_ms() + limits.FILE_PIN_S * 1000
         node.commit(holders.hold(node.state, Summary(digest, 1, 1), node.name, now_ms))
         assert holders.record_of(node.state, digest).idle_since_ms == now_ms
+
+
+@on_loop
+async def test_a_result_does_not_grow_old_during_its_upload(tmp_path, monkeypatch):
+    monkeypatch.setattr(uploads, "_RENEW_S", 0.01)
+    async with bench(tmp_path) as it:
+        collecting = asyncio.ensure_future(it.run(0, UPLOADS))
+        await eventually(lambda: it.network.waiting)
+        (digest,) = it.files.holdings.marked
+        pass_time([it.node], limits.FILE_PIN_S)
+        now_ms = it.node.host.clock.now_ms()
+        await eventually(lambda: references.earliest_expiry(it.node.state, digest) > now_ms)
+        it.network.is_open.set()
+        assert (await collecting).result.set == digest
 
 
 @pytest.mark.parametrize("is_cut_off", [False, True])
