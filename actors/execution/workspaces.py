@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import traceback
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from contextlib import ExitStack
 from functools import partial
@@ -249,7 +250,10 @@ async def _patiently(attempt: str, work: Callable[[], Awaitable[T]]) -> T:
 def _final_cause(error: Exception) -> str:
     """Describe an error that fails an attempt. One that may pass, such as NoQuorum, is raised."""
     if not isinstance(error, JobdError):  # asking again would meet the same bug
-        _log.error("the files of an attempt could not be handled", exc_info=error)
+        # The error's message is left out, because a file's name in it may contain a secret.
+        frames = "".join(traceback.format_tb(error.__traceback__))
+        kind = type(error).__name__
+        _log.error("the files of an attempt could not be handled: %s\n%s", kind, frames)
         return "an internal error; the node's log has the cause"
     if error.retryable and not isinstance(error, Busy | NodeUnreachable | ReadOnly):
         raise error

@@ -224,3 +224,17 @@ async def test_work_on_many_empty_files_stops_when_it_is_cancelled(tmp_path, mon
         is_cancelled.set()
         await asyncio.wait([task])
         assert len(calls) < 15
+
+
+@on_loop
+async def test_an_internal_error_is_logged_without_the_names_of_a_job_s_files(tmp_path, caplog):
+    name = "a-secret-value"
+
+    def pack_directory(*_):
+        raise ValueError(name)
+
+    async with bench(tmp_path) as it:
+        it.directories.pack_directory = pack_directory
+        assert "an internal error" in (await it.run(0)).problem
+    assert "ValueError" in caplog.text and "in pack_directory" in caplog.text
+    assert name not in caplog.text
