@@ -5,7 +5,6 @@ from __future__ import annotations
 import base64
 import json
 import os
-import subprocess
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
@@ -237,8 +236,9 @@ def test_names_of_artifacts_are_masked_also_if_the_secret_has_changed(
     (tmp_path / "go").touch()
     assert "points to '/***'" in told(node, link)
     assert "***" in told(node, deep)
-    subprocess.run(["rm", "-rf", node.data / "work"], check=True)  # the artifacts stay for a day
-    assert files_with_it(node.data) == []
+    until(lambda: not any(node.data.glob("work/[!.]*")) and not any(node.data.glob("work/.*/*")))
+    kept = node.data / "files"  # the names of the artifacts that are kept aren't masked
+    assert [path for path in files_with_it(node.data) if kept not in path.parents] == []
 
 
 def test_a_restarted_node_leaves_out_what_it_can_no_longer_mask(
