@@ -1,23 +1,61 @@
-"""`python -m actors.backends.python`: the fork server for one module of Python jobs."""
+"""`python -m actors.backends.python`: the fork server for one module of Python jobs.
+
+With a file descriptor as its argument, it is instead the new interpreter of one attempt.
+"""
 
 from __future__ import annotations
 
+import fcntl
+import json
+import os
+import sys
 from functools import partial
-from typing import Any
+from typing import Any, NoReturn
 
 from actors.backends.fork_server.server import Run, serve
 from actors.backends.python import hold_environment
 from actors.backends.python.job_module import JobModule
+from actors.backends.python.preloading import needs_new_interpreter, renew
 from actors.backends.python.running import run
+from actors.core.python.preload import NONE, PRELOAD, trusted_packages
 
 
 def _load(what: Any, preload: bool) -> Run:
+    choice = what.get("preload", "")  # a job supervisor of release 0.2.0 doesn't send it
+    trusted = trusted_packages(choice)
+    if choice == NONE or needs_new_interpreter(what["code"], trusted):
+        return partial(_run_anew, what)
     module = JobModule(what["module"], what["code"])
     if preload:
-        module.preload()
-    return partial(run, module)
+        module.preload(trusted)
+
+    def run_forked(call: Any) -> NoReturn:
+        if "preload" not in what and os.environ.get(PRELOAD) == NONE:
+            _run_anew(what, call)
+        renew()
+        run(module, call)
+
+    return run_forked
+
+
+def _run_anew(what: Any, call: Any) -> NoReturn:
+    """Replace the attempt's process, which has its limits and variables, by a new interpreter."""
+    job = json.dumps([what["module"], what["code"], call]).encode()
+    theirs, ours = os.pipe()
+    fcntl.fcntl(ours, fcntl.F_SETPIPE_SZ, len(job))  # nobody reads it yet
+    os.write(ours, job)
+    os.set_inheritable(theirs, True)
+    os.execv(sys.executable, [*sys.orig_argv, str(theirs)])  # noqa: S606
+
+
+def _run_from(fd: int) -> NoReturn:
+    with open(fd, "rb") as file:
+        path, code, call = json.load(file)
+    run(JobModule(path, code), call)
 
 
 if __name__ == "__main__":
     hold_environment()
+    if sys.argv[1:]:
+        _run_from(int(sys.argv[1]))
     serve(_load)

@@ -1,6 +1,6 @@
 """Load the module of a Python job.
 
-The fork server compiles the module and imports the libraries that it begins with. The module's own
+The fork server compiles the module and imports some libraries (`preloading.py`). The module's own
 statements run in each attempt, so they have the attempt's variables, limits, directory and log.
 """
 
@@ -11,15 +11,14 @@ import importlib.util
 import os
 import sys
 import types
+from collections.abc import Collection
 from contextlib import suppress
 from itertools import islice
-from typing import Any, Final
+from typing import Any
 
+from actors.backends.python.module_files import ModuleFiles
+from actors.backends.python.preloading import is_installed, preload
 from actors.core.python.loading import LoadingStopped, loading
-
-_INSTALLED: Final = (f"{sys.prefix}/lib", f"{sys.base_prefix}/lib")
-_SCRIPT: Final = "_jobd_script"
-_SUPPLIED: Final = ("jobd", "actors")
 
 
 class JobModule:
@@ -29,29 +28,31 @@ class JobModule:
         self.path = path
         self._source = source
         self._code: types.CodeType | None = None
-        self._is_in_library = "/" in path and _is_installed(path.partition("/")[0])
+        top = path.removesuffix(".py").partition("/")[0]
+        # The interpreter may have another module of that name, which a file would hide.
+        self._is_taken = (
+            top.isidentifier() and top != "__main__" and bool(importlib.util.find_spec(top))
+        )
+        self._is_in_library = "/" in path and self._is_taken and is_installed(top)
         self._preloaded: set[str] = set()  # top-level names
         self._shared = 0  # how many of `sys.modules` the fork server has imported
         self._directory = ""
 
-    def preload(self) -> None:
-        """Compile the module, and import the installed libraries that precede its first statement.
+    def preload(self, trusted: Collection[str]) -> None:
+        """Compile the module, and import the libraries that attempts can share.
 
-        Errors are left for each attempt to run into and report.
+        Errors in the source are left for each attempt to run into and report.
         """
         if self._source is None:
             return
-        with suppress(SyntaxError, ValueError):
+        try:
             self._code = compile(self._source, self.path, "exec", dont_inherit=True)
-            before = set(sys.modules)
-            for name, wanted in _leading_imports(self._source):
-                if not _is_installed(name.partition(".")[0]):
-                    break
-                __import__(name, fromlist=wanted)
-            if "jobd" in sys.modules:
-                sys.modules["jobd"].job  # noqa: B018 - it is imported on first use
-            self._shared = len(sys.modules)
-            self._preloaded = {name.partition(".")[0] for name in sys.modules.keys() - before}
+        except (SyntaxError, ValueError):
+            return
+        before = set(sys.modules)
+        preload(self._source, trusted)
+        self._shared = len(sys.modules)
+        self._preloaded = {name.partition(".")[0] for name in sys.modules.keys() - before}
 
     def get_source(self, _name: str) -> str | None:
         """Return the source, for tracebacks and for jobs that submit the module's functions."""
@@ -59,10 +60,10 @@ class JobModule:
 
     def run_as_script(self) -> None:
         """Execute the module as `python PATH` does."""
-        module = self._create("__main__", os.path.dirname(self.path))  # noqa: PTH120
+        files = ModuleFiles()
+        module = self._create("__main__", os.path.dirname(self.path), files)  # noqa: PTH120
         if self._source is not None and not os.access(self.path, os.F_OK):
-            with suppress(OSError):  # another user can't write there
-                _make_importable(module, self._source)
+            files.offer_script(module, self._source)
         self._execute(module)
 
     def function(self, name: str) -> Any:
@@ -71,15 +72,18 @@ class JobModule:
         The import ends at the first statement that submits a job, which was meant for the machine
         that submitted this job.
         """
+        files = ModuleFiles()
         package, _, stem = self.path.removesuffix(".py").rpartition("/")
         package = package.replace("/", ".")
         if stem == "__init__" and package:
-            module = self._create(package, "")
+            module = self._create(package, "", files)
             module.__path__ = [os.path.abspath(os.path.dirname(self.path))]  # noqa: PTH100, PTH120
         else:
             stem = "__job__" if stem == "__main__" else stem  # or it would run as a program
-            module = self._create(f"{package}.{stem}" if package else stem, "")
+            module = self._create(f"{package}.{stem}" if package else stem, "", files)
         module.__package__ = package
+        if not (package and self._is_taken):
+            files.offer_module(module, self.path, self._source)
         if package and package != module.__name__ and self._can_import(package):
             sys.modules.pop(module.__name__)
             with (
@@ -99,7 +103,17 @@ class JobModule:
 
     def _can_import(self, package: str) -> bool:
         """Return whether the module's package may be there. A module can come without it."""
-        return self._is_in_library or os.access(package.partition(".")[0], os.F_OK)
+        top = package.partition(".")[0]
+        return self._is_in_library or not self._is_taken or os.access(top, os.F_OK)
+
+    def import_in_worker(self, name: str, file: str) -> None:
+        """Run the module in place of the stub that a worker process of the job is importing."""
+        module = sys.modules[name]
+        module.__file__, module.__loader__ = file, self  # type: ignore[assignment]
+        if "__path__" in vars(module):
+            module.__path__ = [file.rpartition("/")[0]]
+        with loading, suppress(LoadingStopped):
+            self._execute(module)
 
     def release(self) -> None:
         """Drop the globals of the job's own modules, so that their open files are written out."""
@@ -110,7 +124,7 @@ class JobModule:
                 for name in reversed([name for name in names if not name.startswith("__")]):
                     names[name] = None
 
-    def _create(self, name: str, folder: str) -> types.ModuleType:
+    def _create(self, name: str, folder: str, files: ModuleFiles) -> types.ModuleType:
         """Register an empty module, whose imports are looked for in a folder first."""
         here = self._directory = f"{os.getcwd()}/"  # noqa: PTH109 - pathlib is slow to import
         sys.path.insert(0, here + folder if folder else here[:-1])
@@ -118,6 +132,8 @@ class JobModule:
         self._shared -= sys.modules.pop(name, None) is not None
         module = sys.modules[name] = types.ModuleType(name)
         module.__file__ = here + self.path
+        if self._source is not None and not self._is_taken:
+            files.write_source(here[:-1], self.path, self._source)
         module.__loader__ = self  # type: ignore[assignment]
         return module
 
@@ -133,7 +149,7 @@ class JobModule:
     def _execute(self, module: types.ModuleType) -> None:
         if self._source is None:
             try:
-                with open(self.path, "rb") as file:  # noqa: PTH123
+                with open(str(module.__file__), "rb") as file:  # noqa: PTH123
                     self._source = importlib.util.decode_source(file.read())
             except FileNotFoundError:
                 raise ModuleNotFoundError(
@@ -142,39 +158,3 @@ class JobModule:
                 ) from None
         code = self._code or compile(self._source, self.path, "exec", dont_inherit=True)
         exec(code, module.__dict__)  # noqa: S102 - this is the job
-
-
-def _make_importable(script: types.ModuleType, source: str) -> None:
-    """Let the workers that `multiprocessing` spawns import a script that has no file."""
-    folder = os.path.dirname(os.environ["JOBD_OUTPUT"])  # noqa: PTH120
-    with open(f"{folder}/{_SCRIPT}.py", "w", encoding="utf-8") as file:  # noqa: PTH123
-        file.write(source)
-    sys.path.append(folder)
-    script.__spec__ = importlib.util.spec_from_loader(_SCRIPT, None)
-
-
-def _leading_imports(source: str) -> list[tuple[str, list[str]]]:
-    """Return the module and the names of each import before the first other statement."""
-    import ast
-
-    found: list[tuple[str, list[str]]] = []
-    for statement in ast.parse(source).body:
-        match statement:
-            case ast.Import(names=names):
-                found += [(alias.name, []) for alias in names]
-            case ast.ImportFrom(module=str(module), names=names, level=0):
-                found.append((module, [alias.name for alias in names]))
-            case ast.Expr(value=ast.Constant()):
-                continue
-            case _:
-                break
-    return found
-
-
-def _is_installed(name: str) -> bool:
-    """Return whether a package belongs to the interpreter; any other may be edited at any time."""
-    if name in _SUPPLIED or name in sys.stdlib_module_names:
-        return True
-    spec = importlib.util.find_spec(name) if name.isidentifier() else None
-    places = [spec.origin or "", *(spec.submodule_search_locations or ())] if spec else []
-    return any(place.startswith(_INSTALLED) for place in places)

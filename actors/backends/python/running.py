@@ -17,7 +17,6 @@ def run(module: JobModule, call: Any) -> NoReturn:
     """Run a module. `call` is its function or None, its arguments, and its secrets' names."""
     function, args, secrets = call
     sys.argv = [module.path, *args]
-    _reseed()
     if function is None:
         try:
             module.run_as_script()
@@ -27,14 +26,6 @@ def run(module: JobModule, call: Any) -> NoReturn:
     code = call_function(module, function, secrets)
     _clean_up(module)
     os._exit(code)
-
-
-def _reseed() -> None:
-    """Give this child its own random numbers. The module `random` does so by itself."""
-    if numpy_random := sys.modules.get("numpy.random"):
-        numpy_random.seed()
-    if torch := sys.modules.get("torch"):
-        torch.default_generator.seed()
 
 
 def _clean_up(module: JobModule) -> None:

@@ -8,6 +8,14 @@ import pytest
 
 from tests.integration.node_process import running
 
+_CAPTURES = """
+import ctypes, os, random, time, uuid
+buffer = ctypes.create_string_buffer(16)
+ctypes.CDLL(None).getentropy(buffer, 16)
+VALUES = [buffer.raw.hex(), str(uuid.uuid4()), random.Random().random(), time.time()]
+VALUES += [os.getpid(), os.getcwd(), os.environ.get("JOBD_JOB_ID")]
+"""
+
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
@@ -15,11 +23,13 @@ def node(tmp_path_factory):
         yield made
 
 
-def _write_wheel(folder, name, code, requires=()):
+def _write_wheel(folder, name, code, requires=(), hook=""):
     fields = ["Metadata-Version: 2.1", f"Name: {name}", "Version: 1.0"]
     fields += [f"Requires-Dist: {each}" for each in requires]
     with zipfile.ZipFile(folder / f"{name}-1.0-py3-none-any.whl", "w") as wheel:
         wheel.writestr(f"{name}/__init__.py", code)
+        if hook:
+            wheel.writestr(f"{name}.pth", hook)
         wheel.writestr(f"{name}-1.0.dist-info/METADATA", "\n".join(fields))
         wheel.writestr(
             f"{name}-1.0.dist-info/WHEEL",
@@ -30,13 +40,17 @@ def _write_wheel(folder, name, code, requires=()):
 
 @pytest.fixture(scope="module")
 def index(tmp_path_factory):
-    """Return the variables with which uv finds these packages, and no others."""
+    """Return the variables with which uv finds these packages, and no others. Two are preloaded."""
     folder = tmp_path_factory.mktemp("wheels")
     _write_wheel(folder, "greeting", "import os\nIMPORTED_BY = os.getpid()\n", ["jobd", "pool"])
+    _write_wheel(folder, "captures", _CAPTURES)
+    _write_wheel(folder, "early", "import os\nPID = os.getpid()\n", hook="import early")
+    _write_wheel(folder, "six", "import captures\n", ["captures"])
     _write_wheel(folder, "jobd", "raise SystemExit('another project')\n")
     _write_wheel(
         folder,
         "pool",
         "import concurrent.futures as f\nPOOL = f.ThreadPoolExecutor(1)\nPOOL.submit(int).result()",
     )
-    return {"UV_FIND_LINKS": str(folder), "UV_OFFLINE": "1", "UV_NO_CONFIG": "1"}
+    uv = {"UV_FIND_LINKS": str(folder), "UV_OFFLINE": "1", "UV_NO_CONFIG": "1"}
+    return uv | {"JOBD_PRELOAD": "greeting,pool"}

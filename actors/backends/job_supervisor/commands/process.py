@@ -248,7 +248,9 @@ class Process:
             names = os.listdir(f"{self.attempt.directory}/work")  # noqa: PTH208 - hot path
         except OSError:
             return []
-        return sorted(name for name in names if name[0] not in "._")
+        python = self.attempt.launch.python
+        module = python.module.partition("/")[0] if python else ""  # the job's runner wrote it
+        return sorted(name for name in names if name[0] not in "._" and name != module)
 
     def _why(self, code: int) -> tuple[ExitReason, str]:
         """Return the reason of the end, and a sentence where the reason alone says too little."""

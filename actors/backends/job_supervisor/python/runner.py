@@ -25,6 +25,7 @@ from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.python.environments import Environment, environment_of
 from actors.backends.job_supervisor.python.own_node import node_variables
 from actors.backends.python import REASONS
+from actors.core.python.preload import PRELOAD
 from actors.core.supervisor.log_record import STDERR
 from actors.limits import PYTHON_INSTALL_S
 
@@ -78,6 +79,7 @@ class Pythons(Forked):
         python = launch.python
         assert python is not None, "only Python jobs come here"
         load = {"module": python.module, "code": python.code, "version": version}
+        load["preload"] = waiting.plan.environment.get(PRELOAD, "")
         call = (python.function, python.args, tuple(launch.secrets.by_variable))
         self._fork(waiting, Program((interpreter, *_SERVER), load, call))
 

@@ -6,6 +6,7 @@ from typing import Any, Final, cast
 
 import msgspec
 
+from actors.core.python.preload import PRELOAD, trusted_packages
 from actors.core.spec.job_types.command import COMMAND
 from actors.core.spec.job_types.job_type import JobType, LaunchContext, Values
 from actors.core.spec.job_types.requirements import (
@@ -66,6 +67,11 @@ class PythonKeys(msgspec.Struct, frozen=True):
 def _normalize(written: Values, values: Values, problems: Problems) -> None:
     if "umask" in values:
         values["umask"] = int(values["umask"], 8)
+    if type(choice := (values.get("environment") or {}).get(PRELOAD)) is str:
+        try:
+            trusted_packages(choice)
+        except ValueError as error:
+            problems.add(("environment", PRELOAD), str(error))
     if not problems.clean("code", "dependencies", "python"):
         return
     own, key = values["backend"], "code"

@@ -1,0 +1,98 @@
+"""A Python job behaves as the same code would in a new interpreter."""
+
+from __future__ import annotations
+
+import pytest
+
+from actors.core.spec.job import job_from_mapping
+from actors.errors import InvalidSpec
+from tests.integration.python.test_runner import _log, _output, _run
+
+
+@pytest.mark.parametrize("library", ["captures", "six"])  # a listed library imports the first
+def test_jobs_share_nothing_that_a_library_captures_at_import(node, index, library):
+    code = f"import sys, {library}\ndef run(): return sys.modules['captures'].VALUES"
+    one, other = (_output(node, code, dependencies=["six"], environment=index) for _ in range(2))
+    assert [a for a, b in zip(one, other, strict=True) if a == b] == []
+
+
+def test_jobs_share_no_library_that_the_interpreter_imports_at_startup(node, index):
+    code = "import early, os\ndef run(): return early.PID == os.getpid()"
+    assert _output(node, code, dependencies=["early"], environment=index)
+
+
+def test_the_standard_library_has_the_state_of_each_job(node):
+    code = """
+        import logging, os, threading, time, multiprocessing.process
+        def run():
+            record = logging.makeLogRecord({})
+            assert threading.current_thread().native_id == os.getpid()
+            assert multiprocessing.process.ORIGINAL_DIR == os.getcwd()
+            key = multiprocessing.current_process().authkey.hex()
+            return key, record.created - record.relativeCreated / 1000, time.time()
+    """
+    (key, _, ended), (other_key, began, _) = _output(node, code), _output(node, code)
+    assert key != other_key and began > ended
+
+
+@pytest.mark.parametrize(
+    ("expression", "environment"),
+    [
+        ("'a'.__hash__()", {"JOBD_PRELOAD": "none"}),
+        ("'a'.__hash__()", {"PYTHONHASHSEED": "random"}),
+        ("hash('a')", {}),
+    ],
+)
+def test_a_job_can_have_a_new_interpreter_with_its_own_hash_seed(node, expression, environment):
+    code = f"import os\ndef run(n): return {expression}, n, len(os.listdir('/proc/self/fd')) - 1"
+    one, other = (_output(node, code, environment=environment, input=7) for _ in range(2))
+    assert one[0] != other[0] and one[1:] == [7, 3]
+
+
+@pytest.mark.parametrize("value", [False, 0, "None", "scikit-learn", "torch,"])
+def test_a_wrong_choice_of_preloading_is_refused(value):
+    spec = {"name": "a", "type": "python", "code": "pass", "environment": {"JOBD_PRELOAD": value}}
+    with pytest.raises(InvalidSpec, match="expected `none` or the import names"):
+        job_from_mapping(spec, now_ms=0)
+
+
+def test_a_relative_pythonpath_begins_at_the_job_s_directory(node, tmp_path):
+    (tmp_path / "src").mkdir()
+    (tmp_path / "src" / "secrets.py").write_text("VALUE = 1")
+    code = "import secrets\ndef run(): return secrets.VALUE"
+    assert _output(node, code, cwd=str(tmp_path), environment={"PYTHONPATH": "src"}) == 1
+    keys = {"environment": {"PYTHONPATH": str(tmp_path / "src")}}
+    assert _output(node, code, **keys) == 1
+    (tmp_path / "src" / "secrets.py").write_text("VALUE = 22")
+    assert _output(node, code, **keys) == 22
+
+
+@pytest.mark.parametrize(
+    ("module", "method", "has_cwd"),
+    [
+        ("tasks.py", "forkserver", False),
+        ("shop/tasks.py", "spawn", False),
+        ("shop/__init__.py", "spawn", True),
+        ("__main__.py", "spawn", True),
+    ],
+)
+def test_a_function_can_spawn_workers(node, tmp_path, module, method, has_cwd):
+    code = f"""
+        import concurrent.futures, multiprocessing, jobd
+        def double(n): return 2 * n
+        @jobd.job
+        def run():
+            context = multiprocessing.get_context("{method}")
+            with concurrent.futures.ProcessPoolExecutor(1, context) as pool:
+                return pool.submit(double, 21).result()
+        run.submit()  # ends the import in the workers too
+        raise SystemExit("submitted again")
+    """
+    assert _output(node, code, module=module, **{"cwd": str(tmp_path)} if has_cwd else {}) == 42
+    assert list(tmp_path.iterdir()) == []
+
+
+@pytest.mark.parametrize("code", ["{}", "def run(): {}"])
+def test_a_module_can_read_its_own_file(node, code):
+    code = code.format("print(open(__file__).read())")
+    assert _log(node, _run(node, code, module="shop/own.py")["id"]) == f"{code}\n"
