@@ -1,7 +1,8 @@
 """The controller for jobs, their tasks and their attempts.
 
 It handles retries, delays and `at`, expiry, timeouts and lost attempts. It also advances fan-outs,
-passes permits on, forgets idempotency keys and closed buckets, and evicts finished jobs.
+passes permits on, cancels jobs with their owners, forgets idempotency keys and closed buckets, and
+evicts finished jobs.
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ from typing import ClassVar, Final
 from actors import addresses, limits
 from actors.core import job
 from actors.core.cluster.peers import Peers
+from actors.core.job.owner import Owned
 from actors.core.job.permits import Waiters, key_hash
 from actors.core.store.txn import Txn
 from actors.core.store.view import Change, Entry, View
@@ -41,6 +43,7 @@ class JobHome(EvictingHome):
         self._waiters = Waiters()
         # wait, or are about to start, with another `on_limit` than queue
         self._insistent = Waiters()
+        self._owned = Owned()
         self._sets: dict[str, list[Key[Task]]] = {}  # changed fan-outs → their changed tasks
         self._states: dict[str, str] = {}
         self.jobs_by_state: Counter[str] = Counter()
@@ -59,6 +62,7 @@ class JobHome(EvictingHome):
         """Derive everything from the state."""
         self._waiters = Waiters()
         self._insistent = Waiters()
+        self._owned = Owned()
         self._retention = job.Retention()
         self._states.clear()
         self.jobs_by_state.clear()
@@ -81,10 +85,19 @@ class JobHome(EvictingHome):
             self._update_job(key)
         elif keys.is_under(key, keys.TASKS):
             self._sets.setdefault(key.split("/")[1], []).append(key)
+        elif keys.is_under(key, keys.ATTEMPTS) and self.view.get(key) is None:
+            self._look_at_children(keys.attempt_parts(key)[0])
+
+    def _look_at_children(self, job_id: str) -> None:
+        for child in map(keys.job, self._owned.by(job_id)):
+            self._turns.set(child, self.due_at(child))
 
     def _update_job(self, key: Key[Job]) -> None:
         job_id, entry = keys.last(key), self.view.get(key)
         self._count(job_id, entry.noun.state if entry is not None else None)
+        self._owned.update(job_id, entry.noun if entry is not None else None)
+        if entry is not None and entry.noun.cancel_ms:
+            self._look_at_children(job_id)
         if entry is None:
             self.evicted(job_id)
             self._waiters.discard(job_id)

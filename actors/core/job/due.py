@@ -20,6 +20,7 @@ from actors.core.job import permits, retry
 from actors.core.job.accept import first_due_ms
 from actors.core.job.cancel import cancel, flag
 from actors.core.job.finish import lose, loss_due_at
+from actors.core.job.owner import why_abandoned
 from actors.core.job.states import move
 from actors.core.job.work import Work, load_job, load_task, put
 from actors.core.records import buckets
@@ -80,6 +81,8 @@ def _job_due_at(view: View, work: Work) -> int | None:
         times.append(_attempt_due_at(work))
     if spec.concurrency and (_limited(view, work, job.since_ms) or _admissible(view, work)):
         times.append(job.since_ms)
+    if why_abandoned(view, job):
+        times.append(job.submitted_ms)
     return earliest(*times)
 
 
@@ -87,6 +90,8 @@ def _job_due(view: View, work: Work, now_ms: int, rand: float) -> Txn | None:
     job = work.job
     if job.state in TERMINAL:
         return None
+    if (why := why_abandoned(view, job)) and now_ms >= job.submitted_ms:
+        return cancel(view, work.job_id, why, now_ms)
     if _is_due(_expires_at(view, work), now_ms):
         return _expire(view, work, now_ms)
     if _is_due(_total_at(work), now_ms):
