@@ -291,6 +291,9 @@ MAP_GROUP_ITEMS: Final = 10_000
 MAP_GROUP_BYTES: Final = 200 * 1024
 # Unfinished jobs of one `map`. It reads further items as these jobs finish.
 MAP_JOBS: Final = 256
+# The size of the results of a `map` that wait for an earlier item. With more, it reads no further
+# items until that item has finished.
+MAP_WAITING_BYTES: Final = 32 * 1024 * 1024
 
 # -- WebAssembly jobs
 # The size of a module. A larger module fails its attempt with the reason `module`.

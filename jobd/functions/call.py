@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
+import math
+import time
 from collections import deque
 from contextlib import suppress
+from functools import partial
 from typing import Any, Final, Generic, TypeVar
 
 from actors.errors import InvalidInput, JobdError
 from jobd.client import Accepted, Client, JobDetail, LogLine
+from jobd.client.flow import mint_key
 from jobd.functions.definition import Definition
 from jobd.functions.failure import JobFailed
+from jobd.functions.patience import patiently
 
 R = TypeVar("R", covariant=True)
 _TRACEBACK_LINES: Final = 500
@@ -38,12 +43,20 @@ class Call(Generic[R]):
     def result(self, timeout_s: float | None = None) -> R:
         """Wait for the job, and return the function's result, or a list of them for `tasks`.
 
-        Raises JobFailed, and AskTimeout on timeout. The job continues if you stop waiting.
+        Raises JobFailed, and AskTimeout on timeout. The job continues if you stop waiting. Without
+        a timeout, this method also waits for as long as the cluster can't be reached.
         """
-        job = self._client.wait(self.id, timeout_s=timeout_s)
+        deadline = math.inf if timeout_s is None else time.monotonic() + timeout_s
+
+        def wait() -> JobDetail:
+            left_s = None if timeout_s is None else round(max(0, deadline - time.monotonic()), 3)
+            return self._client.wait(self.id, timeout_s=left_s)
+
+        job = patiently(wait, deadline - 0.001)  # allows for the rounding
         if job.state != "succeeded":
             raise failure_of(self._client, job)
-        results: Any = [self._client.output(job, task=task) for task in range(job.tasks)]
+        outputs = (partial(self._client.output, job, task=task) for task in range(job.tasks))
+        results: Any = [patiently(output, deadline) for output in outputs]
         result: R = results if job.tasks > 1 else results[0]
         return result
 
@@ -55,7 +68,10 @@ class Call(Generic[R]):
 def submit(definition: Definition, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Call[Any]:
     """Submit a call. Raises TypeError for its arguments, and the errors of `Client.submit`."""
     spec = definition.call_spec(definition.signature.input_of(args, kwargs))
-    return Call(definition.client, definition.client.submit(spec))
+    if owner := definition.owner_label(of_attempt=False):
+        spec["labels"] = {**(spec.get("labels") or {}), **owner}
+    client = definition.client
+    return Call(client, definition.ask(partial(client.submit, spec, idempotency_key=mint_key())))
 
 
 def failure_of(client: Client, job: JobDetail) -> JobFailed:

@@ -8,15 +8,20 @@ import os
 import re
 from collections.abc import Callable
 from functools import cache
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
+from actors.core.job.owner import OWNER
 from jobd.client import Client
 from jobd.files.large_module import without_large_code
 from jobd.files.sources import with_absolute_paths
+from jobd.functions.loaded import LoadedModule
+from jobd.functions.patience import patiently
 from jobd.functions.signature import Signature
 from jobd.functions.source import source_of
 
+T = TypeVar("T")
 _FIXED: Final = ("type", "module", "code", "function", "input")
+_DETACHING: Final = ("trigger", "idempotency")
 
 
 @cache
@@ -31,14 +36,22 @@ class Definition:
     """The parts of a function's spec that are the same for every call. Raises TypeError."""
 
     def __init__(
-        self, function: Callable[..., Any], keys: dict[str, Any], client: Client | None
+        self,
+        function: Callable[..., Any],
+        loaded: LoadedModule,
+        keys: dict[str, Any],
+        client: Client | None,
     ) -> None:
         if fixed := [key for key in _FIXED if key in keys]:
             raise TypeError(f"jobd.job sets `{fixed[0]}` itself; leave it out")
         self.name = function.__name__
         self.signature = Signature(function)
         self._client = client
-        source = source_of(function)
+        keys = dict(keys)
+        # A job for later, or one that several submitters may share, belongs to none of them.
+        self._is_detached = any([keys.pop("detached", 0), *map(keys.get, _DETACHING)])
+        source = source_of(function, loaded)
+        self.code = source.code
         spec = {
             "name": re.sub(r"[^a-z0-9_]+", "-", self.name.lower()).strip("-_")[:63] or "function",
             "type": "python",
@@ -57,6 +70,17 @@ class Definition:
     def client(self) -> Client:
         """The client that was given, or else the one that `Client()` would be."""
         return self._client or _shared_client(os.getpid())
+
+    def ask(self, request: Callable[[], T]) -> T:
+        """Make a first request. A job waits for its own node, which may be restarting."""
+        is_own = self._client is None and "JOBD_JOB_ID" in os.environ
+        return patiently(request) if is_own else request()
+
+    def owner_label(self, *, of_attempt: bool) -> dict[str, str]:
+        """Return the label that ties a job to the job that runs this process, or to its attempt."""
+        names = ("JOBD_JOB_ID", "JOBD_TASK_INDEX", "JOBD_ATTEMPT")[: 3 if of_attempt else 1]
+        parts = [os.environ.get(name, "") for name in names]
+        return {OWNER: "/".join(parts)} if all(parts) and not self._is_detached else {}
 
     def keys(self) -> dict[str, Any]:
         """Return the spec without an input and without the schemas of the annotations."""

@@ -8,6 +8,7 @@ from collections.abc import Callable, Coroutine, Generator, Iterable
 from typing import TYPE_CHECKING, Any, Generic, Literal, ParamSpec, Protocol, TypeVar, overload
 
 from actors.core.python.loading import loading
+from jobd.functions.loaded import LoadedModule
 
 if TYPE_CHECKING:
     from jobd.client import Client
@@ -46,25 +47,59 @@ class JobFunction(Generic[P, R, Returned]):
         functools.update_wrapper(self, function, updated=())
         self._keys = keys
         self._client = client
+        self._options: dict[str, Any] = {}  # the keys that the decorator didn't give
+        if isinstance(function, JobFunction):
+            self._loaded: LoadedModule = function._loaded
+        else:
+            self._loaded = LoadedModule(function.__module__)
+        self._reloaded: JobFunction[P, R, Returned] | None = None
+        self._cached: Definition | None = None
 
     def __call__(self, *args: P.args, **kwargs: P.kwargs) -> Returned:
         """Call the function in this process."""
-        return self.__wrapped__(*args, **kwargs)
+        return self._current().__wrapped__(*args, **kwargs)
 
     def __reduce__(self) -> str:
         """Pickle it by name, as a function is, so that `multiprocessing` can use it."""
         return self.__name__
 
-    @functools.cached_property
+    @property
+    def _function(self) -> Callable[..., Any]:
+        """The function without any `jobd.job` around it."""
+        inner: Callable[..., Any] = self.__wrapped__
+        return inner._function if isinstance(inner, JobFunction) else inner
+
+    def _current(self) -> JobFunction[P, R, Returned]:
+        """Return this function or, if its module has been reloaded, the function in its place."""
+        if not self._loaded.is_replaced:
+            return self
+        if self._reloaded is None or self._reloaded._loaded.is_replaced:
+            found: Any = getattr(self._loaded.module, self.__name__, None)
+            is_stale = isinstance(found, JobFunction) and found._loaded.is_replaced
+            if is_stale or _layers(found) != _layers(self):
+                return self
+            is_same = isinstance(found, JobFunction) and self.__wrapped__ is self._function
+            keys = found._keys | self._options if is_same else self._keys
+            self._reloaded = JobFunction(found, keys, self._client)
+        return self._reloaded
+
+    @property
     def _definition(self) -> Definition:
         loading.stop()
         from jobd.functions.definition import Definition
 
-        return Definition(self.__wrapped__, self._keys, self._client)
+        now = self._current()
+        if now._cached is None or now._cached.code != now._loaded.text():
+            now._cached = Definition(now._function, now._loaded, now._keys, now._client)
+        return now._cached
 
     def options(self, *, client: Client | None = None, **keys: Any) -> JobFunction[P, R, Returned]:
         """Return the same function with other keys in its spec, or with another client."""
-        return JobFunction(self.__wrapped__, self._keys | keys, client or self._client)
+        changed: JobFunction[P, R, Returned] = object.__new__(type(self))
+        vars(changed).update(vars(self), _reloaded=None, _cached=None)
+        changed._keys, changed._options = self._keys | keys, self._options | keys
+        changed._client = client or self._client
+        return changed
 
     def spec(self, /, *args: Any, **kwargs: Any) -> dict[str, Any]:
         """Return the job spec for a call, to use in a schedule, a pipeline or a broadcast.
@@ -86,26 +121,35 @@ class JobFunction(Generic[P, R, Returned]):
 
     @overload
     def map(
-        self: _Mappable[T, R_co], items: Iterable[T], *, return_exceptions: Literal[False] = False
+        self: _Mappable[T, R_co],
+        items: Iterable[T],
+        *,
+        return_exceptions: Literal[False] = False,
+        ordered: bool = True,
     ) -> Generator[R_co, None, None]: ...
 
     @overload
     def map(
-        self: _Mappable[T, R_co], items: Iterable[T], *, return_exceptions: bool
+        self: _Mappable[T, R_co],
+        items: Iterable[T],
+        *,
+        return_exceptions: bool,
+        ordered: bool = True,
     ) -> Generator[R_co | JobFailed, None, None]: ...
 
     def map(
-        self: Any, items: Iterable[Any], *, return_exceptions: bool = False
+        self: Any, items: Iterable[Any], *, return_exceptions: bool = False, ordered: bool = True
     ) -> Generator[Any, None, None]:
         """Call the function for each item on the cluster, and yield the results in order.
 
         A failed item raises JobFailed, or yields it if you set `return_exceptions`. If the
-        iteration ends early, for example by Ctrl-C, the remaining jobs are cancelled.
+        iteration ends early, for example by Ctrl-C, the remaining jobs are cancelled. With
+        `ordered=False`, the results come as they finish.
         """
         definition = self._definition
         from jobd.functions.mapping import map_items
 
-        return map_items(definition, items, return_exceptions=return_exceptions)
+        return map_items(definition, items, return_exceptions=return_exceptions, ordered=ordered)
 
 
 class _Decorator(Protocol):
@@ -135,11 +179,23 @@ def job(**keys: Any) -> _Decorator: ...
 def job(function: Any = None, /, **keys: Any) -> Any:
     """Let a function run as a job. `keys` are keys of a job spec, such as `retry` or `resources`.
 
+    With `detached=True`, a call that another job submits isn't cancelled together with that job.
     Raises TypeError for a function that a job could not import by its name.
     """
     if function is None:
         return lambda decorated: JobFunction(decorated, keys)
     return JobFunction(function, keys)
+
+
+def _layers(function: object) -> list[object]:
+    """Return the names of the functions that a call goes through, from the outermost decorator."""
+    names: list[object] = []
+    while function is not None and len(names) < 100:
+        if not isinstance(function, JobFunction):
+            code = getattr(function, "__code__", None)
+            names.append(code.co_qualname if code else type(function).__qualname__)
+        function = getattr(function, "__wrapped__", None)
+    return names
 
 
 def _check(function: object) -> None:

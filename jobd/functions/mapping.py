@@ -1,32 +1,32 @@
 """Run a function for each item of an iterable, as a bounded window of jobs with groups of items.
 
-The window lists parts in the order of their items. Only the first part is waited for. It is then
-replaced by its results, and by new parts for the items that have to be sent again.
+A finished job leaves the window at once. Its results wait for their turn, and the items that have
+to be sent again form new groups. Groups and results are kept under the index of their first item.
 
 Invariants
-1. Each item yields exactly one result or failure, in order.
+1. Each item yields exactly one result or failure.
 2. An item that may have started runs again only if the spec has `retry` or `idempotent`.
-3. Memory is bounded by the window, however many items there are.
+3. Memory is bounded by the window and `MAP_WAITING_BYTES`, however many items there are.
 """
 
 from __future__ import annotations
 
 import atexit
-from collections import deque
-from collections.abc import Generator, Iterable, Iterator, Sized
+import time
+from collections.abc import Generator, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from functools import partial
 from itertools import groupby
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import msgspec
 
 from actors.core.job.retry import may_retry
 from actors.core.python.groups import ERRORS, FIRST, ITEMS, MEASURED, RAISES, SECONDS, VALUES
 from actors.core.python.map_progress import MAP, RANGE, REPEATS, TOTAL
-from actors.core.python.plain_json import to_json
-from actors.errors import AskTimeout, Conflict, JobdError, NodeUnreachable, NotFound
-from actors.limits import MAP_GROUP_BYTES, MAP_JOBS, REQUEUES
+from actors.errors import AskTimeout, Conflict, JobdError, NodeUnreachable, NotFound, TooLarge
+from actors.limits import MAP_JOBS, MAP_WAITING_BYTES, REQUEUES
 from actors.model.spec import Retry
 from jobd.client import JobDetail
 from jobd.client.flow import mint_key
@@ -35,9 +35,16 @@ from jobd.functions.call import failure_of
 from jobd.functions.definition import Definition
 from jobd.functions.failure import JobFailed
 from jobd.functions.group_size import GroupSize
+from jobd.functions.items import Items
+from jobd.functions.patience import patiently
 from jobd.functions.progress import Progress
+from jobd.functions.signature import mismatch
 
-_POLL_S: Final = 1.0  # the progress line is redrawn this often
+_FIRST_POLL_S: Final = 0.1
+_POLL_S: Final = 1.0  # at least this often, other jobs are collected and the progress is redrawn
+_ITEM_BYTES: Final = 64  # that a value takes in memory, besides its text
+_FAILURE_BYTES: Final = 1024  # likewise
+_UNFINISHED: Final = ["scheduled", "waiting", "pending", "running"]
 _NOT_FOR_MAPS: Final = ("trigger", "tasks", "idempotency", "input_schema", "output_schema")
 _CAUSED_BY_AN_ITEM: Final = ("exit", "signal", "oom", "timeout", "idle_timeout", "output")
 
@@ -52,37 +59,56 @@ class _Group:
     job_id: str = ""
     losses: int = 0  # how often its result could not be fetched
     repeats: str = ""  # the value of the label `map.repeats`
+    submitted_s: float = 0.0
+
+    @property
+    def size_bytes(self) -> int:
+        return sum(map(len, self.items)) + _ITEM_BYTES * len(self.items)
 
 
-_Part = _Group | list[Any]  # a list holds results and failures
+class _Results(NamedTuple):
+    """The results and failures of consecutive items, and about how much memory they take."""
+
+    first: int
+    values: list[Any]
+    size_bytes: int
+
+
+_Part = _Group | _Results
 
 
 def map_items(
-    definition: Definition, items: Iterable[Any], *, return_exceptions: bool
+    definition: Definition, items: Iterable[Any], *, return_exceptions: bool, ordered: bool
 ) -> Generator[Any, None, None]:
     """Return the results of a `map`. Raises TypeError for a function that can't be mapped."""
     if not definition.signature.accepts(None):
         raise TypeError(f"{definition.name} can't be mapped, because it doesn't take one argument")
     if refused := [key for key in _NOT_FOR_MAPS if definition.keys().get(key) is not None]:
         raise TypeError(f"{definition.name} can't be mapped, because its spec has `{refused[0]}`")
-    return _Map(definition, items).results(return_exceptions=return_exceptions)
+    return _Map(definition, items, return_exceptions=return_exceptions).results(ordered=ordered)
 
 
 class _Map:
     """One run of a `map`."""
 
-    def __init__(self, definition: Definition, items: Iterable[Any]) -> None:
+    def __init__(
+        self, definition: Definition, items: Iterable[Any], *, return_exceptions: bool
+    ) -> None:
         self._definition = definition
         self._client = definition.client
-        self._total = len(items) if isinstance(items, Sized) else None
-        self._items = iter(items)
-        self._taken = 0
-        self._is_exhausted = False
-        keys = self._client.run(sent_values(definition.keys()))  # uploads its files once
-        self._keys = keys | {"labels": {**keys.get("labels", {}), MAP: mint_key()}}
-        self._window: deque[_Part] = deque()
-        self._progress = Progress(definition.name, self._total)
-        slots = self._slots(keys.get("placement", {}).get("pool"))
+        self._returns_exceptions = return_exceptions
+        self._items = Items(items, definition)
+        # This uploads its files once.
+        keys = definition.ask(lambda: self._client.run(sent_values(definition.keys())))
+        labels = {MAP: mint_key(), **definition.owner_label(of_attempt=True)}
+        self._keys = keys | {"labels": {**keys.get("labels", {}), **labels}}
+        self._unsent: dict[int, _Group] = {}
+        self._window: dict[int, _Group] = {}  # the groups that have a job, the oldest first
+        self._finished: dict[int, _Results] = {}
+        self._waiting_bytes = 0  # of the unsent groups and the finished results
+        self._next = 0  # the index of the next result, if they come in order
+        self._progress = Progress(definition.name, self._items.total)
+        slots = definition.ask(lambda: self._slots(keys.get("placement", {}).get("pool")))
         self._size = GroupSize(max(1, slots))
         self._width = min(MAP_JOBS, 2 * slots + 2)
 
@@ -93,76 +119,59 @@ class _Map:
         named = (each for each in self._client.pools.list() if each.name == pool)
         return sum(min(each.slots, each.ahead) for each in named)
 
-    def results(self, *, return_exceptions: bool) -> Generator[Any, None, None]:
+    def results(self, *, ordered: bool) -> Generator[Any, None, None]:
         """Yield the results, and cancel the jobs that are left when the caller stops."""
         atexit.register(self._cancel)  # the caller may never close this generator
         try:
-            while part := self._first_part():
-                if isinstance(part, _Group):
-                    parts = list(self._outcome(part, self._wait(part)))
-                    self._window.popleft()
-                    self._window.extendleft(reversed(parts))
+            while True:
+                first = self._next if ordered else next(iter(self._finished), -1)
+                if (part := self._finished.pop(first, None)) is None:
+                    self._fill()
+                    if not self._window:
+                        return
+                    self._collect()
                     continue
-                self._window.popleft()
+                self._next += len(part.values)
+                self._waiting_bytes -= part.size_bytes
                 self._progress.erase()
-                for result in part:
-                    if isinstance(result, JobFailed):
-                        if not return_exceptions:
-                            raise result
-                        self._progress.failed += 1
+                for result in part.values:
+                    if isinstance(result, JobFailed) and not self._returns_exceptions:
+                        raise result
                     yield result
-                self._progress.done += len(part)
         finally:
             self._progress.erase()
             self._cancel()
             atexit.unregister(self._cancel)
 
     def _cancel(self) -> None:
-        groups, self._window = self._submitted(), deque()
+        groups, self._window = self._window, {}
         with suppress(JobdError):  # without a node, don't hide the error that ended the map
-            for group in reversed(groups):  # those that wait first, or they would start
+            for group in reversed(groups.values()):  # those that wait first, or they would start
                 with suppress(Conflict, NotFound):
                     self._client.cancel(group.job_id, "its map was cancelled")
 
+    @property
+    def _is_full(self) -> bool:
+        """Whether only the earliest group should advance: much waits, or a failure ends the map."""
+        is_doomed = self._progress.failed > 0 and not self._returns_exceptions
+        return is_doomed or self._waiting_bytes >= MAP_WAITING_BYTES
+
     # -- submitting
 
-    def _submitted(self) -> list[_Group]:
-        return [part for part in self._window if isinstance(part, _Group) and part.job_id]
-
-    def _first_part(self) -> _Part | None:
-        """Fill the window with jobs, and return its first part. Return None at the end."""
-        if self._window and isinstance(self._window[0], list):
-            return self._window[0]
-        groups = [part for part in self._window if isinstance(part, _Group)]
-        room = self._width - sum(bool(group.job_id) for group in groups)
-        for group in groups:
-            if not group.job_id and (room > 0 or group is groups[0]):
-                self._submit(group)
-                room -= 1
-        while room > 0 and (new := self._read_group()):
-            self._window.append(new)
-            self._submit(new)
-            room -= 1
-        return self._window[0] if self._window else None
-
-    def _read_group(self) -> _Group | None:
-        """Take the next items. Raises TypeError for an item that doesn't fit the function."""
-        if self._is_exhausted:
-            return None
-        group, size, wanted = _Group(self._taken, []), 0, self._definition.signature.item_type
-        most = self._size.next(None if self._total is None else self._total - self._taken)
-        for index, item in enumerate(self._items, self._taken):
-            text = to_json(item, f"item {index}")
-            if problem := _mismatch(item, wanted):
-                raise TypeError(f"item {index} doesn't fit {self._definition.name}: {problem}")
-            group.items.append(text)
-            size += len(text) + 1
-            if len(group.items) >= most or size >= MAP_GROUP_BYTES:
-                break
-        else:
-            self._is_exhausted = True
-        self._taken += len(group.items)
-        return group if group.items else None
+    def _fill(self) -> None:
+        """Fill the window. The earliest group always gets a job, because the caller needs it."""
+        for first in sorted(self._unsent):
+            is_earliest = all(first < other for other in self._window)
+            if not is_earliest and (self._is_full or len(self._window) >= self._width):
+                return
+            group = self._unsent.pop(first)
+            self._waiting_bytes -= group.size_bytes
+            self._submit(group)
+        while len(self._window) < self._width and not self._is_full:
+            first, items = self._items.take(self._size.next(self._items.remaining))
+            if not items:
+                return
+            self._submit(_Group(first, items))
 
     def _submit(self, group: _Group) -> None:
         keys = dict(self._keys)
@@ -177,18 +186,64 @@ class _Map:
             RAISES: bool(group.attempts),
         }
         last = group.first + len(group.items) - 1
-        labels = {RANGE: f"{group.first}-{last}", TOTAL: self._total, REPEATS: group.repeats}
+        labels = {RANGE: f"{group.first}-{last}", TOTAL: self._items.total, REPEATS: group.repeats}
         keys["labels"] = keys["labels"] | {name: str(each) for name, each in labels.items() if each}
         group.job_id = mint_key()  # known in advance, in case Ctrl-C interrupts the request
-        self._client.submit(keys, idempotency_key=group.job_id)
+        group.submitted_s = time.monotonic()
+        self._window[group.first] = group
+        try:
+            sent = patiently(partial(self._client.submit, keys, idempotency_key=group.job_id))
+        except TooLarge as error:
+            raise TooLarge(f"the job of item {group.first}: {error.message}") from None
+        group.job_id = sent.id
 
     # -- collecting
 
-    def _wait(self, group: _Group) -> JobDetail:
+    def _collect(self) -> None:
+        """Wait for the earliest group. If it takes long, collect the others that have finished."""
+        earliest, poll_s = self._window[min(self._window)], _FIRST_POLL_S
         while True:
-            self._progress.show(len(self._submitted()))
+            self._progress.show(len(self._window))
+            if self._take(earliest, poll_s):
+                return
+            others = [] if self._is_full or len(self._window) == 1 else patiently(self._ended)
+            if sum(not self._is_full and self._take(group, 0) for group in others):
+                return
+            poll_s = min(2 * poll_s, _POLL_S)
+
+    def _ended(self) -> list[_Group]:
+        """Return the groups whose jobs are not among the map's unfinished jobs."""
+        age_s = time.monotonic() - next(iter(self._window.values())).submitted_s
+        jobs = self._client.list_jobs(
+            label=f"{MAP}={self._keys['labels'][MAP]}",
+            state=_UNFINISHED,
+            since=f"{int(age_s) + 60}s",
+            limit=len(self._window),
+        )
+        unfinished = {job.id for job in jobs}
+        return [group for group in self._window.values() if group.job_id not in unfinished]
+
+    def _take(self, group: _Group, wait_s: float) -> bool:
+        """Replace a group by its outcome if its job finishes in time, and return whether it did."""
+
+        def wait() -> JobDetail | None:
             with suppress(AskTimeout):
-                return self._client.wait(group.job_id, timeout_s=_POLL_S)
+                return self._client.wait(group.job_id, timeout_s=wait_s)
+            return None
+
+        if (job := patiently(wait)) is None:
+            return False
+        parts = list(self._outcome(group, job))
+        del self._window[group.first]
+        for part in parts:
+            self._waiting_bytes += part.size_bytes
+            if isinstance(part, _Group):
+                self._unsent[part.first] = part
+                continue
+            self._finished[part.first] = part
+            self._progress.done += len(part.values)
+            self._progress.failed += sum(isinstance(each, JobFailed) for each in part.values)
+        return True
 
     def _outcome(self, group: _Group, job: JobDetail) -> Iterator[_Part]:
         """Yield the parts that replace a group whose job has finished."""
@@ -198,7 +253,7 @@ class _Map:
             yield from self._failed(group, failure_of(self._client, job), may_repeat=may_repeat)
             return
         try:
-            output = self._client.output(job)
+            output = patiently(partial(self._client.output, job))
         except (NodeUnreachable, NotFound) as error:  # large results are files on their node
             lost = JobFailed(f"the result is lost: {error}", job_id=job.id, reason="node_lost")
             if may_repeat and group.losses < REQUEUES:
@@ -210,9 +265,12 @@ class _Map:
         first_s, rest_s, size_bytes = output[MEASURED]
         self._size.learn(count, first_s, rest_s, size_bytes, job.spec.get("timeout_ms", 0))
         results = self._results(group, job, output, retry)
+        first, item_bytes = group.first, size_bytes // count + _ITEM_BYTES
         for is_retried, run in groupby(results, lambda result: isinstance(result, _Group)):
             together = list(run)
-            yield from together if is_retried else [together]
+            size_bytes = len(together) * item_bytes
+            yield from together if is_retried else [_Results(first, together, size_bytes)]
+            first += len(together)
         size = self._size.next(len(group.items) - count)
         for start in range(count, len(group.items), size):
             yield _Group(group.first + start, group.items[start : start + size])
@@ -223,15 +281,17 @@ class _Map:
         if half and may_repeat and failure.reason in _CAUSED_BY_AN_ITEM:
             halves = {group.first: group.items[:half], group.first + half: group.items[half:]}
             return [_Group(first, items, repeats="failed") for first, items in halves.items()]
-        return [[failure.of_item(group.first + i) for i in range(len(group.items))]]
+        failures = [failure.of_item(group.first + i) for i in range(len(group.items))]
+        item_bytes = len(failure.message) + len(failure.remote_traceback) + _FAILURE_BYTES
+        return [_Results(group.first, failures, len(failures) * item_bytes)]
 
     def _results(self, group: _Group, job: JobDetail, output: Any, retry: Retry) -> list[Any]:
         """Return for each item that a job has done its result, its failure, or its retry."""
         results: list[Any] = output[VALUES]
         wanted = self._definition.signature.result_type
-        if _mismatch(results, list[wanted]):  # type: ignore[valid-type]
+        if mismatch(results, list[wanted]):  # type: ignore[valid-type]
             for i, result in enumerate(results):
-                if problem := _mismatch(result, wanted):
+                if problem := mismatch(result, wanted):
                     message = f"{job.name} failed (output_schema): {problem}"
                     failure = JobFailed(message, job_id=job.id, reason="output_schema")
                     results[i] = failure.of_item(group.first + i)
@@ -245,12 +305,3 @@ class _Map:
             failure = JobFailed(message, job_id=job.id, reason=reason, remote_traceback=traceback)
             results[i] = failure.of_item(group.first + i)
         return results
-
-
-def _mismatch(value: Any, wanted: Any) -> str:
-    """Return why a value doesn't have a type, or "" if it does."""
-    try:
-        msgspec.convert(value, wanted)
-    except msgspec.ValidationError as error:
-        return str(error)
-    return ""

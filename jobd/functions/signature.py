@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import inspect
+import json
+import re
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from typing import Any, Final
@@ -11,6 +13,7 @@ import msgspec
 from msgspec import inspect as types
 
 from actors.core.python.plain_json import NotJson, to_json
+from actors.core.spec.json_text import INTEGERS
 
 _SCALARS: Final = (
     types.AnyType,
@@ -22,6 +25,33 @@ _SCALARS: Final = (
     types.LiteralType,
 )
 _REFUSED_KINDS: Final = (inspect.Parameter.VAR_POSITIONAL, inspect.Parameter.POSITIONAL_ONLY)
+_LONG_NUMBER: Final = re.compile(r"[0-9]{19}")
+
+
+def argument_of(value: Any, name: str) -> tuple[Any, str]:
+    """Return a value as the job will get it, and as JSON. Raises NotJson, which mentions `name`."""
+    text = to_json(value, name)
+
+    def checked(digits: str) -> int:
+        if (integer := int(digits)) not in INTEGERS:
+            raise NotJson(
+                f"{name} has the integer {digits[:40]}, but a job's input holds only those from "
+                "-2**63 to 2**64 - 1; pass it as a string"
+            )
+        return integer
+
+    if type(value) in (str, float) or (type(value) is int and len(text) < 19):
+        return value, text
+    return json.loads(text, parse_int=checked if _LONG_NUMBER.search(text) else None), text
+
+
+def mismatch(value: Any, wanted: Any) -> str:
+    """Return why a value doesn't have a type, or "" if it does."""
+    try:
+        msgspec.convert(value, wanted)
+    except msgspec.ValidationError as error:
+        return str(error)
+    return ""
 
 
 class Signature:
@@ -77,9 +107,7 @@ class Signature:
         except TypeError as error:
             raise TypeError(f"{self._name}(): {error}") from None
         named = dict(zip(self._types, args, strict=False)) | kwargs
-        for name, value in named.items():
-            to_json(value, f"the argument {name}")
-        return named
+        return {name: argument_of(each, f"the argument {name}")[0] for name, each in named.items()}
 
     def input_schema(self, *, accepts_whole: bool) -> dict[str, Any] | None:
         """Return the schema of the named arguments, or None if no parameter has a type.

@@ -108,3 +108,47 @@ async def use_cached_loop(n: int) -> int:
     if n == 60:
         raise asyncio.CancelledError
     return await _first_loop().run_in_executor(None, abs, n)
+
+
+@jobd.job
+def drive(name: str) -> None:
+    sys.stdout.write(f"{os.getpid()}\n")
+    list(job_of.options(name=name).map([600] * 6))
+
+
+@jobd.job
+def spawn(children: list[dict], seconds: float) -> None:
+    for keys in children:
+        grandchildren = [{"name": "grandchild"}] if keys["name"] == "child" else []
+        spawn.options(**keys).submit(grandchildren, 600)
+    time.sleep(seconds)
+
+
+@jobd.job
+def submit_after(gate: str) -> list:
+    import logging
+
+    logging.basicConfig(filename=f"{gate}.log")
+    sys.stdout.write("waiting\n")
+    wait_for([gate, ""])
+    return [one.submit().result(), list(square.map([2]))]
+
+
+@jobd.job
+def wait_for(paths: list[str]) -> str:
+    """Wait until the first file exists, and then create the second."""
+    while paths[0] and not Path(paths[0]).exists():
+        time.sleep(0.01)
+    if paths[1]:
+        Path(paths[1]).touch()
+    return paths[0]
+
+
+@jobd.job
+def halve(number: float) -> float:
+    return number / 2
+
+
+@jobd.job
+def length(text: str) -> int:
+    return len(text)

@@ -15,8 +15,9 @@ import pytest
 
 import jobd
 from actors.core.python.map_progress import progress_of
-from actors.errors import AskTimeout, InvalidSpec
+from actors.errors import AskTimeout, InvalidSpec, TooLarge
 from jobd.client import Client
+from jobd.functions import mapping
 from tests.integration.node_process import until
 from tests.integration.python import functions as f
 
@@ -132,6 +133,58 @@ def test_the_items_of_a_job_share_one_event_loop(on):
     results = list(on(f.use_cached_loop).map(range(100), return_exceptions=True))
     assert "CancelledError" in str(results.pop(60))
     assert results == [n for n in range(100) if n != 60]
+
+
+def test_a_map_continues_behind_a_slow_item(on, tmp_path):
+    gate = str(tmp_path / "gate")
+    items = [[gate, ""], *[["", ""]] * 100, ["", gate]]  # the first item waits for the last
+    assert list(on(f.wait_for, timeout="20s").map(items)) == [gate] + [""] * 101
+
+
+def test_an_unordered_map_yields_results_as_they_finish(on, tmp_path):
+    gate = tmp_path / "gate"
+    results = on(f.wait_for, timeout="20s").map([[str(gate), ""], ["", ""]], ordered=False)
+    assert next(results) == ""
+    gate.touch()
+    assert list(results) == [str(gate)]
+
+
+@pytest.mark.parametrize("obstacle", ["size", "failure"])
+def test_a_map_reads_no_further_while_too_much_waits(on, tmp_path, monkeypatch, obstacle):
+    gate, taken, polls = tmp_path / "gate", itertools.count(), []
+    if obstacle == "size":
+        monkeypatch.setattr(mapping, "MAP_WAITING_BYTES", 1)
+
+    def show(progress, jobs):
+        if progress.failed or (obstacle == "size" and progress.done):
+            polls.append(next(taken))
+        if len(polls) == 3:
+            gate.touch()
+
+    monkeypatch.setattr(mapping.Progress, "show", show)
+    second = ["", ""] if obstacle == "size" else []
+    items = itertools.chain([[str(gate), ""], second], (["", ""] for _ in taken))
+    assert next(on(f.wait_for, timeout="20s").map(items)) == str(gate)
+    assert polls[:3] == [polls[0], polls[0] + 1, polls[0] + 2]  # only `show` took numbers
+
+
+def test_whatever_passes_as_json_is_sent_as_json(on):
+    number = type("float64", (float,), {})(3)  # as numpy's is
+    assert on(f.halve).submit(number).result() == 1.5
+    assert list(on(f.halve).map([number])) == [1.5]
+    assert on(f.total).submit((2**64 - 1, 1)).result() == 2**64
+    with pytest.raises(jobd.NotJson, match=r"the argument numbers has the integer 1844.*string"):
+        on(f.total).submit([2**64])
+    with pytest.raises(jobd.NotJson, match="item 1 has the integer -9223"):
+        list(on(f.square).map([1, -(2**63) - 1]))
+
+
+def test_a_large_item_gets_a_job_of_its_own(on, monkeypatch):
+    monkeypatch.setattr(mapping.GroupSize, "next", lambda *_: 100)
+    texts = ["a", "x" * 200_000, "x" * 900_000, "\N{SNOWMAN}" * 100_000, "x" * 900_000, "a"]
+    assert list(on(f.length).map(texts)) == list(map(len, texts))
+    with pytest.raises(TooLarge, match="item 1"):
+        list(on(f.length).map(["a", "x" * 2**20]))
 
 
 def test_a_map_refuses_items_that_do_not_fit(on):
