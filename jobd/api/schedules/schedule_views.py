@@ -48,9 +48,10 @@ class BackfillView(msgspec.Struct, frozen=True, kw_only=True):
 class ScheduleView(msgspec.Struct, frozen=True, kw_only=True):
     """A schedule, as it appears in a list.
 
-    `next_at` is its next scheduled time, and `due_at` is that time with jitter applied. `at` is set
-    for a schedule that runs only once. `last_missed_at` is when a scheduled run was last missed or
-    skipped, and is null if none of the last 16 results is such a run.
+    `next_at` is its next scheduled time, and `due_at` is that time with jitter applied. Both are
+    null unless the schedule is active. `at` is set for a schedule that runs only once.
+    `last_missed_at` is when a scheduled run was last missed or skipped, and is null if none of the
+    last 16 results is such a run.
     """
 
     name: str
@@ -122,7 +123,7 @@ def detail_of(view: View, name: str, entry: Entry[Schedule], now_ms: int) -> Sch
 
 def _fields(name: str, entry: Entry[Schedule]) -> dict[str, Any]:
     schedule = entry.noun
-    recurrence, next_ms = schedule.recurrence, schedule.next_ms
+    recurrence, next_ms = schedule.recurrence, 0 if schedule.paused else schedule.next_ms
     state = "paused" if schedule.paused else "active" if next_ms else "finished"
     misses_ms = [fire.at_ms for fire in schedule.recent if fire.outcome != "fired"]
     return {

@@ -143,7 +143,8 @@ def _nodes(client: Client, typed: str) -> Iterator[Proposal]:
 
 def _schedules(client: Client, typed: str) -> Iterator[Proposal]:
     for item in client.get("/schedules", prefix=typed, limit=LIMIT)["items"]:
-        yield item["name"], f"{item['state']}, next {item['next_at']}"
+        next_run = f", next {item['next_at']}" if item["next_at"] else ""
+        yield item["name"], item["state"] + next_run
 
 
 def _secrets(client: Client, typed: str) -> Iterator[Proposal]:

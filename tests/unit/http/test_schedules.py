@@ -214,3 +214,16 @@ def test_a_range_joins_frequent_fires(served: Facade, trigger: Any, expected: li
     items = served.api("GET", path).json["items"]
     assert [(i["nominal"][8:19], i["count"], (i["last"] or "")[11:19]) for i in items] == expected
     assert served.api("GET", f"{path}&limit=1").json["more"] == (len(expected) > 1)
+
+
+def test_a_paused_schedule_has_no_next_time(served: Facade) -> None:
+    def times():
+        [listed] = served.api("GET", "/schedules").json["items"]
+        return listed["next_at"], listed["due_at"]
+
+    put(served)
+    served.api("POST", "/schedules/nightly/pause")
+    served.node.clock.time_ms += 86_400_000
+    assert times() == (None, None)
+    served.api("POST", "/schedules/nightly/resume")
+    assert times() == ("2027-01-17T01:30:00.000Z",) * 2
