@@ -82,4 +82,4 @@ def run_rank(order: Order, run_id: str, run: Run) -> Rank:
 
 
 def _shown(gateway: Gateway, run: RunSummary) -> RunView | None:
-    return ended_run_view(run) if gateway.view.get(keys.run(run.id)) is None else None
+    return ended_run_view(gateway.view, run) if gateway.view.get(keys.run(run.id)) is None else None

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from itertools import islice
 from typing import Any, Final, Literal
 
 import msgspec
@@ -41,6 +42,9 @@ _WAITS: Final = {
     "waiting": "its job is waiting for a concurrency key",
     "scheduled": "its job is waiting for its next attempt",
 }
+_LISTED_GATES: Final = 3
+_VALUE_CHARS: Final = 48
+_TEXT_CHARS: Final = 240
 
 
 class PipelineView(msgspec.Struct, frozen=True, kw_only=True):
@@ -93,8 +97,19 @@ class StepView(msgspec.Struct, frozen=True, kw_only=True):
     description: str = ""
 
 
+class WaitingGate(msgspec.Struct, frozen=True):
+    """A step that needs approval, and a short form of its description."""
+
+    step: str
+    description: str
+
+
 class RunView(msgspec.Struct, frozen=True, kw_only=True):
-    """A run, as it appears in a list. `steps` counts its steps by state."""
+    """A run, as it appears in a list. `steps` counts its steps by state.
+
+    `inputs_summary` is a short form of its inputs for people to read, such as `env=prod`. `gates`
+    lists the first three steps that need approval.
+    """
 
     id: str
     pipeline: str
@@ -113,6 +128,8 @@ class RunView(msgspec.Struct, frozen=True, kw_only=True):
     of_step: str | None
     cause: dict[str, Any] | None
     revision: int
+    inputs_summary: str = ""
+    gates: list[WaitingGate] = []
 
 
 class RunDetail(RunView, frozen=True, kw_only=True):
@@ -165,12 +182,13 @@ def _pipeline(name: str, entry: Entry[Pipeline]) -> dict[str, Any]:
 def run_view(view: View, run_id: str, entry: Entry[Run]) -> RunView:
     """Return a run as it is listed."""
     steps = _states(view, run_id, entry.noun)
-    return RunView(**_run(run_id, entry.noun, entry.revision, steps))
+    gates = _waiting_gates(view, run_id, entry.noun) if "waiting" in steps else []
+    return RunView(**_run(view, run_id, entry.noun, entry.revision, steps), gates=gates)
 
 
-def ended_run_view(summary: RunSummary) -> RunView:
+def ended_run_view(view: View, summary: RunSummary) -> RunView:
     """Return a run of the history as it is listed."""
-    return RunView(**_run(summary.id, summary.run, summary.revision, _count(_graph(summary))))
+    return RunView(**_run(view, summary.id, summary.run, summary.revision, _count(_graph(summary))))
 
 
 def run_detail(view: View, summary: RunSummary) -> RunDetail:
@@ -181,7 +199,8 @@ def run_detail(view: View, summary: RunSummary) -> RunDetail:
         for step in _graph(summary)
     ]
     return RunDetail(
-        **_run(summary.id, run, summary.revision, _count(graph)),
+        **_run(view, summary.id, run, summary.revision, _count(graph)),
+        gates=_waiting_gates(view, summary.id, run),
         inputs=run.inputs,
         outputs=run.outputs,
         definition=run.definition,
@@ -190,13 +209,53 @@ def run_detail(view: View, summary: RunSummary) -> RunDetail:
     )
 
 
-def _with_gate_details(view: View, run: Run, step: StepView) -> StepView:
+def _waiting_gates(view: View, run_id: str, run: Run) -> list[WaitingGate]:
+    steps = view.scan(keys.steps_of(run_id))
+    names = (keys.step_parts(key)[1] for key, entry in steps if entry.noun.state == "waiting")
+    return [
+        WaitingGate(name, _shortened(_description(view, run, name), _TEXT_CHARS))
+        for name in islice(names, _LISTED_GATES)
+    ]
+
+
+def _description(view: View, run: Run, step: str) -> str:
     plan = dag.plan_of(view, run.definition)
-    gate = plan.graph.nodes[step.name].spec.gate if plan is not None else None
+    gate = plan.graph.nodes[step].spec.gate if plan is not None else None
+    return gate.description if gate is not None else ""
+
+
+def _inputs_summary(view: View, run: Run) -> str:
+    """Return the inputs on one line. Defaults and long values come last, and may be cut off."""
+    if run.inputs_digest:
+        return "(large inputs)"
+    plan = dag.plan_of(view, run.definition) if run.inputs else None
+    known = (plan.spec.inputs or {}).get("properties", {}) if plan is not None else {}
+
+    def is_default(name: str) -> bool:
+        schema = known.get(name)
+        return isinstance(schema, dict) and schema.get("default") == run.inputs[name]
+
+    texts = {
+        name: value if isinstance(value, str) else msgspec.json.encode(value).decode()
+        for name, value in islice(run.inputs.items(), _TEXT_CHARS)
+    }
+    names = sorted(texts, key=lambda name: (is_default(name), len(texts[name]) > _VALUE_CHARS))
+    line = " ".join(f"{name}={_shortened(texts[name], _VALUE_CHARS)}" for name in names)
+    return line if len(line) <= _TEXT_CHARS else f"{line[: _TEXT_CHARS - 1]}…"
+
+
+def _shortened(text: str, most: int) -> str:
+    """Return a text on one line, without its middle if it is too long. Paths differ at the end."""
+    if len(text) > most:
+        text = f"{text[: most // 2]}…{text[1 - most // 2 :]}"
+    return " ".join(text.split())
+
+
+def _with_gate_details(view: View, run: Run, step: StepView) -> StepView:
     token = view.get(keys.token(step.answered_by)) if step.answered_by else None
     return msgspec.structs.replace(
         step,
-        description=gate.description if gate is not None else "",
+        description=_description(view, run, step.name),
         answered_by_name=token.noun.name if token is not None else "",
     )
 
@@ -232,7 +291,7 @@ def _not_there(run: Run) -> ShownState:
     return "cancelled" if run.state in RUN_TERMINAL else "pending"
 
 
-def _run(run_id: str, run: Run, revision: int, steps: dict[str, int]) -> dict[str, Any]:
+def _run(view: View, run_id: str, run: Run, revision: int, steps: dict[str, int]) -> dict[str, Any]:
     cause = run.cause
     return {
         "id": run_id,
@@ -252,6 +311,7 @@ def _run(run_id: str, run: Run, revision: int, steps: dict[str, int]) -> dict[st
         "of_step": run.of_step or None,
         "cause": None if cause is None else {"kind": cause.kind, "id": cause.id},
         "revision": revision,
+        "inputs_summary": _inputs_summary(view, run),
     }
 
 
