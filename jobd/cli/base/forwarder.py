@@ -2,6 +2,9 @@
 
 The forwarder only copies bytes. It adds no credential and changes no header, so another program
 that connects to the port gains nothing, and the node's checks of `Host` and `Origin` still apply.
+
+A cluster gets the same port each time, if that port is free. The port is part of the page's origin,
+so an open tab can then continue after the command has been started again.
 """
 
 from __future__ import annotations
@@ -9,6 +12,7 @@ from __future__ import annotations
 import asyncio
 import signal
 import sys
+import zlib
 from collections.abc import Callable
 from contextlib import closing, suppress
 from typing import Final
@@ -21,6 +25,8 @@ from jobd.tls.pinned import CONNECT_S, pinned_context
 
 _CONNECTIONS: Final = 100  # a browser opens six for each origin
 _CHUNK_BYTES: Final = 64 * 1024
+_PORTS: Final = range(12_000, 20_000)  # below those that systems give to outgoing connections
+_PORTS_TO_TRY: Final = 8  # other users of this machine may be forwarding the same cluster
 
 
 def forward(url: str, ca: str, on_listening: Callable[[int], None]) -> None:
@@ -33,7 +39,9 @@ class _Forwarder:
     def __init__(self, url: str, ca: str) -> None:
         self._node = urlsplit(url)
         self._context = pinned_context(ca)
-        self._open = 0
+        self._first_port = _PORTS[zlib.crc32(ca.encode()) % len(_PORTS)]
+        # Once a browser has hung up, asyncio has no reference to the task of its connection.
+        self._connections: set[asyncio.Task[None]] = set()
         self._trouble = ""
 
     async def serve(self, on_listening: Callable[[int], None]) -> None:
@@ -41,19 +49,25 @@ class _Forwarder:
         if sys.platform != "win32":
             for number in (signal.SIGTERM, signal.SIGHUP):
                 asyncio.get_running_loop().add_signal_handler(number, stop.set)
-        with closing(await asyncio.start_server(self._connected, "127.0.0.1", 0)) as server:
+        with closing(await self._listen()) as server:
             # A text browser blocks until it exits, and it needs the port meanwhile.
             await asyncio.to_thread(on_listening, server.sockets[0].getsockname()[1])
             await stop.wait()
 
-    async def _connected(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        self._open += 1
-        try:
-            with closing(writer), suppress(asyncio.CancelledError):  # the command is ending
-                if self._open <= _CONNECTIONS:
-                    await self._carry(reader, writer)
-        finally:
-            self._open -= 1
+    async def _listen(self) -> asyncio.Server:
+        for port in range(self._first_port, self._first_port + _PORTS_TO_TRY):
+            with suppress(OSError):
+                return await asyncio.start_server(self._connected, "127.0.0.1", port)
+        return await asyncio.start_server(self._connected, "127.0.0.1", 0)
+
+    def _connected(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        if len(self._connections) >= _CONNECTIONS:
+            writer.close()
+            return
+        task = asyncio.create_task(self._carry(reader, writer))
+        self._connections.add(task)
+        task.add_done_callback(self._connections.discard)
+        task.add_done_callback(lambda _: writer.close())
 
     async def _carry(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         host, port = self._node.hostname, self._node.port or 443
@@ -69,7 +83,10 @@ class _Forwarder:
             self._trouble = trouble
             return
         self._trouble = ""
-        await asyncio.gather(_copy(reader, to_node), _copy(from_node, writer))
+        try:
+            await asyncio.gather(_copy(reader, to_node), _copy(from_node, writer))
+        finally:
+            to_node.transport.abort()  # a node that is frozen never confirms the close
 
 
 async def _copy(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
