@@ -18,11 +18,15 @@ from jobd.api.routing.route import Route
 
 
 class LoginLink(msgspec.Struct, frozen=True):
-    """A login link: append `path` to a node's URL. There is no code if authentication is off."""
+    """A login link: append `path` to a node's URL. There is no code if authentication is off.
+
+    `public_urls` are the addresses at which nodes serve TLS, beginning with this node's.
+    """
 
     path: str
     code: str | None
     expires_at: Stamp | None
+    public_urls: list[str] = []
 
 
 class LoginBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -56,7 +60,8 @@ async def create_login_link(call: Call[ChangeQuery, None]) -> Reply:
     if call.principal.attempt:  # the session would outlive the job, with all of its token's scopes
         raise Forbidden("a job can't create login links", remedy="Run `jobctl ui`.")
     code, expires_ms = await call.gateway.logins.create_link(call.principal.token_id)
-    return Reply(LoginLink(f"/#login={code}", code, stamp(expires_ms)))
+    urls = [f"https://{address}" for address in call.gateway.access.public_addresses()]
+    return Reply(LoginLink(f"/#login={code}", code, stamp(expires_ms), urls))
 
 
 async def create_session(call: Call[NoQuery, LoginBody]) -> Reply:

@@ -21,3 +21,10 @@ def test_it_opens_a_link_that_logs_in(
     for link in (printed, shown):
         code = link.removeprefix(f"{served.url}/#login=")
         assert served.api("POST", "/sessions", {"code": code}, token=None).status == 201
+
+
+def test_a_public_link_needs_a_public_address(served: Facade, jobctl: Jobctl) -> None:
+    ran = jobctl("ui", "--public")
+    assert (ran.code, ran.out) == (66, b"")
+    assert "Set http.public" in ran.err
+    assert served.node.state.count("login") == 0
