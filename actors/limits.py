@@ -291,6 +291,8 @@ MAP_GROUP_ITEMS: Final = 10_000
 MAP_GROUP_BYTES: Final = 200 * 1024
 # Unfinished jobs of one `map`. It reads further items as these jobs finish.
 MAP_JOBS: Final = 256
+# Jobs that the progress of one `map` covers. With more, it covers the first ones and is `partial`.
+MAP_VIEW_JOBS: Final = 100_000
 # The size of the results of a `map` that wait for an earlier item. With more, it reads no further
 # items until that item has finished.
 MAP_WAITING_BYTES: Final = 32 * 1024 * 1024

@@ -20,6 +20,7 @@ from actors.core.history.history_port import (
     CountJobs,
     DeleteJob,
     EventsFound,
+    FindFirstJobs,
     FindJob,
     FindRun,
     FoundJob,
@@ -30,7 +31,9 @@ from actors.core.history.history_port import (
     JobPage,
     ListEvents,
     ListJobs,
+    ListMapJobs,
     ListRuns,
+    MapJobPage,
     QueryResult,
     ReadRange,
     ReduceQuery,
@@ -129,6 +132,16 @@ class HistoryReader(ThreadActor):
         """Respond with a page of jobs, newest first."""
         return [_answer(context, lambda: self._records.list(message))]
 
+    @handles(FindFirstJobs)
+    def first_jobs(self, message: FindFirstJobs, context: Context) -> Effects:
+        """Respond with the first job of each map."""
+        return [_answer(context, lambda: self._records.first_jobs(message))]
+
+    @handles(ListMapJobs)
+    def list_map(self, message: ListMapJobs, context: Context) -> Effects:
+        """Respond with a page of a map's jobs."""
+        return [_answer(context, lambda: self._records.list_map(message))]
+
     @handles(GetReached)
     def reached(self, message: GetReached, context: Context) -> Effects:
         """Respond with the revision that the history has reached."""
@@ -186,6 +199,7 @@ MESSAGES: Final = (
     CountJobs,
     DeleteJob,
     EventsFound,
+    FindFirstJobs,
     FindJob,
     FindRun,
     FoundJob,
@@ -193,7 +207,9 @@ MESSAGES: Final = (
     JobPage,
     ListEvents,
     ListJobs,
+    ListMapJobs,
     ListRuns,
+    MapJobPage,
     Position,
     QueryResult,
     ReadRange,

@@ -28,6 +28,7 @@ from jobd.api.jobs import (
     job_summary,
     job_usage,
     jobs,
+    maps,
     modules,
     pools,
 )
@@ -48,6 +49,7 @@ ROUTES: Final[tuple[Route, ...]] = (
     *job_logs.ROUTES,
     *job_summary.ROUTES,
     *job_usage.ROUTES,
+    *maps.ROUTES,
     *why.ROUTES,
     *pipelines.ROUTES,
     *runs.ROUTES,

@@ -28,10 +28,12 @@ from actors.core.history.history import (
 )
 from actors.core.history.history_port import (
     CountJobs,
+    FindFirstJobs,
     FindJob,
     FindRun,
     ListEvents,
     ListJobs,
+    ListMapJobs,
     ListRuns,
     ReadRange,
     RunQuery,
@@ -441,3 +443,27 @@ def test_jobs_are_counted_below_a_revision(history: History) -> None:
     assert (often.newest, often.states) == (jobs[-2].id, {"succeeded": 36})
     assert [result.id for result in often.last] == [job.id for job in jobs[-2:-26:-1]]
     assert often.last[0][1:] == ("succeeded", TODAY_MS - 80, TODAY_MS, 50)
+
+
+def test_a_map_of_thousands_of_jobs_is_read_in_pages_and_folded(history: History) -> None:
+    map_id = make_id(1, 1)
+
+    def member(number: int, **changes: Any) -> EndedJob:
+        one = ended(number)
+        labels = {"map": map_id, "map.items": f"{number}-{number}", "team": "data"}
+        job = msgspec.structs.replace(one.job, type="python", labels=labels, **changes)
+        return msgspec.structs.replace(one, job=job)
+
+    members = [member(number) for number in range(1, 2_500)]
+    rerun = member(2_500, retry_of=members[0].id)
+    history.write(*members, rerun, upto=2_501)
+    first = history.records.list_map(ListMapJobs(map_id))
+    rest = history.records.list_map(ListMapJobs(map_id, first.jobs[-1].id))
+    assert (first.more, rest.more) == (True, False)
+    assert [job.id for job in first.jobs + rest.jobs] == [job.id for job in members]
+    assert rest.jobs[-1].labels == {"map.items": "2499-2499"}
+    folded = history.records.list(ListJobs(folds_maps=True)).jobs
+    assert [job.id for job in folded] == [rerun.id, members[0].id]
+    assert history.records.first_jobs(FindFirstJobs(ListJobs(), (map_id,))) == {
+        map_id: members[0].id
+    }

@@ -46,6 +46,7 @@ SCOPE_OF: Final = {
         "get_job_archive",
         "get_job_file",
         "get_job_source",
+        "get_map",
         "get_module",
         "get_node",
         "get_openapi",

@@ -15,23 +15,29 @@ from actors.backends.history.days import day_of
 from actors.backends.history.file import HistoryFile, refusing
 from actors.core.history.history import WHOLE, Batch, EndedJob, EndedTask, Item, Position, batch_of
 from actors.core.history.history_port import (
+    BriefJob,
     CountJobs,
     EventsFound,
+    FindFirstJobs,
     FindJob,
     FindRun,
     FoundJob,
     JobPage,
     ListEvents,
     ListJobs,
+    ListMapJobs,
     ListRuns,
+    MapJobPage,
     ReadRange,
     RunPage,
 )
 from actors.core.history.job_tally import LAST_RESULTS, Group, Result, Tally
 from actors.core.history.list_order import Order
+from actors.core.python.map_progress import MAP, RANGE, REPEATS, TOTAL
 from actors.model import keys
 from actors.model.cause import read_cause
 from actors.model.event import Event
+from actors.model.ids import ID_RE
 from actors.model.run import RunSummary
 
 _JOB: Final = msgspec.msgpack.Decoder(EndedJob)
@@ -42,6 +48,12 @@ _EVENT: Final = "revision, k, epoch_ms(time), type, subject, data, trace, cause"
 _ENDED: Final = "revision, id, record"
 _RANGE_ROWS: Final = limits.HISTORY_BATCH_ROWS + 1
 _RANGE_RUNS: Final = 256  # each with all its steps
+_MAP_JOBS_PER_ANSWER: Final = 2_000
+# The SQL for `map_of`, with null for a job outside any map.
+_MAP: Final = (
+    f"case when type = 'python' and retry_of is null then"
+    f" case when regexp_full_match(labels['{MAP}'], '{ID_RE.pattern}') then labels['{MAP}'] end end"
+)
 _Rows = list[tuple[Any, ...]]
 _Events = list[Event]
 _T = TypeVar("_T")
@@ -83,10 +95,41 @@ class HistoryReading:
     def list(self, query: ListJobs) -> JobPage:
         """Return a page of jobs, without their large inputs."""
         where = _of_jobs(query)
+        if query.folds_maps:
+            firsts = where.query("jobs", "min(id)", f"group by {_MAP}")
+            where.add(f"({_MAP} is null or id in ({firsts}))")
+        if query.without:
+            where.add(f"not list_contains({where.value(list(query.without))}::VARCHAR[], id)")
         with refusing("the history can't be read"), self._file.cursor() as connection:
             records = where.records(connection, "jobs", "name", query)
             page, more = _fitting(records, query.limit)
         return JobPage(tuple(_JOB.decode(record) for record in page), more)
+
+    def first_jobs(self, query: FindFirstJobs) -> dict[str, str]:
+        """Return the id of the first wanted job of each map that has any."""
+        where = _of_jobs(query.wanted)
+        where.one_of(_MAP, query.maps)
+        with refusing("the history can't be read"), self._file.cursor() as connection:
+            return dict(where.select(connection, "jobs", f"{_MAP}, min(id)", "group by 1"))
+
+    def list_map(self, query: ListMapJobs) -> MapJobPage:
+        """Return a page of a map's jobs, with only the labels that count its items."""
+        where = _Where()
+        where.equal(_MAP, query.map_id)
+        where.add(f"id > {where.value(query.after)}")
+        names = (RANGE, TOTAL, REPEATS)
+        labels = ", ".join(f"labels['{name}']" for name in names)
+        times = "epoch_ms(submitted_at), epoch_ms(finished_at)"
+        columns = f"id, name, state, detail, [{labels}], {times}"
+        rest = f"order by id limit {_MAP_JOBS_PER_ANSWER + 1}"
+        with refusing("the history can't be read"), self._file.cursor() as connection:
+            rows = where.select(connection, "jobs", columns, rest)
+        jobs = (
+            BriefJob(id_, name, state, detail, _present(names, values), submitted_ms, finished_ms)
+            for id_, name, state, detail, values, submitted_ms, finished_ms in rows
+        )
+        page, more = _fitting(jobs, _MAP_JOBS_PER_ANSWER, lambda job: len(job.detail))
+        return MapJobPage(tuple(page), more)
 
     def reached(self) -> int:
         """Return the revision below which all that ended is stored."""
@@ -237,6 +280,10 @@ class HistoryReading:
             yield f"read_parquet('{path.replace(chr(39), chr(39) * 2)}')"
 
 
+def _present(names: Iterable[str], values: Iterable[str | None]) -> dict[str, str]:
+    return {name: value for name, value in zip(names, values, strict=True) if value is not None}
+
+
 def _reached(connection: duckdb.DuckDBPyConnection) -> int:
     row = connection.execute("select revision from internal.meta").fetchone()
     return int(row[0]) if row else 0
@@ -319,9 +366,12 @@ class _Where:
         self, connection: duckdb.DuckDBPyConnection, table: str, columns: str, rest: str
     ) -> _Rows:
         """Return columns of the wanted rows; `rest` follows the conditions."""
+        return connection.execute(self.query(table, columns, rest), self._values).fetchall()
+
+    def query(self, table: str, columns: str, rest: str) -> str:
+        """Return the SQL that selects the rows which meet the conditions so far."""
         where = f"where {' and '.join(self._conditions)}" if self._conditions else ""
-        sql = f"select {columns} from internal.{table} {where} {rest}"
-        return connection.execute(sql, self._values).fetchall()
+        return f"select {columns} from internal.{table} {where} {rest}"
 
 
 def _sort_key(order: Order, name_column: str) -> str:

@@ -79,12 +79,47 @@ class ListJobs(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     run: str = ""  # that it is a step of
     step: str = ""
     order: Order = Order()
+    folds_maps: bool = False  # keep only the first matching job of each map
+    without: tuple[str, ...] = ()  # ids
 
 
 class JobPage(msgspec.Struct, frozen=True, array_like=True):
     """Some jobs; `more` when there are others behind them."""
 
     jobs: tuple[EndedJob, ...]
+    more: bool
+
+
+class FindFirstJobs(msgspec.Struct, frozen=True, array_like=True):
+    """Find the first wanted job of each of these maps. The response maps their ids to job ids."""
+
+    wanted: ListJobs
+    maps: tuple[str, ...]
+
+
+class ListMapJobs(msgspec.Struct, frozen=True, array_like=True):
+    """List the jobs of a map with ids above `after`, oldest first, as a MapJobPage."""
+
+    map_id: str
+    after: str = ""
+
+
+class BriefJob(msgspec.Struct, frozen=True, array_like=True):
+    """The few fields of a job from which the progress of its map follows."""
+
+    id: str
+    name: str
+    state: str
+    detail: str
+    labels: dict[str, str]
+    submitted_ms: int
+    since_ms: int
+
+
+class MapJobPage(msgspec.Struct, frozen=True, array_like=True):
+    """Some jobs of a map. `more` is true if others follow."""
+
+    jobs: tuple[BriefJob, ...]
     more: bool
 
 
@@ -250,6 +285,12 @@ class HistoryRecords(Protocol):
 
     def list(self, query: ListJobs) -> JobPage:
         """Return a page of jobs."""
+
+    def first_jobs(self, query: FindFirstJobs) -> dict[str, str]:
+        """Return the first job of each map."""
+
+    def list_map(self, query: ListMapJobs) -> MapJobPage:
+        """Return a page of a map's jobs."""
 
     def reached(self) -> int:
         """Return the revision below which all that ended is stored."""

@@ -10,6 +10,9 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, NamedTuple, Protocol
 
+from actors.model.ids import is_id
+from actors.model.job import Job
+
 MAP: Final = "map"  # the map's id
 RANGE: Final = "map.items"  # the job's first and last item, such as 12-17
 TOTAL: Final = "map.total"
@@ -53,6 +56,15 @@ class MapProgress(NamedTuple):
     succeeded: int
     failed: int
     failed_items: list[FailedItem]
+
+
+def map_of(job: Job) -> str:
+    """Return the id of the map that a job belongs to, or "".
+
+    Users may have a label `map` of their own, and a job that you run again keeps its labels.
+    """
+    map_id = job.labels.get(MAP, "")
+    return map_id if is_id(map_id) and job.type == "python" and not job.retry_of else ""
 
 
 def summary(done: int, failed: Sequence[int], left: int) -> str:

@@ -12,6 +12,7 @@ from actors.core.history.history_port import (
     CountJobs,
     DeleteJob,
     EventsFound,
+    FindFirstJobs,
     FindJob,
     FindRun,
     FoundJob,
@@ -19,7 +20,9 @@ from actors.core.history.history_port import (
     JobPage,
     ListEvents,
     ListJobs,
+    ListMapJobs,
     ListRuns,
+    MapJobPage,
     QueryResult,
     RunPage,
     RunQuery,
@@ -79,6 +82,16 @@ class NodeHistory:
     async def list(self, query: ListJobs) -> JobPage:
         """Return jobs that have ended, the newest first."""
         page: JobPage = await self._ask(READER, query, JobPage((), False))
+        return page
+
+    async def first_jobs(self, query: FindFirstJobs) -> dict[str, str]:
+        """Return the id of the first job that has ended, for each of some maps."""
+        firsts: dict[str, str] = await self._ask(READER, query, {})
+        return firsts
+
+    async def list_map(self, query: ListMapJobs) -> MapJobPage:
+        """Return the jobs of a map that have ended, oldest first."""
+        page: MapJobPage = await self._ask(READER, query, MapJobPage((), False))
         return page
 
     async def reached(self) -> int:

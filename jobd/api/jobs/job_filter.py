@@ -51,9 +51,11 @@ class SortedJobList(JobList, frozen=True, forbid_unknown_fields=True, kw_only=Tr
     `label` is `name` or `name=value` (or `name:value`): different names are different filters.
     `since` and `until` bound when a job was submitted: a moment (RFC 3339) or how long ago (`10m`).
     A `sort` that starts with `-` is descending. Jobs without a duration come last.
+    With `fold_maps`, the list has only the first matching job of each Python `map`.
     """
 
     sort: Sort = NEWEST_FIRST
+    fold_maps: bool = False
 
 
 async def matching_jobs(

@@ -35,6 +35,7 @@ from jobd.api.gateway import Submitted, Until
 from jobd.api.history.past_jobs import check_present, merged_jobs, view_of
 from jobd.api.jobs.fit import fit_warnings
 from jobd.api.jobs.job_filter import SortedJobList, matching_jobs, past_filter
+from jobd.api.jobs.maps import Present, folded
 from jobd.api.jobs.pools import with_pool_waits
 from jobd.api.routing.call import Call, Reply, once
 from jobd.api.routing.cursor import make_cursor, read_cursor
@@ -169,7 +170,9 @@ async def list_jobs(call: Call[SortedJobList, None]) -> Reply:
     """List jobs, by default newest first. The list includes the history."""
     query, now_ms, as_of = call.query, call.clock(), call.gateway.view.revision
     asked = replace(past_filter(query, now_ms, query.limit), order=Order(query.sort))
-    present = partial(matching_jobs, call.gateway, query, now_ms)
+    present: Present = partial(matching_jobs, call.gateway, query, now_ms)
+    if query.fold_maps:
+        present, asked = await folded(call.gateway, present, asked)
     items, place = await merged_jobs(call.gateway, present, asked, read_cursor(query))
     next_cursor = make_cursor(place, query) if place is not None else None
     return Reply(JobPage(await with_pool_waits(call.gateway, items), next_cursor), revision=as_of)

@@ -147,7 +147,8 @@ EXEMPT = {
         ["get_job_source", "get_pipeline_source", "get_schedule_source"], "for the UI's editors"
     ),
     **dict.fromkeys(
-        ["get_series", "get_usage", "list_namespaces", "summarize_jobs"], "for the UI's screens"
+        ["get_map", "get_series", "get_usage", "list_namespaces", "summarize_jobs"],
+        "for the UI's screens",
     ),
     "delete_registration": "for scripts; `schedule delete` and `trigger delete` do the same",
     **dict.fromkeys(["create_session", "end_session", "get_session"], "for browsers"),

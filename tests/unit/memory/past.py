@@ -8,6 +8,7 @@ from actors.core.history.history import EndedJob
 from actors.core.history.history_port import (
     DeleteJob,
     EventsFound,
+    FindFirstJobs,
     FindJob,
     FindRun,
     FoundJob,
@@ -15,7 +16,9 @@ from actors.core.history.history_port import (
     JobPage,
     ListEvents,
     ListJobs,
+    ListMapJobs,
     ListRuns,
+    MapJobPage,
     QueryResult,
     RunPage,
     RunQuery,
@@ -53,6 +56,10 @@ class MemoryPast:
                 ranks = [job_rank(message.order, i, each.job) for i, each in self.jobs.items()]
                 ids, more = _page(ranks, message)
                 return JobPage(tuple(self.jobs[job_id] for job_id in ids), more)
+            case FindFirstJobs():
+                return {}
+            case ListMapJobs():
+                return MapJobPage((), False)
             case GetReached():
                 return 0
             case ListRuns():
