@@ -70,7 +70,14 @@ from jobd.api.views.job_views import (
     JobView,
 )
 from jobd.api.views.node_views import ActorView, Condition, DrainView, NodeView
-from jobd.api.views.run_views import PipelineDetail, PipelineView, RunDetail, RunView, StepView
+from jobd.api.views.run_views import (
+    PipelineDetail,
+    PipelineView,
+    RunDetail,
+    RunView,
+    StepView,
+    WaitingGate,
+)
 from jobd.client.async_client import AsyncClient
 from jobd.client.batches import Delivery
 from jobd.client.client import Client
@@ -195,5 +202,6 @@ __all__ = [
     "TriggerPut",
     "TriggerView",
     "UpcomingFire",
+    "WaitingGate",
     "WebhookView",
 ]
