@@ -133,7 +133,10 @@ class NodeFiles:
     async def take_archive(self, pieces: AsyncIterator[bytes]) -> Packed:
         """Store a tar archive as it arrives, and hold its set. Raises what `take` raises."""
         if self._archives >= limits.FILE_ARCHIVES:
-            raise Busy(f"{self._archives} archives are already being uploaded (FILE_ARCHIVES)")
+            raise Busy(
+                f"{self._archives} archives are already being uploaded (FILE_ARCHIVES)",
+                remedy="try again when one of them has arrived",
+            )
 
         async def next_piece() -> bytes:
             piece = await anext(pieces, b"")
