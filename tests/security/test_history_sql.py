@@ -232,6 +232,7 @@ def test_what_heeds_no_interrupt_is_told(history: Fixture, monkeypatch: pytest.M
     assert history.run("select 1").rows == [[1]]
 
 
+@pytest.mark.limits("QUERY_BYTES")
 def test_rows_and_bytes_of_an_answer_are_bounded(history: Fixture) -> None:
     cut = history.run("select * from range(1000)", max_rows=7)
     assert (len(cut.rows), cut.truncated) == (7, True)

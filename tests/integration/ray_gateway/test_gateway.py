@@ -275,6 +275,7 @@ def test_a_gateway_of_another_release_is_replaced_once_it_is_empty(tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.limits("RAY_GATEWAY_IDLE_S")
 def test_an_unused_gateway_exits(tmp_path):
     gateway = Gateway(tmp_path, idle_s=0.05)
     assert b"no JobD node has used it" in gateway.process.communicate(timeout=60)[0]

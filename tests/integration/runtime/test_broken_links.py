@@ -227,6 +227,7 @@ def test_a_stream_of_a_broken_connection_ends_on_both_sides() -> None:
     run(scenario)
 
 
+@pytest.mark.limits("PEER_TIMEOUT_S")
 def test_a_silent_connection_is_lost_in_time(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(limits, "PEER_TIMEOUT_S", 0.5)
 
@@ -285,6 +286,7 @@ def test_who_does_not_read_delays_nobody(monkeypatch: pytest.MonkeyPatch) -> Non
     run(scenario)
 
 
+@pytest.mark.limits("OUTBOX_BYTES")
 def test_answers_dropped_for_who_did_not_read_come_once_it_does(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -403,6 +403,7 @@ def test_a_lost_process_fails_its_callers_and_ends_watches() -> None:
     run(scenario)
 
 
+@pytest.mark.limits("BLOB_BYTES", "BLOBS_PER_MESSAGE")
 def test_large_bytes_take_frames_of_their_own() -> None:
     async def scenario(cluster: Cluster) -> None:
         caller, _ = await cluster.linked("a")

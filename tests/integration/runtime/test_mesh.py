@@ -388,6 +388,7 @@ def test_a_forgotten_node_is_dialled_no_more() -> None:
     run(scenario)
 
 
+@pytest.mark.limits("NODE_OUTBOX_BYTES")
 def test_tells_to_a_node_that_does_not_read_take_bounded_memory(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -84,6 +84,7 @@ def test_known_revisions_are_ignored(log: EventSegments) -> None:
     assert everything(log) == written + events(written[-1].revision + 1, 1)
 
 
+@pytest.mark.limits("EVENT_LOG_BYTES")
 def test_retention_by_size_drops_the_oldest_and_tells_the_floor(log: EventSegments) -> None:
     written = fill(log, 400)
     log.prune(0)
@@ -93,6 +94,7 @@ def test_retention_by_size_drops_the_oldest_and_tells_the_floor(log: EventSegmen
     assert log.floor == (written[-len(kept) - 1].revision, written[-len(kept) - 1].k)
 
 
+@pytest.mark.limits("EVENT_LOG_AGE_S")
 def test_retention_by_age_may_drop_everything(log: EventSegments, tmp_path: Path) -> None:
     written = fill(log, 60)
     log.prune(written[500].time_ms + 100_000)

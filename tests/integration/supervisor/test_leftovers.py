@@ -7,6 +7,8 @@ import signal
 import sys
 from pathlib import Path
 
+import pytest
+
 from actors.core.supervisor.supervisor_protocol import ExitRecord, Kill, Launch, Output
 from tests.integration.supervisor.node import (
     Node,
@@ -82,6 +84,7 @@ def test_a_timeout_gives_the_same_grace(tmp_path: Path) -> None:
     run(scenario, tmp_path)
 
 
+@pytest.mark.limits("LEFT_RUNNING_S")
 def test_what_outlives_the_grace_is_killed_and_told(tmp_path: Path) -> None:
     async def scenario(node: Node) -> None:
         stubborn = "(trap '' TERM; echo up; sleep 60; sleep 61); echo end"

@@ -7,6 +7,8 @@ import sys
 import time
 from pathlib import Path
 
+import pytest
+
 from actors.backends.job_logs import JobLogs
 from actors.core.supervisor.log_record import PARTIAL, SUPERVISOR, TRUNCATED
 from actors.core.supervisor.supervisor_protocol import Ack, Launch, Output
@@ -79,6 +81,7 @@ def test_a_burst_loses_nothing(tmp_path: Path) -> None:
     run(scenario, tmp_path)
 
 
+@pytest.mark.limits("LOG_ATTEMPT_BYTES")
 def test_beyond_the_bound_is_dropped_visibly(tmp_path: Path) -> None:
     """The beginning and the end are kept, and what stands between them says how much is not."""
 

@@ -44,6 +44,7 @@ def test_a_node_without_topics_has_no_file(log: TopicFiles, tmp_path: Path) -> N
     assert list(tmp_path.iterdir()) == []
 
 
+@pytest.mark.limits("TOPIC_OPEN_FILES")
 def test_many_partitions_share_one_sync_and_few_open_files(tmp_path: Path) -> None:
     disk, partitions = ShadowedDisk(), [f"p-{n}" for n in range(3 * limits.TOPIC_OPEN_FILES)]
     with closing(TopicFiles.open(tmp_path / "topics", disk)) as log:

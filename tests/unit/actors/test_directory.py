@@ -111,6 +111,7 @@ def test_lists_are_in_order_and_bounded() -> None:
     assert world.says("a", ListActors(limit=-1)).entries == ()
 
 
+@pytest.mark.limits("NAMES", "NAMES_PER_PROCESS")
 def test_it_is_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
     world = World()
     monkeypatch.setattr(limits, "NAMES_PER_PROCESS", 2)

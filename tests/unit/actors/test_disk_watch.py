@@ -112,6 +112,7 @@ def test_below_the_marks_nothing_happens(host: SimHost, disk: Disk) -> None:
     assert isinstance(put(host, grows=True), Committed)
 
 
+@pytest.mark.limits("DISK_LOGS_PERCENT")
 def test_the_oldest_logs_go_until_there_is_room(host: SimHost, disk: Disk) -> None:
     disk.others = TOTAL * limits.DISK_LOGS_PERCENT // 100 - 3 * LOG_BYTES
     host.run_for(10.0)
@@ -140,6 +141,7 @@ def test_spare_file_sets_go_before_any_log(host: SimHost, disk: Disk) -> None:
     assert logs(disk) == [2, 3, 4]
 
 
+@pytest.mark.limits("DISK_PERCENT")
 def test_what_is_new_is_refused_while_there_is_little_room(host: SimHost, disk: Disk) -> None:
     disk.others = TOTAL * limits.DISK_PERCENT // 100
     host.run_for(10.0)

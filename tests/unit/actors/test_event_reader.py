@@ -213,6 +213,7 @@ def test_a_node_that_can_not_be_asked_now_is_waited_for(world: World) -> None:
     assert world.started() == wanted(world)
 
 
+@pytest.mark.limits("EVENT_GAP_WAIT_S")
 def test_a_node_that_does_not_come_back_is_waited_for_so_long(world: World) -> None:
     world.emit(times=40)
     keep(world, 10)

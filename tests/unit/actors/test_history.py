@@ -48,6 +48,7 @@ def test_ended_jobs_wait_until_the_history_has_them(monkeypatch: pytest.MonkeyPa
     assert sim.node.actor(addresses.HOME).gate.unrecorded == 0
 
 
+@pytest.mark.limits("HISTORY_WAIT_JOBS")
 def test_a_history_that_is_down_for_long_costs_records_not_the_store(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:

@@ -195,6 +195,7 @@ def test_an_abandoned_partial_copy_is_deleted(worker, voter):
     assert not voter.partial()
 
 
+@pytest.mark.limits("UNCOPIED_RESULTS")
 def test_originals_that_are_gone_or_displaced_leave_the_outbox(worker, voter, monkeypatch):
     monkeypatch.setattr(limits, "UNCOPIED_RESULTS", 2)
     attempts = [keys.attempt(make_id(ENDED_MS, number), 0, 1) for number in range(3)]

@@ -150,6 +150,7 @@ def test_a_chain_forged_from_its_middle_on_needs_a_head_that_was_kept(
     forged.close()
 
 
+@pytest.mark.limits("AUDIT_KEEP_BYTES")
 def test_retention_drops_the_oldest_and_says_so(
     many_segments: AuditSegments, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -164,6 +165,7 @@ def test_retention_drops_the_oldest_and_says_so(
     assert "were not deleted by retention" in problem(many_segments)
 
 
+@pytest.mark.limits("AUDIT_KEEP_S")
 def test_retention_by_age(many_segments: AuditSegments) -> None:
     for file in files(many_segments)[:4]:
         os.utime(file, (1, 1))

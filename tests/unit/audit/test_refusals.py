@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from actors import limits
 from actors.core.security.audit import WINDOW_MS, AuditDraft, Refusals
 
@@ -29,6 +31,7 @@ def test_kinds_are_told_apart() -> None:
     assert refusals.end(WINDOW_MS) == []
 
 
+@pytest.mark.limits("AUDIT_REFUSALS")
 def test_what_comes_from_everywhere_is_bounded() -> None:
     refusals = Refusals()
     written = [r for i in range(100_000) for r in refusals.take(refusal(i // 2000, f"remote {i}"))]

@@ -103,6 +103,7 @@ def content(data: Path) -> tuple[str, Any]:
         store.close()
 
 
+@pytest.mark.limits("SNAPSHOT_KEEP_S")
 def test_it_arrives_whole_and_takes_the_place_of_the_image(
     host: SimHost, receiver: Receiver, tmp_path: Path
 ) -> None:

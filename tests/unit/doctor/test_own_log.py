@@ -47,6 +47,7 @@ def test_the_error_that_stops_the_node_is_the_last_message(tmp_path):
     assert messages(tmp_path) == [(1, "the node stopped: the port is in use; choose another")]
 
 
+@pytest.mark.limits("NODE_LOG_BYTES")
 def test_old_messages_make_way_for_new_ones(tmp_path, monkeypatch):
     monkeypatch.setattr(limits, "NODE_LOG_BYTES", 2_000)
     with keeping_own_log(tmp_path):
@@ -57,6 +58,7 @@ def test_old_messages_make_way_for_new_ones(tmp_path, monkeypatch):
     assert 1_000 <= sum(file.stat().st_size for file in tmp_path.iterdir()) <= 2_300
 
 
+@pytest.mark.limits("NODE_LOG_LINE_BYTES")
 def test_long_and_undecodable_messages_are_kept(tmp_path, monkeypatch):
     # pytest would capture the message, and xdist can't send a report that holds a surrogate.
     monkeypatch.setattr(logging.root, "handlers", [])

@@ -322,6 +322,7 @@ async def test_a_holder_whose_directory_was_deleted_copies_its_sets_again(make):
 
 
 @on_loop
+@pytest.mark.limits("FILES_DISK_PERCENT", "FILE_PIN_S")
 async def test_the_least_recently_used_idle_set_makes_room_and_sets_in_use_stay(make):
     async with cluster(1) as (node,):
         limit_disk(node, 10 * MIB)

@@ -201,6 +201,7 @@ def test_events_that_wait_for_room_need_not_wait_for_the_schedule(
     assert max(world.delivery(key).tries for key in owed) < len(RETRIES_MS)  # nothing given up
 
 
+@pytest.mark.limits("HOOK_DELIVERIES_KEPT")
 def test_the_ledger_keeps_so_many_that_have_ended(
     world: World, monkeypatch: pytest.MonkeyPatch
 ) -> None:

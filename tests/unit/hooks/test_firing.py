@@ -149,6 +149,7 @@ def test_what_cannot_start_is_said_and_passed(world: World) -> None:
     assert world.fire(event) is None
 
 
+@pytest.mark.limits("CAUSE_REPEATS")
 def test_a_storm_of_its_own_making_ends_and_says_so(world: World) -> None:
     world.define(events=EventSource(("jobd:job:submitted",)))
     event, told = world.emit("jobd:job:submitted"), 0

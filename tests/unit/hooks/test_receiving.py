@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from actors import limits
 from actors.core.job import within
 from actors.core.store.txn import Txn
@@ -79,6 +81,7 @@ def test_a_hook_that_starts_what_it_tells_of_ends() -> None:
     assert refused.reason == "loop"
 
 
+@pytest.mark.limits("WEBHOOK_HEADER_BYTES")
 def test_a_header_that_is_too_long_leaves_the_others() -> None:
     """Proxies add some, and `x-forwarded-client-cert` comes before `x-github-event`."""
     headers = {

@@ -47,6 +47,7 @@ def test_a_body_of_undeclared_size_is_read_as_far_as_the_route_takes_it(served: 
         assert connection.recv(4_096).split()[1] == b"413"
 
 
+@pytest.mark.limits("BODIES_BYTES")
 def test_the_bodies_of_all_requests_are_bounded(
     served: Facade, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -236,6 +236,7 @@ def test_lines_read_in_one_go_are_one_record(served: Facade) -> None:
     assert [(r["seq"], r["text"]) for r in items] == [(0, "1\n2\n3\n"), (3, "4\n"), (4, "5\n")]
 
 
+@pytest.mark.limits("SSE_STREAMS")
 def test_streams_are_bounded_and_ended_ones_are_free_again(
     served: Facade, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -36,6 +36,7 @@ def test_little_is_read_on_the_loop_and_much_beside_it() -> None:
     assert read(10, 100_000).startswith("reading")
 
 
+@pytest.mark.limits("CHECK_STEPS")
 def test_a_request_has_steps_in_proportion_to_what_it_sends() -> None:
     read(limits.CHECK_STEPS, 1)
     with pytest.raises(InvalidSpec, match="CHECK_STEPS"):

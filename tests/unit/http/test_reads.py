@@ -196,6 +196,7 @@ def test_a_head_in_time_is_no_longer_awaited(monkeypatch: pytest.MonkeyPatch) ->
         assert next(frames)[2]["type"] == "late"
 
 
+@pytest.mark.limits("HTTP_CONNECTIONS")
 def test_connections_above_the_bound_get_503(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(limits, "HTTP_CONNECTIONS", 2)
     with facade() as one:

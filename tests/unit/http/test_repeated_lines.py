@@ -37,6 +37,7 @@ def log() -> Iterator[Log]:
     yield Log()
 
 
+@pytest.mark.limits("LOG_REPEATS")
 def test_what_repeats_is_counted(log: Log) -> None:
     log.refuse(LOG_REPEATS + 1_000)
     log.logger.warning("something else")

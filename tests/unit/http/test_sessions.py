@@ -74,6 +74,7 @@ def test_what_a_session_creates_belongs_to_its_token(served: Facade) -> None:
     assert job.noun.principal == served.token.split("_")[1]
 
 
+@pytest.mark.limits("SESSION_IDLE_S")
 def test_use_renews_a_session_and_seven_idle_days_end_it(served: Facade) -> None:
     session = log_in(served)
     before = served.node.state.revision
@@ -103,6 +104,7 @@ def test_logging_out_ends_the_session_and_its_streams(served: Facade) -> None:
     assert served.api("DELETE", "/sessions/self").status == 409
 
 
+@pytest.mark.limits("LOGINS_PER_TOKEN")
 def test_logins_are_bounded(served: Facade, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(limits, "LOGINS_PER_TOKEN", 3)
     session = log_in(served)

@@ -48,6 +48,7 @@ def test_decompression_needs_little_memory():
     assert output(code, input=list(gzip.compress(bytes(2**24))), memory_bytes=2**23) == 2**24
 
 
+@pytest.mark.limits("SCRIPT_COMPRESSIONS")
 def test_only_open_compression_streams_count_against_the_limit():
     code = f"""const open = async () => {{
             const {{ readable, writable }} = new CompressionStream('gzip');

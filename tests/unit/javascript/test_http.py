@@ -89,6 +89,7 @@ def test_a_redirect_is_not_followed_if_the_caller_says_so(server, fetch):
     assert ('`redirect` is "error"' in failed, status) == (True, 302)
 
 
+@pytest.mark.limits("SCRIPT_REDIRECTS")
 def test_twenty_redirects_are_followed(server):
     server.answers.update({f"/{n}": redirect(302, f"/{n + 1}") for n in range(21)})
     assert output(server, "return (await get(url + '/1')).redirected") is True
@@ -148,6 +149,7 @@ def test_a_body_that_cannot_be_decompressed_fails_when_it_is_read(server, fetch,
     assert error in result.end.error
 
 
+@pytest.mark.limits("SCRIPT_ANSWER_BYTES")
 def test_only_a_body_that_is_not_streamed_has_a_limit(server):
     server.answers["/"] = response(200, gzip.compress(bytes(SCRIPT_ANSWER_BYTES + 1)), GZIP)
     code = "return (await (await get(url)).bytes()).length"

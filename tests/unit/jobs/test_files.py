@@ -102,6 +102,7 @@ def test_a_later_attempt_replaces_the_result_which_no_job_can_use_before_the_end
     assert given.state.get(keys.result(job_id, 0)).noun.attempt == 2
 
 
+@pytest.mark.limits("RESULTS")
 def test_at_the_limit_a_new_result_displaces_that_of_the_oldest_job(monkeypatch):
     monkeypatch.setattr(limits, "RESULTS", 2)
     given = Given()

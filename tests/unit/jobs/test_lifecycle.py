@@ -203,6 +203,7 @@ def test_a_superseded_finish_is_nothing(given: Given) -> None:
     assert job.finish(given.state, attempt, ending, now_ms=given.now, rand=0) is None
 
 
+@pytest.mark.limits("REQUEUES")
 def test_requeues_are_bounded_and_no_failures(given: Given) -> None:
     job_id = given.accept(node_lost=NodeLost(0, "requeue"))
     for n in range(1, limits.REQUEUES + 2):

@@ -203,6 +203,7 @@ def test_an_unknown_message_is_a_dead_letter_and_no_crash() -> None:
     assert host.cells["/doer"].incarnation == 1
 
 
+@pytest.mark.limits("DEAD_LETTERS_KEPT")
 def test_dead_letters_are_bounded_and_counted() -> None:
     host = SimHost(1)
     for _ in range(limits.DEAD_LETTERS_KEPT + 5):

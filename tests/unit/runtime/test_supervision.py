@@ -73,6 +73,7 @@ def test_a_crash_restarts_whom_the_strategy_says(strategy: Strategy, expected: l
     assert [line for line in log if line != "bang"] == expected
 
 
+@pytest.mark.limits("CRASHES_PER_MESSAGE")
 def test_a_restart_is_a_new_object_and_keeps_the_mailbox() -> None:
     host = SimHost(1)
     made: list[Counter] = []

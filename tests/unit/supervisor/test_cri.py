@@ -73,6 +73,7 @@ def test_any_output_survives_the_log_however_it_is_read(tmp_path, monkeypatch):
     assert b"".join(read) == b"".join(text + b"\n" for text in texts)
 
 
+@pytest.mark.limits("CRI_UNREAD_BYTES")
 def test_a_backlog_beyond_its_limit_is_skipped_and_noted(tmp_path, monkeypatch):
     monkeypatch.setattr(log_file, "CRI_UNREAD_BYTES", 70)
     (tmp_path / "log").write_bytes(b"".join(b"t stdout F %d\n" % i for i in range(10)))

@@ -187,6 +187,7 @@ def test_deleted_bytes_are_gone(tmp_path: Path) -> None:
     logs.close()
 
 
+@pytest.mark.limits("LOG_KEEP_BYTES", "LOG_KEEP_S")
 def test_retention_by_age_and_by_size(tmp_path: Path) -> None:
     logs = JobLogs(tmp_path)
     archived(tmp_path, logs, "old", LARGE, ended_ms=1_000)

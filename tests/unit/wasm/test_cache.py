@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import os
 
+import pytest
+
 from actors.backends.wasm.compiled import make_room
 
 
+@pytest.mark.limits("WASM_CACHE_BYTES")
 def test_the_least_recently_used_modules_make_room(tmp_path):
     for used_at, name in enumerate(("0.lock", "c.code", "a.code", "b.code")):
         (tmp_path / name).write_bytes(bytes(10))
