@@ -8,14 +8,13 @@ leaves out the texts that it has made from the job's files or output.
 from __future__ import annotations
 
 from collections.abc import Callable
-from functools import partial
 from typing import Final
 
 from actors.core.job.finish import Ending
 from actors.core.job.launch import has_newer_secret
 from actors.core.security.job_token import job_token
 from actors.core.security.masking import secret_part, secrets_of, with_texts
-from actors.core.security.secret_forms import masked
+from actors.core.security.secret_forms import Masker
 from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import ExitRecord, Launch
 from actors.errors import JobdError
@@ -50,7 +49,7 @@ class AttemptSecrets:
         values, is_complete = self._values()
         if not is_complete and exit_ is not None:
             ending = self._without_unmasked(ending, exit_)
-        return with_texts(ending, partial(masked, values=values)) if values else ending
+        return with_texts(ending, Masker(values).masked) if values else ending
 
     def _values(self) -> tuple[set[str], bool]:
         """Return the values that are known, and whether they are all that the attempt has had."""

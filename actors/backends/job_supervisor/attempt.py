@@ -24,7 +24,7 @@ from actors.backends.job_supervisor.output import find_output
 from actors.backends.job_supervisor.spool import Spawned
 from actors.core.security.masking import secret_part, secrets_of, with_texts
 from actors.core.security.redact import Redactor
-from actors.core.security.secret_forms import forms_of, masked
+from actors.core.security.secret_forms import Masker, forms_of
 from actors.core.supervisor.supervisor_protocol import (
     NOT_STARTED_IN_TIME,
     Answer,
@@ -95,6 +95,7 @@ class Attempt:
         self.started_at = self.timeout_at = NEVER
         self._counts_from = NEVER
         self._listener = listener
+        self._masker = Masker(secrets_of(launch))
         self._output_bytes = launch.output_bytes or OUTPUT_BYTES
         self._started_ms = 0
         self._idle_s = launch.idle_timeout_ms / 1000 if launch.idle_timeout_ms else NEVER
@@ -258,7 +259,7 @@ class Attempt:
 
     def masked(self, text: str) -> str:
         """Return a text of the job or of its engine without the attempt's secrets."""
-        return text and masked(text, secrets_of(self.launch))
+        return text and self._masker.masked(text)
 
     def _why(self) -> str:
         if self._kill_reason == NOT_STARTED_IN_TIME:

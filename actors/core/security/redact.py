@@ -20,6 +20,9 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections.abc import Iterable
+from functools import cached_property
+from itertools import groupby
+from operator import itemgetter
 from typing import Final
 
 MASK: Final = b"***"
@@ -39,7 +42,7 @@ class Redactor:
         self._patterns = sorted(windows)
         self._longest = max(map(len, windows), default=1)
         # An end of the stream outside of these can't be the beginning of a pattern.
-        self._inner = frozenset(byte for window in windows for byte in window[:-1])
+        self._inner = frozenset(b"".join([window[:-1] for window in windows]))
         self._held = b""
         self._done = 0  # bytes of `_held` that were shown or masked already
         self._masking = False  # the last byte that came out was masked
@@ -79,6 +82,25 @@ class Redactor:
         held, self._held = self._held, b""
         return self._mask(held, self._spans(held), len(held))
 
+    def mask_whole(self, data: bytes, cuts: Iterable[_Span]) -> bytes:
+        """Mask a whole text instead of a stream. `cuts` are the places where it may lack a part.
+
+        The beginning of a pattern before a cut is masked too, and so is the end of one after a cut.
+        """
+        parts = []
+        for start, end in cuts:
+            before, after = data[max(start - WINDOW, 0) : start], data[end : end + WINDOW]
+            parts.append((start - self._open_end(before), start))
+            if after:
+                parts.append((end, end + self._backwards._open_end(after[::-1])))
+        spans = self._spans(data) + [part for part in parts if part[1] - part[0] >= SHORTEST]
+        self._masking = False
+        return self._mask(data, sorted(spans), len(data))
+
+    @cached_property
+    def _backwards(self) -> Redactor:
+        return Redactor(pattern[::-1] for pattern in self._patterns)
+
     def _open_end(self, data: bytes) -> int:
         """Return the length of the longest end of `data` with which a longer pattern begins."""
         if not data or data[-1] not in self._inner:
@@ -90,10 +112,22 @@ class Redactor:
                 return length
         return 0
 
+    def _candidates(self, data: bytes) -> Iterable[bytes]:
+        """Return the patterns to search for. Large secrets have thousands of windows."""
+        if len(data) >= len(self._patterns):
+            return self._patterns
+        heads = {data[at : at + SHORTEST] for at in range(len(data))}
+        return [pattern for head in heads for pattern in self._by_head.get(head, ())]
+
+    @cached_property
+    def _by_head(self) -> dict[bytes, list[bytes]]:
+        groups = groupby(self._patterns, itemgetter(slice(SHORTEST)))
+        return {head: list(patterns) for head, patterns in groups}
+
     def _spans(self, data: bytes) -> list[_Span]:
         """Return where patterns occur, in order."""
         spans: list[_Span] = []
-        for pattern in self._patterns:
+        for pattern in self._candidates(data):
             size = len(pattern)
             start = data.find(pattern)
             while start >= 0:

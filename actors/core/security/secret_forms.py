@@ -13,9 +13,10 @@ import binascii
 import json
 import re
 from collections.abc import Iterable, Iterator
+from functools import cached_property
 from typing import Final
 
-from actors.core.security.redact import SHORTEST, Redactor
+from actors.core.security.redact import Redactor
 
 _LINE: Final = 8  # a shorter line of a longer value is too common a text
 _UNRESERVED: Final = frozenset(
@@ -29,7 +30,8 @@ _LEFT: Final[tuple[bytes, ...]] = (
     b"!#$&'()*+,/:;=?@",  # encodeURI
     b"!$%&()*+,/:;=?@[\\]^`{|}",  # the query of a URL, by the WHATWG URL Standard
 )
-_ELLIPSIS: Final = re.compile(r"""['"`]?(?:…|\.\.\.)['"`]?""".encode())
+_ELLIPSIS: Final = re.compile(r""" \.\.\. |['"`]?(?:…|\.\.\.)['"`]?""".encode())
+_SHORTEST_CUT: Final = 200  # Python's errors cut a value at this length, without an ellipsis
 _URL_ALPHABET: Final = bytes.maketrans(b"+/", b"-_")
 
 
@@ -45,31 +47,32 @@ def forms_of(value: str) -> set[bytes]:
     return forms
 
 
-def masked(text: str, values: Iterable[str]) -> str:
-    """Return a whole text with every form of these secrets masked.
+class Masker:
+    """Masks every form of some secrets in whole texts.
 
-    The text may have been shortened before, so part of a secret is masked too if it is next to an
-    ellipsis or at the end of the text.
+    A text may have been shortened before, so part of a secret is masked too if it is next to an
+    ellipsis or at the end of a long text.
     """
-    data = text.encode(errors="replace")
-    forms = {form for value in values for form in forms_of(value)}
-    pieces = _ELLIPSIS.split(data)
-    ends = _beginnings([piece[::-1] for piece in pieces[1:]], (form[::-1] for form in forms))
-    redactor = Redactor({*forms, *_beginnings(pieces, forms), *(end[::-1] for end in ends)})
-    return (redactor.feed(data) + redactor.close()).decode(errors="replace")
+
+    def __init__(self, values: Iterable[str]) -> None:
+        self._values = values
+
+    @cached_property
+    def _redactor(self) -> Redactor:
+        return Redactor({form for value in self._values for form in forms_of(value)})
+
+    def masked(self, text: str) -> str:
+        """Return a text without the secrets."""
+        data = text.encode(errors="replace")
+        cuts = [ellipsis.span() for ellipsis in _ELLIPSIS.finditer(data)]
+        if len(data) >= _SHORTEST_CUT:
+            cuts.append((len(data.rstrip()), len(data)))
+        return self._redactor.mask_whole(data, cuts).decode(errors="replace")
 
 
-def _beginnings(pieces: list[bytes], forms: Iterable[bytes]) -> Iterator[bytes]:
-    """Yield the longest beginning of each form with which a piece ends."""
-    whole = b"".join(pieces)
-    for form in forms:
-        first = form[:SHORTEST]
-        for piece in pieces if first in whole else ():
-            at = piece.find(first, max(0, len(piece) - len(form)))
-            while at >= 0 and not form.startswith(memoryview(piece)[at:]):
-                at = piece.find(first, at + 1)
-            if at >= 0:
-                yield piece[at:]
+def masked(text: str, values: Iterable[str]) -> str:
+    """Return a text without these secrets. For several texts, one `Masker` is faster."""
+    return Masker(values).masked(text)
 
 
 def _base64(raw: bytes) -> Iterator[bytes]:
@@ -88,12 +91,15 @@ def _base64(raw: bytes) -> Iterator[bytes]:
 
 
 def _percent(raw: bytes) -> Iterator[bytes]:
+    present = set(raw) - _UNRESERVED
     for left in _LEFT:
-        kept = _UNRESERVED.union(left)
-        for style in ("%%%02X", "%%%02x"):
-            encoded = "".join([chr(byte) if byte in kept else style % byte for byte in raw])
-            yield encoded.encode()
-            yield encoded.replace("%20", "+").encode()
+        escaped = present.difference(left)
+        for style in (b"%%%02X", b"%%%02x"):
+            encoded = raw
+            for byte in sorted(escaped, key=lambda byte: byte != ord("%")):  # `%` goes first
+                encoded = encoded.replace(bytes([byte]), style % byte)
+            yield encoded
+            yield encoded.replace(b"%20", b"+")
 
 
 def _json(core: str) -> Iterator[bytes]:

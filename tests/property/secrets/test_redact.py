@@ -7,6 +7,7 @@ import json
 import shlex
 import urllib.parse
 
+import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
@@ -140,15 +141,32 @@ def test_a_quoted_secret_is_masked(middle: str, neighbour: str) -> None:
         assert not {"A", "Z"} & set(masked(quoted, [secret]))
 
 
-@given(st.integers(SHORTEST, 2 * WINDOW), st.sampled_from(["{}", "{}… and", "'{}'…", "{}..."]))
-def test_a_secret_is_masked_in_a_text_that_was_cut(kept: int, form: str) -> None:
-    secret = "".join(f"{i:02X}" for i in range(100))
-    shown = masked(form.format("in " + secret[:kept]), [secret])
-    assert len([char for char in shown if char in secret]) < SHORTEST
-    shown = masked(f"in ...{secret[-kept:]} and", [secret])
-    assert len([char for char in shown if char in secret]) < SHORTEST
+LONG = "".join(f"{i:02X}" for i in range(100))
 
 
-def test_the_beginning_of_a_secret_is_ordinary_text_where_nothing_was_cut() -> None:
-    text = 'role "postgres" does not exist...'
+def shows_little(text: str) -> bool:
+    return len([char for char in masked(text, [LONG]) if char in LONG]) < SHORTEST
+
+
+@given(st.integers(SHORTEST, len(LONG)), st.sampled_from(["…", "'…", "...", " ... "]))
+def test_a_secret_is_masked_in_a_text_that_was_cut(kept: int, ellipsis: str) -> None:
+    assert shows_little(f"in {LONG[:kept]}{ellipsis}and")
+    assert shows_little(f"in{ellipsis}{LONG[-kept:]} and")
+    assert shows_little("x" * 200 + LONG[:kept])
+
+
+def test_a_secret_is_masked_in_an_error_that_python_has_cut() -> None:
+    with pytest.raises(ValueError) as raised:
+        int(LONG)
+    assert masked(f"{raised.value}\n", [LONG]).endswith(": '***\n")
+
+
+@pytest.mark.parametrize(
+    "text", ['role "postgres" does not exist...', "no artifact matches dumps/postgres"]
+)
+def test_the_beginning_of_a_secret_is_ordinary_text_where_nothing_was_cut(text: str) -> None:
     assert masked(text, ["postgres://app:hunter2@db"]) == text
+
+
+def test_the_beginning_of_a_secret_is_masked_only_next_to_the_cut() -> None:
+    assert masked("https or https...", ["https://example.org/hunter2"]) == "https or ***..."

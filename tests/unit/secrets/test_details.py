@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from pathlib import Path
 from types import SimpleNamespace
+from unittest import mock
 
 import pytest
 from msgspec import inspect
@@ -12,6 +13,7 @@ from msgspec import inspect
 from actors import addresses
 from actors.backends.job_supervisor.attempt import Attempt
 from actors.core.job import Ending
+from actors.core.security import secret_forms
 from actors.core.security.masking import with_texts
 from actors.core.supervisor.supervisor_protocol import (
     Container,
@@ -20,9 +22,12 @@ from actors.core.supervisor.supervisor_protocol import (
     Launch,
     SecretValues,
 )
+from actors.execution.attempt_secrets import AttemptSecrets
 from actors.execution.run_log import Archive, Archived
 from actors.execution.slot import Begin, ExecutorSlot
 from actors.execution.supervisor_link import HeldNow
+from actors.model import keys
+from actors.model.job_files import JobResult
 from actors.runtime import LoopActor, PassOn, Reply, SimHost, handles
 from actors.store.replica_messages import ExtendTxn, SubmitTxn
 from tests.unit.jobs.given import NODE, Given
@@ -94,6 +99,19 @@ def test_the_node_masks_the_detail_too(exit_record):
     host.run_for(1)
     assert "***" in given.job(job_id).detail
     assert SECRET not in str(given.state.take_events())
+
+
+def test_the_forms_of_a_secret_are_computed_once_for_an_ending():
+    """They take long for a large secret, and a result can have dozens of texts."""
+    given = Given()
+    job_id = given.accept(secrets={"T": "token"})
+    spec = given.state.get(keys.spec(job_id)).noun
+    secrets = AttemptSecrets(given.state, given.claim(job_id), spec, lambda _: SECRET)
+    result = JobResult(set="", files=0, size_bytes=0, skipped=(f"a/{SECRET}", SECRET, "b"))
+    with mock.patch.object(secret_forms, "forms_of", wraps=secret_forms.forms_of) as forms_of:
+        ending = secrets.masked(Ending("succeeded", "exit", result=result), None)
+    assert ending.result.skipped == ("a/***", "***", "b")
+    assert forms_of.call_args_list.count(mock.call(SECRET)) == 1
 
 
 def filled(kind, where, texts):
