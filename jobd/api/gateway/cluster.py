@@ -220,7 +220,10 @@ class Cluster:
             )
         session = self._state.get(keys.session(node))
         if session is not None and session.noun.state == "up":
-            raise Conflict(f"node {node} is a worker that is still running", remedy="stop it first")
+            raise Conflict(
+                f"node {node} is a worker that is still running",
+                remedy="stop it first, or block it in your firewall and wait until it is lost",
+            )
         running = node_state.running_on(self._state, node)
         if running:
             raise Conflict(

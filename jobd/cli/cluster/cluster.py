@@ -113,7 +113,14 @@ def remove(session: Session, references: tuple[str, ...]) -> None:
     for reference in references:
         member = node_id(session, reference, of_any=True)
         session.client.request("DELETE", f"/cluster/members/{member}")
-        note(f"node/{reference} removed")
+        node = session.client.find(f"/nodes/{member}")
+        if node is None or node["state"] != "up":
+            note(f"node/{reference} removed")
+        else:
+            note(
+                f"node/{reference} has lost its vote, and continues as a worker",
+                "  Its admin token still works. To remove it, stop it and repeat this command.",
+            )
     if exposed := _exposed_secrets(session):
         note(
             f"A removed node had the key for these secrets: {', '.join(exposed)}",

@@ -74,6 +74,33 @@ def test_a_worker_joins_serves_tls_and_takes_over_the_ca(nodes, jobctl, tmp_path
     assert [item["exposed"] for item in pc.call("GET", "/secrets")["items"]] == [False]
 
 
+@pytest.mark.slow
+def test_the_steps_for_a_stolen_voter_leave_no_way_back(nodes, jobctl, tmp_path):
+    def joined(name, invite):
+        return nodes(public_node(tmp_path / name, f"--join={invite}", has_keys=False))
+
+    cloud = nodes(public_node(tmp_path / "cloud")).start()
+    jobctl("login", invite_of(cloud), "--name", "owner")
+    stolen = joined("stolen", jobctl("invite", "--node").out).start()
+    until(lambda: jobctl("cluster", "add", "stolen").code == 0)
+    as_thief = {"Authorization": f"Bearer {stolen.token}"}
+    for_a_node = cloud.call("POST", "/invites/nodes", {"ttl": "300d"}, as_thief)["invite"]
+
+    demoted = until(lambda: (ran := jobctl("cluster", "remove", "stolen")).code == 0 and ran)
+    assert "continues as a worker" in demoted.err and "removed" not in demoted.err
+    assert "firewall" in jobctl("cluster", "remove", "stolen").err
+    stolen.kill()
+    removed = until(lambda: (ran := jobctl("cluster", "remove", "stolen")).code == 0 and ran)
+    assert "node/stolen removed" in removed.err
+    assert jobctl("cluster", "ca", "replace", "--yes").code == 0
+
+    with pytest.raises(Refused, match="401"):
+        cloud.call("GET", "/secrets", headers=as_thief)
+    late = joined("late", for_a_node)
+    late.launch()
+    assert late.exit_code() == 77
+
+
 def test_a_node_without_a_public_listener_invites_nodes_but_no_people(jobctl, nodes, tmp_path):
     with running(tmp_path / "alone", "--insecure-no-auth") as node:
         refused = jobctl("--data", str(node.data), "invite", "guest")

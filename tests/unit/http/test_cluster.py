@@ -283,7 +283,7 @@ def test_a_lost_voter_is_removed_and_forgotten(three: Facade) -> None:
 
 def test_a_node_that_is_up_or_runs_something_is_not_forgotten(three: Facade) -> None:
     refused = three.api("DELETE", "/cluster/members/w1")
-    assert (refused.status, refused.json["remedy"]) == (409, "stop it first")
+    assert (refused.status, "stop it first" in refused.json["remedy"]) == (409, True)
     job_id = submit(three)
 
     def lose() -> None:
