@@ -186,7 +186,7 @@ def test_the_sidecar_of_a_pod_makes_the_job_s_files_readable(top):
     work = top / "root/jobd/work"
     unreadable_entries(work)
     user = os.geteuid() or NOBODY
-    for each in walk(work, "work"):
+    for each in walk(work, "work") if user != os.geteuid() else ():
         os.lchown(each.source, user, -1)
 
     def run(*arguments, given=b""):
