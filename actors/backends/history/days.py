@@ -46,7 +46,7 @@ class Days:
             for table in TABLES:
                 for day in self._hot_days(table, today - timedelta(days=_HOT_DAYS)):
                     self._export(table, day)
-        while self.size_bytes() > limits.HISTORY_KEEP_BYTES:
+        while self._is_too_large():
             oldest = self._oldest()
             if oldest is None or oldest >= today:
                 return
@@ -75,9 +75,29 @@ class Days:
 
     def size_bytes(self) -> int:
         """Return how much the rows take on disk, in the file and in Parquet."""
-        used = self._value("select block_size * used_blocks from pragma_database_size()")
         listed = self._value("select coalesce(sum(bytes), 0) from internal.files")
-        return int(used) + int(listed) + self._file.large.size_bytes()
+        return self._used_bytes() + int(listed) + self._file.large.size_bytes()
+
+    def _used_bytes(self) -> int:
+        return int(self._value("select block_size * used_blocks from pragma_database_size()"))
+
+    def _is_too_large(self) -> bool:
+        """Return whether the rows that are not deleted exceed the limit.
+
+        DuckDB frees the space of deleted rows only at a later checkpoint. If that space counted,
+        deleting a day would not help, and every day in the file would be deleted.
+        """
+        excess = self.size_bytes() - limits.HISTORY_KEEP_BYTES
+        if excess <= 0:
+            return False
+        names = [table.stored for table in TABLES]
+        live = sum(int(self._value(f"select count(*) from {name}")) for name in names)
+        written = self._value(
+            "select sum(estimated_size) from duckdb_tables() "
+            "where list_contains($1, schema_name || '.' || table_name)",
+            [names],
+        )
+        return not written or bool(excess > self._used_bytes() * (1 - live / written))
 
     # -- moving
 

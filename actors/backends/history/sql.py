@@ -81,7 +81,10 @@ class HistorySql:
     def run(self, query: RunQuery) -> QueryResult:
         """Run one SELECT. Raises InvalidInput, TooLarge, Unavailable (its time is over)."""
         if len(query.sql.encode()) > limits.QUERY_SQL_BYTES:
-            raise TooLarge(f"the query is over {limits.QUERY_SQL_BYTES} bytes (QUERY_SQL_BYTES)")
+            raise TooLarge(
+                f"the query is over {limits.QUERY_SQL_BYTES} bytes (QUERY_SQL_BYTES)",
+                remedy="pass long values as parameters",
+            )
         with self._file.cursor() as connection, self._bounded(connection, query):
             return self._run(connection, query)
 
@@ -102,7 +105,10 @@ class HistorySql:
             try:
                 yield
             except (duckdb.OutOfMemoryException, MemoryError) as error:
-                raise TooLarge(f"the query exceeded its memory limit: {error}") from None
+                raise TooLarge(
+                    f"the query exceeded its memory limit: {error}",
+                    remedy="select fewer days, rows or columns",
+                ) from None
             except RecursionError:
                 raise InvalidInput("a value is nested too deeply") from None
             except duckdb.Error as error:

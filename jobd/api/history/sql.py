@@ -10,7 +10,7 @@ from msgspec import Meta
 from actors import limits
 from actors.core.dag.carried import not_carried
 from actors.core.history.history_port import QueryResult, RunQuery
-from actors.errors import InvalidInput
+from actors.errors import InvalidInput, MailboxFull
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.query import ReadQuery
 from jobd.api.routing.route import Route
@@ -33,7 +33,13 @@ async def run_query(call: Call[ReadQuery, QueryBody]) -> Reply:
     if wrong := not_carried(body.parameters):  # a deep value would end the history process
         raise InvalidInput(f"a parameter can't be used: {wrong}")
     query = RunQuery(body.sql, body.parameters, body.timeout_s, body.max_rows)
-    return Reply(await call.gateway.past.run(query))
+    try:
+        return Reply(await call.gateway.past.run(query))
+    except MailboxFull:
+        raise MailboxFull(
+            f"{limits.QUERIES_WAITING} queries are already waiting to run (QUERIES_WAITING)",
+            remedy="try again in a moment, or send the query to another node",
+        ) from None
 
 
 ROUTES: Final = (
