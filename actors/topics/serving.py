@@ -83,7 +83,9 @@ class Serving:
             or self._local.unacknowledged_bytes >= limits.TOPICS_PENDING_BYTES
         ):
             raise Busy(
-                "too many records are waiting to be written to their replicas",
+                "too many records are waiting to be written to their replicas; the limits are "
+                f"{limits.PARTITION_PENDING_BYTES} bytes for a partition (PARTITION_PENDING_BYTES) "
+                f"and {limits.TOPICS_PENDING_BYTES} for a node (TOPICS_PENDING_BYTES)",
                 remedy="try again in a moment; `jobctl stream get` shows which replicas keep up",
             )
 

@@ -80,7 +80,8 @@ class Bodies:
         if self._size_bytes + size_bytes > limits.BODIES_BYTES:
             raise Busy(
                 f"the bodies of other requests are already using {self._size_bytes} bytes "
-                "(BODIES_BYTES)"
+                "(BODIES_BYTES)",
+                remedy="try again in a moment",
             )
         self._size_bytes += size_bytes
 

@@ -208,5 +208,9 @@ def _size(prefix: bytes, most_bytes: int) -> int:
         )
     size = int.from_bytes(prefix)
     if size > most_bytes:
-        raise TooLarge(f"a request has {size} bytes, and at most {most_bytes} are allowed")
+        is_logged_in = most_bytes == limits.KAFKA_REQUEST_BYTES
+        raise TooLarge(
+            f"a request has {size} bytes, and at most {most_bytes} are allowed",
+            remedy="lower the client's max.request.size" if is_logged_in else "",
+        )
     return size

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import hashlib
+import logging
 import re
 import secrets
 from collections.abc import Awaitable, Callable, Iterable, Mapping
@@ -38,6 +39,7 @@ from jobd.kafka.wire.groups import (
 )
 from jobd.kafka.wire.records import TopicPartitions
 
+_log: Final = logging.getLogger(__name__)
 _LEADER: Final = "(jobd)"  # no member can have this id
 _UNSEATED: Final = 0  # the generation of a client none of whose topics exists
 _FIRST_WAIT_S: Final = 5.0  # longer than the interval of other members' heartbeats, by default
@@ -108,6 +110,12 @@ def _subscription(request: JoinGroupRequest) -> Subscription:
     data = request.protocols[0].subscription
     subscription = Reader(data).message(Subscription, min(int.from_bytes(data[:2]), 1))
     if len(subscription.topics) > limits.KAFKA_SUBSCRIBED_TOPICS:
+        _log.warning(  # the response has no room for a message
+            "a Kafka client can't join the group %r: a member can subscribe to at most %d topics "
+            "(KAFKA_SUBSCRIBED_TOPICS); divide the topics among several groups",
+            request.group,
+            limits.KAFKA_SUBSCRIBED_TOPICS,
+        )
         raise Rejected(Code.INVALID_REQUEST)
     return subscription
 

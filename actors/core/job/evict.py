@@ -88,11 +88,9 @@ class Retention:
     holds is set aside until that record is deleted.
     """
 
-    def __init__(
-        self, keep_s: int = limits.TERMINAL_KEEP_S, keep: int = limits.TERMINAL_KEEP_JOBS
-    ) -> None:
-        self._keep_ms = keep_s * 1000
-        self._keep = keep
+    def __init__(self, keep_s: int | None = None, keep: int | None = None) -> None:
+        self._keep_ms = (limits.TERMINAL_KEEP_S if keep_s is None else keep_s) * 1000
+        self._keep = limits.TERMINAL_KEEP_JOBS if keep is None else keep
         self._ended_ms: dict[str, int] = {}
         self._order: SortedList = SortedList()
         self._held: dict[str, dict[str, int]] = {}  # holder → what it holds, by their ends

@@ -199,7 +199,10 @@ class Admission:
         if last is not None and last.key != hello.key:
             raise Conflict(f"{hello.node} is another process's name")
         if known is None and len(self._peers.processes) >= limits.CLIENTS:
-            raise Busy(f"the limit of {limits.CLIENTS} clients is reached")
+            raise Busy(
+                f"the limit of {limits.CLIENTS} clients is reached",
+                remedy="close clients that you no longer use, or connect to another node",
+            )
         return self._admit(hello)
 
     def sender(self, neighbour: Peer, header: Header) -> Peer:

@@ -153,8 +153,8 @@ class Topics:
         """Raise Busy unless there is room for a tail of so many partitions."""
         if self._tailed + partitions > limits.TAILED_PARTITIONS:
             raise Busy(
-                f"tails on this node are already following {self._tailed} partitions "
-                "(TAILED_PARTITIONS)",
+                f"tails on this node would follow {self._tailed + partitions} partitions; the "
+                f"limit is {limits.TAILED_PARTITIONS} (TAILED_PARTITIONS)",
                 remedy="Try again in a few seconds, follow fewer partitions, or use another node.",
             )
 

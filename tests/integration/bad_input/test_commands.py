@@ -169,9 +169,9 @@ def test_an_output_beyond_its_cap(node: NodeProcess) -> None:
     script = f"head -c {limits.OUTPUT_BYTES + 1} /dev/zero >$JOBD_OUTPUT"
     job = node.ended(node.submit(shell=script))
     assert (job["state"], job["reason"], job["exit_code"]) == ("failed", "output", 0)
-    assert (
-        job["detail"]
-        == f"$JOBD_OUTPUT can't be used: it is larger than {limits.OUTPUT_BYTES} bytes"
+    assert job["detail"] == (
+        f"$JOBD_OUTPUT can't be used: it is larger than {limits.OUTPUT_BYTES} bytes; "
+        "keep large results as `artifacts`"
     )
 
 

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import shutil
+import threading
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor, as_completed
+from contextlib import ExitStack
 
 import pytest
 
 from actors import limits
+from actors.backends.topic_log import TopicFiles
 from actors.core.topic import batch
 from actors.core.topic.batch import Record
 from tests.integration.node_process import until
@@ -170,3 +173,38 @@ def test_the_share_of_the_disk(node, tmp_path, words, remedy) -> None:
         with refused("TOPICS_DISK_PERCENT", produce_elsewhere).remedy(words):
             remedy(node)
         node.call("GET", "/streams/u/partitions/0/records")
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        pytest.param(
+            "PARTITION_PENDING_BYTES", marks=pytest.mark.limits(PARTITION_PENDING_BYTES=10)
+        ),
+        pytest.param("TOPICS_PENDING_BYTES", marks=pytest.mark.limits(TOPICS_PENDING_BYTES=10)),
+    ],
+)
+def test_records_that_wait_for_the_disk(node, monkeypatch, name) -> None:
+    def write_slowly(*args):
+        writing.set()
+        go.wait(60)
+        return write(*args)
+
+    produce(node)
+    writing, go, write = threading.Event(), threading.Event(), TopicFiles.write
+    monkeypatch.setattr(TopicFiles, "write", write_slowly)
+    with ThreadPoolExecutor() as pool, ExitStack() as stack:
+        stack.callback(go.set)
+        first = pool.submit(produce, node)
+        assert writing.wait(60)
+        with refused(name, lambda: produce(node)).remedy("try again"):
+            go.set()
+            first.result()
+
+
+@pytest.mark.limits(TAILED_PARTITIONS=1)
+def test_tails(node) -> None:
+    node.call("PUT", "/streams/u", {"partitions": 2})
+    refused("TAILED_PARTITIONS", lambda: node.call("GET", "/streams/u/tail")).advises("fewer")
+    with node.stream("/streams/u/tail?partition=0"):
+        pass

@@ -1,0 +1,98 @@
+"""The listener for Kafka clients, on a node in memory."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack
+
+import pytest
+
+from jobd.config_sections.kafka import KAFKA_SCHEMA
+from jobd.kafka.listener import KafkaListener
+from jobd.kafka.session import Service
+from jobd.kafka.wire import cluster, groups
+from jobd.kafka.wire.codes import Code
+from tests.integration.kafka.broker import Wire, batch_of, produce_request
+from tests.integration.kafka.test_groups import Member
+from tests.integration.node_process import until
+from tests.unit.http.test_sources import set_level
+from tests.unit.limits.lowering import lowered
+from tests.unit.limits.reaching import states
+from tests.unit.memory.topics import topics_of
+
+METADATA = cluster.MetadataRequest(topics=[])
+
+
+@pytest.fixture
+def connect(node, tmp_path) -> Iterator[Callable[[], Wire]]:
+    """Return a connection that has logged in, to a node with the topic `t`."""
+
+    def log_in() -> Wire:
+        wire = stack.enter_context(Wire(port))
+        wire.log_in(node.token)
+        return wire
+
+    with topics_of(node, tmp_path), ExitStack() as stack:
+        set_level(node, KAFKA_SCHEMA)
+        node.call("PUT", "/streams/t", {"partitions": 1})
+        service = node.do(
+            Service, node.node.gateway, node.node.clock.now_ms, "c1", needs_token=True
+        )
+        listener = KafkaListener(service)
+        port = node.wait(listener.listen("127.0.0.1", 0, None))
+        service.url = f"kafka://127.0.0.1:{port}"
+        stack.callback(lambda: node.wait(listener.cleanup()))
+        yield log_in
+
+
+def is_served(wire: Wire, request=METADATA) -> bool:
+    try:
+        wire.send(request)
+        return wire.frame() is not None
+    except ConnectionError:
+        return False
+
+
+@pytest.mark.limits(KAFKA_CONNECTIONS=1)
+def test_connections(connect, caplog) -> None:
+    first = connect()
+    assert is_served(first)
+    assert not is_served(connect())
+    until(lambda: "1 clients are connected (KAFKA_CONNECTIONS)" in caplog.text)
+    first.socket.close()
+    until(lambda: is_served(connect()))
+
+
+@pytest.mark.limits(KAFKA_REQUEST_BYTES=1000)
+def test_the_size_of_a_request(connect, caplog) -> None:
+    assert not is_served(connect(), produce_request("t", batch_of(bytes(1000))))
+    until(lambda: "max.request.size" in caplog.text)
+    assert states("KAFKA_REQUEST_BYTES", caplog.text)
+    assert connect().produce("t", batch_of(bytes(800))).error == Code.NONE
+
+
+@pytest.mark.limits("KAFKA_IDLE_S")
+def test_an_idle_connection(connect) -> None:
+    wire = connect()
+    with lowered(KAFKA_IDLE_S=0.05):
+        assert not is_served(wire) or wire.frame() is None
+    assert is_served(connect())
+
+
+@pytest.mark.limits(KAFKA_OFFSET_METADATA_BYTES=2)
+def test_the_metadata_of_an_offset(connect) -> None:
+    def commit(metadata: str) -> Code:
+        offsets = [groups.CommitPartition(partition=0, offset=0, metadata=metadata)]
+        topics = [groups.CommitTopic(name="t", partitions=offsets)]
+        request = groups.OffsetCommitRequest(group="g", member="", generation=-1, topics=topics)
+        return connect().call(request).topics[0].partitions[0].error
+
+    assert (commit("abc"), commit("ab")) == (Code.OFFSET_METADATA_TOO_LARGE, Code.NONE)
+
+
+@pytest.mark.limits(KAFKA_SUBSCRIBED_TOPICS=1)
+def test_the_topics_of_a_member(connect, caplog) -> None:
+    with pytest.raises(AssertionError):
+        Member(connect(), "g", ["t", "u"]).join()
+    assert "at most 1 topics (KAFKA_SUBSCRIBED_TOPICS)" in caplog.text
+    assert Member(connect(), "g", ["t"]).join() == {"t": [0]}
