@@ -230,3 +230,25 @@ def test_a_schema_with_references_gets_the_same_fields(memory_tab):
     (run,) = tab.node.call("GET", "/runs")["items"]
     sent = tab.node.call("GET", f"/runs/{run['id']}")["inputs"]
     assert sent == {"size": "large", "note": "by air", "tag": "1.10"}
+
+
+def test_an_input_shows_its_range_and_its_own_problems(tab):
+    properties = {
+        "canary_percent": {"type": "integer", "minimum": 0, "maximum": 100},
+        "cost centre": {"type": "string", "maxLength": 4},
+        "zones": {"type": "array", "items": {"type": "string"}},
+    }
+    inputs = {"properties": properties, "maxProperties": 2}
+    spec = {"name": "canary", "inputs": inputs, "jobs": {"ask": {"gate": {}}}}
+    tab.node.call("PUT", "/pipelines/canary", spec)
+    tab.tolerate("400")
+    tab.log_in("/pipeline?name=canary")
+    tab.button("Run").click()
+    tab.confirm({"canary_percent": "150", "cost centre": "north; east", "zones": "[1]"})
+    percent, centre, zones = (tab.dialog.locator("label", has_text=name) for name in properties)
+    expect(percent).to_contain_text("At least 0, at most 100")
+    expect(percent.get_by_role("alert")).to_have_text("150 is greater than the maximum of 100")
+    expect(centre.get_by_role("alert")).to_have_text("'north; east' is too long")
+    expect(zones.get_by_role("alert")).to_have_text("zones[0]: 1 is not of type 'string'")
+    expect(tab.dialog.locator(".notice")).to_contain_text("has too many properties")
+    expect(tab.dialog.locator(".notice")).not_to_contain_text("greater than")

@@ -47,3 +47,18 @@ def test_the_failed_step_is_found_among_200(tab):
     tab.main.get_by_label("Go to step").select_option("part0")
     expect(steps.first).to_be_in_viewport()
     expect(failed).not_to_be_in_viewport()
+
+
+def test_a_wide_screen_has_the_log_beside_the_graph(node, new_tab):
+    passes = {"gate": {"timeout": "1ms", "on_timeout": "approve"}}
+    jobs = {f"part{number}": passes for number in range(60)}
+    jobs["merge"] = {"type": "command", "shell": "seq 99; echo no room; false", "needs": list(jobs)}
+    node.call("PUT", "/pipelines/tall", {"name": "tall", "jobs": jobs})
+    run = node.call("POST", "/pipelines/tall/trigger", {})["run_id"]
+    assert node.call("GET", f"/runs/{run}?wait=60s")["state"] == "failed"
+    tab = new_tab(node, viewport={"width": 1440, "height": 900})
+    tab.log_in(f"/run?id={run}")
+    log, graph = tab.main.get_by_role("log"), tab.main.get_by_label("Graph")
+    expect(log.get_by_text("no room")).to_be_in_viewport(ratio=1)
+    expect(graph.get_by_role("button", name="merge")).to_be_in_viewport()
+    assert log.bounding_box()["x"] > graph.bounding_box()["x"] + graph.bounding_box()["width"]

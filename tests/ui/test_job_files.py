@@ -75,3 +75,17 @@ def test_each_task_has_its_own_files(tab, node):
     tab.main.get_by_label("Task", exact=True).select_option("Task 1")
     tab.sees("--task 1")
     assert tab.download(tab.button("Download")).path().read_text() == "1\n"
+
+
+@pytest.mark.parametrize(
+    "more", [{}, {"artifacts": ["*.csv"]}, {"output_schema": {"type": "null"}}]
+)
+def test_a_large_output_is_downloaded_under_the_name_of_its_job(tab, more):
+    text = '"' + "7" * 160_000 + '"'
+    shell = """printf '"%s"' $(head -c 160000 /dev/zero | tr '\\0' 7) > $JOBD_OUTPUT"""
+    job = tab.node.submit(name="score", shell=shell, **more)
+    tab.node.ended(job)
+    tab.log_in(f"/job?id={job}&tab=input")
+    saved = tab.download(tab.button("Download"))
+    assert saved.suggested_filename == f"score-{job[-6:]}-output.json"
+    assert saved.path().read_text() == text

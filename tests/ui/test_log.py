@@ -3,12 +3,19 @@
 from __future__ import annotations
 
 import re
+import sys
 
 from playwright.sync_api import expect
 
 from actors.core.supervisor.log_record import STDERR, STDOUT, LogRecord
 
 JOB = {"name": "import", "type": "command", "cmd": "true"}
+PROGRESS_BAR = """
+import itertools, time
+for step in itertools.count():
+    print(f"\\rstep {step}", end="")
+    time.sleep(0.02)
+"""
 COLOURED = (
     b"\x1b[31mERROR\x1b[0m order 7, see \x1b]8;;https://example.com\x1b\\the docs\x1b]8;;\x1b\\\n"
 )
@@ -50,3 +57,14 @@ def test_a_download_has_the_whole_log_as_it_was_written(memory_tab):
     assert saved.suggested_filename == f"import-{job[-6:]}-attempt1.log"
     gap = b"[JobD: lines 12003 to 20000 are no longer stored]\n"
     assert saved.path().read_bytes() == out + b"not UTF-8: \xff\n" + gap + b"the end\n"
+
+
+def test_a_progress_bar_that_never_pauses_is_shown_while_its_job_runs(tab):
+    job = tab.node.submit(cmd=sys.executable, args=["-uc", PROGRESS_BAR])
+    tab.log_in(f"/job?id={job}")
+    line = tab.main.get_by_role("log").locator(".line > span")
+    expect(line).to_have_text([re.compile(r"^step \d+$")])
+    for _ in range(15):  # on a busy machine, the job does pause now and then
+        expect(line).not_to_have_text(line.inner_text())
+    expect(line).to_have_count(1)
+    tab.node.call("POST", f"/jobs/{job}/cancel", {})

@@ -9,6 +9,7 @@ from urllib.parse import urlsplit
 import pytest
 from playwright.sync_api import expect
 
+from actors.model.ids import make_id
 from jobd.ui import WEB
 from tests.integration.node_process import NodeProcess, Refused
 from tests.parts import need
@@ -54,6 +55,12 @@ SERIOUS_FINDINGS = """async (exclude) => {
   }
   return found;
 }"""
+BUTTONS = """selector => [...document.querySelectorAll(selector)].map((each) => {
+  const {color, backgroundColor} = getComputedStyle(each);
+  return [each.textContent, color, backgroundColor, each.matches("header *")];
+})"""
+DESTRUCTIVE = ("Delete", "Cancel", "Revoke", "Reject", "Skip")
+RED, BLUE = "rgb(163, 18, 47)", "rgb(21, 70, 184)"
 BYTES_LOADED = "performance.getEntries().reduce((sum, each) => sum + (each.transferSize ?? 0), 0)"
 
 
@@ -61,6 +68,9 @@ BYTES_LOADED = "performance.getEntries().reduce((sum, each) => sum + (each.trans
 def one_of_everything(node: NodeProcess) -> None:
     job = {"type": "command", "shell": f"echo '{MARKUP}'; exit 1"}
     node.ended(node.submit(name="broken", **job))
+    labels = {"map": make_id(1, 1), "map.items": "0-1", "map.total": "2"}
+    code = f"def run():\n    raise ValueError('{MARKUP}')"
+    node.ended(node.submit(name="embed", type="python", code=code, labels=labels))
     node.submit(name="yearly", trigger={"cron": "0 0 1 1 *"}, **job)
     node.call("PUT", "/pipelines/report", {"name": "report", "jobs": {"fetch": job}})
     run = node.call("POST", "/pipelines/report/trigger", {})["run_id"]
@@ -88,10 +98,23 @@ def check_loaded(tab: Tab) -> None:
     expect(tab.main.locator("img, [role=alert]")).to_have_count(0)
 
 
+def check_buttons(tab: Tab) -> None:
+    """Assert that one harmless button is filled, and that only the destructive ones are red."""
+    tab.page.mouse.move(0, 0)
+    buttons = tab.page.evaluate(BUTTONS, "main button:enabled:not(.plain, .step)")
+    red = [label for label, color, *_ in buttons if color == RED]
+    assert red == [label for label, *_ in buttons if label in DESTRUCTIVE], tab.page.url
+    filled = [label for label, _, background, _ in buttons if background == BLUE]
+    offered = [label for label, *_, in_header in buttons if in_header and label not in red]
+    assert len(filled) == 1 if offered else len(filled) <= 1, (tab.page.url, filled)
+
+
 def check_view(tab: Tab, *, with_menu: bool = False) -> None:
     """Assert that what is shown is accessible, free of errors, and fits a phone."""
     page = tab.page
     check_loaded(tab)
+    page.evaluate("document.documentElement.dataset.theme = 'light'")
+    check_buttons(tab)
     # The menu is the same on every screen.
     assert page.evaluate(SERIOUS_FINDINGS, [] if with_menu else [".menu"]) == [], page.url
     wide = page.viewport_size
@@ -126,6 +149,10 @@ def check_screen(tab: Tab, screen: str) -> Iterator[tuple[str, str]]:
         tab.link(inner[0]).click()
         tab.page.wait_for_url(lambda url: "?" in url)
         yield check_page(tab, inner[1])
+    if screen == "Jobs":
+        tab.go(screen)
+        tab.link("embed.map").click()
+        yield check_page(tab, "Map of embed")
     if screen == "Topics":
         tab.link("readers").click()
         yield check_page(tab, "No clients are consuming")

@@ -109,3 +109,13 @@ def test_a_failed_batch_leads_to_its_group_which_redrives_it(tab: Tab, tmp_path:
     tab.go("Overview")
     tab.settle()
     expect(tab.main).not_to_contain_text("dead letter")
+
+
+def test_the_records_open_at_a_partition_that_has_some(tab: Tab) -> None:
+    tab.node.call("PUT", "/streams/skewed", {"partitions": 3})
+    produce(tab.node, "skewed", {"partition": 2, "text": "the only record"})
+    tab.log_in("/topic?name=skewed&tab=records")
+    tab.sees("the only record")
+    expect(tab.main.get_by_role("combobox", name="Partition")).to_have_value("2")
+    tab.main.get_by_role("combobox", name="Partition").select_option("0")
+    tab.sees("Partition 0 is empty")

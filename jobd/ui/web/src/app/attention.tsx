@@ -1,29 +1,35 @@
 // The top of the overview: failures, their last log lines, and whether they have been resolved.
 
+import { useState } from "react";
 import { Ansi } from "@/components/job/ansi";
 import { RunAgain } from "@/components/job/run-again";
 import { Link } from "@/components/link";
 import { Rerun } from "@/components/pipeline/run-actions";
+import { gatesOf } from "@/components/pipeline/runs";
 import { failsItsRun, Results, RunState, State } from "@/components/state";
 import { prose, Time } from "@/components/text";
 import { pageOf } from "@/lib/address";
 import { hasRecovered, SINCE, type Attention, type Breakage } from "@/lib/attention";
-import { count, ending } from "@/lib/format";
+import { count, ending, shortId } from "@/lib/format";
 import { linesOf } from "@/lib/log";
 import { useApi } from "@/lib/queries";
+import type { RunView } from "@/lib/schema";
 import type { Warning } from "@/lib/warnings";
 
 const SHOWN = 8;
 const STILL = { live: false };
 const FAILED_JOBS = `/jobs?state=failed&since=${SINCE}`;
 
-function LastLines({ job, task }: { job: string; task?: number | null }) {
+function LastLines({ job, task, message }: { job: string; task?: number | null; message: string }) {
   const { data, error } = useApi("/jobs/{id}/logs", { id: job, task, tail: 3 }, STILL);
-  if (!data) return error && <pre className="mute">{error.message}</pre>;
+  const lines = data?.items.flatMap(linesOf) ?? [];
+  const isMissing = message && (data || error) && !lines.some(({ text }) => text.includes(message));
   return (
-    data.items.length > 0 && (
+    (isMissing || error || lines.length > 0) && (
       <pre>
-        {data.items.flatMap(linesOf).map(({ seq, text }) => (
+        {isMissing && <span className="bad">{message}</span>}
+        {error && <span className="mute">{error.message}</span>}
+        {lines.map(({ seq, text }) => (
           <span key={seq}>
             <Ansi text={text} />
           </span>
@@ -33,9 +39,18 @@ function LastLines({ job, task }: { job: string; task?: number | null }) {
   );
 }
 
+/** The last lines may be a stack trace, so the job's error message comes first. */
 function LastLinesOfJob({ id }: { id: string }) {
   const job = useApi("/jobs/{id}", { id }, STILL).data;
-  return job && <LastLines job={id} task={job.failed_task} />;
+  return (
+    job && (
+      <LastLines
+        job={id}
+        task={job.failed_task}
+        message={job.reason === "exit" ? job.detail : ""}
+      />
+    )
+  );
 }
 
 function LastLinesOfMap({ run, step }: { run: string; step: string }) {
@@ -69,12 +84,12 @@ function Broken(breakage: Breakage) {
       ? {
           kind: "run" as const,
           how: failed.detail,
-          again: <Rerun run={failed} from="failed" label="Run again" />,
+          again: <Rerun run={failed} from="failed" label="Rerun failed steps" />,
           lines: <LastLinesOfRun id={failed.id} />,
         }
       : {
           kind: "job" as const,
-          how: ending(failed),
+          how: ending(failed.reason === "exit" ? { ...failed, detail: "" } : failed),
           again: <RunAgain job={failed} />,
           lines: <LastLinesOfJob id={failed.id} />,
         };
@@ -96,6 +111,38 @@ function Broken(breakage: Breakage) {
     </li>
   );
 }
+
+function Gated({ run }: { run: RunView }) {
+  return (
+    <li aria-label={run.pipeline}>
+      <Link href={pageOf("run", run.id)}>{run.pipeline}</Link>
+      <div>
+        <RunState run={run} /> · run {shortId(run.id)} · started <Time at={run.created_at} />
+        {run.inputs_summary && <p className="mono">{run.inputs_summary}</p>}
+        <p className="mute">{gatesOf(run)}</p>
+      </div>
+      <Link className="button" href={pageOf("run", run.id)}>
+        Open run
+      </Link>
+    </li>
+  );
+}
+
+/** Return the first items of a list, and a row with a button that shows all of them. */
+function useFirst<Item>(items: Item[], noun: string) {
+  const [isWhole, setIsWhole] = useState(false);
+  const hidden = isWhole ? 0 : items.length - SHOWN;
+  const more = hidden > 0 && (
+    <li className="more">
+      <button onClick={() => setIsWhole(true)}>Show {count(hidden, `more ${noun}`)}</button>
+    </li>
+  );
+  return [isWhole ? items : items.slice(0, SHOWN), more] as const;
+}
+
+/** Unresolved failures come first, and among them those that nobody may have seen. */
+const rank = (failure: Breakage) =>
+  2 * Number(hasRecovered(failure)) + Number(!failure.isAutomatic);
 
 function Warned({ name, href, state, text, detail, at }: Warning) {
   return (
@@ -133,6 +180,11 @@ export function AttentionList({
   failedSteps,
   isPartial,
 }: Attention) {
+  const [shown, moreFailures] = useFirst(
+    failures.toSorted((a, b) => rank(a) - rank(b)),
+    "failure",
+  );
+  const [waiting, moreRuns] = useFirst(gated, "waiting run");
   const incomplete = isPartial && (
     <div className="notice ask">
       <p>The job history is unavailable, so failures may be missing from this page.</p>
@@ -140,8 +192,6 @@ export function AttentionList({
   );
   if (!failures.length && !gated.length && !lost.length && !warnings.length)
     return incomplete || <AllClear failedSteps={failedSteps} />;
-  const worstFirst = failures.toSorted((a, b) => Number(hasRecovered(a)) - Number(hasRecovered(b)));
-  const shown = worstFirst.slice(0, SHOWN);
   const broken = (failure: Breakage) => <Broken key={failure.failed.id} {...failure} />;
   return (
     <>
@@ -155,25 +205,18 @@ export function AttentionList({
             </span>
           </li>
         ))}
-        {gated.slice(0, SHOWN).map((run) => (
-          <li key={run.id}>
-            <Link href={pageOf("run", run.id)}>{run.pipeline}</Link>
-            <span>
-              <RunState run={run} /> · started <Time at={run.created_at} />
-            </span>
-            <Link className="button" href={pageOf("run", run.id)}>
-              Open run
-            </Link>
-          </li>
+        {waiting.map((run) => (
+          <Gated key={run.id} run={run} />
         ))}
+        {moreRuns}
         {shown.filter((failure) => !hasRecovered(failure)).map(broken)}
+        {!shown.some(hasRecovered) && moreFailures}
         {warnings.map((warning) => (
           <Warned key={warning.href + warning.name} {...warning} />
         ))}
         {shown.filter(hasRecovered).map(broken)}
+        {shown.some(hasRecovered) && moreFailures}
       </ul>
-      {gated.length > SHOWN && <Link href="/runs?state=running">Show all active runs</Link>}
-      {failures.length > SHOWN && <Link href={FAILED_JOBS}>Show all failed jobs</Link>}
     </>
   );
 }

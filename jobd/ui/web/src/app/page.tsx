@@ -12,6 +12,7 @@ import { Page, Section } from "@/components/page";
 import { ListTable, numberColumn } from "@/components/table";
 import { AttentionContext, SINCE } from "@/lib/attention";
 import { gib } from "@/lib/format";
+import { mapOf } from "@/lib/maps";
 import { rowsOf, useApi } from "@/lib/queries";
 import type { NodeView } from "@/lib/schema";
 import { AttentionList } from "./attention";
@@ -62,7 +63,7 @@ function Nodes() {
 export default function Overview() {
   const attention = use(AttentionContext);
   const day = useApi("/jobs/summary", { since: SINCE, by: "state" }).data;
-  const latest = rowsOf(useApi("/jobs", { limit: 6 }), (page) => page.items);
+  const latest = rowsOf(useApi("/jobs", { limit: 6, fold_maps: true }), (page) => page.items);
   return (
     <Page
       title="Overview"
@@ -82,7 +83,7 @@ export default function Overview() {
         <ListTable
           label="Jobs"
           list={latest}
-          columns={useJobColumns()}
+          columns={useJobColumns(mapOf)}
           keyOf={(job) => job.id}
           empty={<NoJobs />}
         />

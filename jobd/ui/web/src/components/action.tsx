@@ -12,12 +12,13 @@ import {
 import { Problem, send } from "@/lib/api";
 import { asCurl, asJobctl, remove, type Command } from "@/lib/command";
 import { mayDiscard } from "@/lib/draft";
+import { problemsOfInputs } from "@/lib/input-problems";
 import { observable } from "@/lib/observable";
 import { refreshAll } from "@/lib/queries";
 import { useMissingScope, type Scope } from "@/lib/session";
 import { Dialog } from "./dialog";
 import { Failure } from "./feedback";
-import { Fields, initialValues, type Field } from "./fields";
+import { Fields, initialValues, InputProblems, type Field } from "./fields";
 import { mayNavigate, useGo } from "./link";
 import { Snippet } from "./text";
 
@@ -35,6 +36,16 @@ export function ScopedButton({
     </button>
   );
 }
+
+interface Look {
+  /** Whether it is the one filled button of its page or dialog. */
+  main?: boolean;
+  /** Whether it deletes data or stops work. */
+  destructive?: boolean;
+}
+
+const classOf = ({ main, destructive }: Look) =>
+  [main && "main", destructive && "destructive"].filter(Boolean).join(" ");
 
 /** A button that leads to the page on which an action is prepared. */
 export function ButtonTo({
@@ -114,6 +125,9 @@ interface FormProps<Result> extends Outcome<Result> {
   commands: Command[];
   beside?: ReactNode;
   showShell?: boolean;
+  destructive?: boolean;
+  /** The fields among the children. Each shows the problems that the node finds in its value. */
+  fields?: Field[];
   children?: ReactNode;
 }
 
@@ -125,6 +139,8 @@ export function CommandForm<Result>({
   onDone,
   beside,
   showShell,
+  destructive,
+  fields = [],
   children,
 }: FormProps<Result>) {
   const go = useGo();
@@ -142,12 +158,17 @@ export function CommandForm<Result>({
       },
     });
   }
+  const { byInput, rest } = problemsOfInputs(error, fields);
   return (
     <form className="stack" onSubmit={submit}>
-      {children}
-      {error && <Failure error={inPlainWords(error, commands[0])} />}
+      <InputProblems value={byInput}>{children}</InputProblems>
+      {rest && <Failure error={inPlainWords(rest, commands[0])} />}
       <div className="row">
-        <ScopedButton scopes={scopes} className="main" disabled={isPending || !commands.length}>
+        <ScopedButton
+          scopes={scopes}
+          className={classOf({ main: true, destructive })}
+          disabled={isPending || !commands.length}
+        >
           {label}
         </ScopedButton>
         {beside}
@@ -162,7 +183,7 @@ export function CommandForm<Result>({
   );
 }
 
-interface Props<Result, Name extends string> extends Outcome<Result> {
+interface Props<Result, Name extends string> extends Outcome<Result>, Look {
   label: string;
   /** The action with its object: "Cancel 14 jobs". */
   title: string;
@@ -170,7 +191,6 @@ interface Props<Result, Name extends string> extends Outcome<Result> {
   /** The facts that the user needs for the decision. */
   context?: ReactNode;
   scopes: Scope[];
-  main?: boolean;
   fields?: Record<Name, Field>;
   /** May throw, to say what is wrong with the values. */
   command: (values: Record<NoInfer<Name>, string>) => Command | Command[];
@@ -244,6 +264,8 @@ function ActionDialog({ action, values }: { action: Props<never, string>; values
           onDone={done}
           beside={close}
           showShell
+          destructive={action.destructive}
+          fields={Object.values(fields)}
         >
           {note && <p className="mute">{note}</p>}
           {action.context}
@@ -282,7 +304,7 @@ export function Action<Result, Name extends string = never>(props: Props<Result,
     <ScopedButton
       type="button"
       scopes={props.scopes}
-      className={props.main ? "main" : undefined}
+      className={classOf(props)}
       onClick={() => opened.set({ action, values: initialValues(action.fields ?? {}) })}
     >
       {props.label}
@@ -297,6 +319,7 @@ export function Delete({ noun, name, id = name }: { noun: string; name: string; 
   return (
     <Action
       label="Delete"
+      destructive
       title={`Delete ${noun} ${name}`}
       note={IRREVERSIBLE}
       scopes={["write"]}

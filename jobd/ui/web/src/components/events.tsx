@@ -75,7 +75,7 @@ function EventTable({ list, empty }: { list: List<EventView>; empty: ReactNode }
           {
             title: "Subject",
             width: 184,
-            minor: true,
+            under: "Type",
             cell: (event) => <Subject of={event.subject} />,
           },
           { title: "Data", minor: true, cell: (event) => <Value mono text={gist(event)} /> },

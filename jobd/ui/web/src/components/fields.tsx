@@ -1,6 +1,6 @@
 // The inputs of a form, described as data.
 
-import { useId } from "react";
+import { createContext, use, useId } from "react";
 
 export interface Field {
   label: string;
@@ -13,7 +13,12 @@ export interface Field {
   initial?: string;
   placeholder?: string;
   required?: boolean;
+  /** The name of the input that it holds, if it belongs to a schema. */
+  input?: string;
 }
+
+/** The problems that the node has found, by the name of their input. */
+export const InputProblems = createContext(new Map<string, string[]>());
 
 export function initialValues<Name extends string>(fields: Record<Name, Field>) {
   const entries = Object.entries<Field>(fields).map(([name, { initial, options = {} }]) => [
@@ -26,10 +31,12 @@ export function initialValues<Name extends string>(fields: Record<Name, Field>) 
 function Input({
   field,
   value,
+  isInvalid,
   onChange,
 }: {
   field: Field;
   value: string;
+  isInvalid: boolean;
   onChange: (value: string) => void;
 }) {
   const { label, help, type, options, suggestions, placeholder, required } = field;
@@ -37,6 +44,7 @@ function Input({
   const props = {
     "aria-label": label,
     "aria-description": help,
+    "aria-invalid": isInvalid,
     value,
     required,
     spellCheck: false,
@@ -69,6 +77,10 @@ function Input({
   );
 }
 
+/** In a long form, the field may be far above the button that was pressed. */
+const reveal = (element: HTMLElement | null) =>
+  element?.parentElement?.scrollIntoView({ block: "nearest" });
+
 export function Fields<Name extends string>({
   fields,
   values,
@@ -78,15 +90,26 @@ export function Fields<Name extends string>({
   values: Record<Name, string>;
   onChange: (values: Record<Name, string>) => void;
 }) {
-  return (Object.keys(fields) as Name[]).map((name) => (
-    <label key={name} className="field">
-      {fields[name].label}
-      <Input
-        field={fields[name]}
-        value={values[name]}
-        onChange={(value) => onChange({ ...values, [name]: value })}
-      />
-      {fields[name].help && <span className="mute">{fields[name].help}</span>}
-    </label>
-  ));
+  const byInput = use(InputProblems);
+  return (Object.keys(fields) as Name[]).map((name) => {
+    const field = fields[name];
+    const problems = field.input === undefined ? undefined : byInput.get(field.input);
+    return (
+      <label key={name} className="field">
+        {field.label}
+        <Input
+          field={field}
+          value={values[name]}
+          isInvalid={Boolean(problems)}
+          onChange={(value) => onChange({ ...values, [name]: value })}
+        />
+        {problems && (
+          <span className="bad" role="alert" ref={reveal}>
+            {problems.join("; ")}
+          </span>
+        )}
+        {field.help && <span className="mute">{field.help}</span>}
+      </label>
+    );
+  });
 }

@@ -3,8 +3,7 @@
 import { useEffect, useRef, type ReactNode } from "react";
 import { setParams, useParams } from "@/lib/address";
 import type { Params } from "@/lib/api";
-import { words } from "@/lib/format";
-import { useStored } from "@/lib/storage";
+import { midnight, typedTime, words } from "@/lib/format";
 
 interface Props {
   name: string;
@@ -43,15 +42,16 @@ export function Search({ name, label, also }: Props) {
   );
 }
 
-/** A choice of values, or of labels by value. Without the parameter it says `unset`, or the first. */
+/** A choice of values, or of labels by value. Without the parameter it says `unset` or `initial`. */
 export function Choice({
   name,
   label,
   also,
   unset,
+  initial = "",
   options,
-}: Props & { unset?: string; options: string[] | Record<string, string> }) {
-  const value = useParams()[name] ?? "";
+}: Props & { unset?: string; initial?: string; options: string[] | Record<string, string> }) {
+  const value = useParams()[name] ?? initial;
   const labels = new Map(
     Array.isArray(options) ? options.map((each) => [each, words(each)]) : Object.entries(options),
   );
@@ -110,15 +110,12 @@ export const Period = () => (
 /** Return the API's `since` and `until` for the chosen period. Days are those of the shown times. */
 export function usePeriod() {
   const { since, from, to } = useParams();
-  const isUtc = useStored("times") === "utc";
-  function midnight(day: string | undefined, daysLater: number) {
-    const date = new Date(`${day}T00:00${isUtc ? "Z" : ""}`);
-    if (isUtc) date.setUTCDate(date.getUTCDate() + daysLater);
-    else date.setDate(date.getDate() + daysLater);
+  function startOf(day: string | undefined, daysLater: number) {
+    const date = midnight(typedTime(`${day}T00:00`), daysLater);
     // While you type a year, it passes through 2, 20 and 202.
     return date.getTime() > 0 ? date.toISOString() : undefined;
   }
-  return { since: since ?? midnight(from, 0), until: midnight(to, 1) };
+  return { since: since ?? startOf(from, 0), until: startOf(to, 1) };
 }
 
 /** What an empty list says: that the filters are to blame or, without any, its children. */

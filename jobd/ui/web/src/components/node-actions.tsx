@@ -4,13 +4,15 @@ import { sentence } from "@/lib/format";
 import type { NodeView } from "@/lib/schema";
 import { Action } from "./action";
 
-export function NodeActions({ id, name, state, cordoned, drain }: NodeView) {
+export function NodeActions({ node, main }: { node: NodeView; main?: boolean }) {
+  const { id, name, state, cordoned, drain } = node;
   if (state === "left") return null;
   const toggle = cordoned || drain ? "uncordon" : "cordon";
   return (
     <>
       <Action
         label={sentence(toggle)}
+        main={main}
         title={`${sentence(toggle)} ${name}`}
         note="A cordoned node does not start new attempts. Its running attempts continue."
         scopes={["write"]}

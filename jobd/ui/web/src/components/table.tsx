@@ -3,6 +3,7 @@
 import { useVirtualizer } from "@tanstack/react-virtual";
 import { useEffect, useRef, useState, type KeyboardEvent, type ReactNode } from "react";
 import { number } from "@/lib/format";
+import { useIsNarrow } from "@/lib/media";
 import type { List } from "@/lib/queries";
 import { Loaded } from "./feedback";
 import { Link } from "./link";
@@ -23,6 +24,8 @@ export interface Column<Row> {
   right?: boolean;
   /** Whether a narrow screen does without it. */
   minor?: boolean;
+  /** The title of the column in which a narrow screen shows it as a second line. */
+  under?: string;
 }
 
 export function linkColumn<Row>(
@@ -117,7 +120,32 @@ function keepOrder<Row>(held: Row[], latest: Row[], keyOf: Props<Row>["keyOf"]) 
   return { rows, added: others.size };
 }
 
-export function Table<Row>({ label, rows: latest, columns, keyOf, loadMore, waiting }: Props<Row>) {
+/** Return the columns of a narrow screen. A column with a second line takes the spare width. */
+function stacked<Row>(columns: Column<Row>[]) {
+  return columns
+    .filter(({ under }) => !under)
+    .map((column): Column<Row> => {
+      const second = columns.find(({ under }) => under === column.title);
+      if (!second) return column;
+      const cell = (row: Row) => (
+        <>
+          {column.cell(row)}
+          <div className="second">{second.cell(row)}</div>
+        </>
+      );
+      return { ...column, cell, width: undefined };
+    });
+}
+
+export function Table<Row>({
+  label,
+  rows: latest,
+  keyOf,
+  loadMore,
+  waiting,
+  ...props
+}: Props<Row>) {
+  const columns = useIsNarrow() ? stacked(props.columns) : props.columns;
   const [held, setHeld] = useState<Row[]>();
   const release = () => setHeld(undefined);
   const { rows, added } = held ? keepOrder(held, latest, keyOf) : { rows: latest, added: 0 };

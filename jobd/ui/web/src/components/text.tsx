@@ -87,7 +87,7 @@ export function Value({ text, mono }: { text?: string | null; mono?: boolean }) 
 
 export function Time({ at }: { at?: string | number | null }) {
   const style = useStored("times");
-  const text = useClock((now) => (!at ? UNKNOWN : style ? stamp(at, style) : relative(at, now)));
+  const text = useClock((now) => (!at ? UNKNOWN : style ? stamp(at) : relative(at, now)));
   return at ? (
     <time dateTime={new Date(at).toISOString()} title={exact(at)}>
       {text}

@@ -23,6 +23,7 @@ export const pushParams = (changes: Params) =>
 
 const KEYS = {
   job: "id",
+  map: "id",
   run: "id",
   broadcast: "id",
   pipeline: "name",

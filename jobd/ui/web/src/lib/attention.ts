@@ -22,6 +22,8 @@ export interface Breakage {
   total: number;
   /** A manual success doesn't prove that the spec of a schedule or a trigger works again. */
   recovery: "none" | "manual" | "full";
+  /** Whether a schedule, a trigger or the like starts it, so that nobody may have seen it fail. */
+  isAutomatic: boolean;
   results: { id: string; state: string; submitted_at: string }[];
 }
 
@@ -44,9 +46,15 @@ function judge(name: string, failed: Execution, total: number, latest: Execution
     submitted_at: "created_at" in each ? each.created_at : each.submitted_at,
   }));
   const decided = finished.filter(({ state }) => state !== "cancelled");
-  const breakage = { name, failed, total, results };
-  if (!decided[0] || FAILED.includes(decided[0].state)) return { ...breakage, recovery: "none" };
   const automatic = decided.find((each) => isAutomatic(each, latest));
+  const breakage = {
+    name,
+    failed,
+    total,
+    results,
+    isAutomatic: Boolean(automatic) || isAutomatic(failed, latest),
+  };
+  if (!decided[0] || FAILED.includes(decided[0].state)) return { ...breakage, recovery: "none" };
   return automatic && FAILED.includes(automatic.state)
     ? { ...breakage, failed: automatic, recovery: "manual" }
     : { ...breakage, recovery: "full" };

@@ -1,5 +1,7 @@
 // Numbers and times as people read them.
 
+import { stored } from "./storage";
+
 export const UNKNOWN = "–";
 export const ID = /\b([0-7][0-9a-z]{25})\b/;
 const UNITS = [
@@ -29,28 +31,43 @@ export function relative(at: string | number, now: number) {
   return ms > 0 ? `in ${duration(ms, 1)}` : `${duration(-ms, 1)} ago`;
 }
 
-function formatter(options: Intl.DateTimeFormatOptions) {
-  const { format } = new Intl.DateTimeFormat(undefined, options);
-  return (at: string | number | Date) => format(new Date(at));
+/** Whether the viewer has chosen UTC times. The frame draws the page anew when that changes. */
+export const isUtc = () => stored("times") === "utc";
+
+function formatter(options: Intl.DateTimeFormatOptions, utcSuffix = "") {
+  const local = new Intl.DateTimeFormat(undefined, options);
+  const utc = new Intl.DateTimeFormat(undefined, { ...options, timeZone: "UTC" });
+  return (at: string | number | Date) =>
+    isUtc() ? utc.format(new Date(at)) + utcSuffix : local.format(new Date(at));
 }
 
 export const exact = formatter({ dateStyle: "medium", timeStyle: "long" });
-export const timeOfDay = formatter({ timeStyle: "short" });
+export const timeOfDay = formatter({ timeStyle: "short" }, " UTC");
 export const day = formatter({ weekday: "short", month: "short", day: "numeric" });
+export const stamp = formatter(
+  {
+    month: "short",
+    day: "numeric",
+    hour: "2-digit",
+    minute: "2-digit",
+    second: "2-digit",
+    hourCycle: "h23",
+  },
+  " UTC",
+);
 
-const STAMP = {
-  month: "short",
-  day: "numeric",
-  hour: "2-digit",
-  minute: "2-digit",
-  second: "2-digit",
-  hourCycle: "h23",
-} as const;
-const stamps = { local: formatter(STAMP), utc: formatter({ ...STAMP, timeZone: "UTC" }) };
+/** Return the start of a later day, in the zone of the shown times. */
+export function midnight(from: Date, daysLater: number) {
+  const date = new Date(from);
+  if (isUtc()) date.setUTCHours(24 * daysLater, 0, 0, 0);
+  else date.setHours(24 * daysLater, 0, 0, 0);
+  return date;
+}
 
-/** Return a date and a time, in UTC if that is the viewer's style of times. */
-export const stamp = (at: string | number, style: string | null) =>
-  style === "utc" ? `${stamps.utc(at)} UTC` : stamps.local(at);
+/** Return the moment that the text of a date input means, in the zone of the shown times. */
+export const typedTime = (text: string) => new Date(isUtc() ? `${text}Z` : text);
+
+export const zoneName = () => (isUtc() ? "UTC" : Intl.DateTimeFormat().resolvedOptions().timeZone);
 
 export function bytes(size: number | null | undefined) {
   if (size == null) return UNKNOWN;
@@ -92,7 +109,8 @@ export function ending({
   detail: string;
   reason: string;
 }) {
-  if (reason === "exit") return exit_code ? `exit code ${exit_code}` : "";
+  if (reason === "exit")
+    return [exit_code && `exit code ${exit_code}`, detail].filter(Boolean).join(": ");
   const text = detail || words(reason);
   return ["cancelled", "expired"].includes(text) ? "" : text;
 }

@@ -1,10 +1,25 @@
 // The fields of a form for the inputs that a JSON Schema describes.
 
 import type { Field } from "@/components/fields";
+import { count, sentence } from "./format";
 import { isMapping, typedJson } from "./json";
 import { resolved } from "./references";
 
-interface Property {
+/** The keywords that restrict a value, each with the words before and after its bound. */
+const BOUNDS = {
+  minimum: ["at least", ""],
+  exclusiveMinimum: ["more than", ""],
+  maximum: ["at most", ""],
+  exclusiveMaximum: ["less than", ""],
+  multipleOf: ["a multiple of", ""],
+  minLength: ["at least", "character"],
+  maxLength: ["at most", "character"],
+  pattern: ["must match", ""],
+  minItems: ["at least", "item"],
+  maxItems: ["at most", "item"],
+} as const;
+
+interface Property extends Partial<Record<keyof typeof BOUNDS, unknown>> {
   type?: string | string[];
   title?: string;
   description?: string;
@@ -36,6 +51,16 @@ const JSON_HINTS: Record<string, string> = {
 
 const plain = (value: unknown) => (typeof value === "string" ? value : JSON.stringify(value));
 
+/** Return "At least 0, at most 100". */
+function boundsOf(property: Property) {
+  const bounds = Object.entries(BOUNDS).flatMap(([keyword, [words, noun]]) => {
+    const bound = property[keyword as keyof typeof BOUNDS];
+    if (bound === undefined) return [];
+    return `${words} ${noun ? count(Number(bound), noun) : plain(bound)}`;
+  });
+  return sentence(bounds.join(", "));
+}
+
 function inputOf(name: string, property: Property, isRequired: boolean, value: unknown): Input {
   const { type, title, description } = property;
   const choices = Array.isArray(property.enum)
@@ -51,6 +76,7 @@ function inputOf(name: string, property: Property, isRequired: boolean, value: u
   const help = [
     typeof description === "string" && description,
     !choices && !isText && (JSON_HINTS[String(type)] ?? "Any JSON value"),
+    !choices && boundsOf(property),
     required && "Required",
     property.default !== undefined && `Default: ${plain(property.default)}`,
   ];
@@ -59,6 +85,7 @@ function inputOf(name: string, property: Property, isRequired: boolean, value: u
     help: help.filter(Boolean).join(" · "),
     initial,
     required,
+    input: name,
     // A single line would drop the line breaks.
     type: /[\r\n]/.test(initial) || type === "object" ? "lines" : undefined,
   };

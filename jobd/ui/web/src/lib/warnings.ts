@@ -1,16 +1,17 @@
-// Problems that no failed job or run reveals: with nodes, pools, topics, hooks, schedules and the
-// queue.
+// Problems that no failed job or run reveals: with nodes, pools, topics, maps, hooks, schedules
+// and the queue.
 
 import { pageOf } from "./address";
 import { get } from "./api";
 import { openDeadLetters } from "./dead-letters";
 import { count } from "./format";
+import { latestMaps, stateOfMap } from "./maps";
 import { troubleOf } from "./pools";
 import { cache } from "./queries";
 import type { TopicView } from "./schema";
 import { unplaceableJobs } from "./waiting";
 
-const TOPICS_MS = 10_000;
+const REST_MS = 10_000;
 const ALL = { limit: 500 };
 
 export interface Warning {
@@ -70,13 +71,26 @@ async function topics(): Promise<Warning[]> {
   return [...troubled, ...(await Promise.all(consumers)).flat()];
 }
 
-/** The overview is read again after every change, but this check asks every partition. */
-const recentTopics = () =>
+/** A job with failed items succeeds, so only its map shows the failure. */
+async function maps(sinceMs: number): Promise<Warning[]> {
+  return (await latestMaps(`${sinceMs}ms`))
+    .filter(({ failed, jobs }) => failed && !jobs.failed)
+    .map((map) => ({
+      name: map.name,
+      href: pageOf("map", map.id),
+      state: "failed",
+      text: stateOfMap(map).text,
+      at: map.finished_at,
+    }));
+}
+
+/** The overview is read again after every change, which is too often for an expensive check. */
+const sparingly = (name: string, queryFn: () => Promise<Warning[]>) =>
   cache.fetchQuery({
-    queryKey: ["warnings of topics"],
-    queryFn: topics,
-    staleTime: TOPICS_MS,
-    gcTime: TOPICS_MS,
+    queryKey: ["warnings of", name],
+    queryFn,
+    staleTime: REST_MS,
+    gcTime: REST_MS,
   });
 
 async function hooks(): Promise<Warning[]> {
@@ -125,7 +139,12 @@ export async function readWarnings(sinceMs: number) {
   const found = await Promise.all([
     checked("Nodes", "/cluster", nodes()),
     checked("Pools", "/pools", pools()),
-    checked("Topics", "/topics", recentTopics()),
+    checked("Topics", "/topics", sparingly("topics", topics)),
+    checked(
+      "Maps",
+      "/jobs?label=map",
+      sparingly("maps", () => maps(sinceMs)),
+    ),
     checked("Hooks", "/hooks", hooks()),
     checked("Pending jobs", "/jobs?state=pending", queue()),
     checked("Schedules", "/schedules", schedules(sinceMs)),

@@ -74,7 +74,7 @@ function Trail() {
           {
             title: "Token",
             width: 112,
-            minor: true,
+            under: "Operation",
             cell: (record) => <Value text={record.name || record.actor} />,
           },
           {

@@ -31,7 +31,7 @@ function Nodes({ ok, failed, missing, pending }: BroadcastDetail) {
       columns={[
         { title: "Node", width: 144, cell: (row) => <Value text={row.name} /> },
         { title: "State", width: 104, cell: (row) => <State state={row.state} /> },
-        { title: "Output", minor: true, cell: (row) => <Value mono text={answerOf(row)} /> },
+        { title: "Output", under: "Node", cell: (row) => <Value mono text={answerOf(row)} /> },
         {
           title: "Job",
           width: 96,
@@ -58,6 +58,7 @@ function Progress(broadcast: BroadcastDetail) {
         !ended_at && (
           <Action
             label="Cancel"
+            destructive
             title={`Cancel broadcast ${name}`}
             scopes={["run"]}
             command={() => ({

@@ -92,7 +92,7 @@ export default function Cluster() {
         <NodeTable
           columns={[
             { title: "Labels", minor: true, cell: (node) => <Value text={pairs(node.labels)} /> },
-            actionColumn((node) => <NodeActions {...node} />, 168),
+            actionColumn((node) => <NodeActions node={node} />, 168),
           ]}
         />
       </Section>

@@ -32,7 +32,7 @@ function Deliveries({ name }: { name: string }) {
       keyOf={(row) => row.id}
       empty={<Empty>This hook has not sent any webhooks yet.</Empty>}
       columns={[
-        { title: "Event", width: 184, minor: true, cell: (row) => <Value text={row.event_type} /> },
+        { title: "Event", width: 184, cell: (row) => <Value text={row.event_type} /> },
         {
           title: "State",
           width: 144,
@@ -50,12 +50,12 @@ function Deliveries({ name }: { name: string }) {
         },
         {
           title: "Response",
-          minor: true,
+          under: "Event",
           cell: (row) => <Value text={row.detail || row.status?.toString()} />,
         },
         numberColumn("Attempts", (row) => row.attempts),
         numberColumn("Duration", (row) => duration(row.took_ms)),
-        timeColumn("Created", (row) => row.created_at),
+        { ...timeColumn<DeliveryView>("Created", (row) => row.created_at), under: "State" },
         actionColumn(
           ({ id }) => (
             <Action

@@ -35,7 +35,7 @@ export function Attempts({ job }: { job: JobView }) {
           pageOf("job", job.id, { attempt, task: job.tasks > 1 ? task : null }),
         ),
         { title: "State", width: 136, cell: (row) => <AttemptState job={job} attempt={row} /> },
-        { title: "Reason", minor: true, cell: (row) => <Value text={ending(row)} /> },
+        { title: "Reason", under: "Attempt", cell: (row) => <Value text={ending(row)} /> },
         {
           title: "Timeline",
           minor: true,

@@ -17,6 +17,7 @@ import { Trend } from "@/components/trend";
 import { pageOf, pageOfGroup, useParams } from "@/lib/address";
 import { verb } from "@/lib/command";
 import { bytes, duration, ending, pairs, tally } from "@/lib/format";
+import { mapOf } from "@/lib/maps";
 import { useApi } from "@/lib/queries";
 import type { JobDetail } from "@/lib/schema";
 import { Attempts } from "./attempts";
@@ -40,14 +41,15 @@ function Actions({ job }: { job: JobDetail }) {
     );
   return (
     <>
-      <Follow id={id} />
-      {change}
       <Action
         label="Cancel"
+        destructive
         title={`Cancel job ${name}`}
         scopes={["run"]}
         command={() => verb("job", "cancel", id)}
       />
+      {change}
+      <Follow id={id} />
     </>
   );
 }
@@ -61,6 +63,7 @@ function JobFacts({ job }: { job: JobDetail }) {
   ).data;
   const namesakes = useApi("/jobs/summary", { name: job.name, since: "30d" }).data?.groups[0];
   const nodeName = useNodeName();
+  const map = mapOf(job);
   return (
     <Facts
       facts={{
@@ -80,6 +83,7 @@ function JobFacts({ job }: { job: JobDetail }) {
         Addresses: job.addresses?.join(", "),
         Labels: pairs(job.labels),
         "Step of": job.run && <Subject of={`run/${job.run}`} />,
+        "Part of": map && <Subject of={`map/${map}`} />,
         Records: job.batch && (
           <RecordsLink {...job.batch} first={job.batch.offset} last={job.batch.end - 1} />
         ),

@@ -11,7 +11,8 @@ import { ListTable, type Column } from "@/components/table";
 import { useParams } from "@/lib/address";
 import { remove, verb } from "@/lib/command";
 import { useFeed } from "@/lib/feed";
-import { count } from "@/lib/format";
+import { count, shortId } from "@/lib/format";
+import { mapOf } from "@/lib/maps";
 import { useApi } from "@/lib/queries";
 import type { JobView } from "@/lib/schema";
 
@@ -35,6 +36,7 @@ function BulkActions({ jobs, onDone }: { jobs: JobView[]; onDone: () => void }) 
       {open.length > 0 && (
         <Action
           {...named(`Cancel ${count(open.length, "job")}`)}
+          destructive
           scopes={["run"]}
           command={() => open.map(({ id }) => verb("job", "cancel", id))}
         />
@@ -49,6 +51,7 @@ function BulkActions({ jobs, onDone }: { jobs: JobView[]; onDone: () => void }) 
           <Action
             {...named(`Delete ${count(ended.length, "job")}`)}
             note={IRREVERSIBLE}
+            destructive
             scopes={["write"]}
             command={() => ended.map(({ id }) => remove("job", id))}
           />
@@ -59,21 +62,25 @@ function BulkActions({ jobs, onDone }: { jobs: JobView[]; onDone: () => void }) 
 }
 
 export default function Jobs() {
-  const { q, state, type, label, from, to } = useParams();
+  const { q, state, type, label, from, to, sort: order } = useParams();
   const { since, until } = usePeriod();
   const filters = { q, state, type, label, since, until };
   const isRecent = !since && !until;
-  const { sort, columns } = useApiSort(useJobColumns());
-  const list = useFeed("/jobs", { ...filters, sort }, (job) => job.id);
+  // An id, a state, a duration or a map's label asks for single jobs.
+  const foldsMaps =
+    !state && order !== "Duration" && !/^map[=:.]/.test(label ?? "") && !/^0/.test(q ?? "");
+  const foldedMap = (job: JobView) => (foldsMaps && shortId(job.id) !== q ? mapOf(job) : undefined);
+  const { sort, columns } = useApiSort(useJobColumns(foldedMap));
+  const list = useFeed("/jobs", { ...filters, sort, fold_maps: foldsMaps }, (job) => job.id);
   const counts = useApi("/jobs/summary", {
     ...filters,
     since: isRecent ? "24h" : since,
     by: "state",
   }).data;
   const [ids, setIds] = useState(new Set<string>());
-  const jobs = list.data ?? [];
+  const jobs = list.data?.filter((job) => !foldedMap(job)) ?? [];
   const selected = jobs.filter((job) => ids.has(job.id));
-  const all = selected.length === jobs.length;
+  const all = jobs.length > 0 && selected.length === jobs.length;
 
   function toggle(id: string) {
     const next = new Set(ids);
@@ -91,14 +98,15 @@ export default function Jobs() {
         onChange={() => setIds(new Set(all ? [] : jobs.map((job) => job.id)))}
       />
     ),
-    cell: ({ id, name }) => (
-      <input
-        type="checkbox"
-        aria-label={`Select ${name}`}
-        checked={ids.has(id)}
-        onChange={() => toggle(id)}
-      />
-    ),
+    cell: (job) =>
+      !foldedMap(job) && (
+        <input
+          type="checkbox"
+          aria-label={`Select ${job.name}`}
+          checked={ids.has(job.id)}
+          onChange={() => toggle(job.id)}
+        />
+      ),
   };
   return (
     <Page

@@ -69,6 +69,7 @@ function Entry({ place }: { place: Place }) {
             <>
               <Action
                 label="Delete"
+                destructive
                 title={`Delete ${name}`}
                 note={IRREVERSIBLE}
                 scopes={["write"]}

@@ -91,7 +91,7 @@ export default function Node() {
       {(node) => (
         <Page
           title={node.name}
-          actions={<NodeActions {...node} />}
+          actions={<NodeActions node={node} main />}
           summary={
             <>
               <NodeState node={node} /> · {node.role}

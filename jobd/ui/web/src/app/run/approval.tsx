@@ -85,6 +85,7 @@ export function Answer({
       label={label}
       title={`${label} step ${step.name}`}
       main={approve}
+      destructive={!approve}
       scopes={["run"]}
       context={<Context run={run} step={step} />}
       fields={{ comment: { label: "Comment" } }}

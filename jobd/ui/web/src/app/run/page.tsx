@@ -4,6 +4,7 @@ import { History } from "@/components/events";
 import { Link, Subject } from "@/components/link";
 import { Facts, ObjectPage, Page, Section, Tabs } from "@/components/page";
 import { RunActions } from "@/components/pipeline/run-actions";
+import { Inputs } from "@/components/pipeline/runs";
 import { Start } from "@/components/pipeline/start";
 import { RunState, StepState, stepState } from "@/components/state";
 import { linkColumn, numberColumn, Table } from "@/components/table";
@@ -80,6 +81,7 @@ export default function Run() {
             facts={{
               Id: <Id id={run.id} />,
               Pipeline: <Link href={pageOf("pipeline", run.pipeline)}>{run.pipeline}</Link>,
+              Inputs: run.inputs_summary && <Inputs run={run} />,
               Started: <Time at={run.created_at} />,
               Duration: run.finished_at && <Elapsed from={run.started_at} to={run.finished_at} />,
               "Rerun of": run.parent_run && <Subject of={`run/${run.parent_run}`} />,

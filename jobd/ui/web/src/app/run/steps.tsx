@@ -14,7 +14,8 @@ import { failsItsRun, StepState } from "@/components/state";
 import { ListTable } from "@/components/table";
 import { Elapsed, Time } from "@/components/text";
 import { setParams, useParams } from "@/lib/address";
-import { tally, words } from "@/lib/format";
+import { count, tally, words } from "@/lib/format";
+import { useIsWide } from "@/lib/media";
 import { useApi, useList } from "@/lib/queries";
 import type { RunDetail, StepView } from "@/lib/schema";
 import { Answer, decider, Description } from "./approval";
@@ -56,6 +57,9 @@ function StateOfStep({ run, step }: { run: string; step: StepView }) {
   return job ? <JobState job={job} /> : <StepState step={step} />;
 }
 
+/** A longer list would push the log out of view, and the graph shows it anyway. */
+const LISTED_NEEDS = 4;
+
 function Step({ run, step }: { run: RunDetail; step: StepView }) {
   const { name, state } = step;
   const owner = step.reused ?? run.id;
@@ -75,7 +79,10 @@ function Step({ run, step }: { run: RunDetail; step: StepView }) {
         facts={{
           State: <StateOfStep run={run.id} step={step} />,
           Reason: step.detail || (!["succeeded", "waiting"].includes(state) && words(step.reason)),
-          Needs: step.needs.join(", "),
+          Needs:
+            step.needs.length > LISTED_NEEDS
+              ? count(step.needs.length, "step")
+              : step.needs.join(", "),
           Items: step.items && tally(step.items),
           Duration: step.started_at && step.finished_at && (
             <Elapsed from={step.started_at} to={step.finished_at} />
@@ -141,6 +148,9 @@ function StepChoice({
   );
 }
 
+/** The pixels of a wide screen that neither the graph nor the step gets. */
+const MENU_AND_GAPS = 256;
+
 export function Steps({ run }: { run: RunDetail }) {
   const { step: name } = useParams();
   const [urgent] = ["waiting", "running", "failed"].flatMap((state) =>
@@ -150,9 +160,11 @@ export function Steps({ run }: { run: RunDetail }) {
   const chosen = run.graph.find((step) => step.name === name) ?? culprit ?? urgent ?? run.graph[0];
   const choose = (step: string) =>
     setParams({ step, q: null, line: null, attempt: null, task: null });
+  const isWide = useIsWide();
   return (
-    <>
+    <div className="beside">
       <Graph
+        room={isWide ? (innerWidth - MENU_AND_GAPS) / 2 : undefined}
         steps={run.graph}
         chosen={chosen}
         caption={(step) => <StateOfStep run={run.id} step={step} />}
@@ -161,6 +173,6 @@ export function Steps({ run }: { run: RunDetail }) {
         controls={<StepChoice steps={run.graph} chosen={chosen} onChoose={choose} />}
       />
       {chosen && <Step key={chosen.name} run={run} step={chosen} />}
-    </>
+    </div>
   );
 }

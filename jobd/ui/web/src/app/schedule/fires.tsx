@@ -6,7 +6,7 @@ import { startedKind } from "@/components/schedule-state";
 import { State } from "@/components/state";
 import { ListTable, Table, timeColumn } from "@/components/table";
 import { Value } from "@/components/text";
-import { count, exact, UNKNOWN, words } from "@/lib/format";
+import { count, exact, isUtc, UNKNOWN, words } from "@/lib/format";
 import { rowsOf, useApi } from "@/lib/queries";
 import type { FireView, PreviewedFire, ScheduleDetail } from "@/lib/schema";
 
@@ -81,7 +81,11 @@ export function ComingFires({
             <span title={fire.local}>{fire.local.slice(0, 19).replace("T", " ")}</span>
           ),
         },
-        { title: "In your time zone", minor: true, cell: (fire) => exact(fire.nominal) },
+        {
+          title: isUtc() ? "In UTC" : "In your time zone",
+          minor: true,
+          cell: (fire) => exact(fire.nominal),
+        },
         { title: "Note", cell: (fire) => <Value text={fire.note} /> },
         timeColumn("Due", (fire) => fire.nominal),
       ]}

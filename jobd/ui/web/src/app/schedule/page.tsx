@@ -12,7 +12,7 @@ import { pageOf, useParams } from "@/lib/address";
 import { json } from "@/lib/api";
 import { verb } from "@/lib/command";
 import { rhythm } from "@/lib/describe";
-import { count, exact, sentence } from "@/lib/format";
+import { count, exact, sentence, typedTime, zoneName } from "@/lib/format";
 import { useApi } from "@/lib/queries";
 import type { Fired, ScheduleDetail } from "@/lib/schema";
 import { ComingFires, PastFires } from "./fires";
@@ -22,7 +22,7 @@ function Backfill({ name }: { name: string }) {
     <Action
       label="Backfill"
       title={`Backfill ${name}`}
-      note="This starts a run for each scheduled time in a past period. Enter the period in your own time zone."
+      note={`This starts a run for each scheduled time in a past period. Enter the period in the time zone ${zoneName()}.`}
       scopes={["run"]}
       fields={{
         start: { label: "From", type: "datetime-local" },
@@ -34,7 +34,7 @@ function Backfill({ name }: { name: string }) {
       }}
       command={({ start, end, pace }) => {
         if (!start || !end) return [];
-        const [from, to] = [new Date(start).toISOString(), new Date(end).toISOString()];
+        const [from, to] = [typedTime(start).toISOString(), typedTime(end).toISOString()];
         return {
           ...verb(
             "schedule",

@@ -1,20 +1,16 @@
-// Seven days of fires, in the viewer's time zone.
+// Seven days of fires, in the zone of the shown times.
 
 import { Loaded } from "@/components/feedback";
 import { Link } from "@/components/link";
 import { Section } from "@/components/page";
 import { Cut } from "@/components/text";
 import { pageOf, setParams, useParams } from "@/lib/address";
-import { count, day, duration, exact, timeOfDay } from "@/lib/format";
+import { count, day, duration, exact, midnight, timeOfDay, zoneName } from "@/lib/format";
 import { useApi } from "@/lib/queries";
 import type { UpcomingFire } from "@/lib/schema";
 
 const DAYS = 7;
-
-function midnight(daysAhead: number) {
-  const now = new Date();
-  return new Date(now.getFullYear(), now.getMonth(), now.getDate() + daysAhead);
-}
+const DAY_MS = 86_400_000;
 
 /** Return each schedule's first fire, with the count of all its fires. The node counts up to 100. */
 function bySchedule(fires: UpcomingFire[]) {
@@ -28,13 +24,13 @@ function bySchedule(fires: UpcomingFire[]) {
 
 // Each day is read on its own, since a day with a clock change doesn't have 24 hours.
 function Day({ ahead }: { ahead: number }) {
-  const [start, end] = [midnight(ahead), midnight(ahead + 1)];
+  const [start, end] = [midnight(new Date(), ahead), midnight(new Date(), ahead + 1)];
   const fires = useApi("/schedules/upcoming", {
     since: start.toISOString(),
     until: end.toISOString(),
     limit: 1000,
   });
-  const shiftMs = (start.getTimezoneOffset() - end.getTimezoneOffset()) * 60_000;
+  const shiftMs = DAY_MS - (end.getTime() - start.getTime());
   return (
     <li aria-current={ahead === 0 && "date"}>
       <strong>{day(start)}</strong>
@@ -75,7 +71,7 @@ export function Calendar() {
       title="Calendar"
       aside={
         <>
-          <span className="mute">{Intl.DateTimeFormat().resolvedOptions().timeZone}</span>
+          <span className="mute">{zoneName()}</span>
           <button disabled={!week} onClick={() => setParams({ week: week - 1 || null })}>
             Earlier
           </button>

@@ -52,6 +52,7 @@ function SecretTable() {
               />
               <Action
                 label="Delete"
+                destructive
                 title={`Delete secret ${name}`}
                 note={IRREVERSIBLE}
                 scopes={["admin"]}

@@ -84,6 +84,7 @@ function TokenTable() {
         actionColumn(({ id, name }) => (
           <Action
             label="Revoke"
+            destructive
             title={`Revoke token ${name}`}
             note={`${id === own ? "You are logged in with this token. " : ""}${IRREVERSIBLE}`}
             scopes={["admin"]}

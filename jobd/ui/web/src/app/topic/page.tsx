@@ -133,6 +133,7 @@ export default function Topic() {
             <>
               <Action
                 label="Delete"
+                destructive
                 title={`Delete topic ${name} and ${topic.unavailable ? "its records" : count(topic.records, "record")}`}
                 note={IRREVERSIBLE}
                 scopes={["write"]}

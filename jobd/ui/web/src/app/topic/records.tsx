@@ -103,8 +103,19 @@ const NoRecords = ({ topic }: { topic: string }) => (
   </Empty>
 );
 
+const sizeOf = ({ start, end }: TopicDetail["partitions"][number]) => (end ?? 0) - (start ?? 0);
+
+/** Return the first partition that has records. Once there is one, the choice stays. */
+function useFirstFilled({ partitions }: TopicDetail) {
+  const [kept, keep] = useState<number>();
+  const first = partitions.find((each) => sizeOf(each) > 0)?.partition;
+  if (kept === undefined && first !== undefined) keep(first);
+  return String(kept ?? first ?? 0);
+}
+
 export function Records({ topic }: { topic: TopicDetail }) {
-  const { partition = "0", offset, since } = useParams();
+  const initial = useFirstFilled(topic);
+  const { partition = initial, offset, since } = useParams();
   const params = { topic: topic.name, partition, offset, since, limit: PAGE_RECORDS };
   const page = useRead(
     ["records", topic.id, params],
@@ -129,6 +140,7 @@ export function Records({ topic }: { topic: TopicDetail }) {
           <Choice
             name="partition"
             label="Partition"
+            initial={initial}
             options={partitionsOf(topic)}
             also={{ offset: null }}
           />
@@ -154,7 +166,11 @@ export function Records({ topic }: { topic: TopicDetail }) {
         list={rowsOf(page, ({ items }) => items)}
         empty={
           <NoMatch noun="record" filters={{ offset, since }}>
-            <NoRecords topic={topic.name} />
+            {topic.records ? (
+              <Empty>Partition {partition} is empty. Choose another partition.</Empty>
+            ) : (
+              <NoRecords topic={topic.name} />
+            )}
           </NoMatch>
         }
       />

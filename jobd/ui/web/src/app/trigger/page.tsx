@@ -63,7 +63,7 @@ export default function Trigger() {
           actions={
             <>
               <Delete noun="trigger" name={name} />
-              {trigger.stream && <PauseOrResume name={name} stream={trigger.stream} />}
+              {trigger.stream && <PauseOrResume name={name} stream={trigger.stream} main />}
             </>
           }
         >

@@ -2,7 +2,7 @@
 
 import { useMutation } from "@tanstack/react-query";
 import { usePathname } from "next/navigation";
-import { use, useEffect, useState, type ReactNode } from "react";
+import { Fragment, use, useEffect, useState, type ReactNode } from "react";
 import { AttentionContext, useAttention } from "@/lib/attention";
 import { useClock } from "@/lib/clock";
 import { mayDiscard } from "@/lib/draft";
@@ -24,8 +24,20 @@ import { hasUnsavedText, OtherDrafts } from "./unsaved";
 const ROUNDING =
   "This browser rounds large numbers in JSON data. Update it before you copy or edit such data.";
 
+/** Return whether this page reaches its node through a forwarded port of this machine. */
+function useIsForwarded(node?: string) {
+  const nodes = useApi("/nodes", {}, { live: false }).data?.items;
+  const address = nodes?.find(({ id }) => id === node)?.addresses.http;
+  return (
+    location.origin.startsWith("http://127.0.0.1:") &&
+    address !== undefined &&
+    !address.endsWith(`:${location.port}`)
+  );
+}
+
 function Trouble() {
   const {
+    node,
     name = "The node",
     isolated_ms,
     read_only,
@@ -33,6 +45,7 @@ function Trouble() {
   const silent = useClock(() => (silence() ? duration(silence()) : ""));
   const cutOffMs = useClock(staleness) || isolated_ms;
   const rounding = useClock(() => (hasRoundedNumbers() ? ROUNDING : ""));
+  const isForwarded = useIsForwarded(node);
   const text =
     (silent && `${name} has not responded for ${silent}. Trying again.`) ||
     (cutOffMs &&
@@ -42,6 +55,12 @@ function Trouble() {
   return text ? (
     <div className="trouble notice ask" role="status">
       <p>{text}</p>
+      {silent && isForwarded && (
+        <p>
+          The <code>jobctl ui</code> command that forwards this page may have ended. Run it again
+          and open its link. This tab then continues, with its unsaved changes.
+        </p>
+      )}
     </div>
   ) : null;
 }
@@ -111,7 +130,7 @@ function Account() {
 function Menu({ onSearch }: { onSearch: () => void }) {
   const [open, setOpen] = useState(false);
   const count = use(AttentionContext).data?.count;
-  const here = `/${usePathname().slice(ROOT.length).split("/")[1]}`;
+  const here = `/${usePathname().slice(ROOT.length).split("/")[1]}`.replace(/^\/map$/, "/job");
   return (
     <aside className={open ? "menu open" : "menu"}>
       <div className="top">
@@ -146,6 +165,7 @@ function Menu({ onSearch }: { onSearch: () => void }) {
 
 export function Frame({ children }: { children: ReactNode }) {
   const attention = useAttention();
+  const times = useStored("times");
   const [searching, setSearching] = useState(false);
   useEffect(stayLive, []);
   useEffect(() => {
@@ -171,7 +191,7 @@ export function Frame({ children }: { children: ReactNode }) {
           <Trouble />
           <Followed />
           <OtherDrafts />
-          {children}
+          <Fragment key={times}>{children}</Fragment>
           <OpenAction />
         </main>
       </div>

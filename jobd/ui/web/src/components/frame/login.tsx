@@ -11,6 +11,11 @@ const REASONS: Record<string, string> = {
   requested: "You have logged out.",
 };
 
+/** Return whether the browser, such as a phone's, may be on a machine that has no jobctl. */
+const isRemote = () =>
+  location.protocol === "https:" ||
+  !["127.0.0.1", "localhost", "[::1]"].includes(location.hostname);
+
 export function Login({ refused }: { refused?: Error }) {
   const [token, setToken] = useState("");
   const { mutate, error, isPending } = useMutation({ mutationFn: logInWithToken });
@@ -26,8 +31,12 @@ export function Login({ refused }: { refused?: Error }) {
       </div>
       {refused && !error && <Failure error={refused} />}
       <div className="stack">
-        <p>Run this command to open a login link:</p>
-        <Snippet text="jobctl ui" />
+        <p>
+          {isRemote()
+            ? "Run this command on your computer. Then scan its QR code, or open its link here:"
+            : "Run this command to open a login link:"}
+        </p>
+        <Snippet text={isRemote() ? "jobctl ui --public" : "jobctl ui"} />
       </div>
       <form
         className="stack"
@@ -46,10 +55,12 @@ export function Login({ refused }: { refused?: Error }) {
             onChange={(event) => setToken(event.target.value)}
           />
         </label>
-        <p className="mute">
-          You can find the admin token in the file <code>admin.token</code> in the node's data
-          directory.
-        </p>
+        {!isRemote() && (
+          <p className="mute">
+            You can find the admin token in the file <code>admin.token</code> in the node's data
+            directory.
+          </p>
+        )}
         {error && <Failure error={error} />}
         <div>
           <button className="main" disabled={isPending}>

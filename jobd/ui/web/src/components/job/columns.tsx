@@ -1,9 +1,11 @@
+import type { ReactNode } from "react";
 import { pageOf } from "@/lib/address";
 import { UNKNOWN } from "@/lib/format";
 import { useApi } from "@/lib/queries";
 import type { JobView } from "@/lib/schema";
 import { Empty } from "../feedback";
 import { Link } from "../link";
+import { jobCount, MapDuration, MapState, OfMap } from "./map";
 import { JobState } from "./state";
 import { durationColumn, linkColumn, timeColumn, type Column } from "../table";
 import { Cut, Id, useNodeName, Value } from "../text";
@@ -20,9 +22,35 @@ function Pipeline({ run, step }: { run: string; step: string | null }) {
   );
 }
 
-export function useJobColumns(): Column<JobView>[] {
+/** The cells that differ in the row of a map, by the titles of their columns. */
+const MAP_CELLS: Record<string, (id: string, job: JobView) => ReactNode> = {
+  Name: (id, { name }) => (
+    <Link href={pageOf("map", id)} aria-label={`${name}.map`}>
+      <Cut text={`${name}.map`} />
+    </Link>
+  ),
+  State: (id) => <OfMap id={id} show={(map) => <MapState map={map} />} />,
+  Pipeline: (id) => <OfMap id={id} show={(map) => `map of ${jobCount(map)}`} />,
+  Node: () => UNKNOWN,
+  Id: (id) => <Id id={id} />,
+  Duration: (id) => <OfMap id={id} show={(map) => <MapDuration map={map} />} />,
+};
+
+type MapOf = (job: JobView) => string | undefined;
+
+function withMapCell(column: Column<JobView>, mapOf: MapOf): Column<JobView> {
+  const ofMap = MAP_CELLS[column.title];
+  function cell(job: JobView) {
+    const id = mapOf(job);
+    return id && ofMap ? ofMap(id, job) : column.cell(job);
+  }
+  return { ...column, cell };
+}
+
+/** In a list with `fold_maps`, `mapOf` returns the map for which a job stands. */
+export function useJobColumns(mapOf?: MapOf): Column<JobView>[] {
   const nodeName = useNodeName();
-  return [
+  const columns: Column<JobView>[] = [
     {
       ...linkColumn<JobView>(
         "Name",
@@ -48,6 +76,7 @@ export function useJobColumns(): Column<JobView>[] {
     durationColumn(),
     { ...timeColumn<JobView>("Submitted", (job) => job.submitted_at), apiSort: "time" },
   ];
+  return mapOf ? columns.map((column) => withMapCell(column, mapOf)) : columns;
 }
 
 export const NoJobs = () => (

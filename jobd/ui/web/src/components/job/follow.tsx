@@ -30,7 +30,7 @@ export function Follow({ id }: { id: string }) {
     if (!following) void window.Notification?.requestPermission();
   }
   return (
-    <button title="Get a notification when this job finishes" onClick={toggle}>
+    <button className="main" title="Get a notification when this job finishes" onClick={toggle}>
       {following ? "Stop following" : "Follow"}
     </button>
   );

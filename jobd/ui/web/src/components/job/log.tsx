@@ -6,7 +6,6 @@ import { count, exact, shortId, stamp } from "@/lib/format";
 import { useLog, type Excerpt, type Line } from "@/lib/log";
 import { ROOT } from "@/lib/root";
 import type { JobDetail } from "@/lib/schema";
-import { useStored } from "@/lib/storage";
 import { readWholeLog } from "@/lib/whole-log";
 import { Download } from "../download";
 import { Loaded } from "../feedback";
@@ -54,7 +53,6 @@ function Lines({ excerpt, term, around }: { excerpt: Excerpt; term?: string; aro
   const box = useRef<HTMLDivElement>(null);
   const [atEnd, setAtEnd] = useState(true);
   const { timestamps } = useParams();
-  const style = useStored("times");
   const lastTop = useRef(0);
   const following = atEnd && around === undefined;
   const { lines, attempt, hasEarlier, hasLater } = excerpt;
@@ -92,7 +90,7 @@ function Lines({ excerpt, term, around }: { excerpt: Excerpt; term?: string; aro
             line={line}
             attempt={attempt}
             term={term}
-            time={timestamps && stamp(line.time, style)}
+            time={timestamps && stamp(line.time)}
             chosen={line.seq === around}
           />
         ))}
@@ -116,6 +114,10 @@ function Lines({ excerpt, term, around }: { excerpt: Excerpt; term?: string; aro
 
 /** Return the chosen task of a fan-out. If the job has failed, the default is the task at fault. */
 export const useTask = (job: JobDetail) => useParams().task ?? job.failed_task?.toString();
+
+/** Return a name for a download that tells it apart from those of other jobs and tasks. */
+export const fileName = (job: JobDetail, task: string | number | undefined, end: string) =>
+  [job.name, shortId(job.id), job.tasks > 1 && `task${task ?? 0}`, end].filter(Boolean).join("-");
 
 export function TaskChoice({ job }: { job: JobDetail }) {
   const task = useTask(job) ?? "0";
@@ -143,7 +145,6 @@ export function Log({ job }: { job: JobDetail }) {
   const around = Number(line) > 0 ? Number(line) - 1 : undefined;
   const log = useLog(job, { task, attempt, q, around });
   const shown = log.data?.attempt ?? 0;
-  const fileName = [job.name, shortId(job.id), task && `task${task}`, `attempt${shown}`];
   const attempts = Array.from({ length: Math.max(job.attempt, shown) }, (_, index) => [
     index + 1,
     `Attempt ${index + 1}`,
@@ -172,7 +173,7 @@ export function Log({ job }: { job: JobDetail }) {
         </label>
         {shown > 0 && (
           <Download
-            name={`${fileName.filter(Boolean).join("-")}.log`}
+            name={fileName(job, task, `attempt${shown}.log`)}
             read={() => readWholeLog(job.id, task, shown)}
           />
         )}

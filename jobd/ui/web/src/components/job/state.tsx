@@ -64,5 +64,11 @@ export function JobState({ job }: { job: JobView }) {
         retries <Time at={job.due_at} />
       </State>
     );
+  if (state === "succeeded" && job.labels.map && job.detail.includes(" failed"))
+    return (
+      <State state={state}>
+        succeeded <span className="ask">with failed items</span>
+      </State>
+    );
   return <State state={state} />;
 }

@@ -71,10 +71,19 @@ function layOut(steps: [string, string[]][], down: boolean) {
   return { width, height, viewBox: `${left} ${top} ${width} ${height}`, boxes, path };
 }
 
+/** Lay the steps out from left to right, unless they overflow the room and are narrower downwards. */
+function fit(steps: [string, string[]][], room: number) {
+  const across = layOut(steps, false);
+  const widthDown = (across.height / BOX.height) * BOX.width;
+  return across.width > room && widthDown < across.width ? layOut(steps, true) : across;
+}
+
 interface Props<S> {
   steps: S[];
   caption: (step: S) => ReactNode;
   down?: boolean;
+  /** The width that the graph should try to stay within, in pixels. */
+  room?: number;
   chosen?: S;
   onChoose?: (step: S) => void;
   /** The chosen step is brought into view whenever this changes. */
@@ -87,6 +96,7 @@ export function Graph<S extends Step>({
   steps,
   caption,
   down = false,
+  room = Infinity,
   chosen,
   onChoose,
   focusKey,
@@ -94,7 +104,10 @@ export function Graph<S extends Step>({
 }: Props<S>) {
   // A step that only changes its state needs no new layout.
   const shape = JSON.stringify(dependencies(steps));
-  const { boxes, path, ...canvas } = useMemo(() => layOut(parseJson(shape), down), [shape, down]);
+  const { boxes, path, ...canvas } = useMemo(
+    () => (down ? layOut(parseJson(shape), true) : fit(parseJson(shape), room)),
+    [shape, down, room],
+  );
   const Box = onChoose ? "button" : "div";
   const box = chosen && boxes[steps.indexOf(chosen)];
   return (

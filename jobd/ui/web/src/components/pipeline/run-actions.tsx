@@ -34,6 +34,7 @@ export function RunActions({ run }: { run: RunView }) {
     return (
       <Action
         label="Cancel"
+        destructive
         title={`Cancel this run of ${run.pipeline}`}
         scopes={["run"]}
         command={() => verb("run", "cancel", run.id)}

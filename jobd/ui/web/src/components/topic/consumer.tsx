@@ -31,11 +31,20 @@ export const isStopped = ({ paused, paused_partitions }: StreamView) =>
   paused || Object.keys(paused_partitions).length > 0;
 
 /** Pause a stream trigger, or resume it with its paused partitions. */
-export function PauseOrResume({ name, stream }: { name: string; stream: StreamView }) {
+export function PauseOrResume({
+  name,
+  stream,
+  main,
+}: {
+  name: string;
+  stream: StreamView;
+  main?: boolean;
+}) {
   const label = isStopped(stream) ? "Resume" : "Pause";
   return (
     <Action
       label={label}
+      main={main}
       title={`${label} trigger ${name}`}
       note={
         isStopped(stream)

@@ -96,6 +96,7 @@ export function Skip({ group, partition }: { group: GroupDetail; partition: numb
   return (
     <Action
       label="Skip"
+      destructive
       title={`Skip records in partition ${partition}`}
       note={`The group ${group.name} will not process these records.`}
       scopes={["write"]}

@@ -110,6 +110,7 @@ function Content({ group }: { group: GroupDetail }) {
         <>
           <Action
             label="Delete"
+            destructive
             title={`Delete group ${name} and its offsets`}
             note={IRREVERSIBLE}
             scopes={["write"]}
