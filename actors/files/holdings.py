@@ -9,6 +9,7 @@ import asyncio
 from collections import Counter
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import contextmanager
+from functools import partial
 from typing import Any, Final, Literal, TypeVar
 
 from actors import addresses, limits
@@ -25,6 +26,7 @@ from actors.runtime import LoopHost
 from actors.store.replica_messages import SubmitTxn
 
 T = TypeVar("T")
+Guard = Callable[[Txn], Txn]  # adds checks of the uploader's token, or raises if that has ended
 _PAUSE_S: Final = 0.05
 _SWEEP_EVERY: Final = 64  # evicted sets
 
@@ -90,15 +92,20 @@ class Holdings:
 
     # -- changes
 
-    async def hold(self, digest: str, copies: Literal["none", "one"] = "none") -> Summary | None:
+    async def hold(
+        self, digest: str, copies: Literal["none", "one"] = "none", guard: Guard | None = None
+    ) -> Summary | None:
         """Become a holder of a pinned set (H1). Return None if chunks are missing."""
+
+        def decide(summary: Summary, now_ms: int) -> Txn | None:
+            txn = holders.hold(self._view, summary, self._peers.node, now_ms, copies)
+            return guard(txn) if guard is not None and txn is not None else txn
 
         async def change() -> Summary | None:
             summary = await self._threads.run(self._store.mark, digest)
             if summary is not None:
                 self.marked.add(digest)
-                node = self._peers.node
-                await self._commit(lambda now: holders.hold(self._view, summary, node, now, copies))
+                await self._commit(partial(decide, summary))
             return summary
 
         return await self._in_turn(digest, change)

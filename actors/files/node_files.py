@@ -25,7 +25,7 @@ from actors.core.files.port import ChunkStore, Missing
 from actors.core.store.view import View
 from actors.errors import Busy, Corrupt, InvalidInput, NotFound
 from actors.files.durability import Durability
-from actors.files.holdings import Holdings
+from actors.files.holdings import Guard, Holdings
 from actors.files.messages import ChunkData, ReadChunks, SetCopied
 from actors.files.peer_chunks import PeerChunks, serve
 from actors.files.threads import FileThreads, Lane, Worker
@@ -89,7 +89,7 @@ class NodeFiles:
 
     # -- receiving from a client
 
-    async def receive(self, digest: str) -> Missing:
+    async def receive(self, digest: str, guard: Guard | None = None) -> Missing:
         """Pin a set and return what it lacks. If it lacks nothing, this node now holds it.
 
         Raises InvalidInput, TooLarge, ReadOnly, Busy.
@@ -107,7 +107,9 @@ class NodeFiles:
                         return missing
                     if record_of(self._view, digest) is None:
                         await self.threads.run(check_new, await self.entries(digest))
-                    if self.holdings.is_held(digest) or await self.holdings.hold(digest):
+                    if self.holdings.is_held(digest) or await self.holdings.hold(
+                        digest, guard=guard
+                    ):
                         return missing
                 except InvalidInput:  # sending more can't help
                     await self.threads.run(self.store.unpin, digest)
@@ -130,7 +132,9 @@ class NodeFiles:
         """
         return await self.take_from("disk", lambda store, _: make(store), copies)
 
-    async def take_archive(self, pieces: AsyncIterator[bytes]) -> Packed:
+    async def take_archive(
+        self, pieces: AsyncIterator[bytes], guard: Guard | None = None
+    ) -> Packed:
         """Store a tar archive as it arrives, and hold its set. Raises what `take` raises."""
         if self._archives >= limits.FILE_ARCHIVES:
             raise Busy(
@@ -152,7 +156,7 @@ class NodeFiles:
 
         self._archives += 1
         try:
-            return await self.take_from("archive", make)
+            return await self.take_from("archive", make, guard=guard)
         finally:
             self._archives -= 1
 
@@ -161,6 +165,7 @@ class NodeFiles:
         lane: Lane,
         make: Callable[[Store, Worker], Packed],
         copies: Literal["none", "one"] = "none",
+        guard: Guard | None = None,
     ) -> Packed:
         """Like `take`, for a `make` that needs its worker, or that waits for the network."""
         name = secrets.token_hex(32)
@@ -174,7 +179,7 @@ class NodeFiles:
                     copies = "none"
                 with self.using(digest):
                     await self.holdings.pin(digest)
-                    if await self.holdings.hold(digest, copies) is None:
+                    if await self.holdings.hold(digest, copies, guard) is None:
                         raise Corrupt(f"chunks of the file set {digest} were lost on this disk")
             finally:
                 await self.threads.run(self.store.unpin, name)

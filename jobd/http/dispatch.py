@@ -10,12 +10,14 @@ from urllib.parse import quote
 
 import msgspec
 from aiohttp import web
+from aiohttp.abc import AbstractStreamWriter
 
 from actors.errors import NoQuorum, Unauthenticated
 from jobd.api.base.problem import ProblemDetails
 from jobd.api.gateway.gateway import Gateway
 from jobd.api.routing.call import Clock, File, Pieces, Reply, Stream
 from jobd.api.routing.route import JSON, Request, Route, encode_value, perform
+from jobd.api.routing.validity import Validity
 from jobd.http.bodies import Bodies, stream_body
 from jobd.http.compression import COMPRESSED_FROM_BYTES, choose_coding, compress
 from jobd.http.exchange import EXCHANGE
@@ -49,7 +51,7 @@ def dispatcher(
         if isinstance(answer, Reply):
             return await _respond(request, route, gateway, answer)
         if isinstance(answer, File):
-            return _send_file(answer)
+            return _FileResponse(answer, Validity(gateway.view, exchange.principal, clock))
         if isinstance(answer, Pieces):
             return await _send_pieces(request, answer)
         return await _send_items(request, answer)
@@ -93,8 +95,18 @@ async def _respond(
     return web.Response(body=None if empty else body, status=status, headers=headers)
 
 
-def _send_file(file: File) -> web.FileResponse:
-    return web.FileResponse(file.path, headers=_file_headers(file))
+class _FileResponse(web.FileResponse):
+    """Sends a file, and breaks the connection off if the reader's token ends first."""
+
+    def __init__(self, file: File, validity: Validity) -> None:
+        super().__init__(file.path, headers=_file_headers(file))
+        self._validity = validity
+
+    async def prepare(self, request: web.BaseRequest) -> AbstractStreamWriter | None:
+        try:
+            return await self._validity.during(super().prepare(request))
+        except Unauthenticated as error:
+            raise ConnectionResetError(error.message) from None
 
 
 async def _send_pieces(request: web.Request, file: Pieces) -> web.StreamResponse:
@@ -106,8 +118,11 @@ async def _send_pieces(request: web.Request, file: Pieces) -> web.StreamResponse
         await response.prepare(request)
         if request.method != "HEAD":
             await response.write(first)
-            async for piece in pieces:
-                await response.write(piece)
+            try:
+                async for piece in pieces:
+                    await response.write(piece)
+            except Unauthenticated:  # the reader sees that the body is shorter than announced
+                response.force_close()
     return response
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator
-from typing import Final, Literal
+from typing import Any, Final, Literal
 
 import msgspec
 
@@ -12,9 +12,11 @@ from actors.core.files.holders import record_of
 from actors.core.files.listing import is_digest
 from actors.core.files.references import no_such_set
 from actors.errors import InvalidInput
+from actors.files.holdings import Guard
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.query import ChangeQuery
 from jobd.api.routing.route import Route
+from jobd.api.routing.validity import Validity
 
 _BYTES: Final = "application/octet-stream"
 _COPYING_S: Final = 5.0  # until a request reports the progress of the copy
@@ -51,6 +53,10 @@ def _digest(call: Call[ChangeQuery, None] | Call[ChangeQuery, bytes]) -> str:
     return digest
 
 
+def _guard(call: Call[ChangeQuery, Any]) -> Guard:
+    return Validity(call.gateway.view, call.principal, call.clock).guard
+
+
 async def put_file_set(call: Call[ChangeQuery, None]) -> Reply:
     """Start, resume or complete the upload of a file set.
 
@@ -61,7 +67,7 @@ async def put_file_set(call: Call[ChangeQuery, None]) -> Reply:
     digest, files = _digest(call), call.gateway.files
     await call.gateway.barrier()  # another node may have evicted its copy just now
     if not files.durability.is_reached(digest) or files.holdings.is_held(digest):
-        missing = await files.receive(digest)
+        missing = await files.receive(digest, _guard(call))
         if missing.digests:
             summary = missing.summary
             return Reply(
@@ -106,7 +112,7 @@ async def upload_archive(call: Call[ChangeQuery, AsyncIterator[bytes]]) -> Reply
     out and listed in `skipped`. Paths and links that lead outside the archive are rejected.
     """
     files = call.gateway.files
-    packed = await files.take_archive(call.body)
+    packed = await files.take_archive(call.body, _guard(call))
     digest, count, size_bytes = msgspec.structs.astuple(packed.summary)
     await files.make_durable(digest)
     return Reply(

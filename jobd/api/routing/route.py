@@ -30,14 +30,23 @@ from actors.errors import (
     JobdError,
     NotFound,
     PreconditionFailed,
-    Unauthenticated,
     Unavailable,
 )
 from jobd.api.base.audit import Origin, recorded
 from jobd.api.base.catch_up import Barrier, CatchUp, catch_up_of_request
-from jobd.api.routing.call import Answer, Call, Clock, Items, Reply, Stream, revisions_to_match
-from jobd.api.routing.principal import Principal, Scope, is_valid
+from jobd.api.routing.call import (
+    Answer,
+    Call,
+    Clock,
+    Items,
+    Pieces,
+    Reply,
+    Stream,
+    revisions_to_match,
+)
+from jobd.api.routing.principal import LOCAL, Principal, Scope
 from jobd.api.routing.query import ChangeQuery, NoQuery, ReadQuery, SenderQuery, parse_query
+from jobd.api.routing.validity import Validity
 
 if TYPE_CHECKING:
     from jobd.api.gateway.gateway import Gateway
@@ -142,19 +151,29 @@ class Request(msgspec.Struct, frozen=True):
 
 
 async def perform(route: Route, gateway: Gateway, clock: Clock, request: Request) -> Answer:
-    """Run the handler of an admitted request, and record any change in the audit trail."""
+    """Run the handler of an admitted request, and record any change in the audit trail.
+
+    The token is checked again after each long wait: for the body, for news, or for a transfer.
+    """
+    by_anybody = route.scope == "public"
+    validity = Validity(gateway.view, LOCAL if by_anybody else request.principal, clock)
     with (
         _naming_nodes(gateway),
         CatchUp(request.principal.credentials, request.script) as catch_up,
     ):
         if route.changes:
             draft = audit_draft(route, request, clock())
-            by_anybody = route.scope == "public"
             with recorded(gateway.audit, draft, by_anybody=by_anybody, counted=route.counted):
-                return await _change(route, await _call(route, gateway, clock, request), catch_up)
+                call = await _call(route, gateway, clock, request)
+                validity.check()
+                change = _change(route, call, catch_up)
+                return await (validity.during(change) if route.streams_body else change)
         answer = await _read(route, await _call(route, gateway, clock, request), catch_up)
     if isinstance(answer, Stream):
-        return Stream(_while_valid(answer.items, gateway, clock, request.principal))
+        return Stream(validity.each(_while_in_contact(answer.items, gateway)))
+    if isinstance(answer, Pieces):
+        return replace(answer, pieces=validity.each(answer.pieces))
+    validity.check()
     return answer
 
 
@@ -207,15 +226,10 @@ def _barrier(route: Route, gateway: Gateway) -> Barrier:
     return gateway.strangers_barrier if route.scope == "public" else gateway.barrier
 
 
-async def _while_valid(items: Items, gateway: Gateway, clock: Clock, principal: Principal) -> Items:
-    """Yield a stream's items while the listener's token is valid and the node can get news.
-
-    Raises Unauthenticated, NoQuorum.
-    """
+async def _while_in_contact(items: Items, gateway: Gateway) -> Items:
+    """Yield a stream's items while the node can get news. Raises NoQuorum."""
     async with aclosing(items) as batches:
         while (batch := await gateway.cluster.next_items(anext(batches, None))) is not None:
-            if not is_valid(gateway.view, principal, clock()):
-                raise Unauthenticated(f"the token {principal.token_id} is no longer valid")
             yield batch
 
 

@@ -45,6 +45,7 @@ from jobd.api.gateway.gateway import Gateway
 from jobd.api.routing.call import Clock, File, Item, Pieces, Reply, Stream
 from jobd.api.routing.principal import LOCAL, Principal, is_valid
 from jobd.api.routing.route import Request, Route, encode_value, perform
+from jobd.api.routing.validity import Validity
 from jobd.api.table import operations
 from jobd.node.serving.old_clients import with_known_types
 
@@ -132,7 +133,8 @@ class ApiDoor(LoopActor):
             elif not isinstance(reply, Outlet):
                 raise InvalidInput(f"{message.operation} returns a stream: request it as a stream")
             elif isinstance(answer, File):
-                await _send_file(reply, answer)
+                validity = Validity(self._gateway.view, caller, self._now_ms)
+                await validity.during(_send_file(reply, answer))
                 reply.set(self._end(answer.content_type))
             elif isinstance(answer, Pieces):
                 await _send_pieces(reply, answer)
