@@ -6,7 +6,6 @@ may only accept it or raise InvalidInput, within a cap on CPU time and on memory
 
 from __future__ import annotations
 
-import argparse
 import gzip
 import io
 import random
@@ -27,7 +26,7 @@ from actors.backends.chunk_store import DiskChunks
 from actors.core.files.listing import digest_of, read_listing
 from actors.errors import InvalidInput
 from actors.folders.archives import pack_tar
-from tests.security.damage import damaged
+from tests.security.damage import damaged, main
 
 _CPU_S = 5.0  # a linear reader needs a hundredth of this
 _MEMORY_BYTES = 32 << 20
@@ -188,7 +187,4 @@ def fuzz(seed: int, executions: int) -> Counter[str]:
 
 
 if __name__ == "__main__":
-    options = argparse.ArgumentParser(prog="scripts/fuzz files", description=__doc__)
-    options.add_argument("--seed", type=int, default=0)
-    options.add_argument("--executions", type=int, default=50_000)
-    print(dict(fuzz(**vars(options.parse_args()))))
+    main("files", __doc__, fuzz, 50_000)

@@ -6,7 +6,6 @@ A parser may only accept it or raise InvalidInput, and an accepted batch must be
 
 from __future__ import annotations
 
-import argparse
 import gzip
 import random
 import struct
@@ -23,7 +22,7 @@ from actors.errors import InvalidInput
 from jobd.kafka.batches import storable
 from jobd.kafka.table import APIS
 from jobd.kafka.wire.codec import Reader, encode
-from tests.security.damage import damaged
+from tests.security.damage import damaged, main
 
 
 def _java_snappy(data: bytes) -> bytes:
@@ -96,7 +95,4 @@ def fuzz(seed: int, executions: int) -> Counter[str]:
 
 
 if __name__ == "__main__":
-    options = argparse.ArgumentParser(prog="scripts/fuzz kafka", description=__doc__)
-    options.add_argument("--seed", type=int, default=0)
-    options.add_argument("--executions", type=int, default=200_000)
-    print(dict(fuzz(**vars(options.parse_args()))))
+    main("kafka", __doc__, fuzz, 200_000)
