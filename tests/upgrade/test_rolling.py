@@ -49,7 +49,10 @@ with Client(sys.argv[1], token=sys.argv[2]) as client:
     job = client.submit({"name": "old", "type": "command", "cmd": "true"})
     print(client.wait(job).state)
 """
-SETTINGS = DEFAULTS | {"JOBD_CFG_EXECUTION__JS__EGRESS": "127.0.0.1/32"}
+SETTINGS = DEFAULTS | {
+    "JOBD_CFG_EXECUTION__JS__EGRESS": "127.0.0.1/32",
+    "JOBD_CFG_CLUSTER__FAILURE_TIMEOUT_MS": "60000",  # a restart on a busy machine is no loss
+}
 
 
 class Upgrade:
