@@ -9,8 +9,8 @@ from __future__ import annotations
 import errno
 import os
 import stat
+import sys
 from collections.abc import Callable
-from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
@@ -24,9 +24,10 @@ class _Level(NamedTuple):
 
 
 def remove_tree(top: Path, check: Callable[[], object] = lambda: None) -> None:
-    """Delete a tree if it exists, without following links. Raise in `check` to cancel.
+    """Delete a tree if it exists, without following links or entering mount points.
 
-    Raises the first OSError, but only after deleting everything that can be deleted.
+    Raises the first OSError, but only after deleting everything that can be deleted. Raise in
+    `check` to cancel.
     """
     if not os.path.lexists(top):
         return
@@ -64,8 +65,12 @@ def remove_tree(top: Path, check: Callable[[], object] = lambda: None) -> None:
 
 def _open_unless_empty(name: str, parent: int) -> int | None:
     """Delete an empty folder, which needs no access to it. Unlock and open any other folder."""
-    with suppress(OSError):
+    try:
         os.rmdir(name, dir_fd=parent)
+    except OSError as error:
+        if error.errno == errno.EBUSY:  # unlike `st_dev`, this also reveals a bind mount
+            raise OSError(errno.EBUSY, "a file system is still mounted in it", name) from None
+    else:
         return None
     needed = os.R_OK | os.W_OK | os.X_OK
     if not os.access(name, needed, dir_fd=parent):
@@ -84,3 +89,10 @@ def _parent(folder: int, expected: os.stat_result) -> int:
 def _move(old: int, new: int) -> int:
     os.close(old)
     return new
+
+
+if __name__ == "__main__":
+    try:
+        remove_tree(Path(sys.argv[1]))
+    except OSError as error:
+        sys.exit(f"{sys.argv[1]} can't be deleted: {error.strerror}")

@@ -16,6 +16,7 @@ from __future__ import annotations
 import os
 import signal
 import socket
+import sys
 import time
 from collections.abc import Callable
 from contextlib import suppress
@@ -52,8 +53,12 @@ _WRITE_AGAIN_S: Final = 1.0
 _LOOK_S: Final = 5.0  # whether the data directory is there, while no node is
 _SPAWNS: Final = 3  # then the node hears what has ended, and works while more are spawned
 _PEERS: Final = 16  # more connections are closed at once
-# Only root can delete the contents of a read-only folder, such as those in Go's module cache.
-_REMOVE: Final = 'rm -rf -- "$0" 2>/dev/null || { chmod -R u+rwX -- "$0"; rm -rf -- "$0"; }'
+# `rm` starts much faster than Python. But it would empty a folder that a job has left mounted, and
+# it gives up at read-only folders, such as those in Go's module cache.
+_REMOVE: Final = (
+    'grep -qF "/${1##*/}/" /proc/self/mounts; [ $? = 1 ] && rm -rf -- "$1" 2>/dev/null '
+    '|| exec "$0" -I -m actors.folders.removing "$1"'
+)
 
 
 class Supervisor:
@@ -307,7 +312,8 @@ class Supervisor:
         with suppress(OSError):
             trash = self._spool.take_trash()
             if trash is not None:
-                self._removal = os.posix_spawn("/bin/sh", ("sh", "-c", _REMOVE, str(trash)), {})
+                command = ("sh", "-c", _REMOVE, sys.executable, str(trash))
+                self._removal = os.posix_spawn("/bin/sh", command, {})
                 self._children.watch(self._removal, self._trash_removed)
 
     def _trash_removed(self, *_: object) -> None:
