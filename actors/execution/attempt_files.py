@@ -18,6 +18,7 @@ from msgspec.structs import replace
 from actors import addresses
 from actors.core.job.artifacts import Collected, has_artifacts, is_uncollected, with_artifacts
 from actors.core.job.finish import Ending
+from actors.core.job.work import load
 from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import ExitRecord, Launch
 from actors.execution.workspaces import Workspaces
@@ -112,7 +113,13 @@ class AttemptFiles:
     def collect(self, ending: Ending) -> Iterator[Effect]:
         """Store the artifacts as a file set, and upload them if the attempt has succeeded."""
         asked = (self._attempt, self._spec, ending.outcome == "succeeded")
-        return self._ask("collect", partial(self._workspaces.collect, *asked))
+        work = partial(self._workspaces.collect, *asked, is_stopping=self._is_stopping)
+        return self._ask("collect", work)
+
+    def _is_stopping(self) -> bool:
+        job_id, index, _ = keys.attempt_parts(self._attempt)
+        work = load(self._view, job_id, index)
+        return work is not None and work.stopping
 
     def ending(self, exit_: ExitRecord, ending: Ending) -> Ending:
         """Return the ending with the attempt's artifacts, or with the failure of its files."""

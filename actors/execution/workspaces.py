@@ -2,7 +2,7 @@
 
 The methods run as tasks of the node's file service, one at a time for each attempt. A failure that
 is final becomes part of the result. A passing failure is raised, and the slot asks again. At
-a limit that frees itself, the attempt waits for `FILE_BUSY_WAIT_S`.
+a limit that frees itself, the attempt waits for `FILE_BUSY_WAIT_S`, or until its job is stopped.
 """
 
 from __future__ import annotations
@@ -177,7 +177,12 @@ class Workspaces:
         return replace(launch, work=work)
 
     async def collect(
-        self, attempt: str, spec: JobSpec, has_succeeded: bool, files: NodeFiles
+        self,
+        attempt: str,
+        spec: JobSpec,
+        has_succeeded: bool,
+        files: NodeFiles,
+        is_stopping: Callable[[], bool] = bool,
     ) -> Collected:
         """Store the artifacts of an attempt that has exited, and make them durable here."""
         assert spec.artifacts is not None, "only a job with artifacts has them collected"
@@ -193,11 +198,13 @@ class Workspaces:
             if stage == "restarted":
                 cause = "the machine was restarted, so its artifacts may be incomplete"
                 return Collected(problem=f"{cause}; {stay}", is_lost=True)
-            pack = partial(self._pack, attempt, spec)
-            packed = await _patiently(attempt, partial(files.take_from, "disk", pack, "one"))
+            take = partial(files.take_from, "disk", partial(self._pack, attempt, spec), "one")
+            packed = await _patiently(attempt, take, is_stopping)
         except Exception as error:
-            cause = _final_cause(error)
-            return Collected(problem=f"its artifacts could not be kept ({cause}); {stay}")
+            return Collected(
+                problem=f"its artifacts could not be kept ({_final_cause(error)}); {stay}",
+                is_cancelled=isinstance(error, Busy) and is_stopping(),
+            )
         result = await files.threads.run(_result, packed, spec.artifacts)
         if not (has_succeeded and spec.artifacts.uploads):
             return Collected(result)
@@ -231,13 +238,17 @@ class Workspaces:
             )
 
 
-async def _patiently(attempt: str, work: Callable[[], Awaitable[T]]) -> T:
+async def _patiently(
+    attempt: str, work: Callable[[], Awaitable[T]], is_stopping: Callable[[], bool] = bool
+) -> T:
     """Repeat work while it raises Busy, as it does until unused file sets have expired."""
     now_s, since_s = asyncio.get_running_loop().time, None
     while True:
         try:
             return await work()
         except Busy as error:
+            if is_stopping():
+                raise
             if since_s is None:
                 since_s = now_s()
                 _log.warning("%s waits to store its files: %s", attempt, error.message)

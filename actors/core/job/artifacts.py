@@ -32,6 +32,7 @@ class Collected(msgspec.Struct, frozen=True):
     """The outcome of collecting: a result, a problem, both, or neither if nothing was left.
 
     `is_lost` means that the problem is a restart of the machine, which is not the job's fault.
+    `is_cancelled` means that the job was stopped while it waited for room for its artifacts.
     `links` are the symbolic links that an upload has left out.
     """
 
@@ -39,6 +40,7 @@ class Collected(msgspec.Struct, frozen=True):
     problem: str = ""
     is_lost: bool = False
     links: tuple[str, ...] = ()
+    is_cancelled: bool = False
 
 
 def has_artifacts(spec: JobSpec, exit_: ExitRecord) -> bool:
@@ -67,6 +69,8 @@ def with_artifacts(ending: Ending, collected: Collected) -> Ending:
         if ending.outcome not in ("succeeded", "failed"):
             return replace(ending, detail=detail)
         failure = LOST if collected.is_lost else Ending("failed", "artifacts")
+        if collected.is_cancelled:
+            failure = Ending("cancelled", "cancelled")
         return replace(
             ending, outcome=failure.outcome, reason=failure.reason, detail=detail, output=None
         )

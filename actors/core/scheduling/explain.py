@@ -12,6 +12,7 @@ from typing import Any, Final
 
 import msgspec
 
+from actors import limits
 from actors.core import placement
 from actors.core.cluster.absence import obstacles, recorded_room
 from actors.core.cluster.node_names import with_node_names
@@ -86,11 +87,12 @@ def explain(
             reasons, answer["nodes"] = _eligible(view, work, nodes, ahead, now_ms)
         case "running" if work.spec.fanned_out:
             reasons, answer["nodes"] = _fan_out(view, work, nodes, ahead, now_ms)
-            reasons += islice(_lost(view, work), 1)
+            reasons += [*islice(_lost(view, work), 1), *_no_more_sets(view, work.spec)]
         case "pending":
             reasons = [_reason("fan_out", "its first tasks are about to be created")]
         case "running":
             reasons = [*_lost(view, work), *_unseen(view, work, nodes), *_fetching(view, work)]
+            reasons += _no_more_sets(view, work.spec)
         case "failed":
             reasons = list(_failures(view, work))
         case _:
@@ -174,6 +176,17 @@ def _fetching(view: View, work: Work) -> Iterable[dict[str, Any]]:
         if size_bytes := lacking_bytes(view, work.spec, node):
             text = f"node {node} is fetching the job's files, up to {size_bytes / 2**20:,.1f} MiB"
             yield _reason("fetching", with_node_names(view, text), node=node, size_bytes=size_bytes)
+
+
+def _no_more_sets(view: View, spec: JobSpec) -> Iterable[dict[str, Any]]:
+    """The limit on file sets, if it has been reached and the job needs a new set."""
+    needs_set = spec.artifacts is not None or any(source.url for source in spec.files)
+    if needs_set and view.count("fileset") >= limits.FILE_SETS:
+        text = (
+            f"the cluster already has {limits.FILE_SETS} file sets (FILE_SETS), so the job's "
+            "downloads and artifacts must wait until an unused set expires"
+        )
+        yield _reason("file_sets", text)
 
 
 def _eligible(
