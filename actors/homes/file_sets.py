@@ -20,6 +20,7 @@ class FileSetHome(Home):
 
     kinds: ClassVar = (keys.FILE_SETS,)
     follows: ClassVar = ("fileset", "fileref", "session")
+    scans_in_pages: ClassVar = True
 
     def __init__(self, view: View, peers: Peers) -> None:
         super().__init__(view, peers)
@@ -55,6 +56,8 @@ class FileSetHome(Home):
         return earliest(super().next_ms(), self._idle.next_ms if self._to_choose() else None)
 
     def _to_choose(self) -> int:
+        if self.is_scanning:  # older sets may still be found
+            return 0
         return max(0, min(surplus(self.view), self.per_turn) - len(self._chosen))
 
     def due_at(self, key: str) -> int | None:

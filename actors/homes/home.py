@@ -29,6 +29,7 @@ from actors.runtime import After, Context, Effect, Effects, Tell, handles
 from actors.store.store_actor import RETRY_FAILED_MS, StoreActor
 
 _RECONCILE_S: Final = 30.0
+_SCANNED_AT_ONCE: Final = 512  # by a controller that `scans_in_pages`
 _RECONCILED_PER_TURN: Final = 32  # under 1 ms: each step of an urgent job may wait for a turn
 _RECONCILE_PAUSE_S: Final = 0.004  # between two turns of a pass: others have work to do
 
@@ -47,6 +48,7 @@ class Home(StoreActor):
     kinds: ClassVar[tuple[str, ...]]  # the prefixes of its entities' keys
     per_turn: ClassVar[int] = 256  # how many entities it decides for in one turn of the loop
     longest_timer_s: ClassVar[float] = 60.0  # the wall clock may step: look at least this often
+    scans_in_pages: ClassVar[bool] = False  # it can decide before it has read all of its records
 
     def __init__(self, view: View, peers: Peers) -> None:
         super().__init__(view)
@@ -54,6 +56,7 @@ class Home(StoreActor):
         self._homes = Homes(view, peers)
         self._turns = Turns(self._homes, peers, lambda key: home_key(view, key))
         self._pass_at = (0, "")  # the reconcile pass: which kind it is at, and behind which key
+        self.is_scanning = False  # the current pass reads the records for the first time
         self.repairs = 0
 
     # -- for subclasses
@@ -111,11 +114,14 @@ class Home(StoreActor):
         yield After(_RECONCILE_S, _Reconcile(), key="reconcile")
 
     def rescan(self) -> Effects:
-        """Derive everything from the state."""
+        """Derive everything from the state, or leave most of that to an immediate pass."""
         self._turns.clear()
-        for kind in self.kinds:
-            for key, _ in self.view.scan(kind):
-                self.update(key)
+        found = (key for kind in self.kinds for key, _ in self.view.scan(kind))
+        for number, key in enumerate(found):
+            if self.scans_in_pages and number == _SCANNED_AT_ONCE:
+                self.is_scanning = True
+                return [self._begin_pass()]
+            self.update(key)
         return None
 
     def changed(self, change: Change) -> Effects:
@@ -132,8 +138,7 @@ class Home(StoreActor):
         now_ms = self.clock.now_ms()
         if self._turns.have_moved(now_ms):
             self.moved()
-            self._pass_at = (0, "")
-            yield Tell(self.address, _Reconcile())
+            yield self._begin_pass()
         mine, busy = self._turns.take(now_ms, self.per_turn)
         for key in mine:
             try:
@@ -167,6 +172,10 @@ class Home(StoreActor):
 
     # -- reconcile
 
+    def _begin_pass(self) -> Effect:
+        self._pass_at = (0, "")
+        return Tell(self.address, _Reconcile())
+
     @handles(_Reconcile)
     def reconcile(self, message: _Reconcile, context: Context) -> Iterator[Effect]:
         """Check the next few records of the reconcile pass."""
@@ -174,7 +183,10 @@ class Home(StoreActor):
         kind, after = self._pass_at
         records = list(islice(self.view.scan(self.kinds[kind], after), _RECONCILED_PER_TURN))
         for key, entry in records:
-            yield from self.check(key, entry) or ()
+            if self.is_scanning:
+                self.update(key)
+            else:
+                yield from self.check(key, entry) or ()
         if len(records) == _RECONCILED_PER_TURN:
             self._pass_at = (kind, records[-1][0])
         else:
@@ -182,6 +194,7 @@ class Home(StoreActor):
         if self._pass_at != (0, ""):
             yield After(_RECONCILE_PAUSE_S, _Reconcile(), key="reconcile")
             return
+        self.is_scanning = False
         yield After(_RECONCILE_S, _Reconcile(), key="reconcile")
         yield from self.end_pass() or ()
         yield from self.decide()

@@ -17,6 +17,7 @@ class ResultHome(Home):
 
     kinds: ClassVar = (keys.RESULTS,)
     follows: ClassVar = ("result", "session")
+    scans_in_pages: ClassVar = True
 
     def due_at(self, key: str) -> int | None:
         """Return when a result expires."""

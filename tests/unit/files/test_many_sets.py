@@ -4,11 +4,12 @@ import asyncio
 
 import pytest
 
-from actors import limits
+from actors import addresses, limits
 from actors.core.files import holders, references
 from actors.core.files.listing import Summary, digest_of
 from actors.core.store.txn import Txn
 from actors.execution import uploads
+from actors.homes.file_sets import FileSetHome
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.file_set import FileSet
@@ -85,3 +86,27 @@ async def test_the_upkeep_reads_few_records_in_one_turn_of_the_loop(monkeypatch,
             await asyncio.sleep(0)
         assert max(turns) < 200
         assert sum(turns) < 200 if is_cut_off else sum(turns) >= 400
+
+
+@pytest.mark.limits(FILE_SETS=1000)
+@on_loop
+async def test_a_controller_that_starts_reads_the_sets_in_pages_and_expires_the_oldest():
+    async with cluster(1) as (node,):
+        await node.host.stop(addresses.FILE_SETS)
+        digests = record(node, 1000)
+        pass_time([node], limits.FILE_PIN_S)
+        home, turns = FileSetHome(node.state, node.peers), [0]
+
+        def counted(key, update=home.update):
+            turns[-1] += 1
+            update(key)
+
+        home.update = counted
+        node.host.spawn(lambda: home, addresses.FILE_SETS)
+        async with asyncio.timeout(60):
+            while node.state.count("fileset") > 900:
+                turns.append(0)
+                await asyncio.sleep(0)
+        assert max(turns) < 700
+        assert all(holders.record_of(node.state, each) for each in digests[100:])
+        assert home.repairs == 0
