@@ -13,7 +13,6 @@ from typing import Any, Final
 from actors.backends.python.job_module import JobModule
 from actors.backends.python.tracebacks import describe, fail
 from actors.core.python import groups
-from actors.core.python.map_progress import summary
 from actors.core.python.plain_json import NotJson, to_json
 
 _NO_INPUT: Final = object()
@@ -148,7 +147,9 @@ def _call_each(
             break
     measured = [first_at - began, time.monotonic() - first_at, size]
     rest = json.dumps({groups.ERRORS: errors, groups.MEASURED: measured})
-    told = summary(len(values), [first + i for i in errors], len(group[groups.ITEMS]) - len(values))
+    told = groups.summary(
+        len(values), [first + i for i in errors], len(group[groups.ITEMS]) - len(values)
+    )
     return f'{{"{groups.SUMMARY}":"{told}","{groups.VALUES}":[{",".join(values)}],{rest[1:]}'
 
 

@@ -15,6 +15,7 @@ No parameter can be named `jobd.items`, so no ordinary call has this input.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Final
 
 ITEMS: Final = "jobd.items"
@@ -28,7 +29,20 @@ MEASURED: Final = "measured"
 
 RESULT_BYTES: Final = 8 * 1024 * 1024
 
+LISTED_BY_JOB: Final = 20
 _BEGINNING: Final = f'{{"{SUMMARY}":"'.encode()
+
+
+def summary(done: int, failed: Sequence[int], left: int) -> str:
+    """Return the detail of a job that has called its function for `done` items."""
+    parts = []
+    if failed:
+        listed = ", ".join(map(str, failed[:LISTED_BY_JOB]))
+        more = " and others" if len(failed) > LISTED_BY_JOB else ""
+        parts.append(f"{len(failed)} of {done} item{'s' * (done > 1)} failed: {listed}{more}")
+    if left:
+        parts.append(f"{left} {'items were' if left > 1 else 'item was'} left to other jobs")
+    return "; ".join(parts)
 
 
 def summary_in(output: bytes) -> str:

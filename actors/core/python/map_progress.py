@@ -7,9 +7,10 @@ back what the earlier job has counted for them.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple, Protocol
 
+from actors.core.python.groups import LISTED_BY_JOB
 from actors.model.ids import is_id
 from actors.model.job import Job
 
@@ -18,7 +19,6 @@ RANGE: Final = "map.items"  # the job's first and last item, such as 12-17
 TOTAL: Final = "map.total"
 REPEATS: Final = "map.repeats"  # `failed` or `lost`: why its items run again
 
-_LISTED_BY_JOB: Final = 20
 _LISTED: Final = 100
 _NUMBER: Final = "[0-9]{1,18}"
 _RANGE: Final = re.compile(f"({_NUMBER})-({_NUMBER})")
@@ -67,18 +67,6 @@ def map_of(job: Job) -> str:
     return map_id if is_id(map_id) and job.type == "python" and not job.retry_of else ""
 
 
-def summary(done: int, failed: Sequence[int], left: int) -> str:
-    """Return the detail of a job that has called its function for `done` items."""
-    parts = []
-    if failed:
-        listed = ", ".join(map(str, failed[:_LISTED_BY_JOB]))
-        more = " and others" if len(failed) > _LISTED_BY_JOB else ""
-        parts.append(f"{len(failed)} of {done} item{'s' * (done > 1)} failed: {listed}{more}")
-    if left:
-        parts.append(f"{left} {'items were' if left > 1 else 'item was'} left to other jobs")
-    return "; ".join(parts)
-
-
 def progress_of(jobs: Iterable[MapJob]) -> MapProgress:
     """Return the progress of the map with these jobs. Jobs without a range count for nothing."""
     total, succeeded, failed = None, 0, 0
@@ -106,7 +94,7 @@ def progress_of(jobs: Iterable[MapJob]) -> MapProgress:
 def _counts(job: MapJob, items: range) -> tuple[int, int, Iterable[int]]:
     """Return how many of a job's items have succeeded and failed, and the first that failed."""
     if job.state in ("failed", "expired"):
-        return 0, len(items), items[:_LISTED_BY_JOB]
+        return 0, len(items), items[:LISTED_BY_JOB]
     if job.state != "succeeded":
         return 0, 0, ()
     failed, left = _FAILED.search(job.detail), _LEFT.search(job.detail)

@@ -36,6 +36,7 @@ _SOURCES: Final = (
     "jobd/functions/__init__.py",
     "jobd/functions/failure.py",
     "jobd/functions/function.py",
+    "jobd/functions/loaded.py",
 )
 
 
