@@ -35,9 +35,11 @@ def pytest_collection_finish():
 
 @pytest.fixture(scope="module", autouse=True)
 def restored_environment():
-    """Keep the environment variables that a module sets from reaching the next module."""
+    """Keep the environment variables and the umask that a module sets from reaching the next."""
+    umask = os.umask(0o022)  # commands that tests call in this process make it stricter
     with mock.patch.dict(os.environ):
         yield
+    os.umask(umask)
 
 
 @pytest.fixture(autouse=True)
