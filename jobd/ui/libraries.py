@@ -17,23 +17,12 @@ from jobd.ui.npm import Npm, has_system_node
 
 LIBRARIES: Final = Path(__file__).parents[2] / "actors/backends/javascript/libraries"
 _LOCK: Final = "package-lock.json"
-_XMLDOM: Final = (
-    "index",
-    "conventions",
-    "dom",
-    "dom-parser",
-    "entities",
-    "errors",
-    "grammar",
-    "sax",
-)
-_FILES: Final = {  # the files of each package that jobs need, with its entry first
-    "@xmldom/xmldom": [f"lib/{name}.js" for name in _XMLDOM],
-    "base64-js": ["index.js"],
-    "buffer": ["index.js"],
-    "ieee754": ["index.js"],
-    "urlpattern-polyfill": ["dist/urlpattern.cjs"],
-    "web-streams-polyfill": ["dist/ponyfill.js"],
+_FILES: Final = {  # each package's only file that jobs need
+    "base64-js": "index.js",
+    "buffer": "index.js",
+    "ieee754": "index.js",
+    "urlpattern-polyfill": "dist/urlpattern.cjs",
+    "web-streams-polyfill": "dist/ponyfill.js",
 }
 
 
@@ -63,12 +52,10 @@ def install(project: Path = LIBRARIES) -> None:
             remedy = "check that npm's registry can be reached"
             Npm(scratch).run(scratch, "ci", "--ignore-scripts", "--no-audit", remedy=remedy)
             static.mkdir(exist_ok=True)
-            for name, (entry, *others) in _FILES.items():
+            for name, file in _FILES.items():
                 package = scratch / "node_modules" / name
-                shutil.copyfile(package / entry, static / f"{package.name}.js")
-                for file in others:
-                    shutil.copyfile(package / file, static / f"{package.name}.{Path(file).name}")
-                shutil.copyfile(package / "LICENSE", static / f"{package.name}.LICENSE")
+                shutil.copyfile(package / file, static / f"{name}.js")
+                shutil.copyfile(package / "LICENSE", static / f"{name}.LICENSE")
         (static / _LOCK).write_bytes(lock)  # last, because it marks the folder as complete
     except OSError as error:
         raise Unavailable(

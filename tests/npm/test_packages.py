@@ -174,6 +174,8 @@ def test_aws_sdk(node, server):
     missing = b"<Error><Code>NoSuchKey</Code><Message>No.</Message></Error>"
     server.answers["/bucket/c?x-id=GetObject"] = response(404, missing)
     source = """import { S3 } from "@aws-sdk/client-s3";
+        import { DOMParser, Node } from "@xmldom/xmldom";
+        Object.assign(globalThis, { DOMParser, Node });
         export async function run({ input: endpoint }) {
             const credentials = { accessKeyId: "id", secretAccessKey: "secret" };
             const s3 = new S3({ endpoint, credentials, region: "here", forcePathStyle: true });

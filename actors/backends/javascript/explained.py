@@ -22,8 +22,8 @@ _ABSENT: Final = {
     "document": "this is not a browser",
 }
 _FROM_NPM: Final = re.compile(
-    r"(Buffer|DOMParser|URLPattern|XMLSerializer|npm:\S+"
-    r"|(Readable|Writable|Transform|Compression|Decompression|Text\w+)Stream) is not defined"
+    r"(Buffer|URLPattern|(Readable|Writable|Transform|Compression|Decompression|Text\w+)Stream|npm:\S+)"
+    r" is not defined"
 )
 _INSTALL: Final = (
     "JobD was installed without its npm packages: run `python -m jobd.ui.libraries` on this node"

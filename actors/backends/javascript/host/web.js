@@ -61,7 +61,6 @@
       "WritableStreamDefaultWriter",
     ];
     NAMES.transforms = ["CompressionStream", "DecompressionStream", "TextDecoderStream", "TextEncoderStream"];
-    NAMES.xml = ["DOMParser", "Node", "XMLSerializer"];
   }
   const made = { __proto__: null };
 
@@ -77,16 +76,11 @@
     return shelf.found;
   };
 
-  // Run an npm package, which is a CommonJS module, and return its exports. Further files of a
-  // package are named `PACKAGE.FILE`.
-  const libraries = { __proto__: null };
+  // Run an npm package, which is a CommonJS module, and return its exports.
   host.library = (name) => {
-    if (name in libraries) return libraries[name];
     const module = { exports: {} };
-    const require = (path) =>
-      host.library(path[0] === "." ? `${name.split(".")[0]}.${path.slice(2)}` : path);
-    read(`npm:${name}`)(module, module.exports, require);
-    return (libraries[name] = module.exports);
+    read(`npm:${name}`)(module, module.exports, host.library);
+    return module.exports;
   };
 
   // Packages recognize the web's classes by their `Symbol.toStringTag`.
