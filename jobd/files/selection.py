@@ -60,7 +60,16 @@ def select_folder(folder: Path) -> Selection:
             remedy=f"Leave something out with {JOBDIGNORE}. The largest parts are "
             f"{_largest(found)}.",
         ) from None
+    if IGNORED in left_out and all(map(_is_placeholder, found)):
+        rules.warnings.append(
+            f"every file in {folder} is ignored. To send some, add a line such as `!*.csv` to "
+            f"{folder / JOBDIGNORE}"
+        )
     return Selection(found, left_out, rules.warnings)
+
+
+def _is_placeholder(found: Found) -> bool:
+    return is_folder(found.stat) or found.path.rpartition("/")[2] in (GITIGNORE, ".gitkeep")
 
 
 def _has_files_to_send(folder: Path, environment: str, rules: IgnoreRules) -> bool:

@@ -253,3 +253,12 @@ def test_an_environment_is_refused_only_if_its_files_would_be_sent(top, marker):
     commit(top, ".venv/lib/a.py")
     with pytest.raises(InvalidInput, match="installed packages"):
         sent(top)
+
+
+def test_a_folder_whose_files_are_all_ignored_gets_a_remedy_that_works(top):
+    write(top, {".gitignore": "data/*\n", "data/a.csv": ""})
+    (warning,) = select_folder(top / "data").warnings
+    assert warning.endswith(f"`!*.csv` to {top}/data/.jobdignore")
+    write(top, {"data/.jobdignore": "!*.csv\n"})
+    selection = select_folder(top / "data")
+    assert ([each.path for each in selection.found], selection.warnings) == (["a.csv"], [])
