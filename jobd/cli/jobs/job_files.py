@@ -88,7 +88,7 @@ def download(
     download is interrupted, run the same command again to resume it.
 
     If you sent a file from this folder and the job left it unchanged, your version of it stays,
-    even with --force.
+    even with --force, if the job's files were among your last 64 uploads.
     """
     job_id = session.job_id(reference)
     unmatched = fetch_files(session.client, job_id, paths, folder, task=task, overwrite=force)
