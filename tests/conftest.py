@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import gc
 import os
+import resource
 import signal
 from unittest import mock
 
 import pytest
 
+from actors.backends.javascript.stack import engine_stack_bytes
 from tests.integration.node_process import NodeProcess
 from tests.unit.limits.lowering import lowered
 
@@ -35,11 +37,14 @@ def pytest_collection_finish():
 
 @pytest.fixture(scope="module", autouse=True)
 def restored_environment():
-    """Keep the environment variables and the umask that a module sets from reaching the next."""
+    """Keep the variables, the umask and the stack limit of one module from reaching the next."""
     umask = os.umask(0o022)  # commands that tests call in this process make it stricter
+    stack = resource.getrlimit(resource.RLIMIT_STACK)  # starting a JavaScript worker raises it
     with mock.patch.dict(os.environ):
         yield
     os.umask(umask)
+    resource.setrlimit(resource.RLIMIT_STACK, stack)
+    engine_stack_bytes.cache_clear()
 
 
 @pytest.fixture(autouse=True)
