@@ -43,7 +43,7 @@ from actors.model.token import Token
 from actors.model.topic import Cursor, Grant, Group, Topic
 from actors.model.trigger import TriggerRecord
 
-SCHEMA: Final = 5  # the newest that this node reads
+SCHEMA: Final = 6  # the newest that this node reads
 
 # Every field of a spec, in stored order, under the schema that introduced it.
 SPEC_FIELDS: Final = {
@@ -90,7 +90,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Grant: lambda _: 4,
     Group: lambda group: 5 if any(member.seat for member in group.members) else 4,
     JobResult: lambda _: 5,
-    Invite: lambda _: 5,
+    Invite: lambda invite: 6 if invite.only else 5,
     JobSpec: _schema_of_spec,
     Login: lambda _: 3,
     Module: lambda module: 5 if module.set else 3,
@@ -100,7 +100,8 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Registration: lambda _: 3,
     Pipeline: lambda pipeline: 3 if pipeline.source else 1,
     PoolLease: lambda _: 5,
-    Run: lambda run: 2 if run.inputs_digest or run.outputs_digest else 1,
+    Run: lambda run: 6 if run.caller else 2 if run.inputs_digest or run.outputs_digest else 1,
+    Token: lambda token: 6 if token.only else 1,
     Topic: lambda _: 4,
     TriggerRecord: lambda trigger: 4 if trigger.stream else 1,
 }

@@ -6,10 +6,11 @@ import msgspec
 
 
 class Invite(msgspec.Struct, frozen=True, array_like=True):
-    """`name` and `scopes` are those of the future token. The store holds only the secret's hash."""
+    """`name`, `scopes` and `only` are those of the future token. The secret is stored as a hash."""
 
     name: str
     scopes: tuple[str, ...]
     secret_hash: bytes
     created_ms: int
     expires_ms: int
+    only: tuple[str, ...] = ()

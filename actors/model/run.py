@@ -49,6 +49,7 @@ class Run(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     # Of inputs and outputs that are larger than a record: content of their own.
     inputs_digest: str = ""
     outputs_digest: str = ""
+    caller: str = ""  # the narrow token that started it; `principal` then defined the pipeline
 
 
 class Step(msgspec.Struct, frozen=True, array_like=True, kw_only=True):

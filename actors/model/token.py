@@ -23,6 +23,7 @@ class Token(msgspec.Struct, frozen=True, array_like=True):
     created_ms: int
     expires_ms: int = 0
     node: str = ""
+    only: tuple[str, ...] = ()  # the grants of a narrow token, which has no scopes
 
     def accepts(self, secret: str, now_ms: int) -> bool:
         """Return whether the secret is correct and the token unexpired, in constant time."""
