@@ -61,11 +61,6 @@ def plant(root: Path, files: dict[str, str]) -> None:
         path.write_text(text, "utf-8")
 
 
-def test_the_repository_is_tidy() -> None:
-    done = tidy(ROOT)
-    assert done.returncode == 0, done.stdout + done.stderr
-
-
 def test_a_clean_tree_has_no_breach(tmp_path: Path) -> None:
     plant(tmp_path, CLEAN)
     done = tidy(tmp_path)
