@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterator
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -79,13 +80,14 @@ def names_in(source: str) -> Iterator[tuple[int, str]]:
             yield node.lineno, f"{node.value.id}.{node.attr}"
 
 
-def files_of(module: str) -> Iterator[Path]:
-    """Yield the files of this repository that run when a module is imported."""
-    if module.startswith(("actors", "jobd")):
-        path = ROOT
-        for part in module.split("."):
-            path /= part
-            yield from filter(Path.is_file, (path / "__init__.py", path.with_suffix(".py")))
+@cache
+def files_of(module: str) -> list[Path]:
+    """Return the files of this repository that run when a module is imported."""
+    if not module.startswith(("actors", "jobd")):
+        return []
+    path = ROOT.joinpath(*module.split("."))
+    own = filter(Path.is_file, (path / "__init__.py", path.with_suffix(".py")))
+    return [*files_of(module.rpartition(".")[0]), *own]
 
 
 def test_the_clients_use_nothing_that_only_unix_has():
@@ -93,11 +95,12 @@ def test_the_clients_use_nothing_that_only_unix_has():
     imported_by[ROOT / "jobd/__main__.py"] = ""
     queue, problems = list(imported_by), []
     for file in queue:
+        relative = file.relative_to(ROOT)
         for line, name in names_in(file.read_text("utf-8")):
-            place = f"{file.relative_to(ROOT)}:{line}"
+            place = f"{relative}:{line}"
             if name in UNIX_ONLY:
                 problems.append(f"{place} uses {name}{imported_by[file]}")
-            for found in set(files_of(name)) - imported_by.keys():
+            for found in [each for each in files_of(name) if each not in imported_by]:
                 imported_by[found] = f", imported by {place}{imported_by[file]}"
                 queue.append(found)
     assert ROOT / "jobd/discovery.py" in imported_by
