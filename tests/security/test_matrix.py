@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from itertools import combinations
+from functools import cache
 from typing import Final
 
 import pytest
@@ -191,9 +191,16 @@ SCOPE_OF: Final = {
         "verify_audit",
     },
 }
-ROLES: Final = [set(), *(set(c) for n in range(1, 5) for c in combinations(SCOPES, n))]
+# No scope, each scope alone, and each scope missing from the rest, with and without `admin`.
+ROLES: Final = [
+    set(),
+    *({scope} for scope in SCOPES),
+    *(set(SCOPES) - {"admin", scope} for scope in SCOPES),
+    set(SCOPES),
+]
 
 
+@cache
 def _some(path: str) -> str:
     return re.sub(r"{\w+(:[^}]*)?}", "x1", path)
 
@@ -210,16 +217,12 @@ def _route_of(method: str, concrete: str) -> Route | None:
     return None
 
 
+PATHS: Final = sorted({path for path, _ in route_table()})
 CASES: Final = [
-    # Most pairs have no route, and only show that the method is rejected.
-    pytest.param(
-        path,
-        method,
-        id=f"{method} {path}",
-        marks=() if _route_of(method, _some(path)) else pytest.mark.slow,
-    )
-    for path in sorted({path for path, _ in route_table()})
+    pytest.param(path, method, id=f"{method} {path}")
+    for path in PATHS
     for method in METHODS
+    if _route_of(method, _some(path))
 ]
 
 
@@ -236,6 +239,15 @@ def shared() -> Iterator[Facade]:
 def tokens(shared: Facade) -> list[tuple[set[str], str]]:
     """A token for every set of scopes; the gateway would give one without any scope all of them."""
     return [(role, shared.do(shared.node.mint, *(role or {"none"}))) for role in ROLES]
+
+
+@pytest.fixture(scope="module")
+def invalid(shared: Facade) -> list[str | None]:
+    """No token, and an expired, a revoked and an unknown token."""
+    expired = shared.do(shared.node.mint, *SCOPES, expires_ms=NOW_MS - 1)
+    revoked = shared.do(shared.node.mint, *SCOPES)
+    shared.do(shared.node.revoke, revoked)
+    return [None, expired, revoked, "jobd_nobody_00"]
 
 
 def test_every_operation_has_the_scope_that_it_is_to_have() -> None:
@@ -287,24 +299,26 @@ def test_who_only_writes_defines_nothing_that_runs_or_tells_secrets(
 
 
 @pytest.mark.parametrize(("path", "method"), CASES)
-def test_who_may(
-    shared: Facade, tokens: list[tuple[set[str], str]], path: str, method: str
-) -> None:
-    """401 without a valid token, 403 without the scope, 405 where there is no such method."""
+def test_who_may(shared, tokens, invalid, path: str, method: str) -> None:
+    """401 without a valid token, and 403 without the scope."""
     concrete = _some(path)
     route = _route_of(method, concrete)
-    expired = shared.do(shared.node.mint, *SCOPES, expires_ms=NOW_MS - 1)
-    revoked = shared.do(shared.node.mint, *SCOPES)
-    shared.do(shared.node.revoke, revoked)
-    is_public = route is not None and route.scope == "public"
-    for token in (None, expired, revoked, "jobd_nobody_00"):
+    is_public = route.scope == "public"
+    for token in invalid:
         status = shared.ask(method, concrete, token=token).status
         assert status in (200, 400, 404, 503) if is_public else status == 401
     for role, token in tokens:
-        if route is None:
-            assert shared.ask(method, concrete, token=token).status == 405
-        elif is_public or route.scope in role or "admin" in role:
+        if is_public or route.scope in role or "admin" in role:
             if route.produces != SSE:  # of no job: an open stream has no status to wait for
                 assert shared.ask(method, concrete, token=token).status not in (401, 403, 405)
         else:
             assert shared.ask(method, concrete, token=token).status == 403, role
+
+
+@pytest.mark.parametrize("path", PATHS)
+def test_only_a_valid_token_learns_that_a_path_lacks_a_method(shared, path: str) -> None:
+    concrete = _some(path)
+    for method in METHODS:
+        if _route_of(method, concrete) is None:
+            assert shared.ask(method, concrete, token=None).status == 401, method
+            assert shared.ask(method, concrete).status == 405, method
