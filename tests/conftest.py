@@ -35,6 +35,10 @@ def pytest_collection_finish():
     gc.freeze()  # the collected tests and their modules stay to the end
 
 
+def pytest_unconfigure():
+    gc.unfreeze()  # or DuckDB reports its frozen objects as leaks when the process exits
+
+
 @pytest.fixture(scope="module", autouse=True)
 def restored_environment():
     """Keep the variables, the umask and the stack limit of one module from reaching the next."""
