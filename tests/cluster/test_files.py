@@ -11,6 +11,8 @@ from tests.cluster.cluster import running
 from tests.cluster.files import VERIFY, download, hidden_worker, make_files, upload
 from tests.integration.node_process import Refused, until
 
+pytestmark = pytest.mark.slow
+
 MIB = 1 << 20
 
 
@@ -55,7 +57,6 @@ def test_an_archive_that_curl_sends_to_one_node_is_unpacked_on_the_others(cluste
         assert succeeded(node, node.submit(shell=VERIFY, files=files, placement={"node": name}))
 
 
-@pytest.mark.slow
 def test_an_accepted_job_has_its_files_whichever_node_fails(cluster, tmp_path):
     for number, victim in enumerate(cluster.nodes):
         digest = upload(victim, make_files(tmp_path / victim.name, random.Random(number), 3 * MIB))
@@ -67,7 +68,6 @@ def test_an_accepted_job_has_its_files_whichever_node_fails(cluster, tmp_path):
         cluster.recover()
 
 
-@pytest.mark.slow
 def test_files_travel_from_and_to_workers_that_nobody_can_dial(cluster, tmp_path):
     packed = make_files(tmp_path / "f", random.Random(7), 5 * MIB)
     uncopied = {"JOBD_CFG_NODE__COPY_ARTIFACTS_UP_TO": "1MiB"}

@@ -170,6 +170,7 @@ def large_things(n: int) -> tuple[EndedJob, RunSummary, Happened]:
     )
 
 
+@pytest.mark.slow
 def test_large_values_are_whole_and_take_no_memory(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -220,6 +221,7 @@ def test_an_id_of_no_year_that_a_calendar_has_is_of_nothing(history: History) ->
     assert not history.store.delete(last)
 
 
+@pytest.mark.slow
 def test_old_days_go_to_parquet_and_are_asked_as_before(history: History) -> None:
     jobs = [ended(n, age_days=n) for n in range(1, 31)]
     history.write(*jobs, *(event(n, age_days=n) for n in range(1, 31)), upto=40)
@@ -393,6 +395,7 @@ def test_events_are_read_from_a_place_on(history: History) -> None:
     assert history.records.events(ListEvents((4, 0), 1)).more
 
 
+@pytest.mark.slow
 def test_another_history_gets_all_in_batches(
     history: History, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -146,6 +146,7 @@ class AgainstDict(RuleBasedStateMachine):
         self.store.close()
 
 
+@pytest.mark.slow
 def test_it_agrees_with_a_dict(engine: Engine, tmp_path: Path) -> None:
     machine = type("Machine", (AgainstDict,), {"engine": engine, "directory": tmp_path})
     run_state_machine_as_test(

@@ -53,6 +53,7 @@ def served(node: NodeProcess) -> set[str]:
     return set(re.findall(r"^(\w+)(?:\{[^}]*\})? ", text, re.MULTILINE))
 
 
+@pytest.mark.slow
 def test_every_metric_of_the_dashboard_is_served(served: set[str]) -> None:
     asked = {name for query in expressions() for name in NAME.findall(query)}
     assert len(asked) > 20

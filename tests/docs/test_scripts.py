@@ -111,6 +111,7 @@ def suite(tmp_path: Path, tests: str) -> tuple[int, str, list[str]]:
     return ran.returncode, ran.stdout, flaky.read_text().splitlines() if flaky.exists() else []
 
 
+@pytest.mark.slow
 def test_ci_runs_a_failed_test_once_more_and_names_it(tmp_path: Path) -> None:
     status, output, flaky = suite(tmp_path, FLAKY)
     assert (status, flaky) == (
@@ -121,6 +122,7 @@ def test_ci_runs_a_failed_test_once_more_and_names_it(tmp_path: Path) -> None:
     assert "2 passed" in output
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("tests", "expected"),
     [("def test_never():\n    assert False\n", 1), ("1 / 0\n", 2), ("", 5)],

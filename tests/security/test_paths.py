@@ -78,6 +78,7 @@ def test_no_spelling_gets_past_the_credential(shared: Facade, family: str) -> No
             assert status in (400, 401), (method, FAMILIES[family](path), status)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("family", FAMILIES)
 def test_a_token_without_the_scope_gets_nowhere_by_a_spelling(shared: Facade, family: str) -> None:
     reader = shared.do(shared.node.mint, "read")

@@ -9,6 +9,10 @@ import sysconfig
 from pathlib import Path
 from zipfile import ZipFile
 
+import pytest
+
+pytestmark = pytest.mark.slow
+
 ROOT = Path(__file__).parents[2]
 BUILT = shutil.ignore_patterns("node_modules", ".next", "out", "static")
 PROGRAM = """

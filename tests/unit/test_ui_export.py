@@ -13,6 +13,8 @@ from jobd.ui.export import export
 from jobd.ui.npm import has_system_node
 from tests.parts import need
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def web(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:

@@ -205,6 +205,7 @@ def places(value: Any) -> Iterator[tuple[Any, Any]]:
             yield from places(value[key])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", [name for name in FORMATS if name != "crontab"])
 def test_no_wrong_form_anywhere_ends_in_a_traceback(name: str) -> None:
     read = _reader(name, system=False)

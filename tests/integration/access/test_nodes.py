@@ -20,6 +20,8 @@ from tests.integration.access.conftest import invite_of, public_node, public_url
 from tests.integration.node_process import NodeProcess, Refused, running, until
 from tests.unit.access.certificates import Ca
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def nodes():
@@ -32,7 +34,6 @@ def nodes():
         yield add
 
 
-@pytest.mark.slow
 def test_a_worker_joins_serves_tls_and_takes_over_the_ca(nodes, jobctl, tmp_path):
     cloud = nodes(public_node(tmp_path / "cloud")).start()
     jobctl("login", invite_of(cloud), "--name", "owner")
@@ -74,7 +75,6 @@ def test_a_worker_joins_serves_tls_and_takes_over_the_ca(nodes, jobctl, tmp_path
     assert [item["exposed"] for item in pc.call("GET", "/secrets")["items"]] == [False]
 
 
-@pytest.mark.slow
 def test_the_steps_for_a_stolen_voter_leave_no_way_back(nodes, jobctl, tmp_path):
     def joined(name, invite):
         return nodes(public_node(tmp_path / name, f"--join={invite}", has_keys=False))

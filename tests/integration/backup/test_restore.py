@@ -54,6 +54,7 @@ def test_everything_is_there(source: Source, tmp_path: Path) -> None:
         assert node.token != old.token, "each node has an admin token of its own"
 
 
+@pytest.mark.slow
 def test_secrets_open_on_the_restored_node(source: Source, tmp_path: Path) -> None:
     with running(restored(source.path, tmp_path / "data")) as node:
         told = {"environment": {"PASSWORD": {"secret": "db"}}}
@@ -93,6 +94,7 @@ def test_history_has_every_end_once_from_both_lives(source: Source, tmp_path: Pa
     assert events == (0,)
 
 
+@pytest.mark.slow
 def test_what_ran_is_lost_by_the_rule_of_its_job(source: Source, tmp_path: Path) -> None:
     jobs = source.jobs
     with running(restored(source.path, tmp_path / "data")) as node:
@@ -167,6 +169,7 @@ def test_a_node_that_was_killed(tmp_path: Path, engine: str) -> None:
         until(lambda: node.job(jobs["running"])["state"] == "failed")
 
 
+@pytest.mark.slow
 def test_the_old_node_takes_no_part_in_the_restored_cluster(source: Source, tmp_path: Path) -> None:
     old = source.node.call("GET", "/nodes")["items"][0]["id"]
     with running(restored(source.path, tmp_path / "data"), "--name", "new") as node:

@@ -20,6 +20,8 @@ from tests.integration.cluster.three import offline
 from tests.integration.consumers.test_consumer_jobs import consume, jobs
 from tests.integration.node_process import NodeProcess, running, until
 
+pytestmark = pytest.mark.slow
+
 
 def produce(node: NodeProcess, topic: str, value: str, partition: int = 0) -> int:
     body = {"records": [{"data": value, "partition": partition}]}
@@ -74,7 +76,6 @@ def test_a_restored_topic_has_its_records_and_goes_on_higher(
         assert node.call("GET", "/streams/orders")["records"] == 4
 
 
-@pytest.mark.slow
 def test_a_killed_node_is_backed_up_and_what_it_lacks_is_named(
     source: Source, tmp_path: Path
 ) -> None:
@@ -116,7 +117,6 @@ def test_force_epoch_names_what_the_node_lacks(source: Source, tmp_path: Path) -
         assert produce(node, "orders", "new") == LEAP
 
 
-@pytest.mark.slow
 def test_jobs_go_on_consuming_across_the_leap_also_where_their_records_are_lost(
     tmp_path: Path,
 ) -> None:

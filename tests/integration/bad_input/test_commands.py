@@ -14,6 +14,8 @@ from actors import limits
 from tests.integration.node_process import NodeProcess, running
 from tests.parts import need
 
+pytestmark = pytest.mark.slow
+
 
 def failed(node: NodeProcess, **spec: Any) -> tuple[str, str]:
     """Submit, expect it to fail without having run, and return reason and detail."""

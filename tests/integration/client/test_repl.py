@@ -27,6 +27,7 @@ def environment(node: NodeProcess, home: Path) -> dict[str, str]:
     return {"PATH": os.environ["PATH"], "HOME": str(home), "JOBD_DATA": str(node.data), **shown}
 
 
+@pytest.mark.slow
 def test_a_pipe_that_is_read_no_further_is_no_error(node: NodeProcess, tmp_path: Path) -> None:
     reads, writes = os.pipe()
     os.close(reads)
@@ -183,6 +184,7 @@ def terminal(node: NodeProcess, tmp_path: Path) -> Iterator[Terminal]:
 PROMPT = r">>> "
 
 
+@pytest.mark.slow
 def test_a_session_at_a_terminal(node: NodeProcess, terminal: Terminal, tmp_path: Path) -> None:
     banner = terminal.until(PROMPT)
     assert re.search(r"node vm, \d+ of \d+ slots free\.\r\nType help\(\) for help", banner)

@@ -164,6 +164,7 @@ def test_a_program_links_its_actors_with_a_key(locked: NodeProcess) -> None:
     assert told.stdout == "hello\n", told.stderr
 
 
+@pytest.mark.slow
 def test_a_join_that_was_cut_short_goes_on_by_the_same_command(
     locked: NodeProcess, tmp_path: Path
 ) -> None:
@@ -187,6 +188,7 @@ def test_a_join_that_was_cut_short_goes_on_by_the_same_command(
         node.end()
 
 
+@pytest.mark.slow
 def test_a_snapshot_that_takes_longer_than_a_heartbeat_is_not_cut_off(
     locked: NodeProcess,
     tmp_path: Path,
@@ -218,6 +220,7 @@ def test_a_snapshot_that_takes_longer_than_a_heartbeat_is_not_cut_off(
     assert not refused
 
 
+@pytest.mark.slow
 def test_a_node_without_keys_refuses_to_listen_elsewhere(tmp_path: Path) -> None:
     node = NodeProcess(tmp_path / "data", "--cluster=0.0.0.0:0")
     node.launch()

@@ -20,6 +20,8 @@ from tests.integration.consumers.test_consumer_jobs import (
 from tests.integration.doors.conftest import Jobctl
 from tests.integration.node_process import NodeProcess, running, until
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:

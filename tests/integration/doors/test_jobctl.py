@@ -71,6 +71,7 @@ def test_a_fast_writer_loses_nothing(jobctl: Jobctl) -> None:
     assert ran.out == b"".join(b"%d\n" % i for i in range(1, 200_001))
 
 
+@pytest.mark.slow
 def test_all_attempts_are_told(jobctl: Jobctl, tmp_path: Path) -> None:
     script = f"echo try $JOBD_ATTEMPT; [ -e {tmp_path}/f ] || {{ touch {tmp_path}/f; exit 1; }}"
     spec = tmp_path / "job.yaml"
@@ -84,6 +85,7 @@ def test_all_attempts_are_told(jobctl: Jobctl, tmp_path: Path) -> None:
     assert jobctl("job", "logs", "flaky", "--attempt", "1").out == b"try 1\n"
 
 
+@pytest.mark.slow
 def test_tasks_are_told_in_their_order(jobctl: Jobctl) -> None:
     line = "sleep 0.$((9 - JOBD_TASK_INDEX)); echo task $JOBD_TASK_INDEX"
     ran = jobctl("run", "--tasks", "4", line)
@@ -104,6 +106,7 @@ def test_interrupt_cancels(jobctl: Jobctl, node: NodeProcess) -> None:
     assert (job["state"], job["cancel_requested"]) == ("cancelled", True)
 
 
+@pytest.mark.slow
 def test_lines_are_live_within_200_ms(jobctl: Jobctl) -> None:
     script = "import time\nfor _ in range(8): print(time.time(), flush=True); time.sleep(0.25)"
     ctl = jobctl.start("run", "--", sys.executable, "-c", script)
@@ -125,6 +128,7 @@ def test_why_cancel_retry(jobctl: Jobctl) -> None:
     assert jobctl("job", "wait", again).code == 0
 
 
+@pytest.mark.slow
 def test_unbuilt_types_wait_and_say_why(jobctl: Jobctl) -> None:
     job_id = jobctl("job", "create", "c", "-t", "container", "alpine:latest").out.decode().strip()
     explained = jobctl("job", "why", job_id).out.decode()
@@ -133,6 +137,7 @@ def test_unbuilt_types_wait_and_say_why(jobctl: Jobctl) -> None:
     assert jobctl("job", "cancel", job_id).code == 0
 
 
+@pytest.mark.slow
 def test_output_of_a_job(jobctl: Jobctl, node: NodeProcess) -> None:
     line = """echo '{"rows": 7}' > $JOBD_OUTPUT"""
     job_id = jobctl("job", "create", "rows", line).out.decode().strip()
@@ -161,6 +166,7 @@ def test_event_stream_is_complete_and_resumable(jobctl: Jobctl, node: NodeProces
     ]
 
 
+@pytest.mark.slow
 def test_tokens_bound_what_a_client_may(jobctl: Jobctl) -> None:
     reader = jobctl("token", "create", "reader", "--scope", "read").out.decode().strip()
     assert jobctl("--token", reader, "job", "list").code == 0

@@ -12,6 +12,8 @@ from jobd.cli.base.discovery import Given, discover
 from tests.integration.doors.conftest import Jobctl
 from tests.integration.node_process import NodeProcess, running, until
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def node(tmp_path: Path) -> Iterator[NodeProcess]:
@@ -40,7 +42,6 @@ def test_run_outlives_a_killed_node_that_comes_back_elsewhere(
     assert (job["attempt"], job["exit_code"]) == (1, 5)
 
 
-@pytest.mark.slow
 def test_accepted_is_there_after_a_kill_and_its_key_still_holds(
     node: NodeProcess, jobctl: Jobctl
 ) -> None:
@@ -68,7 +69,6 @@ def test_the_newest_node_of_the_user_is_found_that_still_runs(tmp_path: Path) ->
         assert discover(Given(), environment).urls == (older.url,)
 
 
-@pytest.mark.slow
 def test_stopping_node_ends_streams_and_says_where_it_is_not(
     node: NodeProcess, jobctl: Jobctl
 ) -> None:
@@ -87,7 +87,6 @@ def test_stopping_node_ends_streams_and_says_where_it_is_not(
     tail.communicate()
 
 
-@pytest.mark.slow
 def test_submission_is_safe_while_the_node_is_killed(node: NodeProcess, jobctl: Jobctl) -> None:
     """Clients submit while the node dies: each gets one job, and each job is some client's."""
     clients = [

@@ -85,6 +85,7 @@ def test_get_keeps_both_versions_of_a_file_that_both_sides_wrote(laptop, tmp_pat
     assert (tmp_path / "0/r").read_text() == ("earlier" if result == "r" else "job\n")
 
 
+@pytest.mark.slow
 def test_the_folders_of_all_tasks_are_checked_before_any_is_written(laptop, tmp_path):
     job = ("job", "create", "two", "--wait", "--tasks", "2", "--get", "r", "echo 1 > r")
     assert laptop(*job).code == 0
@@ -99,6 +100,7 @@ def test_the_folders_of_all_tasks_are_checked_before_any_is_written(laptop, tmp_
     assert not any((tmp_path / "elsewhere").iterdir())
 
 
+@pytest.mark.slow
 def test_only_changes_are_sent_again(laptop, tmp_path):
     (tmp_path / "large").write_bytes(random.Random(1).randbytes(5 * MIB))
     said = []
@@ -118,6 +120,7 @@ def test_a_missing_path_creates_no_job(laptop, node):
     assert not node.call("GET", "/jobs?name=never")["items"]
 
 
+@pytest.mark.slow
 def test_each_task_is_downloaded_into_its_own_folder(laptop, tmp_path):
     ran = laptop("run", "--name", "fan", "--tasks", "2", "--get", "n", "echo $JOBD_TASK_INDEX > n")
     assert ran.code == 0, ran.err
@@ -161,6 +164,7 @@ def test_a_job_without_artifacts_says_how_to_get_some(laptop):
     assert (ran.code, "`artifacts`" in ran.err) == (66, True)
 
 
+@pytest.mark.slow
 def test_a_plan_uploads_nothing_and_apply_sees_a_changed_file(laptop, node, tmp_path):
     (tmp_path / "a").write_text("planned")
     spec = "{name: kept, type: command, cmd: cat, args: [a], files: [a], trigger: {every: 1d}}"

@@ -20,6 +20,8 @@ from jobd.node.data.data_directory import NodeDirectory, new_node_id
 from jobd.node.processes import history_process
 from tests.integration.supervisor.node import Node
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def starts(tmp_path, monkeypatch):

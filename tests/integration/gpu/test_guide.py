@@ -5,11 +5,15 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
+import pytest
+
 from tests.docs.pages import ROOT, blocks
 from tests.docs.session import environment, run, sessions
 from tests.integration.doors.conftest import Jobctl
 from tests.integration.node_process import running, until
 from tests.nvml.machine import RTX_4090, Machine
+
+pytestmark = pytest.mark.slow
 
 GUIDE = (ROOT / "docs" / "guides" / "gpu.md").read_text("utf-8")
 SPECS = re.findall(r"^```yaml\n(.*?^type: .*?)^```$", GUIDE, re.MULTILINE | re.DOTALL)

@@ -40,6 +40,7 @@ def gauges(node: NodeProcess) -> dict[str, float]:
     return {name.removeprefix("jobd_gpu_"): float(value) for name, value in pairs}
 
 
+@pytest.mark.slow
 def test_a_node_tells_of_its_card_and_of_its_loss(node: NodeProcess, machine: Machine) -> None:
     free = 24 * GIB - GIB // 2 - GIB // 4 - 3 * GIB
     expected = {"reserved_bytes": 0, "used_bytes": 3 * GIB, "free_bytes": free}
@@ -76,6 +77,7 @@ def test_a_job_has_its_memory_and_gives_way_to_a_game(
     assert [process["pid"] for process in card["foreign"]] == [os.getpid()]
 
 
+@pytest.mark.slow
 def test_a_job_goes_on_from_its_checkpoint_when_its_card_is_back(
     node: NodeProcess, machine: Machine
 ) -> None:
@@ -128,6 +130,7 @@ def test_a_pause_frees_the_card_with_a_checkpoint_and_outlasts_a_restart(node: N
     assert node.ended(job_id)["state"] == "succeeded"
 
 
+@pytest.mark.slow
 def test_a_python_job_sees_a_gpu_only_if_it_has_reserved_it(node: NodeProcess) -> None:
     until(lambda: node.call("GET", "/gpus")["items"])
     code = "import os; print(os.environ.get('CUDA_VISIBLE_DEVICES'))"

@@ -117,6 +117,7 @@ def _name(pid: int) -> str:
     return Path(f"/proc/{pid}/comm").read_text().rstrip("\n")
 
 
+@pytest.mark.slow
 def test_a_lost_card_is_told_beside_those_that_answer(
     machine: Machine, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -140,6 +141,7 @@ def test_a_lost_card_is_told_beside_those_that_answer(
     assert len(back.cards) == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("failure", "reason"),
     [

@@ -169,6 +169,7 @@ def test_sql_sees_the_tables(past: Past) -> None:
     assert late.value.status == 503
 
 
+@pytest.mark.slow
 def test_sql_that_takes_all_memory_or_never_ends_stops_no_other(past: Past) -> None:
     def refused(sql: str) -> int:
         with pytest.raises(Refused) as refusal:
@@ -188,6 +189,7 @@ def test_an_unknown_job_is_not_found(past: Past) -> None:
     assert refused.value.status == 404
 
 
+@pytest.mark.slow
 def test_a_deleted_job_is_gone_from_the_history_too(past: Past) -> None:
     node = past.node
     job = node.submit(name="doomed", shell="echo secret-words > $JOBD_OUTPUT || true; echo {}")

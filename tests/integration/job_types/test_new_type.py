@@ -18,6 +18,8 @@ from jobd.api.base.message import ApiRequest
 from jobd.client import Client, operation
 from tests.integration.node_process import NodeProcess, Refused, until
 
+pytestmark = pytest.mark.slow
+
 
 def _install_echo(place):
     """Return a Python whose package `actors` has the type `echo`, in child processes too."""

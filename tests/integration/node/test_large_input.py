@@ -16,6 +16,8 @@ from jobd.client import Client
 from tests.integration.node_process import NodeProcess, running
 from tests.payloads import github_push
 
+pytestmark = pytest.mark.slow
+
 LARGEST = "x" * (limits.CONTENT_BYTES - 2)
 
 
@@ -39,7 +41,6 @@ def test_a_schema_holds_for_it(node: NodeProcess) -> None:
     assert node.ended(job_id)["state"] == "succeeded"
 
 
-@pytest.mark.slow
 def test_it_is_there_after_a_restart_and_for_a_retry(tmp_path: Path) -> None:
     push = github_push()
     with running(tmp_path / "data") as node:

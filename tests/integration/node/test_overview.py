@@ -4,7 +4,11 @@ from __future__ import annotations
 
 import sys
 
+import pytest
+
 from tests.integration.node_process import NodeProcess, until
+
+pytestmark = pytest.mark.slow
 
 HUNGRY = """
 import time

@@ -5,7 +5,11 @@ from __future__ import annotations
 import time
 from pathlib import Path
 
+import pytest
+
 from tests.integration.node_process import running, until
+
+pytestmark = pytest.mark.slow
 
 
 def test_a_schedule_goes_on_where_a_killed_node_left_it(tmp_path: Path) -> None:

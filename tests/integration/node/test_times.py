@@ -125,6 +125,7 @@ def test_at_and_delay(node: NodeProcess) -> None:
     assert moment(second["started_at"]) >= moment(second["submitted_at"]) + 0.299
 
 
+@pytest.mark.slow
 def test_times_to_come_survive_kill_9(tmp_path: Path) -> None:
     with running(tmp_path / "data") as node:
         overdue = node.submit(cmd="true", trigger={"delay_ms": 700})

@@ -13,6 +13,8 @@ from jobd.client import Client
 from tests.integration.node_process import running, until
 from tests.integration.python import functions as f
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def client(node):
@@ -66,7 +68,6 @@ def test_a_child_outlives_a_parent_that_ends_by_itself(client):
     client.cancel(orphan)
 
 
-@pytest.mark.slow
 def test_a_parent_and_its_caller_outlast_an_absence_of_the_node(tmp_path, monkeypatch, caplog):
     with socket.create_server(("127.0.0.1", 0)) as free:
         address = f"127.0.0.1:{free.getsockname()[1]}"

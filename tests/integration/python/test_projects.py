@@ -8,6 +8,8 @@ import sys
 
 import pytest
 
+pytestmark = pytest.mark.slow
+
 _TASKS = """\
 import jobd
 from .rates import TAX
@@ -48,7 +50,6 @@ def test_a_function_in_a_package_brings_its_project_from_any_directory(run):
     assert done.stdout == "6 7\n", done.stderr
 
 
-@pytest.mark.slow
 def test_a_large_module_travels_as_a_file(run):
     code = "import jobd\n@jobd.job\ndef one(): return 1\nprint(one.submit().result())\n"
     done = run({"large.py": _PADDING + code}, "large.py")

@@ -237,6 +237,7 @@ def test_the_next_job_supervisor_kills_the_jobs_of_a_dead_one(node):
     until(lambda: not _is_running(pid) and not _is_running(server))
 
 
+@pytest.mark.slow
 def test_dependencies_are_installed_once_and_imported_by_the_server(node, index):
     code = """
         # /// script

@@ -78,6 +78,7 @@ def test_artifacts_do_not_fill_the_disk_of_the_node(holder, tmp_path, monkeypatc
     assert [path.name for path in tmp_path.iterdir()] == [ENTRIES]
 
 
+@pytest.mark.slow
 @pytest.mark.limits(POOL_COPY_TRIES=3)
 @pytest.mark.parametrize("breaks", [2, 3])
 def test_a_copy_that_keeps_breaking_is_given_up(holder, tmp_path, monkeypatch, breaks):

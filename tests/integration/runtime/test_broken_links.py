@@ -36,6 +36,8 @@ from tests.integration.runtime.test_clients import (
 from tests.unit.runtime.messages import Count
 from tests.waiting import eventually
 
+pytestmark = pytest.mark.slow
+
 WORDS = 30_000
 
 

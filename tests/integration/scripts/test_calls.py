@@ -151,6 +151,7 @@ def test_it_may_what_its_token_may_now(node: NodeProcess) -> None:
     assert found == ["Forbidden", "ok", "Unauthenticated"]
 
 
+@pytest.mark.slow
 def test_scripts_that_ask_for_ever_end_in_time(node: NodeProcess) -> None:
     later = "{ name: 'late', type: 'command', shell: 'exit', trigger: { delay: '1h' } }"
     codes = [

@@ -10,6 +10,8 @@ from tests.integration.doors.conftest import Laptop
 from tests.integration.scripts.test_register import outputs
 from tests.npm.packages import installed
 
+pytestmark = pytest.mark.slow
+
 LARGE = f"export const text = '{'é' * 33_000}';\n"
 RUN = "export const run = () => text.length"
 
@@ -35,7 +37,6 @@ def create(laptop, name, module, *more):
     return laptop("job", "create", name, "-t", "js", "--module", module, "--follow", *more)
 
 
-@pytest.mark.slow
 def test_large_modules_run_instead_of_a_stored_module_of_that_name(node, laptop):
     node.call("PUT", "/modules/main.js", {"code": "export const run = () => 'stored'"})
     imports = "import { text } from './lib/text.js'; import '../shared.js';"
@@ -75,7 +76,6 @@ def test_large_code_needs_no_name(node, laptop):
     assert outputs(node, "unnamed", 1) == [33_000]
 
 
-@pytest.mark.slow
 def test_a_stored_module_of_several_mib_runs_as_a_job_and_as_a_reducer(node, laptop):
     text = f"export const text = '{'x' * 3 * CONTENT_BYTES}'"
     write(laptop, {"text.js": text, "main.js": f"import {{ text }} from './text.js'; {RUN}"})
@@ -114,7 +114,6 @@ def test_files_that_are_not_the_jobs_modules(laptop, make, problem):
     assert problem in ran.err
 
 
-@pytest.mark.slow
 def test_a_bundle_of_several_mib_names_its_source_files(node, project):
     functions = ",\n".join(f"(value) => value + {n} + '{'x' * 60}'.length" for n in range(60_000))
     main = """import { z } from "zod";
@@ -131,7 +130,6 @@ export function run(ctx: { input: unknown }): number {
     assert "at run (main.ts:6:" in ran.err
 
 
-@pytest.mark.slow
 def test_an_import_that_cannot_be_bundled(project):
     write(project, {"main.js": "\nimport fs from 'node:fs'; fs.rmSync('a')"})
     ran = create(project, "unbundled", "main.js")

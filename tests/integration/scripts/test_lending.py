@@ -11,6 +11,8 @@ from tests.integration.node_process import NodeProcess, running, until
 from tests.integration.scripts.test_calls import output
 from tests.integration.scripts.test_scripts import ended, submit
 
+pytestmark = pytest.mark.slow
+
 NESTED = """
 export async function run({ input: depth }) {
   if (depth === 0) return;

@@ -11,8 +11,9 @@ from tests.integration.node_process import NodeProcess
 from tests.integration.scripts.test_calls import output
 from tests.integration.scripts.test_scripts import ended, submit
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
 def test_writes_whose_answers_are_lost_with_the_node(tmp_path: Path) -> None:
     """The node dies after every write that it carries out, so it would after a repeated one."""
     code = """const run = async () => {

@@ -12,6 +12,8 @@ from tests.integration.node_process import NodeProcess, Refused, until
 from tests.integration.scripts.test_calls import output
 from tests.integration.scripts.test_scripts import ended, lines, submit
 
+pytestmark = pytest.mark.slow
+
 ONLY_REGISTERS = """
 jobd.register({
   name: "minute-ticker",
@@ -174,7 +176,6 @@ def test_bad_input(node: NodeProcess, spec: str, error: str) -> None:
     assert error in ended(node, f"jobd.register({{ {spec} }})")["detail"]
 
 
-@pytest.mark.slow
 def test_it_survives_the_loss_of_its_node_and_a_restart(tmp_path: Path) -> None:
     code = """
         jobd.register({ name: "echo", function: "echo", events: "ping" });

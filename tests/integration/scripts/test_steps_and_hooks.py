@@ -10,6 +10,8 @@ from tests.integration.doors.conftest import Jobctl
 from tests.integration.node_process import NodeProcess, Refused
 from tests.integration.scripts.test_register import outputs
 
+pytestmark = pytest.mark.slow
+
 PIPELINE = """
 name: texts
 jobs:

@@ -14,6 +14,8 @@ from jobd.client import Client
 from tests.integration.doors.conftest import Jobctl
 from tests.integration.node_process import NodeProcess, Refused, running, until
 
+pytestmark = pytest.mark.slow
+
 BYTES = {"Content-Type": "application/octet-stream"}
 
 
@@ -61,7 +63,6 @@ def test_both_doors_leave_records(node: NodeProcess) -> None:
     ]
 
 
-@pytest.mark.slow
 def test_a_flood_of_refusals_writes_little(node: NodeProcess) -> None:
     token, node.token = node.token, "jobd_nobody_00"
     for _ in range(300):
@@ -72,7 +73,6 @@ def test_a_flood_of_refusals_writes_little(node: NodeProcess) -> None:
     assert sum(file.stat().st_size for file in (node.data / "audit").iterdir()) < 4096
 
 
-@pytest.mark.slow
 def test_tampering_is_found_by_jobctl(node: NodeProcess) -> None:
     for i in range(5):
         node.call("PUT", f"/kv/a/{i}", b"x", BYTES)

@@ -37,6 +37,7 @@ def doctor(data):
     return subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
 
 
+@pytest.mark.slow
 def test_the_doctor_of_another_node_reports_its_problems(nodes):
     ran = Jobctl(nodes[0].data)("node", "doctor", "pc")
     report = " ".join(ran.out.decode().split())

@@ -134,6 +134,7 @@ def test_a_torn_tail_is_dropped_with_its_whole_revision(tmp_path: Path) -> None:
         log.close()
 
 
+@pytest.mark.slow
 def test_damage_is_never_served_and_not_taken_for_a_torn_tail(tmp_path: Path) -> None:
     path, rng = tmp_path / "events", random.Random(5)
     log = EventSegments.open(path, max_bytes=SMALL)

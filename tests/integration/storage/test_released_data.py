@@ -20,6 +20,8 @@ from tests.integration.job_files.conftest import artifacts, succeeded
 from tests.integration.node_process import NodeProcess, until
 from tests.integration.storage.released_data import RELEASED, WEIGHTS
 
+pytestmark = pytest.mark.slow
+
 NO_CHECK_TIME = 0x200000  # OpenSSL's flag; the node's clock stays at the day of the release
 
 

@@ -10,13 +10,14 @@ import pytest
 
 from tests.integration.node_process import running
 
+pytestmark = pytest.mark.slow
+
 
 def jobctl(data: Path, *args: str) -> subprocess.CompletedProcess[str]:
     command = [sys.executable, "-m", "jobd.cli", "--data", str(data), "store", *args]
     return subprocess.run(command, capture_output=True, text=True, timeout=60)
 
 
-@pytest.mark.slow
 def test_a_state_moves_to_rocksdb_and_back(tmp_path: Path) -> None:
     data, config = tmp_path / "data", tmp_path / "jobd.yaml"
     config.write_text("storage: {engine: rocksdb}\n")

@@ -9,6 +9,8 @@ import sys
 import time
 from pathlib import Path
 
+import pytest
+
 from actors.backends.job_supervisor.endpoint import run_directory
 from actors.core.supervisor.supervisor_protocol import Ack
 from tests.integration.supervisor.node import (
@@ -21,6 +23,8 @@ from tests.integration.supervisor.node import (
     text_of,
     wait_gone,
 )
+
+pytestmark = pytest.mark.slow
 
 # The real one, with less patience.
 SERVE = """

@@ -20,6 +20,8 @@ from tests.integration.supervisor.node import (
     text_of,
 )
 
+pytestmark = pytest.mark.slow
+
 # Takes a moment to save its state when it is told to end. A signal that comes during a `print` may
 # not print itself, hence `os.write`.
 SAVING = (

@@ -221,6 +221,7 @@ HOSTILE = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", HOSTILE)
 def test_hostile_bytes_harm_nobody(tmp_path: Path, name: str) -> None:
     async def scenario(node: Node) -> None:
@@ -234,6 +235,7 @@ def test_hostile_bytes_harm_nobody(tmp_path: Path, name: str) -> None:
     run(scenario, tmp_path)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "key", ["attempt/../../etc/0/1", "attempt/a/0", "x", "attempt/a/0/1\0", "attempt/..\n/0/1", ""]
 )

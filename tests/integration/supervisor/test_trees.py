@@ -8,6 +8,8 @@ import socket
 import sys
 from pathlib import Path
 
+import pytest
+
 from actors.backends.job_supervisor.commands.process_tree import descendants_of
 from actors.core.supervisor.supervisor_protocol import Kill, Launch, Output
 from tests.integration.supervisor.node import (
@@ -22,6 +24,8 @@ from tests.integration.supervisor.node import (
 )
 from tests.parts import need
 from tests.waiting import eventually
+
+pytestmark = pytest.mark.slow
 
 # Prints the pid of a daemon in a session of its own that holds the pipes. It may `scrub` its
 # environment and files, and `shed` the mark that every process of a job carries.

@@ -11,6 +11,8 @@ from tests.integration.node_process import NodeProcess, until
 from tests.integration.terminal.conftest import Terminal
 from tests.parts import need
 
+pytestmark = pytest.mark.slow
+
 GREEN, RED = "\x1b[32m", "\x1b[31m"
 
 

@@ -14,6 +14,8 @@ from tests.integration.node_process import NodeProcess, until
 from tests.integration.wasm import guests
 from tests.integration.wasm.conftest import printed, submit
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def project(tmp_path):

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from actors.core.cluster.failure_detector import FailureDetector
+
+pytestmark = pytest.mark.slow
 
 VOTERS = ("a", "b", "c", "d", "e")
 SESSIONS = {node: n + 1 for n, node in enumerate(VOTERS)}

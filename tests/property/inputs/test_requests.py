@@ -29,6 +29,8 @@ from tests.property.inputs.specs import (
 )
 from tests.property.inputs.variants import TEXTS, VALUES, nested, places, sample_size, with_value
 
+pytestmark = pytest.mark.slow
+
 ROUTES = operations()
 SAMPLE = 4  # cases of each request
 NAMES = {"partition": "0", "step": "gate", "delivery": "1-0"}  # other parameters are "x"

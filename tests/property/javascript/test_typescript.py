@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import re
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from actors.backends.javascript.engine import Module
 from actors.backends.javascript.quickjs import QuickJS
 from actors.core.typescript import TypeScriptError, to_javascript
+
+pytestmark = pytest.mark.slow
 
 # Programs have their types between « and ».
 TYPES = st.recursive(

@@ -4,12 +4,15 @@ from __future__ import annotations
 
 from functools import partial
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from actors.core.scheduling.backlog import Backlog
 from actors.core.scheduling.pending import Pending, PendingQueue
 from actors.model.spec import JobSpec, Resources
+
+pytestmark = pytest.mark.slow
 
 _MINUTE = 60_000
 _ENTRIES = st.builds(

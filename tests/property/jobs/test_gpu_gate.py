@@ -10,6 +10,8 @@ import pytest
 from actors.model.gpu import Card, GpuGrant, GpuMode, GpuRequest
 from tests.unit.jobs.gpu_node import GIB, GpuNode, card
 
+pytestmark = pytest.mark.slow
+
 SEQUENCES = 500
 _STEPS = 20
 

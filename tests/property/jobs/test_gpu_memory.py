@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from actors.core.gpu.measurement import Process, Reading
 from actors.core.gpu.memory import MemoryUse
+
+pytestmark = pytest.mark.slow
 
 GIB = 1 << 30
 MARKS = st.sampled_from([0, *(2**61 + n for n in range(4))])  # 0: of no attempt

@@ -17,6 +17,8 @@ from tests.nvml.profiles import BROWSER, GAME, GPU_IS_LOST, PROFILES, UNKNOWN_ER
 from tests.property.jobs.test_gpu_gate import all_run_in_the_end, check, request
 from tests.unit.jobs.gpu_node import GpuNode
 
+pytestmark = pytest.mark.slow
+
 SEQUENCES = 20
 _STEPS = 25
 _STEP_MS = 3_000

@@ -71,6 +71,7 @@ def _nested(inner: st.SearchStrategy[Any]) -> st.SearchStrategy[Any]:
 _SCHEMAS = st.recursive(_LEAVES, _nested, max_leaves=5)
 
 
+@pytest.mark.slow
 @settings(max_examples=400, deadline=None)
 @given(narrow=_SCHEMAS, wide=_SCHEMAS, values=st.lists(_VALUES, min_size=5, max_size=20))
 def test_yes_has_no_counterexample(narrow: Any, wide: Any, values: list[Any]) -> None:

@@ -145,6 +145,7 @@ def test_any_bytes_are_a_frame_or_a_bad_frame(junk: bytes) -> None:
             assert isinstance(decode_error(each.body), JobdError)
 
 
+@pytest.mark.slow
 @given(st.lists(st.tuples(st.integers(0, 2**32), st.text(), PLAIN), max_size=5))
 def test_what_is_sent_arrives(messages: list[tuple[int, str, object]]) -> None:
     vocabulary = Vocabulary([Bang])

@@ -21,6 +21,8 @@ from actors.model.codec import decode, encode
 from actors.model.spec import JobSpec
 from jobd.api.jobs.written_job import written_job
 
+pytestmark = pytest.mark.slow
+
 NOW_MS = 1_800_000_000_000
 KEYS = sorted({*COMMON, *(key for own in JOB_TYPES.values() for key in own.form)})
 INNER_KEYS = ["key", "max", "at", "delay", "then", "wait_ms", "secret", "cpu", "memory", "$ref"]

@@ -6,6 +6,7 @@ import tempfile
 from pathlib import Path
 
 import msgspec
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -25,6 +26,8 @@ from actors.core.supervisor.log_record import (
     lines_of,
 )
 from actors.core.supervisor.supervisor_protocol import ExitRecord
+
+pytestmark = pytest.mark.slow
 
 KEY = "attempt/j/00000/0001"
 TEXT = st.lists(

@@ -161,6 +161,7 @@ def test_every_read_answers_as_the_model_does(tmp_path: Path, seed: int) -> None
     run.log.close()
 
 
+@pytest.mark.slow
 def test_a_kill_at_every_operation_loses_nothing_that_was_durable(tmp_path: Path) -> None:
     for at in itertools.count():
         run = Run(tmp_path / str(at), seed=3)
@@ -179,6 +180,7 @@ def test_a_kill_at_every_operation_loses_nothing_that_was_durable(tmp_path: Path
     run.log._store.close()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(6))
 def test_faults_one_after_the_other_also_during_recovery(tmp_path: Path, seed: int) -> None:
     run = Run(tmp_path, seed)

@@ -10,6 +10,8 @@ from actors.model.gpu import Card, GpuRequest
 from actors.model.spec import NodeLost
 from tests.sim.cluster.scenarios import _Cluster
 
+pytestmark = pytest.mark.slow
+
 PC = "c"
 AGAIN = NodeLost.default(idempotent=True)
 CARD = Card("GPU-1", 0, "a card", 2**33)

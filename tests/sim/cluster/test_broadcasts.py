@@ -113,6 +113,7 @@ class Broadcasts(Campaign):
             assert machine.process and not machine.process.actor(addresses.BROADCASTS).repairs
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(4))
 def test_drawn_broadcasts_under_faults(seed: int) -> None:
     outcome = run_seed(seed, order=TempoOrder, kind=Broadcasts)

@@ -16,6 +16,8 @@ from actors.core.trigger.outgoing import outgoing
 from jobd.api.gateway import repeats
 from tests.sim.cluster.events import FAULTS, run_events
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("fault", FAULTS)
 def test_each_event_starts_one_job_and_is_delivered(fault: str) -> None:

@@ -79,6 +79,7 @@ def test_a_home_that_is_cut_off_starts_nothing_twice() -> None:
     sim.require_end()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("order", [SharedOrder, TempoOrder])
 def test_runs_survive_the_faults_of_their_cluster(order: type[SharedOrder]) -> None:
     coverage: Counter[str] = Counter()

@@ -10,6 +10,8 @@ from actors.core import job
 from tests.sim.cluster.bugs import BUGS, hunt
 from tests.sim.cluster.scenarios import SCENARIOS
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(autouse=True)
 def brief_retention(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -30,6 +30,8 @@ from tests.sim.cluster.simulation import Simulation
 from tests.sim.cluster.tempo_order import TempoOrder
 from tests.sim.violation import ViolationError
 
+pytestmark = pytest.mark.slow
+
 NAMES = ("a", "b", "c")
 SPEC = JobSpec(name="s", type="command", argv=("5:0",))
 EVERY_SECOND = Recurrence(cron=("* * * * * *",), overlap="allow")

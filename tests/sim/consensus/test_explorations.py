@@ -6,6 +6,8 @@ import pytest
 
 from tests.sim.consensus.explorations import SCOPES, explore
 
+pytestmark = pytest.mark.slow
+
 WHOLE = {  # scope: how many states it has
     "3: 1 command, 1 recovery": 1_500,
     "3: 2 commands": 500,

@@ -62,6 +62,7 @@ def test_every_record_is_processed_or_given_up_in_order() -> None:
     assert all(seen[each] for each in met), seen
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("bug", BUGS)
 def test_a_planted_bug_is_found(bug: str, monkeypatch: pytest.MonkeyPatch) -> None:
     module, function, right, wrong, invariants = BUGS[bug]

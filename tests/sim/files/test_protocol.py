@@ -9,6 +9,8 @@ from actors.core.store.txn import exists
 from tests.sim.files.world import World
 from tests.sim.violation import ViolationError
 
+pytestmark = pytest.mark.slow
+
 STEPS = 600
 
 

@@ -25,6 +25,8 @@ from tests.sim.node.simulation import Simulation
 from tests.sim.node.test_scenarios import ask
 from tests.sim.violation import need
 
+pytestmark = pytest.mark.slow
+
 EVENTS = 2
 STRIDE = 13  # every boundary was tried, 1 here is that again
 SPEC = JobSpec(name="t", type="command", argv=("20:0",), node_lost=NodeLost(0, "requeue"))

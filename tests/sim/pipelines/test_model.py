@@ -13,6 +13,8 @@ from tests.sim.pipelines.bugs import BUGS
 from tests.sim.pipelines.search import run_seed
 from tests.sim.pipelines.world import Violation
 
+pytestmark = pytest.mark.slow
+
 SEEDS = range(200)
 SEEN = (  # what the schedules must come across, or they check nothing of it
     "conflict",

@@ -64,6 +64,7 @@ def test_bash_completes_commands_options_and_choices(shell: dict[str, str]) -> N
     assert bash(shell, "jobctl", "job", "list", "--state", "su") == ["succeeded"]
 
 
+@pytest.mark.slow
 def test_bash_completes_live_names_and_ids(served: Facade, shell: dict[str, str]) -> None:
     pack, _, other = submit(served, "pack"), submit(served, "pack"), submit(served, "sweep")
     assert bash(shell, "jobctl", "job", "get", "") == ["sweep", "pack"]
@@ -86,6 +87,7 @@ def test_what_a_shell_would_run_is_not_proposed(served: Facade, shell: dict[str,
     assert bash(shell, "jobctl", "kv", "get", "app/") == ["app/size:1"]
 
 
+@pytest.mark.slow
 def test_nothing_is_said_into_a_line_that_is_typed(served: Facade, shell: dict[str, str]) -> None:
     submit(served, "pack")
     assert bash(shell | {"JOBD_TOKEN": "jobd_x_y"}, "jobctl", "job", "get", "") == []

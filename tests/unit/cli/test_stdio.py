@@ -15,6 +15,8 @@ from tests.unit.cli.test_job import worker
 from tests.unit.cli.test_jobctl import JOBCTL
 from tests.unit.http.facade import Facade
 
+pytestmark = pytest.mark.slow
+
 
 def _shell(served: Facade, line: str) -> subprocess.CompletedProcess[bytes]:
     """Run a line of bash in which `$ctl` is jobctl; a pipe's exit code is that of jobctl."""

@@ -71,6 +71,7 @@ def is_kept(host: SimHost, tmp_path: Path) -> bool:
     return output is not None and [record.data for record in page.records] == [b"kept\n"]
 
 
+@pytest.mark.slow
 def test_logs_and_outputs_outlive_wrong_clocks(host: SimHost, tmp_path: Path) -> None:
     host.run_for(120)
     assert is_kept(host, tmp_path)
