@@ -1,9 +1,11 @@
 """Decide which contents of a folder are left out when the folder is sent.
 
 The first of these rules that applies to a path decides:
-I1  A match in a `.jobdignore` sends it or leaves it out.
+I1  A match in a `.jobdignore` sends it or leaves it out. A pattern that also matches ordinary
+    names, such as `!data/**`, doesn't override I3.
 I2  It is left out if Git ignores it: it isn't tracked, and an ignore rule matches it or its folder.
-I3  It is left out if it usually holds credentials, or if no job needs it.
+I3  It is left out if it usually holds credentials, or if no job needs it. Where Git's rules are
+    overridden, a name such as `creds.json` is enough for that.
 
 Inside a repository, the ignore files above the folder count too. A repository inside the folder has
 its own tracked files and its own rules. The rules around it come after these, so that making a
@@ -13,12 +15,13 @@ folder a repository can't expose an untracked file.
 from __future__ import annotations
 
 import os
+import posixpath
 import re
 import sys
 import unicodedata
 from itertools import accumulate
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import Final, Literal, NamedTuple
 
 from jobd.files.ignore_files import IgnoreFile, excludes, read_ignore_file
 from jobd.files.repository import Repository, is_repository, read_repository
@@ -37,6 +40,15 @@ _CREDENTIALS: Final = re.compile(
     r"|\.ssh|\.aws|\.gnupg|\.kube|id_(rsa|dsa|ecdsa|ed25519)|.+\.(pem|key|p12|pfx|curve|token)",
     re.IGNORECASE,
 )
+_LIKELY_CREDENTIALS: Final = re.compile(
+    r"(.*[._-])?(creds|credentials?|secrets?|client_secret.*|passwords?|token|api[_-]?keys?"
+    r"|service[_-]?account)(\.(json|ya?ml|toml|ini|cfg|conf|txt|env))?",
+    re.IGNORECASE,
+)
+_ANY_NAME: Final = "\1" * 8  # only wildcards match it
+
+# Which patterns of the folders above apply. `specific` omits those for all contents, as `data/*`.
+Above = Literal["all", "specific", "none"]
 
 
 class _Rules(NamedTuple):
@@ -47,6 +59,7 @@ class _Rules(NamedTuple):
     repository: Repository | None = None
     start: int = 0  # the index in a path at which the repository's own paths begin
     is_ignored: bool = False  # Git ignores the folder, so it lists only the tracked files there
+    is_overridden: bool = False  # Git ignores the contents, which are sent nevertheless
 
 
 class IgnoreRules:
@@ -55,13 +68,13 @@ class IgnoreRules:
     Internally, paths begin at the top of the repository that contains the folder, if there is one.
     """
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, folder: Path, above: Above = "all") -> None:
         self.warnings: list[str] = []
         self._top = next(filter(is_repository, (folder, *folder.parents)), folder)
         self._names = folder.relative_to(self._top).parts
         self._rules: dict[str, _Rules] = {}
         if self._names:
-            self._lift_exclusions()
+            self._lift_exclusions(above)
 
     def reason_to_leave_out(self, path: str, is_folder: bool) -> str:
         """Return why a path in the folder is left out, or an empty text if it is sent."""
@@ -69,17 +82,29 @@ class IgnoreRules:
         parent, _, name = path.rpartition("/")
         rules = self._rules_in(parent)
         chosen = excludes(rules.of_jobd, _spelled(path), is_folder)
-        if chosen is not None:
-            return IGNORED if chosen else ""
-        if _NEVER_NEEDED.fullmatch(name) or (
-            not self._is_tracked(rules, path, is_folder) and _git_excludes(rules, path, is_folder)
-        ):
+        if chosen or (chosen is None and self._git_ignores(rules, path, is_folder)):
+            return IGNORED
+        if reason := self._default_reason(rules, path, is_folder):
+            return "" if _is_asked_for(rules, path, is_folder) else reason
+        if chosen is None and is_folder:
+            is_environment = name == "node_modules" or self._has(path, "pyvenv.cfg", "conda-meta")
+            return ENVIRONMENT if is_environment else ""
+        return ""
+
+    def _default_reason(self, rules: _Rules, path: str, is_folder: bool) -> str:
+        name = path.rpartition("/")[2]
+        if _NEVER_NEEDED.fullmatch(name):
             return IGNORED
         if _CREDENTIALS.fullmatch(name) or (is_folder and self._has(path, "admin.token")):
             return CREDENTIALS  # a folder with admin.token is the data directory of a node
-        if is_folder and (name == "node_modules" or self._has(path, "pyvenv.cfg", "conda-meta")):
-            return ENVIRONMENT
-        return ""
+        if is_folder or not _LIKELY_CREDENTIALS.fullmatch(name):
+            return ""
+        as_git = rules._replace(is_ignored=rules.is_ignored or rules.is_overridden)
+        return CREDENTIALS if self._git_ignores(as_git, path, is_folder) else ""
+
+    def _git_ignores(self, rules: _Rules, path: str, is_folder: bool) -> bool:
+        is_tracked = self._is_tracked(rules, path, is_folder)
+        return not is_tracked and _git_excludes(rules, path, is_folder)
 
     def _has(self, folder: str, *names: str) -> bool:
         return any(os.path.lexists(self._top / folder / name) for name in names)
@@ -92,19 +117,24 @@ class IgnoreRules:
             return repository.tracks(own)
         return repository.tracks_inside(own) or (repository.tracks(own) and self._has(path, ".git"))
 
-    def _lift_exclusions(self) -> None:
+    def _lift_exclusions(self, above: Above) -> None:
         """Set aside the patterns that exclude the folder itself, because the user has named it."""
         folders = list(accumulate(self._names, "{}/{}".format))
         spelled = [_spelled(each) for each in folders]
         for folder in folders:  # from the top, which keeps the recursion shallow
             rules = self._rules_in(folder)
-        above = [self._rules_in(each).of_jobd for each in ("", *folders[:-1])]
-        if any(excludes(files, path, True) for files, path in zip(above, spelled, strict=True)):
+        outer = [self._rules_in(each).of_jobd for each in ("", *folders[:-1])]
+        if any(excludes(files, path, True) for files, path in zip(outer, spelled, strict=True)):
             of_jobd = [file.without_exclusions_of(spelled) for file in rules.of_jobd]
             rules = rules._replace(of_jobd=of_jobd)
-        if rules.is_ignored and not self._is_tracked(rules, folder, True):
+        if above != "all":
+            rules = _without_outer_patterns(rules, spelled, above)
+            self.warnings.append(
+                f"the files in {folder}/ are ignored, but sent because you named it"
+            )
+        elif rules.is_ignored and not self._is_tracked(rules, folder, True):
             of_git = [file.without_exclusions_of(spelled) for file in rules.of_git]
-            rules = rules._replace(of_git=of_git, is_ignored=False)
+            rules = rules._replace(of_git=of_git, is_ignored=False, is_overridden=True)
             self.warnings.append(f"Git ignores {folder}/, but it is sent because you named it")
         self._rules[folder] = rules
 
@@ -118,7 +148,11 @@ class IgnoreRules:
         if folder:
             start, rules = len(_spelled(folder)) + 1, self._rules_in(folder.rpartition("/")[0])
             is_chosen = excludes(rules.of_jobd, _spelled(folder), True) is False
-            rules = rules._replace(is_ignored=not is_chosen and _git_excludes(rules, folder, True))
+            is_excluded = _git_excludes(rules, folder, True)
+            rules = rules._replace(
+                is_ignored=is_excluded and not is_chosen,
+                is_overridden=rules.is_overridden or (is_excluded and is_chosen),
+            )
         files = [place / GITIGNORE]
         if is_repository(place):
             repository = read_repository(place, "" if folder else "/".join(self._names))
@@ -131,6 +165,28 @@ class IgnoreRules:
         ]
         of_jobd = read_ignore_file(place / JOBDIGNORE, start)
         return rules._replace(of_jobd=of_jobd + rules.of_jobd, of_git=of_git + rules.of_git)
+
+
+def _without_outer_patterns(rules: _Rules, folders: list[str], above: Above) -> _Rules:
+    """Return the rules for the last of these nested folders, without some from the others."""
+    whole = [*folders, f"{folders[-1]}/{_ANY_NAME}"]
+
+    def lifted(files: list[IgnoreFile]) -> list[IgnoreFile]:
+        own = [file for file in files if file.start > len(folders[-1])]
+        outer = files[len(own) :] if above == "specific" else []
+        return own + [file.without_exclusions_of(whole) for file in outer]
+
+    of_jobd, of_git = lifted(rules.of_jobd), lifted(rules.of_git)
+    return rules._replace(of_jobd=of_jobd, of_git=of_git, is_ignored=False, is_overridden=True)
+
+
+def _is_asked_for(rules: _Rules, path: str, is_folder: bool) -> bool:
+    """Return whether `.jobdignore` sends a path with a pattern that matches no ordinary name."""
+    folder, name = posixpath.split(path := _spelled(path))
+    names = (f".{_ANY_NAME}", _ANY_NAME + posixpath.splitext(name)[1])
+    ordinary = [posixpath.join(folder, each) for each in names if not _CREDENTIALS.fullmatch(each)]
+    specific = [file.without_inclusions_of(ordinary) for file in rules.of_jobd]
+    return excludes(specific, path, is_folder) is False
 
 
 def _git_excludes(rules: _Rules, path: str, is_folder: bool) -> bool:

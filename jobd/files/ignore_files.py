@@ -35,11 +35,19 @@ class IgnoreFile(NamedTuple):
 
     def without_exclusions_of(self, folders: Sequence[str]) -> IgnoreFile:
         """Return this file without the patterns that exclude any of these folders."""
-        below = [os.fsencode(path[self.start :]) for path in folders if len(path) > self.start]
+        return self._without(folders, is_exclude=True)
+
+    def without_inclusions_of(self, paths: Sequence[str]) -> IgnoreFile:
+        """Return this file without the patterns with `!` that match any of these paths."""
+        return self._without(paths, is_exclude=False)
+
+    def _without(self, paths: Sequence[str], is_exclude: bool) -> IgnoreFile:
+        below = [os.fsencode(path[self.start :]) for path in paths if len(path) > self.start]
         kept = [
             pattern
             for pattern in self.patterns
-            if not (pattern.is_exclude and any(pattern.matches(path, True) for path in below))
+            if pattern.is_exclude != is_exclude
+            or not any(pattern.matches(path, True) for path in below)
         ]
         return self._replace(patterns=kept)
 

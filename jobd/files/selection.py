@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import itertools
 import os
+import re
 from collections import Counter
 from pathlib import Path
 from typing import Final, NamedTuple
@@ -12,10 +13,13 @@ from actors import limits
 from actors.core.files.listing import check_size
 from actors.errors import InvalidInput, TooLarge
 from actors.folders.packing import Found, is_folder, walk
-from jobd.files.ignore import ENVIRONMENT, GITIGNORE, IGNORED, JOBDIGNORE, IgnoreRules
-from jobd.files.sizes import size_text
+from jobd.files.ignore import ENVIRONMENT, GITIGNORE, IGNORED, JOBDIGNORE, Above, IgnoreRules
+from jobd.files.sizes import size_text, some_of
 
 _NAMED: Final = 3  # of the largest folders, in an error
+# The files that keep an otherwise ignored folder in Git.
+_PLACEHOLDER: Final = re.compile(r"\.gitignore|\.(git)?keep")
+_PLACEHOLDER_OR_README: Final = re.compile(rf"{_PLACEHOLDER.pattern}|(?i:readme(\.\w+)?)")
 
 
 class Selection(NamedTuple):
@@ -33,18 +37,7 @@ def select_folder(folder: Path) -> Selection:
             f"{folder} is your home directory or contains it, so it was not sent",
             remedy="Change to your project's folder, or name the files that the job needs.",
         )
-    rules = IgnoreRules(folder)
-    left_out: dict[str, list[str]] = {}
-
-    def keep(path: str, is_a_folder: bool) -> bool:
-        reason = rules.reason_to_leave_out(path, is_a_folder)
-        if reason == ENVIRONMENT and not _has_files_to_send(folder, path, rules):
-            reason = IGNORED
-        if reason:
-            left_out.setdefault(reason, []).append(f"{path}/" if is_a_folder else path)
-        return not reason
-
-    found = list(itertools.islice(walk(folder, keep=keep), limits.FILE_SET_ENTRIES + 1))
+    found, left_out, _ = selection = _select_named(folder)
     if environments := sorted(left_out.get(ENVIRONMENT, ())):
         raise InvalidInput(
             f"{folder} contains installed packages, which are large and rarely work on another "
@@ -60,16 +53,50 @@ def select_folder(folder: Path) -> Selection:
             remedy=f"Leave something out with {JOBDIGNORE}. The largest parts are "
             f"{_largest(found)}.",
         ) from None
-    if IGNORED in left_out and all(map(_is_placeholder, found)):
-        rules.warnings.append(
-            f"every file in {folder} is ignored. To send some, add a line such as `!*.csv` to "
-            f"{folder / JOBDIGNORE}"
+    return selection
+
+
+def _select_named(folder: Path) -> Selection:
+    """Select a folder, which the rules above it must not leave empty. Raises InvalidInput."""
+    usual = _select(folder, "all")
+    if _has_more_than(_PLACEHOLDER_OR_README, usual) or IGNORED not in usual.left_out:
+        return usual
+    if _has_more_than(_PLACEHOLDER_OR_README, whole := _select(folder, "specific")):
+        return whole
+    if _has_more_than(_PLACEHOLDER, usual):
+        return usual
+    remedy = f"To send its files, add the line `!*` to {folder / JOBDIGNORE}"
+    if _has_more_than(_PLACEHOLDER, _select(folder, "none")):
+        raise InvalidInput(
+            f"{folder} was not sent, because rules outside of it ignore all of its files: "
+            f"{some_of(usual.left_out[IGNORED])}",
+            remedy=f"{remedy}, or name each file that the job needs.",
         )
+    usual.warnings.append(f"the contents of {folder} are ignored. {remedy}")
+    return usual
+
+
+def _select(folder: Path, above: Above) -> Selection:
+    rules = IgnoreRules(folder, above)
+    left_out: dict[str, list[str]] = {}
+
+    def keep(path: str, is_a_folder: bool) -> bool:
+        reason = rules.reason_to_leave_out(path, is_a_folder)
+        if reason == ENVIRONMENT and not _has_files_to_send(folder, path, rules):
+            reason = IGNORED
+        if reason:
+            left_out.setdefault(reason, []).append(f"{path}/" if is_a_folder else path)
+        return not reason
+
+    found = list(itertools.islice(walk(folder, keep=keep), limits.FILE_SET_ENTRIES + 1))
     return Selection(found, left_out, rules.warnings)
 
 
-def _is_placeholder(found: Found) -> bool:
-    return is_folder(found.stat) or found.path.rpartition("/")[2] in (GITIGNORE, ".gitkeep")
+def _has_more_than(names: re.Pattern[str], selection: Selection) -> bool:
+    return not all(
+        is_folder(each.stat) or names.fullmatch(each.path.rpartition("/")[2])
+        for each in selection.found
+    )
 
 
 def _has_files_to_send(folder: Path, environment: str, rules: IgnoreRules) -> bool:

@@ -255,10 +255,48 @@ def test_an_environment_is_refused_only_if_its_files_would_be_sent(top, marker):
         sent(top)
 
 
-def test_a_folder_whose_files_are_all_ignored_gets_a_remedy_that_works(top):
-    write(top, {".gitignore": "data/*\n", "data/a.csv": ""})
-    (warning,) = select_folder(top / "data").warnings
-    assert warning.endswith(f"`!*.csv` to {top}/data/.jobdignore")
-    write(top, {"data/.jobdignore": "!*.csv\n"})
-    selection = select_folder(top / "data")
-    assert ([each.path for each in selection.found], selection.warnings) == (["a.csv"], [])
+@pytest.mark.parametrize(
+    ("file", "rule"),
+    [
+        *((".gitignore", rule) for rule in ("data/*", "/data/**\n!README.md", "data/")),
+        (".jobdignore", "data/*"),
+    ],
+)
+def test_a_named_folder_whose_contents_are_ignored_as_a_whole_is_sent(top, file, rule):
+    names = ["README.md", "a.csv", "raw/b.csv", "ck.pt", ".env", "raw/credentials.json"]
+    write(top, {f"data/{name}": "" for name in names} | {file: f"*.pt\n{rule}"})
+    commit(top, "data/README.md")
+    assert sent(top / "data") == names[:3]
+    assert "because you named it" in select_folder(top / "data").warnings[0]
+
+
+def test_a_folder_of_which_git_lists_some_files_is_sent_as_git_lists_it(top):
+    write(top, {".gitignore": "exp/*\n!exp/train.py", "exp/private": ""})
+    assert sent(top / "exp") == ["train.py"]
+    write(top, {".gitignore": "*.log", "docs/README": "", "docs/a.log": ""})
+    assert (sent(top / "docs"), select_folder(top / "docs").warnings) == (["README"], [])
+
+
+def test_a_folder_that_rules_above_it_leave_empty_is_refused_with_a_remedy_that_works(top):
+    write(top, {".gitignore": "*.csv\n*.json", "data/d/a.csv": "", "data/creds.json": ""})
+    with pytest.raises(InvalidInput, match=r"ignore all of its files: .*d/a.csv") as refused:
+        sent(top / "data")
+    write(top, {"data/.jobdignore": refused.value.remedy.split("`")[1]})
+    assert sent(top / "data") == [".jobdignore", "d/a.csv"]
+
+
+def test_a_folder_that_its_own_rules_leave_empty_is_sent_with_a_warning(top):
+    write(top, {".gitignore": "*.csv", "out/.gitignore": "*", "out/a.csv": ""})
+    (warning,) = select_folder(top / "out").warnings
+    assert warning.endswith(f"`!*` to {top}/out/.jobdignore")
+
+
+@pytest.mark.parametrize("rule", ["!data/**", "!*", "!*.*", "!data/*.json\n!*.csv\n!.*"])
+def test_a_broad_pattern_sends_no_credentials(top, rule):
+    private = ["data/.env", "data/a.pem", "data/creds.json", "data/.ssh/config", "data/x/.hg/hgrc"]
+    wanted = ["data/a.csv", "data/tokenizer.json"]
+    write(top, dict.fromkeys(private + wanted, "") | {".gitignore": "*.json\n*.csv\n.env"})
+    write(top, {".jobdignore": rule})
+    assert [path for path in sent(top) if path.startswith("data/")] == wanted
+    write(top, {".jobdignore": f"!*.pem\n!creds.json\n{rule}\n!data/.env"})
+    assert set(private) & set(sent(top)) == set(private[:3])
