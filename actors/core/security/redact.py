@@ -14,20 +14,24 @@ Invariants
 A pattern longer than `WINDOW` is split into windows, the last of them aligned with its end, and
 each window is masked independently. This gives the bound in 2, and also finds a long secret that
 was wrapped into lines.
+
+The beginning of a window counts as an occurrence from `PART` bytes on, because runtimes cut the
+values in their errors: QuickJS after 63 characters, and Python after 200.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from functools import cached_property
-from itertools import groupby
-from operator import itemgetter
+from itertools import chain, groupby
 from typing import Final
 
 MASK: Final = b"***"
 SHORTEST: Final = 4  # a shorter pattern would mask half the log
+PART: Final = 32  # a shorter beginning of a secret may be ordinary text, such as a URL
 WINDOW: Final = 76  # the width at which `base64` breaks its lines (RFC 2045 6.8)
+_FEW: Final = 800  # patterns; for more, an index is faster than a search for each
 
 _Span = tuple[int, int]
 
@@ -114,29 +118,23 @@ class Redactor:
 
     def _candidates(self, data: bytes) -> Iterable[bytes]:
         """Return the patterns to search for. Large secrets have thousands of windows."""
-        if len(data) >= len(self._patterns):
+        if len(self._patterns) <= min(_FEW, len(data)):
             return self._patterns
-        heads = {data[at : at + SHORTEST] for at in range(len(data))}
-        return [pattern for head in heads for pattern in self._by_head.get(head, ())]
+        words = chain.from_iterable(_words(data[start:]) for start in range(SHORTEST))
+        return [pattern for head in self._by_head.keys() & words for pattern in self._by_head[head]]
 
     @cached_property
-    def _by_head(self) -> dict[bytes, list[bytes]]:
-        groups = groupby(self._patterns, itemgetter(slice(SHORTEST)))
+    def _by_head(self) -> dict[int, list[bytes]]:
+        groups = groupby(self._patterns, lambda pattern: _words(pattern)[0])
         return {head: list(patterns) for head, patterns in groups}
 
     def _spans(self, data: bytes) -> list[_Span]:
         """Return where patterns occur, in order."""
         spans: list[_Span] = []
         for pattern in self._candidates(data):
-            size = len(pattern)
-            start = data.find(pattern)
-            while start >= 0:
-                # The last occurrence that overlaps this one: a run of them is one span.
-                last, seen = start, -1
-                while last != seen:
-                    seen, last = last, data.rfind(pattern, last, last + 2 * size - 1)
-                spans.append((start, last + size))
-                start = data.find(pattern, last + size)
+            if (start := data.find(pattern[:PART])) >= 0:
+                spans += _occurrences(pattern, data, start)
+                spans += _beginnings(pattern, data, start) if len(pattern) > PART else ()
         spans.sort()
         return spans
 
@@ -159,6 +157,32 @@ class Redactor:
             self._masking, at = False, settled
         self._done = at - settled
         return b"".join(out)
+
+
+def _words(data: bytes) -> memoryview:
+    """Return each `SHORTEST` bytes as a number, which is quicker to look up than a slice."""
+    return memoryview(data)[: len(data) - len(data) % SHORTEST].cast("I")
+
+
+def _occurrences(pattern: bytes, data: bytes, start: int) -> Iterator[_Span]:
+    """Yield where a pattern occurs. A run of overlapping occurrences is one span."""
+    size = len(pattern)
+    while (start := data.find(pattern, start)) >= 0:
+        last, seen = start, -1
+        while last != seen:
+            seen, last = last, data.rfind(pattern, last, last + 2 * size - 1)
+        yield start, last + size
+        start = last + size
+
+
+def _beginnings(pattern: bytes, data: bytes, start: int) -> Iterator[_Span]:
+    """Yield where at least the first `PART` bytes of a pattern occur."""
+    while (start := data.find(pattern[:PART], start)) >= 0:
+        size = len(pattern)
+        while not data.startswith(pattern[:size], start):
+            size -= 1
+        yield start, start + size
+        start += size
 
 
 def _cut(pattern: bytes) -> Iterable[bytes]:

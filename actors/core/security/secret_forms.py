@@ -41,7 +41,7 @@ def forms_of(value: str) -> set[bytes]:
     raw = core.encode()
     forms = {raw, b" ".join(raw.split()), *_base64(raw), *_percent(raw), *_json(core)}
     forms.update(form.encode() for form in _quoted(core))
-    lines = [line.strip() for line in raw.splitlines()]
+    lines = [line.strip().encode() for line in core.splitlines()]
     if len(lines) > 1:
         forms.update(line for line in lines if len(line) >= _LINE)
     return forms

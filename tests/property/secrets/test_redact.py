@@ -11,7 +11,7 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from actors.core.security.redact import MASK, SHORTEST, WINDOW, Redactor
+from actors.core.security.redact import MASK, PART, SHORTEST, WINDOW, Redactor
 from actors.core.security.secret_forms import forms_of, masked
 
 # Few letters, so that patterns overlap, nest, repeat and are begun in vain.
@@ -170,3 +170,31 @@ def test_the_beginning_of_a_secret_is_ordinary_text_where_nothing_was_cut(text: 
 
 def test_the_beginning_of_a_secret_is_masked_only_next_to_the_cut() -> None:
     assert masked("https or https...", ["https://example.org/hunter2"]) == "https or ***..."
+
+
+@given(st.integers(PART, len(LONG)), st.integers(1, 300))
+def test_a_log_shows_little_of_a_secret_that_an_error_has_cut(kept: int, piece: int) -> None:
+    line = f"cannot read property '{LONG[:kept]}' of undefined".encode()
+    redactor = Redactor(forms_of(LONG))
+    pieces = (line[at : at + piece] for at in range(0, len(line), piece))
+    out = b"".join(map(redactor.feed, pieces)) + redactor.close()
+    assert out.decode() == masked(line.decode(), [LONG])
+    shown = out.split(b"'")[1]
+    assert shown.startswith(MASK)
+    assert len(shown.removeprefix(MASK)) < (PART if kept > WINDOW else 1)
+
+
+def test_an_output_may_contain_the_beginning_of_a_secret() -> None:
+    assert not Redactor(forms_of(LONG)).finds(LONG[: WINDOW - 1].encode())
+
+
+@pytest.mark.parametrize("end", ["\n", "\r\n", "\f", "\x85", "\u2028"])
+def test_each_line_of_a_secret_is_masked_whatever_ends_it(end: str) -> None:
+    assert masked("Error: AAAA-AAAA at run", [f"AAAA-AAAA{end}ZZZZ"]) == "Error: *** at run"
+
+
+@given(_PATTERNS, _PIECES)
+def test_many_patterns_are_found_like_a_few(patterns: list[bytes], pieces: list[bytes]) -> None:
+    redactor = Redactor([*patterns, *(b"%04d" % number for number in range(900))])
+    out = b"".join([redactor.feed(piece) for piece in pieces]) + redactor.close()
+    assert out == brute_force(patterns, b"".join(pieces))
