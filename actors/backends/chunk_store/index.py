@@ -36,6 +36,17 @@ MISSING_CHILDREN: Final = """
 SELECT child, size_bytes FROM edge WHERE parent = ? AND child NOT IN (SELECT digest FROM chunk)
 """
 
+MARK_IF_COMPLETE: Final = """
+UPDATE pin SET is_marked = 1
+WHERE digest = :set AND digest IN (SELECT digest FROM chunk) AND NOT EXISTS (
+    SELECT 1 FROM edge AS page LEFT JOIN edge AS piece ON piece.parent = page.child
+    WHERE page.parent = :set AND (
+        page.child NOT IN (SELECT digest FROM chunk)
+        OR piece.child IS NOT NULL AND piece.child NOT IN (SELECT digest FROM chunk)
+    )
+)
+"""
+
 DAMAGED_SETS: Final = """
 WITH RECURSIVE broken (digest) AS (
     SELECT digest FROM pin WHERE is_marked AND digest NOT IN (SELECT digest FROM chunk)

@@ -125,18 +125,13 @@ class DiskChunks:
 
         Raises InvalidInput or TooLarge for a listing that breaks a rule.
         """
-        if not self._has_valid_chunks(digest):
+        missing = self.missing(digest, 1)  # adds the edges that keep the set's chunks
+        if missing.digests or not self._has_valid_chunks(digest):
             return None
-        with self._syncing:
-            self._sync()
-            with self._locked() as db, db:
-                missing = self.missing(digest, 1)
-                self._sync()  # of what has arrived since the first sync
-                if missing.digests:
-                    return None
-                key = bytes.fromhex(digest)
-                marked = db.execute("UPDATE pin SET is_marked = 1 WHERE digest = ?", (key,))
-                return missing.summary if marked.rowcount else None
+        self._sync()
+        with self._locked() as db, db:
+            marked = db.execute(index.MARK_IF_COMPLETE, {"set": bytes.fromhex(digest)})
+            return missing.summary if marked.rowcount else None
 
     def _has_valid_chunks(self, digest: str) -> bool:
         """Return whether all chunks of a set are here. Raises InvalidInput, TooLarge."""
@@ -198,7 +193,8 @@ class DiskChunks:
         count = 0
         for page, size_bytes in pages:
             with self._locked() as db:
-                if _has_edges(db, page) and self._size(db, page) is not None:
+                if _has_edges(db, page) and (found_bytes := self._size(db, page)) is not None:
+                    check_page_size(found_bytes, size_bytes)
                     continue
             if (data := self._listing(page)) is None:
                 lacking[page] = size_bytes

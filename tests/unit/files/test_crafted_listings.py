@@ -2,14 +2,14 @@
 
 import asyncio
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
+from contextlib import closing, suppress
 
 import pytest
 
 from actors import limits
 from actors.backends.chunk_store import DiskChunks, store
 from actors.core.files.listing import FileEntry, build_listing, digest_of, read_listing
-from actors.errors import Busy, InvalidInput, TooLarge
+from actors.errors import Busy, Corrupt, InvalidInput, NotFound, TooLarge
 from actors.folders.packing import Packed
 from tests.security.fuzz_files import fuzz, page_of, root_of
 from tests.unit.files.nodes import cluster
@@ -49,6 +49,13 @@ def test_a_repeated_page_or_a_wrong_size_is_refused_before_parsing(chunks, parse
     assert parsed == []
 
 
+def test_a_page_that_another_set_has_brought_may_not_have_a_wrong_size_either(chunks):
+    page = page_of([("a", "file", 1, bytes(32), False, "")])
+    assert chunks.missing(put(chunks, root_of(1, 1, [(page, len(page))]), page), 1).digests
+    with pytest.raises(InvalidInput, match="wrong size"):
+        chunks.missing(put(chunks, root_of(1, 1, [(page, 0)])), 1)
+
+
 @pytest.mark.limits(FILE_SET_ENTRIES=5)
 def test_parsing_stops_at_the_limit_of_entries(chunks, parsed):
     pages = [empty_files(f"{number:03}a", f"{number:03}b") for number in range(100)]
@@ -64,21 +71,41 @@ def test_a_row_may_not_name_more_chunks_than_its_size_needs(chunks):
         chunks.missing(put(chunks, root_of(1, 1, [(page, len(page))]), page), 1)
 
 
+def one_file(chunks):
+    """Store a set whose pages have no edges yet, as those of an archive or of artifacts."""
+    pages = [page_of([("a", "file", 1, bytes.fromhex(digest_of(b"x")), False, "")])]
+    pages.append(empty_files("b"))
+    return put(chunks, root_of(2, 1, [(page, len(page)) for page in pages]), *pages, b"x")
+
+
 @pytest.mark.parametrize("parser", ["read_page", "read_listing"])
 def test_other_uploads_go_on_while_a_listing_is_parsed(chunks, monkeypatch, parser):
-    page, parse = empty_files("a"), getattr(store, parser)
-    digest = put(chunks, root_of(1, 0, [(page, len(page))]), page)
+    digest, parse, others = one_file(chunks), getattr(store, parser), []
     with ThreadPoolExecutor(1) as other:
 
         def interrupted(*arguments):
-            monkeypatch.setattr(store, parser, parse)
-            other.submit(chunks.pin, digest_of(b"other"), 0).result(10)
+            others.append(other.submit(chunks.pin, digest_of(b"other"), 0).result(10))
             return parse(*arguments)
 
         monkeypatch.setattr(store, parser, interrupted)
+        assert chunks.mark(digest).files == 2
         assert chunks.missing(digest, 1).digests == []
-        assert chunks.mark(digest).files == 1
-    assert getattr(store, parser) is parse
+    assert others
+
+
+def test_a_set_that_loses_a_chunk_while_it_is_checked_is_not_marked(chunks, monkeypatch):
+    digest, sync = one_file(chunks), chunks._sync
+
+    def damaged_meanwhile():
+        sync()
+        with chunks._locked() as db, db:
+            db.execute("UPDATE small SET data = ? WHERE data = ?", (b"y", b"x"))
+        with suppress(Corrupt, NotFound):
+            chunks.read(digest_of(b"x"))
+
+    monkeypatch.setattr(chunks, "_sync", damaged_meanwhile)
+    assert chunks.mark(digest) is None
+    assert not chunks.marked()
 
 
 @pytest.mark.limits(FILE_PINS=1)
