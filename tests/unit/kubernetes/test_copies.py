@@ -2,6 +2,7 @@
 
 import asyncio
 import tarfile
+import threading
 from types import SimpleNamespace
 
 import pytest
@@ -10,6 +11,7 @@ from actors.backends.job_supervisor.pools import copying
 from actors.backends.job_supervisor.pools.kubernetes.errors import PoolError, RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
 from actors.core.files.listing import FileEntry
+from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import ARCHIVE
 from actors.core.supervisor.supervisor_protocol import Launch, Work
 from actors.folders.archives import TAR_END, tar_header
@@ -28,14 +30,14 @@ class Exec:
 
     async def execute(self, path, query, stdin, take, silent_s):
         if ("command", "list") in query:
-            take(b"./out\0")
+            await take(b"./out\0")
             return 0, ""
         list(stdin)
-        take(tar_header(FileEntry("out", "file", 20 * len(PIECE))))
+        await take(tar_header(FileEntry("out", "file", 20 * len(PIECE))))
         if self.breaks:
             raise self.breaks.pop()
         for piece in (*[PIECE] * 20, TAR_END):
-            take(piece)
+            await take(piece)
         return 0, ""
 
 
@@ -57,6 +59,13 @@ def test_artifacts_do_not_fill_the_disk_of_the_node(tmp_path, monkeypatch):
         fetch(Exec(), tmp_path)
     assert max(seen) < 0.95 * 15 * len(PIECE)
     assert not list(tmp_path.iterdir())
+
+
+def test_slow_patterns_do_not_hold_the_loop(tmp_path, monkeypatch):
+    threads = []
+    monkeypatch.setattr(Patterns, "covers", lambda *_: threads.append(threading.current_thread()))
+    fetch(Exec(), tmp_path)
+    assert threads and threading.current_thread() not in threads
 
 
 @pytest.mark.limits(POOL_COPY_TRIES=3)

@@ -34,6 +34,8 @@ _FORBIDDEN: Final = re.compile(r'is forbidden: User ".*" cannot \w+ resource')
 _STDIN, _STDOUT, _STDERR, _STATUS = range(4)  # the channels of `exec`
 ROLE_REMEDY: Final = "bind the role from JobD's Kubernetes guide to the pool's user"
 
+Take = Callable[[bytes], Awaitable[object]]  # receives the stdout of a command
+
 
 class Executed(NamedTuple):
     """The result of a command in a container."""
@@ -131,7 +133,7 @@ class Api:
         path: str,
         query: list[tuple[str, str]],
         stdin: Iterable[bytes],
-        take: Callable[[bytes], object],
+        take: Take,
         silent_s: float,
     ) -> Executed:
         """Run a command in a container, and pass on its stdout. The caller bounds their number."""
@@ -252,7 +254,7 @@ class Api:
 async def _converse(
     socket: aiohttp.ClientWebSocketResponse,
     stdin: Iterable[bytes],
-    take: Callable[[bytes], object],
+    take: Take,
     silence: asyncio.Timeout,
     silent_s: float,
 ) -> Executed:
@@ -275,7 +277,7 @@ async def _converse(
             progressed()
             channel, data = message.data[0], message.data[1:]
             if channel == _STDOUT:
-                take(data)
+                await take(data)
             elif channel == _STDERR:
                 errors = (errors + data)[:_ERROR_BYTES]
             elif channel == _STATUS:

@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import signal
 import tarfile
-from collections.abc import Awaitable, Callable, Iterable, Iterator
+from collections.abc import Awaitable, Iterable, Iterator
 from contextlib import suppress
 from functools import partial
 from importlib.resources import files
@@ -21,7 +21,7 @@ from msgspec.structs import replace
 
 from actors.backends.job_supervisor.incoming import incoming_artifacts
 from actors.backends.job_supervisor.pools.copying import BrokenCopyError, CopyError, repeated
-from actors.backends.job_supervisor.pools.kubernetes.api import RESPONSE_S, Api
+from actors.backends.job_supervisor.pools.kubernetes.api import RESPONSE_S, Api, Take
 from actors.backends.job_supervisor.pools.kubernetes.errors import PoolError, RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.pod import INIT, SIDECAR, Pod
 from actors.backends.job_supervisor.work_files import archive_of
@@ -58,6 +58,17 @@ def command(*arguments: object) -> list[str]:
 def stopping(launch: Launch, grace_s: float) -> tuple[int, str]:
     """Return the arguments that tell the script how to stop a job."""
     return signal.Signals[f"SIG{launch.kill_signal}"].value, f"{grace_s:.3f}"
+
+
+def _into(file: BinaryIO) -> Take:
+    async def write(data: bytes) -> None:
+        file.write(data)
+
+    return write
+
+
+async def _ignore(_: bytes) -> None:
+    pass
 
 
 class Sidecars:
@@ -102,7 +113,7 @@ class Sidecars:
         if output.is_dir():
             output.rmdir()
         with output.open("wb") as copy:
-            printed = await self._run(pod, ("result", most), take=copy.write)
+            printed = await self._run(pod, ("result", most), take=_into(copy))
             size, _, cause = printed.partition("\n")
             if not size.removeprefix("-").isdecimal() or not cause.endswith("\n"):
                 raise RejectedError(502, "the sidecar's response is incomplete")
@@ -127,12 +138,13 @@ class Sidecars:
 
     async def _list(self, pod: Pod, work: Work) -> Matches:
         matches = Matches(work.artifacts)
-        await self._run(pod, ("list",), take=matches.feed, is_long=True)
+        feed = partial(asyncio.to_thread, matches.feed)  # many patterns on deep paths are slow
+        await self._run(pod, ("list",), take=feed, is_long=True)
         return matches
 
     async def _pack(self, pod: Pod, names: bytes, archive: BinaryIO, start: int) -> None:
         archive.truncate(archive.seek(start))
-        await self._run(pod, ("pack", len(names)), stdin=[names], take=archive.write, is_long=True)
+        await self._run(pod, ("pack", len(names)), stdin=[names], take=_into(archive), is_long=True)
         await asyncio.to_thread(_cut_off_end, archive, start)
 
     async def _run(
@@ -141,7 +153,7 @@ class Sidecars:
         arguments: tuple[object, ...],
         *,
         stdin: Iterable[bytes] | None = None,
-        take: Callable[[bytes], object] = len,
+        take: Take = _ignore,
         is_long: bool = False,
     ) -> str:
         """Run a function of the script, and return its stderr. A long one may break midway."""
