@@ -4,9 +4,9 @@ The node talks to the process over a dedicated socket in the data directory. The
 the node. Rules:
 
 P1  Only the caller waits for the process. A failed request is an error and never stops the node.
-P2  A process that is unresponsive or starts too slowly is killed. Its successor gets twice the
-    time, since restarts add to the load of an overloaded machine. The next request starts the
-    successor, after a delay that doubles as long as the processes are short-lived.
+P2  A process that is unresponsive or starts too slowly is killed. Its successor gets more time,
+    since restarts add to the load of an overloaded machine. The next request starts the successor,
+    after a delay that doubles as long as the processes are short-lived.
 P3  Only the process knows which rows it has stored, so the history actor asks again after an error.
 """
 
@@ -36,7 +36,8 @@ _log: Final = logging.getLogger(__name__)
 SOCKET: Final = "history.sock"
 _MODULE: Final = "jobd.node.wiring.history"
 _WRITE_S: Final = 30.0
-_START_S: Final = 15.0  # for which a question waits for the process
+_START_S: Final = 15.0  # for which a request waits for the process
+_SLOW_START_S: Final = 60.0  # a process that is younger may still be starting, so the wait goes on
 _LONGEST_START_S: Final = 480.0
 _STOP_S: Final = 2.0
 _LOOK_S: Final = 0.02
@@ -147,7 +148,8 @@ class HistoryProcess:
                     self._start()
                 except Exception as error:  # P1: no process to be had, or no socket
                     raise Unavailable(f"the history process can't start: {error}") from error
-            if now_s > deadline:
+            is_starting = self._pid is not None and now_s < self._began_s + _SLOW_START_S
+            if now_s > deadline and not is_starting:
                 raise Unavailable("the history process did not start in time")
             await asyncio.sleep(_LOOK_S)
         self._kill_at_s = None
@@ -164,7 +166,8 @@ class HistoryProcess:
         if self._link is None:
             self._link = self._bind()
         self._starts += 1
-        self._began_s, self._kill_at_s = self._loop.time(), None
+        self._began_s = self._loop.time()
+        self._kill_at_s = self._began_s + _SLOW_START_S + self._patience_s - _START_S
         self._life, theirs = socket.socketpair()
         with theirs:
             self._pid = os.posix_spawn(

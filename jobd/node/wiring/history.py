@@ -11,6 +11,7 @@ import logging
 import os
 import resource
 import signal
+import sys
 from pathlib import Path
 from typing import Final
 
@@ -38,6 +39,7 @@ from jobd.node.processes.history_process import SOCKET
 from jobd.node.telemetry.logs import configure
 
 _log: Final = logging.getLogger(__name__)
+_STACK_BYTES: Final = 8 << 20
 
 
 def main() -> None:
@@ -52,6 +54,7 @@ def main() -> None:
     parser.add_argument("--log-level", default="info")
     parser.add_argument("--log-format", default="pretty")
     options = parser.parse_args()
+    _limit_stacks()
     end_with(options.node)
     set_title("jobd: history", "jobd: history")
     configure(options.log_level, options.log_format)
@@ -61,6 +64,18 @@ def main() -> None:
     asyncio.run(_serve(options))
     logging.shutdown()
     os._exit(0)  # else DuckDB may print what it calls leaks into the node's own log
+
+
+def _limit_stacks() -> None:
+    """Start again with the usual `ulimit -s` if it is larger.
+
+    Each thread's stack has that size, and counts towards the limit on memory. The C library reads
+    the size only when a program starts.
+    """
+    soft, hard = resource.getrlimit(resource.RLIMIT_STACK)
+    if soft > _STACK_BYTES:  # without a limit it is negative, and threads get small stacks
+        resource.setrlimit(resource.RLIMIT_STACK, (_STACK_BYTES, hard))
+        os.execv(sys.executable, sys.orig_argv)  # noqa: S606 - this same program
 
 
 def _end_hung() -> None:

@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import resource
 import shlex
 import signal
 import sys
@@ -58,14 +59,14 @@ def test_a_job_supervisor_that_answers_slowly_gets_no_rival(tmp_path, starts, mo
     asyncio.run(connect_twice())
 
 
-def test_a_slow_history_process_gets_more_time_until_it_is_up(tmp_path, starts, monkeypatch):
-    monkeypatch.setattr(history_process, "_START_S", 0.5)
+def ask_history(data, tries=1):
+    """Return the position of a new history, or None if that many requests fail."""
 
     async def ask(directory):
         host = LoopHost()
         history = history_process.HistoryProcess(host, directory, Config())
         try:
-            while history.restarts < 7:
+            for _ in range(tries):
                 with suppress(Unavailable):
                     return await history.ask(WRITER, Where(0), timeout_s=30)
             return None
@@ -73,6 +74,30 @@ def test_a_slow_history_process_gets_more_time_until_it_is_up(tmp_path, starts, 
             await history.close()
             await host.shutdown()
 
-    with closing(NodeDirectory.open(tmp_path / "data", new_id=new_node_id())) as directory:
-        assert asyncio.run(ask(directory)) == Position()
+    with closing(NodeDirectory.open(data, new_id=new_node_id())) as directory:
+        return asyncio.run(ask(directory))
+
+
+def test_a_request_waits_for_a_history_process_that_is_starting(tmp_path, starts, monkeypatch):
+    monkeypatch.setattr(history_process, "_START_S", 0.1)
+    assert ask_history(tmp_path / "data") == Position()
+    assert starts() == 1
+
+
+def test_a_slow_history_process_gets_more_time_until_it_is_up(tmp_path, starts, monkeypatch):
+    monkeypatch.setattr(history_process, "_START_S", 0.5)
+    monkeypatch.setattr(history_process, "_SLOW_START_S", 0.5)
+    assert ask_history(tmp_path / "data", tries=200) == Position()
     assert starts() > 1
+
+
+@pytest.mark.slow
+def test_the_history_process_starts_with_a_large_limit_on_stacks(tmp_path):
+    soft, hard = resource.getrlimit(resource.RLIMIT_STACK)
+    if hard != resource.RLIM_INFINITY:
+        pytest.skip("the limit on stacks can't be raised")
+    resource.setrlimit(resource.RLIMIT_STACK, (1 << 30, hard))
+    try:
+        assert ask_history(tmp_path / "data") == Position()
+    finally:
+        resource.setrlimit(resource.RLIMIT_STACK, (soft, hard))
