@@ -111,9 +111,3 @@ def pass_time(nodes, seconds):
     for node in nodes:
         clock = node.host.clock
         clock.now_ms = lambda before=clock.now_ms: before() + int(seconds * 1000)
-
-
-async def eventually(condition):
-    async with asyncio.timeout(60):
-        while not condition():
-            await asyncio.sleep(0.01)

@@ -4,21 +4,27 @@ import asyncio
 import os
 import threading
 from contextlib import asynccontextmanager
+from functools import partial
 
 import pytest
+from msgspec.structs import replace
 
 from actors import limits
 from actors.backends.work_directories import WorkDirectories
 from actors.core.files.listing import FileEntry, digest_of
+from actors.core.files.work_port import ARCHIVE
+from actors.core.job.artifacts import Collected
 from actors.execution import workspaces as module
 from actors.execution.workspaces import Workspaces
+from actors.folders.archives import TAR_END, tar_header
 from actors.folders.packing import Packed
 from actors.model import keys
 from actors.model.job_files import Artifacts, FileSource, Upload
 from actors.model.spec import JobSpec
 from tests.small_disk import shrink_disk
-from tests.unit.files.nodes import cluster, eventually, pass_time
+from tests.unit.files.nodes import cluster, pass_time
 from tests.unit.files.test_nodes import MIB, on_loop
+from tests.waiting import eventually
 
 LEAVES = JobSpec(name="j", type="command", artifacts=Artifacts(("out",)))
 UPLOADS = JobSpec(
@@ -128,6 +134,29 @@ async def test_the_wait_for_room_among_the_sets_ends(tmp_path):
         assert "already has 1 file sets (FILE_SETS)" in problem
         assert "FILE_BUSY_WAIT_S" in problem
         assert problem.endswith(f"they stay on its node in {it.directories.path(attempt(1))}")
+
+
+# -- artifacts that a job supervisor copies
+
+
+@on_loop
+async def test_the_archive_from_a_pool_is_looked_for_in_a_thread(tmp_path, monkeypatch):
+    spec = replace(LEAVES, placement=replace(LEAVES.placement, pool="p"))
+    async with bench(tmp_path) as it:
+        threads, has_archive = [], it.directories.has_archive
+
+        def watched(name):
+            threads.append(threading.current_thread())
+            return has_archive(name)
+
+        monkeypatch.setattr(it.directories, "has_archive", watched)
+        collect = partial(it.workspaces.collect, attempt(0), spec, True, it.files)
+        assert await it.prepare(0, spec) == ""
+        assert await collect() == Collected()
+        archive = it.directories.path(attempt(0)) / ARCHIVE
+        archive.write_bytes(tar_header(FileEntry("out")) + TAR_END)
+        assert (await collect()).result.files == 1
+        assert threads and threading.current_thread() not in threads
 
 
 # -- slow transfers
