@@ -4,11 +4,17 @@ from __future__ import annotations
 
 import hashlib
 import hmac
-from typing import Final
+import re
+from collections.abc import Iterable
+from typing import Final, Literal
 
 import msgspec
 
+from actors.model.ids import NAME_RE
+
 SCOPES: Final = ("read", "run", "write", "admin")
+GrantKind = Literal["pipeline", "trigger"]
+GRANT_RE: Final = re.compile(f"(pipeline|trigger)/{NAME_RE.pattern}")
 
 
 class Token(msgspec.Struct, frozen=True, array_like=True):
@@ -33,6 +39,11 @@ class Token(msgspec.Struct, frozen=True, array_like=True):
     def has_expired(self, now_ms: int) -> bool:
         """Return whether the token has expired."""
         return 0 < self.expires_ms <= now_ms
+
+
+def granted(grants: Iterable[str], kind: GrantKind) -> list[str]:
+    """Return the names in the grants of one kind."""
+    return [grant.partition("/")[2] for grant in grants if grant.startswith(f"{kind}/")]
 
 
 def hash_secret(secret: str) -> bytes:

@@ -4,6 +4,7 @@ G4  Access is decided from the matched route object, never from the path's text 
     request that matches no route and no UI page needs a credential like any other.
 G5  A body must have a media type that the route accepts, which keeps out other sites' forms.
 G6  A request without a credential gets 401. A credential without the required scope gets 403.
+    For a narrow token, `perform` decides if the route has a subject.
 """
 
 from __future__ import annotations
@@ -19,10 +20,11 @@ from aiohttp.typedefs import Handler, Middleware
 
 from actors import limits
 from actors.core.security.audit import AuditDraft
-from actors.errors import Busy, Forbidden, InvalidInput, Unauthenticated
+from actors.errors import Busy, InvalidInput, Unauthenticated
 from jobd.api.base.audit import SUBJECT_CHARS
 from jobd.api.gateway.gateway import Gateway
 from jobd.api.routing.call import Clock
+from jobd.api.routing.grants import forbidden
 from jobd.api.routing.principal import LOCAL, Principal, authenticated
 from jobd.api.routing.route import ANY_TYPE, JSON, Route
 from jobd.http.exchange import EXCHANGE, Exchange
@@ -111,10 +113,10 @@ class Guard:
                     "Send `Authorization: Bearer jobd_…`. The node's admin token is in admin.token."
                 ),
             )
-        if route is not None and not principal.may(route.scope):
+        if route is not None and not route.admits(principal):
             self._deny(request, f"scope {route.scope}", route, principal.token_id)
             log_refusal(request, f"scope {route.scope}", principal.token_id)
-            raise Forbidden(f"the token {principal.token_id} lacks the scope {route.scope}")
+            raise forbidden(self._gateway.view, principal, f"the scope {route.scope}")
         return principal
 
     def _count_refusal(self, request: web.Request, route: Route | None) -> None:

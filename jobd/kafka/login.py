@@ -70,4 +70,10 @@ class Login:
                 "the password is not a valid token",
                 remedy="use a JobD token as the password; `jobctl token create` makes one",
             )
+        if principal.is_narrow:
+            session.deny("grant", "login")
+            raise Unauthenticated(
+                "a narrow token can't use the Kafka port",
+                remedy="use a token with the scope read or write",
+            )
         session.principal = principal

@@ -2,7 +2,8 @@
 
 No scope includes another, except that `admin` includes them all. `read` allows reading. `run`
 allows submitting, cancelling and retrying jobs. `admin` allows managing access, and `write` allows
-all other changes. Defining anything that will start jobs requires both `run` and `write`.
+all other changes. Defining anything that will start jobs requires both `run` and `write`. A
+narrow token has no scopes (see `grants.py`).
 """
 
 from __future__ import annotations
@@ -58,6 +59,11 @@ class Principal(msgspec.Struct, frozen=True):
             return ()
         token = keys.token(self.token_id)
         return (token, keys.login(self.session)) if self.session else (token,)
+
+    @property
+    def is_narrow(self) -> bool:
+        """Whether it has no scopes, so that only its token's grants can allow a request."""
+        return not self.scopes
 
     def may(self, scope: str) -> bool:
         """Return whether the principal has a scope."""

@@ -13,8 +13,8 @@ from codecs import BOM_UTF8
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Mapping
 from contextlib import aclosing, contextmanager, suppress
 from dataclasses import dataclass
-from functools import cache, cached_property
-from typing import TYPE_CHECKING, Any, Final
+from functools import cache, cached_property, partial
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import msgspec
 from msgspec.structs import replace
@@ -25,6 +25,7 @@ from actors.core.security.audit import AuditDraft
 from actors.core.store.script_write import ScriptWrite
 from actors.core.text.choices import with_choices
 from actors.errors import (
+    Forbidden,
     InvalidInput,
     InvalidSpec,
     JobdError,
@@ -32,7 +33,7 @@ from actors.errors import (
     PreconditionFailed,
     Unavailable,
 )
-from jobd.api.base.audit import Origin, recorded
+from jobd.api.base.audit import SUBJECT_CHARS, Origin, recorded
 from jobd.api.base.catch_up import Barrier, CatchUp, catch_up_of_request
 from jobd.api.routing.call import (
     Answer,
@@ -44,6 +45,7 @@ from jobd.api.routing.call import (
     Stream,
     revisions_to_match,
 )
+from jobd.api.routing.grants import Subject, check_grant, forbidden
 from jobd.api.routing.principal import LOCAL, Principal, Scope
 from jobd.api.routing.query import ChangeQuery, NoQuery, ReadQuery, SenderQuery, parse_query
 from jobd.api.routing.validity import Validity
@@ -59,6 +61,7 @@ CATCH_UP_S: Final = 10.0
 _NOTHING_BYTES: Final = 16  # an empty object, which some clients always send, with its spaces
 _PARAMETER: Final = re.compile(r"{(\w+)(?::[^}]*)?}")
 
+T = TypeVar("T")
 Handler = Callable[[Call[Any, Any]], Awaitable[Answer]]
 
 
@@ -95,6 +98,11 @@ class Route:
     errors: tuple[str, ...] = ()
     others: tuple[int, ...] = ()  # further statuses with the same body
     body_limit: str = "BODY_BYTES"  # a name in limits.py; a larger body is rejected unread
+    subject: Subject | None = None  # names the grant that a request needs, for narrow tokens
+
+    def admits(self, principal: Principal) -> bool:
+        """Return whether a transport may pass a request on. `perform` then checks any grant."""
+        return self.subject is not None if principal.is_narrow else principal.may(self.scope)
 
     @property
     def body_bytes(self) -> int:
@@ -161,6 +169,8 @@ async def perform(route: Route, gateway: Gateway, clock: Clock, request: Request
         _naming_nodes(gateway),
         CatchUp(request.principal.credentials, request.script) as catch_up,
     ):
+        if request.principal.is_narrow:
+            await _check_narrow(route, gateway, clock, request, catch_up)
         if route.changes:
             draft = audit_draft(route, request, clock())
             with recorded(gateway.audit, draft, by_anybody=by_anybody, counted=route.counted):
@@ -168,7 +178,8 @@ async def perform(route: Route, gateway: Gateway, clock: Clock, request: Request
                 validity.check()
                 change = _change(route, call, catch_up)
                 return await (validity.during(change) if route.streams_body else change)
-        answer = await _read(route, await _call(route, gateway, clock, request), catch_up)
+        call = await _call(route, gateway, clock, request)
+        answer = await _read(route, gateway, partial(_answer, route, call), catch_up)
     if isinstance(answer, Stream):
         return Stream(validity.each(_while_in_contact(answer.items, gateway)))
     if isinstance(answer, Pieces):
@@ -187,21 +198,41 @@ def _naming_nodes(gateway: Gateway) -> Iterator[None]:
         raise
 
 
-async def _read(route: Route, call: Call[Any, Any], catch_up: CatchUp) -> Answer:
-    """Run the handler of a read. If it finds nothing, catch up with the cluster and run it again.
+async def _check_narrow(
+    route: Route, gateway: Gateway, clock: Clock, request: Request, catch_up: CatchUp
+) -> None:
+    """Check the request of a narrow token, and record a denial. Raises Forbidden, NotFound."""
+    try:
+        if route.subject is None:
+            raise forbidden(gateway.view, request.principal, f"the scope {route.scope}")
+        call = await _call(route, gateway, clock, request)
+        await _read(route, gateway, partial(check_grant, route.subject, call), catch_up)
+    except (Forbidden, NotFound):
+        draft = audit_draft(route, request, clock())
+        path = draft.subject[:SUBJECT_CHARS]
+        gateway.audit.deny(
+            replace(draft, decision="denied", outcome="grant", subject=path, args="")
+        )
+        raise
+
+
+async def _read(
+    route: Route, gateway: Gateway, read: Callable[[], Awaitable[T]], catch_up: CatchUp
+) -> T:
+    """Run a read. If it finds nothing, catch up with the cluster and run it again.
 
     The object may have just been created at another node. A node that is cut off can't catch up,
     and responds from the state that it has.
     """
-    gateway, seen = call.gateway, call.gateway.view.revision
+    seen = gateway.view.revision
     try:
-        return await _answer(route, call)
+        return await read()
     except NotFound:
         with suppress(JobdError):
             await catch_up.by(_barrier(route, gateway))
         if gateway.view.revision == seen:
             raise
-    return await _answer(route, call)
+    return await read()
 
 
 async def _change(route: Route, call: Call[Any, Any], catch_up: CatchUp) -> Answer:

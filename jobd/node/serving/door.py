@@ -24,7 +24,6 @@ from actors.core.store.script_write import ScriptWrite
 from actors.errors import (
     ActorUnavailable,
     Busy,
-    Forbidden,
     InvalidInput,
     JobdError,
     NotFound,
@@ -43,6 +42,7 @@ from jobd.api.base.message import ApiItem, ApiReply, ApiRequest
 from jobd.api.base.problem import problem_of
 from jobd.api.gateway.gateway import Gateway
 from jobd.api.routing.call import Clock, File, Item, Pieces, Reply, Stream
+from jobd.api.routing.grants import forbidden
 from jobd.api.routing.principal import LOCAL, Principal, is_valid
 from jobd.api.routing.route import Request, Route, encode_value, perform
 from jobd.api.routing.validity import Validity
@@ -165,14 +165,14 @@ class ApiDoor(LoopActor):
                 f"there is no operation {message.operation[:64]!r}",
                 remedy="openapi.json lists the operations.",
             )
-        if not caller.may(route.scope):
+        if not route.admits(caller):
             self._deny(message, caller, origin, f"scope {route.scope}")
             _log.warning(
                 "request rejected (scope %s): %s",
                 route.scope,
                 {"operation": route.operation, "principal": caller.token_id},
             )
-            raise Forbidden(f"the token {caller.token_id} lacks the scope {route.scope}")
+            raise forbidden(self._gateway.view, caller, f"the scope {route.scope}")
         if len(message.body) > limits.BODY_BYTES:
             raise TooLarge(f"the body is larger than {limits.BODY_BYTES} bytes (BODY_BYTES)")
         for name in route.parameters:
