@@ -145,6 +145,7 @@ NOUNS: Final[dict[str, Any]] = {
     "runslot": RunSlot,
     "schedule": Schedule,
     "sealkey": SealKey,
+    "seat": str,
     "secret": Secret,
     "session": Session,
     "spec": JobSpec,

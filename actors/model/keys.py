@@ -309,6 +309,11 @@ def token(token_id: str) -> Key[Token]:
     return f"token/{token_id}"
 
 
+def seat(token_id: str, i: int) -> Key[str]:
+    """One unit of a narrow token's limit on unfinished runs, with the id of its last run."""
+    return f"seat/{token_id}/{i:05d}"
+
+
 def login(login_id: str) -> Key[Login]:
     """A login link or a browser session, its secret hashed."""
     return f"login/{login_id}"
