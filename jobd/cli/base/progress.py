@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import Any, Final
 
-from jobd.cli.base.client import Client
+from jobd.cli.base.client import Client, Refused
 from jobd.cli.base.failure import Failure
 from jobd.cli.base.output import because, note
 from jobd.cli.base.shown import draw, one_line
@@ -67,7 +67,16 @@ def telling_why(client: Client, job_id: str) -> Iterator[StatusLine]:
 
     A thread asks, since the waiting one is in a read.
     """
-    line = StatusLine()
+    line, may_explain = StatusLine(), True
+
+    def explain(job: dict[str, Any]) -> dict[str, Any]:
+        nonlocal may_explain
+        try:
+            if may_explain and _waits(job):
+                return dict(client.get(f"/jobs/{job_id}/explain"))
+        except Refused as refusal:
+            may_explain = refusal.code != "forbidden"  # a narrow token may not
+        return {"reasons": []}
 
     def tell() -> None:
         began, pause, is_told = time.monotonic(), FIRST_S, False
@@ -75,7 +84,7 @@ def telling_why(client: Client, job_id: str) -> Iterator[StatusLine]:
             pause = AGAIN_S if line.on else min(2 * pause, SELDOM_S)
             with suppress(Failure):
                 job = client.get(f"/jobs/{job_id}")
-                why = client.get(f"/jobs/{job_id}/explain") if _waits(job) else {"reasons": []}
+                why = explain(job)
                 if not is_told and not _NO_NODE.isdisjoint(each["code"] for each in why["reasons"]):
                     is_told = True
                     line.clear()

@@ -2,7 +2,7 @@
 
 On a terminal, the table is redrawn on the alternate screen, and its last state is printed on exit.
 In a pipe, each new or changed object is a line of JSON. The node's events trigger the refresh, so
-an idle watch sends no requests.
+an idle watch sends no requests. A narrow token can't read events, so its watch polls.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from typing import Any, Final
 
 import click
 
-from jobd.cli.base.client import Client
+from jobd.cli.base.client import Client, Refused
 from jobd.cli.base.failure import Failure
 from jobd.cli.base.output import print_lines
 from jobd.cli.base.shown import draw, one_line, shown, unmarked
@@ -124,6 +124,9 @@ def changes(
                     heard(data)
                 happened.set()
         except Failure as failure:
+            while isinstance(failure, Refused) and failure.code == "forbidden":
+                happened.set()
+                time.sleep(TICK_S)
             failures.append(failure)
             happened.set()
 

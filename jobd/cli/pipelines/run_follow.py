@@ -6,7 +6,7 @@ from typing import Any, Final
 
 import click
 
-from jobd.cli.base.client import Answer, Client
+from jobd.cli.base.client import Answer, Client, Refused
 from jobd.cli.base.failure import CANCELLED, OUT_OF_TIME
 from jobd.cli.base.output import coloured, note
 from jobd.cli.jobs.follow import WAIT_S, leaving_on_interrupt
@@ -34,8 +34,13 @@ follow_option = click.option(
 def see_run_end(client: Client, run_id: str, begun: Answer, *, follows: bool) -> dict[str, Any]:
     """Return a run once it has ended; `follows` tells of its steps since `begun`, the answer."""
     with leaving_on_interrupt(run_id, "run"):
-        if follows:
-            _follow_run(client, run_id, after=begun.headers["X-JobD-Revision"])
+        try:
+            if follows:
+                _follow_run(client, run_id, after=begun.headers["X-JobD-Revision"])
+        except Refused as refusal:
+            if refusal.code != "forbidden":
+                raise
+            _poll_run(client, run_id)
         return _wait_for_run(client, run_id)
 
 
@@ -51,13 +56,31 @@ def _follow_run(client: Client, run_id: str, *, after: str) -> None:
         data = event["data"]
         if noun == "pipeline":
             if data["state"] in ENDED_RUN:
-                note(f"run/{run_id} {coloured(data['state'], COLOURS.get(data['state']))}")
+                _tell(f"run/{run_id}", data["state"])
                 return
             continue
         index = f"[{data['index']}]" if "index" in data else ""
-        state = _STATES.get(word, word)
         about = data.get("job") or data.get("child") or data.get("reason", "")
-        note(f"  {data['step']}{index} {coloured(state, COLOURS.get(state))} {about}".rstrip())
+        _tell(f"  {data['step']}{index}", _STATES.get(word, word), about)
+
+
+def _poll_run(client: Client, run_id: str) -> None:
+    """Report the steps of a run until it has ended, for a narrow token, which can't read events."""
+    told: dict[str, str] = {}
+    while True:
+        run = client.wait(f"/runs/{run_id}", wait="1s")
+        for step in run["graph"]:
+            if step["state"] != told.get(step["name"], "pending"):
+                told[step["name"]] = step["state"]
+                about = step["job"] or step["run"] or step["reason"]
+                _tell(f"  {step['name']}", step["state"], about)
+        if run["state"] in ENDED_RUN:
+            _tell(f"run/{run_id}", run["state"])
+            return
+
+
+def _tell(subject: str, state: str, about: str = "") -> None:
+    note(f"{subject} {coloured(state, COLOURS.get(state))} {about}".rstrip())
 
 
 def _wait_for_run(client: Client, run_id: str) -> dict[str, Any]:
