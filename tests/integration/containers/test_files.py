@@ -45,6 +45,26 @@ def test_a_failed_container_leaves_its_artifacts_but_no_link_is_followed(node):
     assert artifacts(node, hard) == {"a.txt": b"3\n", "b.txt": b"3\n", "hard.txt": b"2\n"}
 
 
+def test_a_link_to_a_file_that_is_no_artifact_gets_its_contents(node):
+    script = (
+        "mkdir -p hub/blobs hub/snap/r; echo w > hub/blobs/1; echo c > hub/blobs/2; cd hub/snap/r; "
+        "ln -s ../../blobs/1 a; ln -s ../../blobs/1 b; ln -s ../../blobs/2 c; ln -s a alias; "
+        "ln -s ../../blobs/3 broken; ln -s /bin/busybox ../../blobs/far; ln -s ../../blobs/far far"
+    )
+    every, one, far = (
+        succeeded(node, submit(node, script, artifacts=[f"hub/snap/{path}"]))
+        for path in ("", "r/[c]", "r/far")
+    )
+    files = {"hub/snap/r/a": b"w\n", "hub/snap/r/b": b"w\n", "hub/snap/r/c": b"c\n"}
+    assert artifacts(node, every) == files
+    assert (artifacts(node, one), artifacts(node, far)) == ({"hub/snap/r/c": b"c\n"}, {})
+    (result,) = node.call("GET", f"/jobs/{every}/results")["items"]
+    assert sorted(each.split(":")[0] for each in result["skipped"]) == [
+        "hub/snap/r/broken",
+        "hub/snap/r/far",
+    ]
+
+
 def test_an_absolute_target_is_a_folder_of_the_container(node):
     sent = upload(node, {"a": b"1"})
     files = [sent | {"target": "/srv/app"}, sent | {"target": "/bin"}]

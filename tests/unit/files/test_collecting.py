@@ -182,6 +182,15 @@ def test_unreadable_entries_in_a_container_or_on_ray_are_named(top, write_to):
     assert from_archive(top, lambda path: path.write_bytes(archive.getvalue())) == (kept, skipped)
 
 
+def test_a_link_on_ray_gets_the_contents_of_a_file_in_the_directory(top):
+    links = {"out/same": Path("model"), "out/away": Path("../hop")}
+    write(top, {"private": "secret"})
+    write(top / "job", links | {"out/model": Path("../1"), "1": "w", "hop": Path("../private")})
+    archive_of_ray(top / "job", archive := io.BytesIO())
+    collected = from_archive(top, lambda path: path.write_bytes(archive.getvalue()))
+    assert collected == (links | {"out/model": "w"}, ["out/away"])
+
+
 def test_the_sidecar_of_a_pod_makes_the_job_s_files_readable(top):
     work = top / "root/jobd/work"
     unreadable_entries(work)

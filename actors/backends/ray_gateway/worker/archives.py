@@ -72,13 +72,23 @@ def _pack(stream: _Stream, top: Path, patterns: Patterns) -> None:
             unreadable: list[str] = []
             for path in _matches(top, patterns, unreadable):
                 try:
-                    archive.add(top / path, path, recursive=False)
+                    archive.add(_source(top, path, patterns), path, recursive=False)
                 except PermissionError:
                     unreadable.append(path)
             for path in unreadable:  # the node skips a pipe, and reports its name
                 member = tarfile.TarInfo(path)
                 member.type = tarfile.FIFOTYPE
                 archive.addfile(member)
+
+
+def _source(top: Path, path: str, patterns: Patterns) -> Path:
+    """Return the place of an artifact, or the file behind it if that isn't an artifact itself."""
+    place = top / path
+    if place.is_symlink() and patterns.missed_target(path, str(place.readlink())):
+        target = Path(os.path.realpath(place))
+        if target.is_relative_to(top.resolve()) and os.path.isfile(target):  # noqa: PTH113
+            return target
+    return place
 
 
 def _matches(top: Path, patterns: Patterns, unreadable: list[str]) -> Iterator[str]:

@@ -7,6 +7,7 @@ is mounted, so the container's users own nothing there.
 from __future__ import annotations
 
 import io
+import posixpath
 import tarfile
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
@@ -30,10 +31,12 @@ from actors.core.files.patterns import Patterns
 from actors.core.supervisor.supervisor_protocol import Work
 from actors.errors import JobdError
 from actors.folders.tar_reader import TarReader
-from actors.limits import FILE_SILENT_S
+from actors.limits import FILE_SET_ENTRIES, FILE_SILENT_S
 
 _DIRECTORY_BIT: Final = 1 << 31  # of a mode, as the engine reports it
 _PIECE_BYTES: Final = 1024 * 1024
+
+_Members = Iterator[tuple[tarfile.TarInfo, TarReader]]  # each with the reader of its data
 
 
 def work_mount(container: str, labels: Mapping[str, str]) -> dict[str, Any]:
@@ -123,9 +126,17 @@ def _write_archive(
     client: APIClient, container: str, roots: list[str], patterns: Patterns, file: BinaryIO
 ) -> None:
     with tarfile.open(fileobj=file, mode="w", copybufsize=_PIECE_BYTES) as archive:  # type: ignore[call-overload]
+        links: dict[str, str] = {}
         for root in roots:
             if _has_folders_above(client, container, root):
-                _copy_matches(client, container, root, patterns, archive)
+                for link, target in _copy_matches(client, container, root, patterns, archive):
+                    if len(links) < FILE_SET_ENTRIES:  # the node refuses an archive with more
+                        links[link] = target
+        if links:
+            root = "" if roots == [""] else posixpath.commonpath(list(links.values()))
+            while not _has_folders_above(client, container, root):
+                root = posixpath.dirname(root)
+            _copy_targets(_members(client, container, root), links, archive)
 
 
 def _has_folders_above(client: APIClient, container: str, root: str) -> bool:
@@ -138,7 +149,42 @@ def _has_folders_above(client: APIClient, container: str, root: str) -> bool:
 
 def _copy_matches(
     client: APIClient, container: str, root: str, patterns: Patterns, archive: tarfile.TarFile
-) -> None:
+) -> Iterator[tuple[str, str]]:
+    """Copy the artifacts at a path, and yield each link whose target is missing among them."""
+    for member, source in _members(client, container, root):
+        path = member.name
+        if not patterns.covers(path):
+            continue
+        if member.islnk() and not patterns.covers(member.linkname):
+            # The data came with another name, which is no artifact.
+            yield from _copy_matches(client, container, path, patterns, archive)
+            continue
+        _add(archive, member, source)
+        if member.issym() and (target := patterns.missed_target(path, member.linkname)):
+            yield path, target
+
+
+def _copy_targets(members: _Members, links: Mapping[str, str], archive: tarfile.TarFile) -> None:
+    """Add the files behind links under the links' names, for which the last member counts."""
+    names: dict[str, list[str]] = {}
+    for link, target in links.items():
+        names.setdefault(target, []).append(link)
+    for member, source in members:
+        if member.isreg() and member.name in names:
+            member.name, *others = names[member.name]
+            _add(archive, member, source)
+            for other in map(tarfile.TarInfo, others):
+                other.type, other.linkname = tarfile.LNKTYPE, member.name
+                _add(archive, other, source)
+
+
+def _add(archive: tarfile.TarFile, member: tarfile.TarInfo, source: TarReader) -> None:
+    archive.addfile(member, source)
+    archive.members.clear()  # type: ignore[attr-defined]
+
+
+def _members(client: APIClient, container: str, root: str) -> _Members:
+    """Yield the entries at or below a path, named by their paths in the working directory."""
     try:
         pieces, _ = client.get_archive(container, f"{WORK}/{root}".rstrip("/"), _PIECE_BYTES)
     except NotFound:
@@ -150,14 +196,7 @@ def _copy_matches(
 
     source = TarReader(io.BufferedReader(Pieces(pieces), _PIECE_BYTES))
     for member in source:
-        path = path_of(member.name)
-        if not path or not patterns.covers(path):
-            continue
-        if member.islnk() and not patterns.covers(path_of(member.linkname)):
-            # The data came with another name, which is no artifact.
-            _copy_matches(client, container, path, patterns, archive)
-            continue
-        member.name = path
+        member.name = path_of(member.name)
         member.linkname = path_of(member.linkname) if member.islnk() else member.linkname
-        archive.addfile(member, source)
-        archive.members.clear()  # type: ignore[attr-defined]
+        if member.name:
+            yield member, source
