@@ -137,6 +137,14 @@ EVENT_LOG_AGE_S: Final = 24 * 3600
 # -- jobs
 # How long background processes may outlive a job's first process before they get the kill signal.
 LEFT_RUNNING_S: Final = 5
+# Shells (`jobctl job exec` and `run --interactive`) for each job type on a node. More are refused.
+SHELLS: Final = 64
+# A shell's data that may be on its way in each direction. A client that sends more is disconnected.
+SHELL_WINDOW_BYTES: Final = 1024 * 1024
+# The length of a shell's command line, encoded as in a URL. Pipe a longer script to `sh` instead.
+SHELL_COMMAND_BYTES: Final = 7_500
+# An interactive job that has had no shell for this long is killed.
+SHELL_WAIT_S: Final = 60
 # An image pull that makes no progress for this long fails.
 PULL_SILENT_S: Final = 600
 CRI_PULL_S: Final = 2 * 3600  # containerd reports no progress, so a pull that takes this long fails

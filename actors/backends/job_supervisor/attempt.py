@@ -92,6 +92,9 @@ class Attempt:
             masked=_secret_texts(launch),
         )
         self.cause: ExitReason | None = None  # if it did not end by itself
+        self.is_ending = False  # it has a cause, or its first process has exited
+        self.own_code: int | None = None  # of an interactive attempt's own command
+        self.explanation = ""  # of its cause, where that alone says too little
         self.started_at = self.timeout_at = NEVER
         self._counts_from = NEVER
         self._listener = listener
@@ -200,7 +203,8 @@ class Attempt:
         self.lift_limits()
 
     def lift_limits(self) -> None:
-        """Enforce no more limits."""
+        """Enforce no more limits, because it is ending."""
+        self.is_ending = True
         self.timeout_at = self._idle_s = self._check_at = NEVER
         self._start_by = self._give_up_at = NEVER
 
@@ -230,6 +234,8 @@ class Attempt:
         now_ms = _now_ms()
         if self.cause is not None:
             reason, detail = self.cause, self._why()
+            if self.launch.interactive:  # the end of its placeholder means nothing
+                code, signal = self.own_code, None
         self.log.close(now_ms)
         if missing := self.log.chunks.dropped_bytes:
             why = self.log.chunks.error or "the log reached its size limit"
@@ -265,7 +271,7 @@ class Attempt:
         if self._kill_reason == NOT_STARTED_IN_TIME:
             return self._waits_for
         if self.cause != "idle_timeout":
-            return ""
+            return self.explanation
         silent = f"it wrote nothing for {self.launch.idle_timeout_ms / 1000:g} s"
         return f"{silent}; Python buffers its output unless you set PYTHONUNBUFFERED=1"
 

@@ -7,6 +7,7 @@ from typing import Final
 
 from actors.backends.job_supervisor.attempt import NEVER, Attempt
 from actors.backends.job_supervisor.runner import Runner
+from actors.backends.job_supervisor.shells.shells import Shells
 from actors.backends.job_supervisor.spool import Spawned, Spool
 from actors.core.supervisor.supervisor_protocol import Answer, Call, ExitRecord, Launch
 
@@ -20,6 +21,7 @@ class Attempts:
         self,
         spool: Spool,
         runner: Runner,
+        shells: Shells,
         *,
         on_started: Callable[[str, int, int, int], None],
         on_waiting: Callable[[str, str], None],
@@ -29,6 +31,7 @@ class Attempts:
     ) -> None:
         self._spool = spool
         self._runner = runner
+        self._shells = shells
         self._on_started = on_started
         self._on_waiting = on_waiting
         self._on_called = on_called
@@ -102,7 +105,7 @@ class Attempts:
 
     def due(self) -> float:
         """Return when `on_time` must next be called, in monotonic seconds."""
-        return min(self._tell_at, self._due_at, self._runner.due())
+        return min(self._tell_at, self._due_at, self._runner.due(), self._shells.due())
 
     def on_time(self, now: float) -> None:
         """Enforce the limits that have expired, and report new output."""
@@ -115,6 +118,7 @@ class Attempts:
                         grace_s = attempt.launch.kill_grace_ms / 1000
                         self._runner.terminate(attempt, limit.cause, limit.reason, grace_s)
             self._due_at = min((each.due() for each in self._held.values()), default=NEVER)
+        self._shells.on_time(now)
         self._runner.on_time(now)
         if now >= self._tell_at:
             self._tell_at = NEVER
@@ -138,6 +142,7 @@ class Attempts:
         self._spool.spawned(attempt.key, spawned)
         self._due_at = min(self._due_at, attempt.due())
         self._on_started(attempt.key, spawned.pid, spawned.start_ticks, now_ms)
+        self._shells.started(attempt)
 
     def called(self, call: Call) -> None:
         """Pass an attempt's call to the node."""
@@ -154,3 +159,4 @@ class Attempts:
         del self._held[attempt.key]
         self._untold.pop(attempt.key, None)
         self._on_ended(attempt.key, exit_record)
+        self._shells.ended(attempt)

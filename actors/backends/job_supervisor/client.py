@@ -8,6 +8,7 @@ import signal
 import socket
 import sys
 from collections.abc import Callable, Sequence
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Final, cast
 
@@ -15,8 +16,10 @@ from actors.backends.job_supervisor.endpoint import RUN_MODE, connect, peer_of, 
 from actors.backends.job_supervisor.environment import base_environment
 from actors.core.supervisor.supervisor_protocol import (
     CAPABILITIES,
+    EXEC_ACCEPTED,
     FRAME_BYTES,
     VERSION,
+    Exec,
     FrameReader,
     Held,
     Hello,
@@ -34,6 +37,7 @@ _BACKLOG_BYTES: Final = 4 * FRAME_BYTES
 _CONNECT_S: Final = 10.0
 _GREET_S: Final = 5.0
 _START_S: Final = 1.0  # from the end of a starter to the next start; it doubles
+_SHELL_S: Final = 30.0  # a supervisor may only start with the attempt
 _RETRY_S: Final = 0.02
 _TOO_BUSY: Final = (BlockingIOError, TimeoutError)  # errors of a supervisor that does listen
 
@@ -243,3 +247,33 @@ class SupervisorClient(asyncio.Protocol):
             setsigmask=(),
             setsigdef=(signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGPIPE),
         )
+
+
+async def connect_shell(data: Path, request: Exec) -> socket.socket:
+    """Return a connection that carries a shell's frames. Raises Conflict, Unavailable."""
+    loop = asyncio.get_running_loop()
+    with ExitStack() as undo:
+        try:
+            async with asyncio.timeout(_SHELL_S):
+                connection = undo.enter_context(await _connected(data))
+                await loop.sock_sendall(connection, encode_frame(request))
+                answer = await loop.sock_recv(connection, len(EXEC_ACCEPTED))
+        except OSError:
+            raise Unavailable(
+                "the job supervisor on the job's node is not responding", remedy="Try again soon."
+            ) from None
+        if answer != EXEC_ACCEPTED:
+            raise Conflict(
+                "the job runs under a job supervisor of an earlier release, which has no shells",
+                remedy="To replace the supervisor, restart the job's node while it runs no jobs.",
+            )
+        undo.pop_all()
+    return connection
+
+
+async def _connected(data: Path) -> socket.socket:
+    while True:
+        try:
+            return connect(data)
+        except OSError:
+            await asyncio.sleep(_RETRY_S)

@@ -11,7 +11,7 @@ import msgspec
 
 from actors.backends.job_supervisor.channel import Channel
 from actors.backends.job_supervisor.endpoint import peer_of
-from actors.core.supervisor.supervisor_protocol import Call, Listing, NodeFrame
+from actors.core.supervisor.supervisor_protocol import Call, Exec, Listing, NodeFrame
 
 _HELD_PER_LISTING: Final = 32  # of at most INLINE_OUTPUT_BYTES each, so within a frame
 
@@ -24,7 +24,7 @@ class Peer(Channel):
     """
 
     def __init__(self, connection: socket.socket) -> None:
-        super().__init__(connection, NodeFrame)
+        super().__init__(connection, NodeFrame | Exec)
         self._calls: deque[Call] = deque()
 
     def may_speak(self) -> bool:

@@ -13,6 +13,7 @@ class Poller:
         self._epoll = select.epoll()
         self._handlers: dict[int, Callable[[], None]] = {}
         self._writers: set[int] = set()  # whose room to write is waited for
+        self._wanted: dict[int, int] = {}  # the events of the descriptors of `want`
 
     def watch(self, fd: int, handler: Callable[[], None]) -> None:
         """Call the handler whenever there is something to read."""
@@ -29,6 +30,27 @@ class Poller:
         """Forget it; the close that must follow takes it out of the epoll."""
         self._handlers.pop(fd, None)
         self._writers.discard(fd)
+
+    def want(
+        self, fd: int, handler: Callable[[], None], *, reads: bool = True, writes: bool = False
+    ) -> None:
+        """Set the events for which the handler is called. With none, even a hang-up is ignored.
+
+        Unlike with `watch`, you must call `forget` before you close the descriptor.
+        """
+        events = (select.EPOLLIN if reads else 0) | (select.EPOLLOUT if writes else 0)
+        before = self._wanted.get(fd, 0)
+        if not events:
+            self.forget(fd)
+        elif events != before:
+            (self._epoll.modify if before else self._epoll.register)(fd, events)
+            self._wanted[fd], self._handlers[fd] = events, handler
+
+    def forget(self, fd: int) -> None:
+        """Take a descriptor out of the epoll, even though it or a duplicate stays open."""
+        if self._wanted.pop(fd, 0) or fd in self._handlers:
+            self._epoll.unregister(fd)
+            self.unwatch(fd)
 
     def poll(self, wait_s: float) -> None:
         """Wait, at most so long (-1: forever), and call the handlers of what is ready."""

@@ -32,12 +32,14 @@ from actors.backends.job_supervisor.complaints import complain
 from actors.backends.job_supervisor.peer import Peer
 from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.runner import MakeRunner, PoolRunner
+from actors.backends.job_supervisor.shells.shells import Shells
 from actors.backends.job_supervisor.spool import Spool, directory_name
 from actors.backends.job_supervisor.succession import boot_id, take_over
 from actors.core.security.secret_forms import masked
 from actors.core.supervisor import attempt_registry as registry
 from actors.core.supervisor.supervisor_protocol import (
     Configure,
+    Exec,
     Hello,
     LetGo,
     ListHeld,
@@ -91,9 +93,11 @@ class Supervisor:
         )
         for attempt, fence, exit_record in take_over(self._spool, runner, self._boot_id):
             self._registry.adopt(attempt, fence, exit_record)
+        self._shells = Shells(runner, self._poller)
         self._attempts = Attempts(
             self._spool,
             runner,
+            self._shells,
             on_started=lambda *started: self._do(self._registry.spawned(*started)),
             on_waiting=lambda *waits: self._do(self._registry.waits(*waits)),
             on_called=lambda call: self._do(self._registry.called(call)),
@@ -198,6 +202,9 @@ class Supervisor:
             frames = peer.read()
             spawned = 0
             for frame in frames or ():
+                if isinstance(frame, Exec):
+                    self._open_shell(number, frame)
+                    return
                 if isinstance(frame, Start):
                     if spawned and spawned % _SPAWNS == 0:
                         self._children.reap()
@@ -208,6 +215,13 @@ class Supervisor:
             frames = None
         if frames is None:
             self._drop(number)
+
+    def _open_shell(self, number: int, request: Exec) -> None:
+        if number == self._registry.owner or number not in self._peers:
+            raise InvalidInput("a shell needs a connection of its own")
+        peer = self._peers.pop(number)
+        self._poller.forget(peer.fileno())
+        self._shells.open(peer.connection, request)
 
     def _receive(self, number: int, frame: NodeFrame) -> None:
         if isinstance(frame, (Configure, LetGo)):

@@ -1,6 +1,6 @@
 """`python -m actors.backends.python`: the fork server for one module of Python jobs.
 
-With a file descriptor as its argument, it is instead the new interpreter of one attempt.
+With a file descriptor or a path as its argument, it is instead the new interpreter of one attempt.
 """
 
 from __future__ import annotations
@@ -48,8 +48,8 @@ def _run_anew(what: Any, call: Any) -> NoReturn:
     os.execv(sys.executable, [*sys.orig_argv, str(theirs)])  # noqa: S606
 
 
-def _run_from(fd: int) -> NoReturn:
-    with open(fd, "rb") as file:
+def _run_from(source: str) -> NoReturn:
+    with open(int(source) if source.isdecimal() else source, "rb") as file:  # noqa: PTH123
         path, code, call = json.load(file)
     run(JobModule(path, code), call)
 
@@ -57,5 +57,5 @@ def _run_from(fd: int) -> NoReturn:
 if __name__ == "__main__":
     hold_environment()
     if sys.argv[1:]:
-        _run_from(int(sys.argv[1]))
+        _run_from(sys.argv[1])
     serve(_load)

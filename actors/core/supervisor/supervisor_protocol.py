@@ -14,6 +14,9 @@ Rules
    `Hello` sets `answers`.
 6. `Configure`, `LetGo`, `Waiting` and `PoolStatus` pass only between a node and the supervisor of a
    pool, so releases without pools never see them. The status is resent after each `Listing`.
+7. A connection may open with `Exec` instead of `Hello`. The supervisor returns `EXEC_ACCEPTED`, and
+   from then on the connection carries the frames of `shell_frames.py`. A supervisor without the
+   capability `exec` closes the connection.
 """
 
 from __future__ import annotations
@@ -42,9 +45,11 @@ CAPABILITIES: Final = (
     "files",
     "module_files",
     "live_lines",
+    "exec",
 )
 FRAME_BYTES: Final = ENVELOPE_BYTES
 ANSWER_BYTES: Final = FRAME_BYTES - 1024  # of the value of an answer
+EXEC_ACCEPTED: Final = b"+"
 _LENGTH: Final = struct.Struct(">I")
 
 CgroupMode = Literal["v2", "hybrid", "none"]
@@ -212,6 +217,7 @@ class Launch(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     work: Work | None = None
     wasm: Wasm | None = None
     pool: InPool | None = None
+    interactive: bool = False  # a placeholder runs, and the job's command waits for an `Exec`
 
     @property
     def command(self) -> Command:
@@ -336,6 +342,22 @@ class Configure(msgspec.Struct, frozen=True, array_like=True, tag=True, kw_only=
 
 class LetGo(msgspec.Struct, frozen=True, array_like=True, tag=True):
     """Hold the pool no longer: forget all attempts, but end or delete nothing at the pool."""
+
+
+class Terminal(msgspec.Struct, frozen=True, array_like=True):
+    """A client's terminal. `name` is its $TERM."""
+
+    name: str
+    rows: int
+    columns: int
+
+
+class Exec(msgspec.Struct, frozen=True, array_like=True, tag=True):
+    """Run a command in an attempt. Without `argv`, run an interactive attempt's own command."""
+
+    attempt: str
+    argv: tuple[str, ...] = ()
+    terminal: Terminal | None = None
 
 
 # -- supervisor to node

@@ -16,10 +16,12 @@ from pathlib import Path
 
 import pytest
 
+from actors.backends.job_supervisor.client import connect_shell
 from actors.backends.job_supervisor.endpoint import connect
 from actors.core.supervisor.supervisor_protocol import (
     VERSION,
     Ack,
+    Exec,
     FrameReader,
     Hello,
     Kill,
@@ -30,6 +32,7 @@ from actors.core.supervisor.supervisor_protocol import (
     SupervisorFrame,
     encode_frame,
 )
+from actors.errors import Conflict
 from tests.integration.node_process import until
 from tests.integration.supervisor.node import WAIT_S, Node, attempt, is_alive, run, shell, text_of
 
@@ -96,6 +99,8 @@ def test_it_goes_on_and_takes_new_attempts(
         assert node.welcome.pid == released.pid
         assert node.welcome.can == {"secrets"}
         assert [held.state for held in (await node.held()).values()] == ["running"]
+        with pytest.raises(Conflict, match="of an earlier release"):
+            await connect_shell(data, Exec(attempt("j"), ("true",)))
         go.touch()
         assert (await node.ended()).code == 3
         assert text_of(data) == b"a\n"

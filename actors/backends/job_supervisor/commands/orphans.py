@@ -31,6 +31,10 @@ class Orphans:
     def __len__(self) -> int:
         return len(self._owners)
 
+    def add(self, pid: int, attempt: str) -> None:
+        """Treat a child that was spawned into an attempt like one of its orphans."""
+        self._owners[pid] = frozenset((attempt,))
+
     def reaped(self, pid: int) -> None:
         """Forget a process that was waited for."""
         self._owners.pop(pid, None)
@@ -44,7 +48,7 @@ class Orphans:
         attempts whose processes may run.
         """
         alive = frozenset(living)
-        seen = [pid for pid in children_of(os.getpid()) if pid not in known]
+        seen = [pid for pid in children_of(os.getpid()) if pid not in known or pid in self._owners]
         for pid in seen:
             if pid not in self._owners:
                 self._owners[pid] = self._owners_of(pid, attempts)

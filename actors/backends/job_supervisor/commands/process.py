@@ -36,7 +36,7 @@ from actors.backends.job_supervisor.commands.process_tree import (
     group_of,
     kill_all,
 )
-from actors.backends.job_supervisor.commands.spawn import Child
+from actors.backends.job_supervisor.commands.spawn import Child, Plan
 from actors.backends.proc import name_of
 from actors.core.supervisor.attempt_mark import mark_of
 from actors.core.supervisor.log_record import STDERR, STDOUT
@@ -71,8 +71,10 @@ def _own_rss_bytes(usage: struct_rusage) -> int:
 class Process:
     """A spawned attempt. Times are monotonic seconds."""
 
-    def __init__(self, attempt: Attempt, child: Child, group: Group | None) -> None:
+    def __init__(self, attempt: Attempt, plan: Plan, child: Child, group: Group | None) -> None:
         self.attempt = attempt
+        self.plan = plan
+        self.shells: dict[int, bool] = {}  # the pid of each, and whether it has a terminal
         self.mark = mark_of(attempt.key)
         self.group = group
         self.pipes = {child.stdout: STDOUT, child.stderr: STDERR}
@@ -171,6 +173,17 @@ class Process:
         if self.attempt.cause is None:
             self._leave_until = min(time.monotonic() + LEFT_RUNNING_S, self.attempt.timeout_at)
             self.attempt.lift_limits()
+        for pid, has_terminal in self.shells.items():  # an interactive shell ignores TERM
+            self.signal_shell(pid, signal.SIGHUP if has_terminal else self._kill_signal)
+        if self.attempt.cause is not None:  # else one that stays is named as left running
+            self._told.update(self.shells)
+
+    def signal_shell(self, pid: int, number: int) -> None:
+        """Send a signal to the process group of a shell, unless the shell has exited."""
+        if pid in self.shells:
+            with suppress(OSError):
+                os.killpg(pid, number)
+                os.killpg(pid, signal.SIGCONT)
 
     def end_rest(self, rest: Sequence[int], now: float) -> float:
         """Take the next step to end what the leader left; return when to look at it again."""
@@ -194,8 +207,8 @@ class Process:
         return self._kill_at
 
     def _is_at_work(self, rest: Sequence[int]) -> bool:
-        """Whether it holds the job's output or is of its group; a daemon has left both."""
-        return bool(self.pipes) or any(group_of(pid) == self._pid for pid in rest)
+        """Whether it is a shell, holds the job's output or is of its group, unlike a daemon."""
+        return bool(self.pipes or self.shells) or any(group_of(pid) == self._pid for pid in rest)
 
     def _tell(self, pids: Iterable[int]) -> None:
         """Send the kill signal to each that hasn't had it."""

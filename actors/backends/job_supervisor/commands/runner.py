@@ -8,6 +8,7 @@ Invariants
 from __future__ import annotations
 
 import os
+import signal
 import time
 from collections.abc import Collection, Sequence
 from contextlib import suppress
@@ -24,24 +25,28 @@ from actors.backends.job_supervisor.commands.leftovers import end_trees
 from actors.backends.job_supervisor.commands.orphans import Orphans
 from actors.backends.job_supervisor.commands.process import Process, signal_number
 from actors.backends.job_supervisor.commands.process_tree import ATTEMPT_VARIABLE, read_stat
+from actors.backends.job_supervisor.commands.shell_spawn import resize, spawn_shell
 from actors.backends.job_supervisor.commands.spawn import (
     Child,
     Plan,
     SpawnError,
+    find_program,
     find_user,
     spawn,
 )
 from actors.backends.job_supervisor.environment import base_environment
 from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.runner import Left
+from actors.backends.job_supervisor.shells.port import ShellListener, ShellProcess
 from actors.backends.job_supervisor.spool import PASSABLE, Spawned, directory_name, write_whole
-from actors.core.supervisor.supervisor_protocol import CgroupMode, ExitReason, Launch
+from actors.core.supervisor.supervisor_protocol import CgroupMode, Exec, ExitReason, Launch
 
 _WATCH_S: Final = 1.0  # daemons of running and of ended attempts are looked for
+_FOREVER_S: Final = "2147483647"  # not every `sleep` knows `infinity`
 
 
 class Commands:
-    """The `Runner` of command jobs."""
+    """The `Runner` and `ShellRunner` of command jobs."""
 
     def __init__(self, poller: Poller, children: Children) -> None:
         self._poller = poller
@@ -78,11 +83,17 @@ class Commands:
 
     def _spawn(self, attempt: Attempt, plan: Plan, group: Group | None) -> None:
         """Create an attempt's first process and `_adopt` it. Raises SpawnError."""
-        self._adopt(attempt, spawn(plan), group)
+        self._adopt(attempt, plan, self._first_process(attempt, plan), group)
 
-    def _adopt(self, attempt: Attempt, child: Child, group: Group | None) -> None:
+    def _first_process(self, attempt: Attempt, plan: Plan) -> Child:
+        """Spawn the command, or the placeholder of an interactive attempt. Raises SpawnError."""
+        if attempt.launch.interactive:
+            plan = plan.running((find_program("sleep", self._environment["PATH"]), _FOREVER_S))
+        return spawn(plan)
+
+    def _adopt(self, attempt: Attempt, plan: Plan, child: Child, group: Group | None) -> None:
         status = read_stat(child.pid)
-        process = self._running[attempt.key] = Process(attempt, child, group)
+        process = self._running[attempt.key] = Process(attempt, plan, child, group)
         self._children.watch(child.pid, partial(self._leader_ended, process))
         for fd in process.pipes:
             self._poller.watch(fd, partial(self._read, process, fd))
@@ -110,6 +121,29 @@ class Commands:
 
     def written(self) -> None:
         """Do nothing: no command waits for the journal."""
+
+    # -- shells
+
+    def enter(self, attempt: Attempt, request: Exec, listener: ShellListener) -> None:
+        """Start a client's command with the user, variables, directory and limits of an attempt."""
+        process = self._running[attempt.key]
+        try:
+            pid, stdin, stdout, stderr = spawn_shell(process.plan, request)
+        except SpawnError as error:
+            listener.refused(str(error))
+            return
+
+        def exited(status: int, _: struct_rusage) -> None:
+            del process.shells[pid]
+            self._orphan_ended(pid)
+            code = os.waitstatus_to_exitcode(status)
+            listener.exited(code if code >= 0 else 128 - code)
+
+        process.shells[pid] = request.terminal is not None
+        self._orphans.add(pid, attempt.key)
+        self._children.watch(pid, exited)
+        hang_up = partial(process.signal_shell, pid, signal.SIGHUP)
+        listener.started(ShellProcess(stdin, stdout, stderr, partial(resize, stdin), hang_up))
 
     # -- time
 

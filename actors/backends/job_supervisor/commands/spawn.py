@@ -11,10 +11,12 @@ from __future__ import annotations
 
 import contextlib
 import errno
+import fcntl
 import os
 import pwd
 import resource
 import signal
+import termios
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import Final, NamedTuple, NoReturn
@@ -51,11 +53,16 @@ class Plan(NamedTuple):
     user: pwd.struct_passwd | None = None
     groups: Sequence[int] = ()  # of the user; looked up here, as that loads libraries
     join_files: Sequence[str] = ()
+    has_terminal: bool = False  # its standard input is a terminal, which is to control its session
 
     @property
     def needs_fork(self) -> bool:
         """Whether something must be done between fork and exec."""
-        return bool(self.user or self.join_files)
+        return bool(self.user or self.join_files or self.has_terminal)
+
+    def running(self, argv: Sequence[str]) -> Plan:
+        """Return the plan for another program in the same surroundings."""
+        return self._replace(command=self.command._replace(argv=tuple(argv)))
 
     def open_stdin(self) -> int:
         """Return a new descriptor for the process's standard input. Raises OSError."""
@@ -117,9 +124,7 @@ def spawn(plan: Plan) -> Child:
         opened += (stderr, stderr_write)
         os.set_blocking(stdout, False)
         os.set_blocking(stderr, False)
-        start = _fork if plan.needs_fork else _posix_spawn
-        with marking(plan.environment[ATTEMPT_VARIABLE]):
-            pid = start(plan, (stdin, stdout_write, stderr_write))
+        pid = spawn_with(plan, (stdin, stdout_write, stderr_write))
     except OSError as error:
         _close(opened)
         raise SpawnError(f"the node is out of resources: {error.strerror}") from error
@@ -128,6 +133,13 @@ def spawn(plan: Plan) -> Child:
         raise
     _close((stdin, stdout_write, stderr_write))
     return Child(pid, stdout, stderr)
+
+
+def spawn_with(plan: Plan, fds: tuple[int, int, int]) -> int:
+    """Spawn a process with these standard files, and return its pid. Raises SpawnError, OSError."""
+    start = _fork if plan.needs_fork else _posix_spawn
+    with marking(plan.environment[ATTEMPT_VARIABLE]):
+        return start(plan, fds)
 
 
 def _close(fds: Sequence[int]) -> None:
@@ -210,6 +222,8 @@ def _become(plan: Plan, fds: tuple[int, int, int], report: int) -> NoReturn:
         os.setsid()
         for i, fd in enumerate(fds):
             os.dup2(fd, i)
+        if plan.has_terminal:
+            fcntl.ioctl(0, termios.TIOCSCTTY, 0)
         for name, action in _steps(plan):
             step = name
             action()

@@ -6,13 +6,13 @@ doesn't respond, and can be called again later.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterator
 from pathlib import Path
-from typing import BinaryIO, Final, NamedTuple, Protocol
+from typing import BinaryIO, Final, NamedTuple, Protocol, runtime_checkable
 
 from actors.backends.job_supervisor.spool import directory_name
 from actors.core.files.patterns import Patterns
-from actors.core.supervisor.supervisor_protocol import Container, Launch
+from actors.core.supervisor.supervisor_protocol import Container, Exec, Launch
 
 OWNER_LABEL: Final = "jobd.owner"
 ATTEMPT_LABEL: Final = "jobd.attempt"
@@ -166,6 +166,36 @@ class Engine(Protocol):
 
         `name` may be the image's id. Returns False if a container or another image needs it.
         """
+
+
+class Execution(Protocol):
+    """A client's command that runs in a container. One thread reads, and another one writes."""
+
+    def output(self) -> Iterator[tuple[int, bytes]]:
+        """Yield the command's output with its stream, until it ends. Raises OSError."""
+
+    def write(self, data: bytes) -> None:
+        """Send input. Raises OSError."""
+
+    def end_input(self) -> None:
+        """Close the command's standard input. Raises OSError."""
+
+    def resize(self, rows: int, columns: int) -> None:
+        """Set the size of the command's terminal."""
+
+    def hang_up(self) -> None:
+        """Send SIGHUP to the command, and only then end its input and output."""
+
+    def finish(self) -> int | None:
+        """Release the connection after the output, and return the exit code if it is known."""
+
+
+@runtime_checkable
+class ExecEngine(Protocol):
+    """An engine that can start commands in its running containers."""
+
+    def execute(self, container: str, request: Exec) -> Execution:
+        """Start a command. Raises CannotStartError."""
 
 
 def name_of(attempt: str) -> str:

@@ -6,6 +6,7 @@ import signal
 from typing import Final, NamedTuple
 
 from actors.backends.job_supervisor.containers.engine import Image
+from actors.backends.job_supervisor.containers.placeholder import PLACEHOLDER
 from actors.backends.job_supervisor.containers.shell import is_shell_command, stop_signal, with_trap
 from actors.core.supervisor.supervisor_protocol import Launch
 
@@ -36,10 +37,23 @@ def _parts(
     return entrypoint, command or ()  # a job's own entrypoint also discards the image's command
 
 
+def own_command(launch: Launch, image: Image) -> tuple[str, ...]:
+    """Return the command line that a client starts in the container of an interactive job.
+
+    It goes through the image's entrypoint, unless that only works as the first process.
+    """
+    container = launch.container
+    assert container is not None, "a launch of this runner has a container"
+    entrypoint, command = _parts(container.entrypoint, container.command, image)
+    return command if "".join(entrypoint[:1]) in _INITS else (*entrypoint, *command)
+
+
 def program_of(launch: Launch, image: Image) -> Program:
     """Return the program of an attempt's container."""
     container = launch.container
     assert container is not None, "a launch of this runner has a container"
+    if launch.interactive:
+        return Program((PLACEHOLDER,), None, signal.SIGKILL, has_init=container.init is not False)
     entrypoint, command = _parts(container.entrypoint, container.command, image)
     is_chosen = container.has_kill_signal or launch.kill_signal != "TERM"
     number = stop_signal(launch.kill_signal if is_chosen else image.stop_signal)

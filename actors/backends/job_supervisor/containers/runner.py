@@ -16,24 +16,30 @@ from typing import Final
 
 from actors.backends.job_supervisor.attempt import NEVER, Attempt
 from actors.backends.job_supervisor.containers.container import Container, Exit
-from actors.backends.job_supervisor.containers.engine import Engine, EngineAwayError
+from actors.backends.job_supervisor.containers.engine import Engine, EngineAwayError, ExecEngine
 from actors.backends.job_supervisor.containers.images import Images
 from actors.backends.job_supervisor.containers.meter import Meter
+from actors.backends.job_supervisor.containers.shell_threads import run_shell
 from actors.backends.job_supervisor.containers.upkeep import remove_but, tidy
 from actors.backends.job_supervisor.loop_calls import LoopCalls
 from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.runner import Left
+from actors.backends.job_supervisor.shells.port import ShellListener
 from actors.backends.job_supervisor.spool import Spawned
-from actors.core.supervisor.supervisor_protocol import CgroupMode, ExitReason
+from actors.core.supervisor.supervisor_protocol import CgroupMode, Exec, ExitReason
 
 _SPAWNED: Final = Spawned(0, 0, None)
 _KILL_AGAIN_S: Final = 5.0  # the engine may not have answered
 _SIGNALLED: Final = 128  # with the signal's number: how the engine shows an end by a signal
 _SIGNALS: Final = frozenset(signal.Signals) - {signal.SIGRTMIN, signal.SIGRTMAX}
+_NO_EXEC: Final = (
+    "this node runs containers with containerd, where JobD can't start a command in a running "
+    "container; use a node with Docker or Podman"
+)
 
 
 class Containers:
-    """The containers that run. Implements `Runner`."""
+    """The containers that run. Implements `Runner` and `ShellRunner`."""
 
     def __init__(self, engine: Engine, images: Images, poller: Poller) -> None:
         self._engine = engine
@@ -63,6 +69,9 @@ class Containers:
     def start(self, attempt: Attempt) -> None:
         """Start it, or continue what an earlier instance has left of it."""
         left = self._left.get(attempt.key)
+        if attempt.launch.interactive and left is None and not isinstance(self._engine, ExecEngine):
+            attempt.failed(_NO_EXEC)
+            return
         container = Container(
             attempt, self._engine, self._images, self._meter, self, self._on_loop, left
         )
@@ -101,6 +110,14 @@ class Containers:
 
     def _send(self, container: Container, number: int) -> None:
         _in_thread(partial(self._engine.signal, container.id, number))
+
+    def enter(self, attempt: Attempt, request: Exec, listener: ShellListener) -> None:
+        """Have the engine start a client's command in an attempt's container."""
+        if isinstance(self._engine, ExecEngine):
+            execute = partial(self._engine.execute, self._running[attempt.key].id, request)
+            _in_thread(partial(run_shell, execute, listener, self._on_loop))
+        else:
+            listener.refused(_NO_EXEC)
 
     def written(self) -> None:
         """Let the threads go on that wait for the journal."""

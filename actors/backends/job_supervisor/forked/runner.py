@@ -99,7 +99,7 @@ class Forked(Commands):
         """Treat a new child as a command."""
         attempt = waiting.attempt
         del self._waiting[attempt.key]
-        self._adopt(attempt, child, waiting.group)
+        self._adopt(attempt, waiting.plan, child, waiting.group)
         if (stop := self._stops.pop(attempt.key, None)) is not None:
             self._terminate(attempt, *stop)
 

@@ -6,6 +6,7 @@ logs. An attempt's limits apply once it has been forked.
 
 from __future__ import annotations
 
+import json
 import os
 import sys
 import sysconfig
@@ -81,7 +82,24 @@ class Pythons(Forked):
         load = {"module": python.module, "code": python.code, "version": version}
         load["preload"] = waiting.plan.environment.get(PRELOAD, "")
         call = (python.function, python.args, tuple(launch.secrets.by_variable))
-        self._fork(waiting, Program((interpreter, *_SERVER), load, call))
+        if launch.interactive:
+            self._hold(waiting, interpreter, json.dumps([python.module, python.code, call]))
+        else:
+            self._fork(waiting, Program((interpreter, *_SERVER), load, call))
+
+    def _hold(self, waiting: Waiting, interpreter: str, job: str) -> None:
+        """Start an interactive attempt, whose module runs later in an interpreter of its own."""
+        path, user = Path(waiting.attempt.directory, "job.json"), waiting.plan.user
+        plan = waiting.plan.running((interpreter, *_SERVER, str(path)))
+        try:
+            path.write_text(job)
+            if user is not None:
+                os.chown(path, user.pw_uid, user.pw_gid)
+            child = self._first_process(waiting.attempt, plan)
+        except (OSError, SpawnError) as error:
+            self.refused(waiting, str(error))
+        else:
+            self.forked(waiting._replace(plan=plan), child)
 
     def _connect(self, waiting: Waiting) -> bool:
         """Give a job its node and token, unless it has its own. Return False if it is too early."""

@@ -18,7 +18,7 @@ from actors.backends.job_supervisor.containers.engine import EngineAwayError
 from actors.backends.job_supervisor.containers.problems import cannot
 
 HTTP_ERRORS: Final = (RequestException, HTTPError)
-_ANSWER_S: Final = 60.0
+ANSWER_S: Final = 60.0
 # What an engine says whose own parts are gone already: it stops, and has refused nothing.
 _STOPPING: Final = (
     "database not open",
@@ -45,7 +45,7 @@ class Daemon:
             try:
                 client = self._idle.pop()
             except IndexError:
-                client = Client(self._host, _ANSWER_S)
+                client = Client(self._host, ANSWER_S)
             try:
                 yield client
             finally:

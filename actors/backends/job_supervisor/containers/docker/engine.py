@@ -11,6 +11,7 @@ from docker.api.client import APIClient
 from docker.errors import APIError
 
 from actors.backends.job_supervisor.containers.docker.daemon import Daemon
+from actors.backends.job_supervisor.containers.docker.execution import DockerExecution
 from actors.backends.job_supervisor.containers.docker.handle import DockerHandle
 from actors.backends.job_supervisor.containers.docker.images import find_image, pull
 from actors.backends.job_supervisor.containers.docker.mounts import VOLUME
@@ -18,6 +19,7 @@ from actors.backends.job_supervisor.containers.engine import (
     ATTEMPT_LABEL,
     OWNER_LABEL,
     EngineAwayError,
+    Execution,
     Handle,
     Image,
     Log,
@@ -25,13 +27,13 @@ from actors.backends.job_supervisor.containers.engine import (
     name_of,
 )
 from actors.backends.job_supervisor.containers.shell import SHELL_LABEL, sending, stop_signal
-from actors.core.supervisor.supervisor_protocol import Container, Launch
+from actors.core.supervisor.supervisor_protocol import Container, Exec, Launch
 
 _AGAIN_S: Final = 1.0
 
 
 class DockerEngine:
-    """Implements `Engine`."""
+    """Implements `Engine` and `ExecEngine`."""
 
     def __init__(self, host: str, owner: str) -> None:
         self._daemon = Daemon(host, owner)
@@ -73,6 +75,10 @@ class DockerEngine:
             shell = config["Labels"].get(SHELL_LABEL)
             if not shell or not _run_inside(client, container, sending(shell, number)):
                 client.kill(container, number)
+
+    def execute(self, container: str, request: Exec) -> Execution:
+        """Start a client's command in a container."""
+        return DockerExecution(self._daemon, container, request)
 
     def watch(self, on_pause: OnPause) -> None:
         """Report containers that somebody pauses; notice when the engine may be another one.

@@ -13,6 +13,7 @@ from docker.api.client import APIClient
 from docker.utils import decode_json_header
 
 from actors.backends.job_supervisor.containers.environment import INPUT, OUTPUT
+from actors.backends.job_supervisor.containers.placeholder import PLACEHOLDER, placeholder
 from actors.core.supervisor.supervisor_protocol import Launch
 from actors.folders.tar_reader import TarReader
 
@@ -20,13 +21,20 @@ _ANSWER_S: Final = 60.0
 
 
 def files(launch: Launch) -> bytes:
-    """Return an archive of $JOBD_INPUT and an empty $JOBD_OUTPUT, for whatever user there is."""
+    """Return an archive of $JOBD_INPUT and an empty $JOBD_OUTPUT, for whatever user there is.
+
+    An interactive job also gets its placeholder.
+    """
     archive = io.BytesIO()
     with tarfile.open(fileobj=archive, mode="w") as tar:
         directory = tarfile.TarInfo(os.path.dirname(OUTPUT)[1:])  # noqa: PTH120 - not a path here
         directory.type, directory.mode = tarfile.DIRTYPE, 0o777
         tar.addfile(directory)
-        for path, mode, data in ((OUTPUT, 0o666, b""), (INPUT, 0o444, launch.input_json)):
+        for path, mode, data in (
+            (OUTPUT, 0o666, b""),
+            (INPUT, 0o444, launch.input_json),
+            (PLACEHOLDER, 0o555, placeholder() if launch.interactive else None),
+        ):
             if data is not None:
                 member = tarfile.TarInfo(path[1:])
                 member.mode, member.size = mode, len(data)

@@ -6,13 +6,15 @@ such as devices, is another part of this body.
 
 from __future__ import annotations
 
+import json
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from actors.backends.job_supervisor.containers.docker.gpus import NO_GPUS, Gpus
 from actors.backends.job_supervisor.containers.engine import NO_IMAGE, Image
 from actors.backends.job_supervisor.containers.environment import extra_hosts, variables_of
-from actors.backends.job_supervisor.containers.program import program_of
+from actors.backends.job_supervisor.containers.placeholder import COMMAND_LABEL
+from actors.backends.job_supervisor.containers.program import own_command, program_of
 from actors.backends.job_supervisor.containers.shell import SHELL_LABEL
 from actors.core.supervisor.published_port import published_port
 from actors.core.supervisor.supervisor_protocol import Container, Launch
@@ -46,6 +48,7 @@ def create_request(
     has_stdin = launch.stdin_input and launch.input_json is not None
     environment = {**variables_of(launch, key, image, proxies), **gpus.environment}
     program = program_of(launch, image)
+    own = {COMMAND_LABEL: json.dumps(own_command(launch, image))} if launch.interactive else {}
     return {
         "Image": container.image,
         "Cmd": program.command,
@@ -59,7 +62,7 @@ def create_request(
         "AttachStdin": has_stdin,
         "OpenStdin": has_stdin,
         "StdinOnce": has_stdin,
-        "Labels": {**(labels or {}), SHELL_LABEL: program.shell},
+        "Labels": {**(labels or {}), **own, SHELL_LABEL: program.shell},
         "NetworkingConfig": _names(container),
         "HostConfig": {
             **_host(launch, container, gpus),
