@@ -55,6 +55,7 @@ TOPIC_ROUTER: Final = "/topic_router"
 TOPIC_UPKEEP: Final = "/topic_upkeep"
 TOPIC_WRITER: Final = "/topic_writer"
 TRIGGERS: Final = "/triggers"
+TUNNELS: Final = "/tunnels"
 WAKEUPS: Final = "/wakeups"
 WORK_SWEEPER: Final = "/work_sweeper"
 

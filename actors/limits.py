@@ -724,6 +724,18 @@ DISK_LOGS_PERCENT: Final = 85
 # The disk usage above which new work is rejected with ReadOnly.
 DISK_PERCENT: Final = 95
 
+# -- tunnels
+# Tunnels in which a node takes part. A further tunnel is rejected with Busy.
+TUNNELS: Final = 256
+# The size of a message in a tunnel. JobD splits longer data, and a larger message ends the tunnel.
+TUNNEL_PIECE_BYTES: Final = 256 * 1024
+# The time in which a node has to connect for a tunnel. After that, its ticket is rejected.
+TUNNEL_TICKET_S: Final = 10
+# How often each side of a tunnel sends a ping.
+TUNNEL_PING_S: Final = 15
+# A side of a tunnel that sends nothing for this long, not even a ping, is disconnected.
+TUNNEL_SILENCE_S: Final = 45
+
 # -- the API
 # The size of a request's body. A larger body is rejected (413).
 BODY_BYTES: Final = SPEC_FILE_BYTES

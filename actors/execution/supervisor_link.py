@@ -163,6 +163,10 @@ class SupervisorLink(LoopActor):
         """The kind of cgroups that the supervisor can use, once it has connected."""
         return self._welcome.cgroup if self._welcome is not None else None
 
+    def held(self, attempt: str) -> Held | None:
+        """Return what the supervisor has reported about an attempt, if the mirror has it."""
+        return self._held.get(attempt)
+
     # -- the link
 
     @handles(Connect)

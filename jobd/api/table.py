@@ -31,6 +31,7 @@ from jobd.api.jobs import (
     maps,
     modules,
     pools,
+    tunnels,
 )
 from jobd.api.overview import changes, series, sources, why
 from jobd.api.pipelines import pipelines, runs
@@ -49,6 +50,7 @@ ROUTES: Final[tuple[Route, ...]] = (
     *job_logs.ROUTES,
     *job_summary.ROUTES,
     *job_usage.ROUTES,
+    *tunnels.ROUTES,
     *maps.ROUTES,
     *why.ROUTES,
     *pipelines.ROUTES,
@@ -92,8 +94,8 @@ ROUTES: Final[tuple[Route, ...]] = (
 
 
 def operations() -> dict[str, Route]:
-    """Return the routes by operation. Raises ValueError when two have one name."""
+    """Return the routes that every transport has, by operation. Raises ValueError for a repeat."""
     table = {route.operation: route for route in ROUTES}
     if len(table) != len(ROUTES):
         raise ValueError("two routes have the same operation")
-    return table
+    return {name: route for name, route in table.items() if not route.http_only}

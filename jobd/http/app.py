@@ -23,7 +23,7 @@ from jobd.api.cluster.health import HEALTH_ROUTES
 from jobd.api.gateway.gateway import Gateway
 from jobd.api.routing.call import Call, Clock, Reply
 from jobd.api.routing.query import ReadQuery
-from jobd.api.routing.route import SSE, Route
+from jobd.api.routing.route import SSE, WEBSOCKET, Route
 from jobd.api.table import PREFIX, ROUTES
 from jobd.http.bodies import Bodies, expect_later
 from jobd.http.connections import Connections, GuardedRunner
@@ -33,6 +33,7 @@ from jobd.http.guard import Guard, log_refusal
 from jobd.http.openapi import openapi
 from jobd.http.refusals import REFUSED
 from jobd.http.sse import end_streams
+from jobd.http.websockets import end_tunnels
 from jobd.span import Span
 from jobd.tls.listener import TlsListener
 from jobd.ui import STATIC
@@ -94,12 +95,13 @@ def build_app(
         resource = app.router.add_resource(_apart(path, table).replace(":.+}", _ANY_TEXT))
         added = resource.add_route(route.method, handler, expect_handler=expect_later)
         matched[added] = route
-        if route.method == "GET" and route.produces != SSE:
+        if route.method == "GET" and route.produces not in (SSE, WEBSOCKET):
             matched[resource.add_route("HEAD", handler)] = route
     app.on_response_prepare.append(add_security_headers)
     app.on_response_prepare.append(guard.add_headers)
     app.on_startup.append(_only_declared_routes(matched))
     end_streams(app)
+    end_tunnels(app)
     return app
 
 

@@ -7,6 +7,7 @@ C2  A request's headers must arrive within `HEAD_TIMEOUT_S` of their first byte,
     body has its own timeout.
 C3  A client that reads nothing for `STALLED_S` is disconnected, so it can't hold a buffer forever.
     Reading a byte counts as progress only if it lets the buffer shrink.
+C4  A connection that has become a tunnel is exempt from C2 and C3. Its pings take their place.
 """
 
 from __future__ import annotations
@@ -53,6 +54,8 @@ class Connections:
 
     def expect(self, connection: _Connection, within_s: float) -> None:
         """Have a connection cut off unless it is forgiven in time."""
+        if connection.is_tunnel:
+            return
         loop = asyncio.get_running_loop()
         self._deadlines[connection] = loop.time() + within_s
         if self._sweep is None:
@@ -83,6 +86,7 @@ class _Connection(asyncio.Protocol):
         self._inner = inner
         self._transport: asyncio.Transport | None = None
         self._answering = False
+        self.is_tunnel = False
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         assert isinstance(transport, asyncio.Transport) or hasattr(transport, "write")
@@ -127,6 +131,11 @@ class _Connection(asyncio.Protocol):
         """The answer begins: the next byte that comes begins a head."""
         self._answering = False
 
+    def become_tunnel(self) -> None:
+        """Nothing is expected of it any more (C4)."""
+        self.is_tunnel = True
+        self._all.forgive(self)
+
     def cut_off(self) -> None:
         """Close without waiting for the other side."""
         assert self._transport is not None, "nothing is expected of a connection that was refused"
@@ -140,6 +149,13 @@ def note_arrival(request: web.Request) -> Callable[[], None]:
         return lambda: None
     protocol.arrived()
     return protocol.answered
+
+
+def exempt(request: web.Request) -> None:
+    """Note that a request's connection has become a tunnel (C4)."""
+    protocol = request.transport.get_protocol() if request.transport is not None else None
+    if isinstance(protocol, _Connection):
+        protocol.become_tunnel()
 
 
 class GuardedRunner(web.AppRunner):

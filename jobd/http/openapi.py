@@ -38,6 +38,7 @@ _SEGMENTS: Final = {
     "topic": {"type": "string", "pattern": f"^{TOPIC_RE.pattern}$"},
     "group": {"type": "string", "pattern": f"^{GROUP_RE.pattern}$"},
     "member": {"type": "string", "pattern": f"^{MEMBER_RE.pattern}$"},
+    "port": {"type": "integer", "minimum": 1, "maximum": 65_535},
     "partition": {"type": "integer", "minimum": 0, "maximum": limits.TOPIC_PARTITIONS - 1},
 }
 _ETAG: Final = {"type": "string", "pattern": '^"[0-9]+(-gzip|-deflate)?"$'}

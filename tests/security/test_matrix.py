@@ -15,7 +15,7 @@ import pytest
 
 from actors import limits
 from actors.model.token import SCOPES
-from jobd.api.routing.route import SSE, Route
+from jobd.api.routing.route import SSE, WEBSOCKET, Route
 from jobd.http.app import route_table
 from tests.unit.http.facade import Facade, facade
 from tests.unit.memory.node import NOW_MS
@@ -28,6 +28,7 @@ SCOPE_OF: Final = {
         "get_ca",
         "get_liveness",
         "get_readiness",
+        "meet_tunnel",
         "receive_webhook",
     },
     "read": {
@@ -107,6 +108,7 @@ SCOPE_OF: Final = {
         "revoke_session",
     },
     "run": {
+        "forward_port",
         "add_chunks",
         "answer_gate",
         "backfill_schedule",
@@ -213,7 +215,7 @@ def _route_of(method: str, concrete: str) -> Route | None:
     for path, route in route_table():
         asked = {route.method, "HEAD"} if route.method == "GET" else {route.method}
         if method in asked and _some(path) == concrete:
-            return None if method == "HEAD" and route.produces == SSE else route
+            return None if method == "HEAD" and route.produces in (SSE, WEBSOCKET) else route
     return None
 
 

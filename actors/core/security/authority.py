@@ -166,8 +166,17 @@ def replace(view: View, new: Authority, now_ms: int) -> Txn:
 
 def public_addresses(view: View, first: str) -> tuple[str, ...]:
     """Return each HOST:PORT that serves a certificate of the CA, beginning with those of a node."""
+    by_node = public_addresses_by_node(view)
+    nodes = sorted(by_node, key=lambda node: node != first)
+    return tuple(dict.fromkeys(each for node in nodes for each in by_node[node]))
+
+
+def public_addresses_by_node(view: View) -> dict[str, tuple[str, ...]]:
+    """Return each HOST:PORT that serves a certificate of the CA, by the id of its node."""
     authority = view.get(keys.AUTHORITY)
     signer = authority.noun.fingerprint if authority is not None else None
-    records = sorted(view.scan(keys.CERTIFICATES), key=lambda each: keys.last(each[0]) != first)
-    signed = (e.noun for _, e in records if e.noun.issued and e.noun.issued.authority == signer)
-    return tuple(dict.fromkeys(each for record in signed for each in record.request.addresses))
+    return {
+        keys.last(key): entry.noun.request.addresses
+        for key, entry in view.scan(keys.CERTIFICATES)
+        if entry.noun.issued and entry.noun.issued.authority == signer
+    }

@@ -119,6 +119,7 @@ class Gateway:
         self.pool_waits = own.pool_waits
         self.files = own.files
         self.usage_of = own.usage_of
+        self.tunnels = own.tunnels
         self.status = own.status
         self.health = own.health
         self.node = own.view

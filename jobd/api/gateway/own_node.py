@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Iterable
 from contextlib import AbstractContextManager
-from typing import Any, NamedTuple, Protocol
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 from actors.core.consensus.group import GroupStatus
 from actors.core.placement import NodeRoom
@@ -18,6 +18,9 @@ from jobd.api.gateway import NodeStatus, StagedBackup
 from jobd.api.views.cluster_views import ClusterView
 from jobd.api.views.diagnosis_views import Diagnosis, NodeLogLine
 from jobd.api.views.node_views import NodeView
+
+if TYPE_CHECKING:
+    from jobd.tunnel.tunnels import Tunnels
 
 ModuleCheck = Callable[[str, dict[str, Any]], Awaitable[str]]  # given its name and its code
 
@@ -62,3 +65,4 @@ class OwnNode(NamedTuple):
     files: NodeFiles
     diagnostics: Diagnostics
     new_authority: Callable[[Iterable[bytes]], Awaitable[Authority]]
+    tunnels: Tunnels

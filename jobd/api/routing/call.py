@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import re
-from collections.abc import AsyncGenerator, Callable, Mapping
+from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, Generic, NamedTuple, TypeVar
 
@@ -17,6 +17,7 @@ from jobd.api.routing.principal import Principal
 
 if TYPE_CHECKING:
     from jobd.api.gateway.gateway import Gateway
+    from jobd.tunnel.legs import Leg
 
 
 HEARTBEAT_S: Final = 15.0  # the longest silence of a stream
@@ -135,7 +136,13 @@ class Stream(msgspec.Struct, frozen=True):
     items: Items
 
 
-Answer = Reply | File | Pieces | Stream
+class Tunnel(msgspec.Struct, frozen=True):
+    """A response that accepts a WebSocket. `serve` uses it, and is cancelled if the token ends."""
+
+    serve: Callable[[Leg], Awaitable[None]]
+
+
+Answer = Reply | File | Pieces | Stream | Tunnel
 
 
 def revisions_to_match(text: str | None) -> list[int | None]:

@@ -56,6 +56,7 @@ if TYPE_CHECKING:
 
 JSON: Final = "application/json"
 SSE: Final = "text/event-stream"
+WEBSOCKET: Final = "websocket"  # in place of a media type
 ANY_TYPE: Final = "*/*"  # of a body that its handler judges
 CATCH_UP_S: Final = 10.0
 _NOTHING_BYTES: Final = 16  # an empty object, which some clients always send, with its spaces
@@ -140,6 +141,16 @@ class Route:
         return self.method != "GET" and not issubclass(self.query, ReadQuery)
 
     @cached_property
+    def is_audited(self) -> bool:
+        """Whether the audit trail records its requests: changes, and the tunnels of clients."""
+        return self.changes or (self.produces == WEBSOCKET and self.scope != "public")
+
+    @cached_property
+    def http_only(self) -> bool:
+        """Whether the route needs the HTTP connection itself, so that no other transport has it."""
+        return self.produces == WEBSOCKET
+
+    @cached_property
     def is_for_senders(self) -> bool:
         """Whether the route receives webhooks, whose senders don't follow JobD's conventions."""
         return issubclass(self.query, SenderQuery)
@@ -171,7 +182,7 @@ async def perform(route: Route, gateway: Gateway, clock: Clock, request: Request
     ):
         if request.principal.is_narrow:
             await _check_narrow(route, gateway, clock, request, catch_up)
-        if route.changes:
+        if route.is_audited:
             draft = audit_draft(route, request, clock())
             with recorded(gateway.audit, draft, by_anybody=by_anybody, counted=route.counted):
                 call = await _call(route, gateway, clock, request)

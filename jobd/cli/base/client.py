@@ -133,6 +133,30 @@ class Client:
         """The node that is asked next."""
         return f"{self._nodes[0].scheme}://{self._nodes[0].netloc}"
 
+    @property
+    def nodes(self) -> list[SplitResult]:
+        """The nodes, in the order in which to ask them."""
+        return self._nodes
+
+    def prefer(self, node: SplitResult) -> None:
+        """Ask this node first from now on."""
+        self._nodes = sorted(self._nodes, key=lambda each: each != node)
+
+    @property
+    def headers(self) -> dict[str, str]:
+        """The headers of every request. Call `check_listener` before you send them."""
+        credential = {"Authorization": f"Bearer {self._token}"} if self._token else {}
+        return credential | headers_of(os.environ)
+
+    def check_listener(self, node: SplitResult) -> None:
+        """Raise Unreachable unless the token may go through a connection that has just opened."""
+        if not may_go(self._token, node.netloc):
+            raise Unreachable(
+                f"{node.scheme}://{node.netloc}",
+                "the node has exited, and another process is listening there",
+                may_hold=False,
+            )
+
     def _pause(self) -> None:
         """Wait a moment, then look where the nodes are now; other ones than before are not they."""
         time.sleep(PAUSE_S)
@@ -159,7 +183,7 @@ class Client:
             body = json.dumps(body).encode()
             sent.setdefault("Content-Type", _JSON)
         repeatable = method == "GET" or "Idempotency-Key" in sent
-        target = _target(path, query)
+        target = target_of(path, query)
         waits = "wait" in (query or ())
         failures: list[Unreachable | Refused] = []
         for left in reversed(range(len(self._nodes))):
@@ -200,7 +224,7 @@ class Client:
             raise Unreachable(self.url, transport.why(e)) from None
         self._reached = True
         if answer.status >= 400:
-            raise _failed(answer)
+            raise refusal_of(answer.status, answer.body)
         return answer
 
     def get(self, path: str, **query: Any) -> Any:
@@ -242,7 +266,7 @@ class Client:
         def send() -> Answer:
             node = self._nodes[0]
             try:
-                return self._ask_again(node, method, _target(path, None), data, headers)
+                return self._ask_again(node, method, target_of(path, None), data, headers)
             except (Unreachable, Refused) as e:
                 if e.status == 503 and self._nodes[0] is node:
                     self._next_node()
@@ -286,6 +310,17 @@ class Client:
     def wait(self, path: str, **query: Any) -> Any:
         """Return the JSON of a GET that may find the node restarting."""
         return self.read(path, query).json
+
+    def outlast(self, path: str, **query: Any) -> Any:
+        """Return the JSON of a GET, and silently try again for as long as no node can serve it."""
+        while True:
+            try:
+                self._meet()
+                return self.get(path, **query)
+            except (Unreachable, Refused) as e:
+                if isinstance(e, Refused) and e.code not in _NOT_NOW and e.status < 500:
+                    raise
+            self._pause()
 
     def read(self, path: str, query: dict[str, Any]) -> Answer:
         """Return the answer of a GET that may find the node restarting."""
@@ -353,9 +388,9 @@ class Client:
         connection = self._connect(STREAM_TIMEOUT_S)
         try:
             headers = {"Last-Event-ID": after} if after else {}
-            response = self._send(connection, "GET", _target(path, query), None, headers)
+            response = self._send(connection, "GET", target_of(path, query), None, headers)
             if response.status != 200:
-                raise _failed(Answer(response.status, response.headers, response.read()))
+                raise refusal_of(response.status, response.read())
             self._reached = True
             is_cut_off = self._is_cut_off(response.headers)
             yield from read_events(response, parse)
@@ -391,13 +426,11 @@ class Client:
             connection.close()
             remedy = transport.remedy(e, node, self.ca)
             raise Unreachable(self.url, transport.why(e), may_hold=False, remedy=remedy) from None
-        if not may_go(self._token, node.netloc):  # asked once it is connected: it stays the same
+        try:
+            self.check_listener(node)
+        except Unreachable:
             connection.close()
-            raise Unreachable(
-                self.url,
-                "the node has exited, and another process is listening there",
-                may_hold=False,
-            )
+            raise
         if is_exposed and self._token and not self._has_warned:
             self._has_warned = True
             note(
@@ -414,10 +447,7 @@ class Client:
         body: bytes | None,
         headers: dict[str, str],
     ) -> http.client.HTTPResponse:
-        headers = {**headers_of(os.environ), **headers}
-        if self._token:
-            headers = {"Authorization": f"Bearer {self._token}", **headers}
-        connection.request(method, target, body, headers)
+        connection.request(method, target, body, self.headers | headers)
         return connection.getresponse()
 
 
@@ -440,12 +470,13 @@ class Refused(Failure):
         self.file: str | None = None  # that the places of the problems are in
 
 
-def _failed(answer: Answer) -> Refused:
+def refusal_of(status: int, body: bytes) -> Refused:
+    """Return the error for a response that is not a success."""
     try:
-        problem = answer.json
+        problem = json.loads(body)
     except ValueError:
         problem = {}
-    return Refused(answer.status, problem if isinstance(problem, dict) else {})
+    return Refused(status, problem if isinstance(problem, dict) else {})
 
 
 def _split(url: str) -> SplitResult:
@@ -489,7 +520,8 @@ def _checked(token: str | None) -> str | None:
     return token
 
 
-def _target(path: str, query: dict[str, Any] | None) -> str:
+def target_of(path: str, query: dict[str, Any] | None) -> str:
+    """Return the full path of a request, with its query."""
     root = path in ("/healthz", "/readyz")
     full = path if root or path.startswith(PREFIX) else PREFIX + path
     wanted = {name: value for name, value in (query or {}).items() if value not in (None, ())}

@@ -39,7 +39,7 @@ _LEFT: Final = {  # by noun
         "it again."
     ),
 }
-_ENDED: Final = frozenset(("succeeded", "failed", "cancelled", "expired"))
+ENDED: Final = frozenset(("succeeded", "failed", "cancelled", "expired"))
 
 
 def follow_log(
@@ -96,7 +96,7 @@ def print_log(
         if page["end"] or page["next_from"] <= max(start, 0):
             return
         start = page["next_from"]
-        if page["items"] and job["state"] in _ENDED:
+        if page["items"] and job["state"] in ENDED:
             break
     attempt = page["items"][0]["attempt"]
     rest = client.stream(f"{path}/stream", {"task": task}, f"{task}.{attempt}.{start}")
@@ -143,7 +143,7 @@ def wait_for(
 
 
 def _wait_for(client: Client, job_id: str, until: str, deadline: float | None) -> dict[str, Any]:
-    reached = _ENDED if until == "terminal" else _ENDED | {"running"}
+    reached = ENDED if until == "terminal" else ENDED | {"running"}
     while True:
         left = WAIT_S if deadline is None else max(0.0, min(WAIT_S, deadline - time.monotonic()))
         job: dict[str, Any] = client.wait(

@@ -27,13 +27,13 @@ from jobd.cli.base.progress import why_lines
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.stdio import outlive_output
 from jobd.cli.base.watch import watch, watch_option
-from jobd.cli.jobs.follow import exit_as, wait_for
+from jobd.cli.jobs.follow import ENDED, exit_as, wait_for
 from jobd.cli.jobs.job_create import batch, create
 from jobd.cli.jobs.job_files import download, files
+from jobd.cli.jobs.job_forward import forward
 from jobd.cli.jobs.job_results import artifacts, attempts, events, logs, output, shown_output
 from jobd.cli.specs.job_spec import TYPES
 
-ENDED: Final = frozenset(("succeeded", "failed", "cancelled", "expired"))
 STATES: Final = click.Choice(
     ["scheduled", "waiting", "pending", "running", "succeeded", "failed", "cancelled", "expired"]
 )
@@ -83,7 +83,18 @@ def job() -> None:
     """Create, inspect and cancel jobs."""
 
 
-for _command in (artifacts, attempts, batch, create, download, events, files, logs, output):
+for _command in (
+    artifacts,
+    attempts,
+    batch,
+    create,
+    download,
+    events,
+    files,
+    forward,
+    logs,
+    output,
+):
     job.add_command(_command)
 
 

@@ -24,6 +24,7 @@ from jobd.cli.jobs.follow import (
     wait_for,
 )
 from jobd.cli.jobs.job_files import before_get, get_after_end
+from jobd.cli.jobs.job_forward import FORWARD, Forward, check_forwards, forwarding_to, listening
 from jobd.cli.specs.documents import (
     Document,
     check,
@@ -176,6 +177,14 @@ def create(
     help="With `python` or `wasm`, CMD is a script or a module on this machine, which is sent "
     "along with the job.",
 )
+@click.option(
+    "--forward",
+    "forwards",
+    type=FORWARD,
+    multiple=True,
+    metavar="[LOCAL:]PORT",
+    help="Forward a port of this machine to a port of the job while it runs. Repeatable.",
+)
 @spec_options
 @click.option(
     "--idempotency-key",
@@ -190,6 +199,7 @@ def run(
     name: str | None,
     image: str | None,
     type_: str,
+    forwards: tuple[Forward, ...],
     idempotency_key: str | None,
     **options: Any,
 ) -> None:
@@ -226,12 +236,14 @@ def run(
             remedy="Use `jobctl job create` instead.",
             exit_code=USAGE,
         )
+    check_forwards(spec, forwards)
     outlive_output()
-    before = before_get(options["get"])
-    made = _submit(session, settle(session, spec, Path.cwd()), idempotency_key)
-    with cancelling_on_interrupt(session.client, made["id"]):
-        ended = follow_log(session.client, made["id"], attempt=1)
-    get_after_end(session.client, ended, before)
+    client, before = session.client, before_get(options["get"])
+    with listening(client, spec, forwards) as listeners:
+        job_id = _submit(session, settle(session, spec, Path.cwd()), idempotency_key)["id"]
+        with cancelling_on_interrupt(client, job_id), forwarding_to(client, job_id, listeners):
+            ended = follow_log(client, job_id, attempt=1)
+    get_after_end(client, ended, before)
     exit_as(ended, was_followed=True)
 
 

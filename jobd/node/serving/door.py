@@ -140,6 +140,7 @@ class ApiDoor(LoopActor):
                 await _send_pieces(reply, answer)
                 reply.set(self._end(answer.content_type))
             else:
+                assert isinstance(answer, Stream), "the routes of tunnels exist only over HTTP"
                 await _send_items(reply, answer)
                 reply.set(self._end(route.produces))
         except JobdError as error:

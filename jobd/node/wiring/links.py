@@ -19,6 +19,7 @@ from actors.core.snapshot import SNAPSHOT_TYPES
 from actors.core.store.view import View
 from actors.core.topic.messages import COPY_TYPES
 from actors.core.topic.requests import REQUEST_TYPES
+from actors.core.tunnel import TUNNEL_TYPES
 from actors.errors import Forbidden
 from actors.files.messages import FILE_TYPES
 from actors.model import keys
@@ -50,6 +51,7 @@ NODE_TYPES: Final = (
     *PEER_TYPES,
     *REQUEST_TYPES,
     *SNAPSHOT_TYPES,
+    *TUNNEL_TYPES,
 )
 _REMOVED: Final = (
     "if this node was removed from the cluster, empty its data directory and start it with --join"

@@ -104,6 +104,8 @@ from jobd.node.wiring.port_keys import join_keys, open_keys
 from jobd.node.wiring.seal_box import open_seal_box
 from jobd.node.wiring.tls import NodeTls
 from jobd.node.wiring.topics import open_topic_log, start_topics
+from jobd.node.wiring.tunnels import open_tunnels
+from jobd.tunnel.door import TunnelDoor
 
 _log: Final = logging.getLogger(__name__)
 _TASK_SET_IDLE_S: Final = 60.0
@@ -234,6 +236,7 @@ class Node:
         if self._config.cluster.enabled:  # before the agent, which waits for contact
             start_cluster(actors, *parts, peers=self.peers, clock=self._clock, report=self._report)
             actors.spawn(addresses.SEAL_KEYS, self._seal_keys)
+        actors.spawn(addresses.TUNNELS, lambda: TunnelDoor(self.gateway.tunnels))
         actors.spawn(addresses.CERTIFICATES, self._certificates)
         actors.spawn(addresses.JOB_CALLS, lambda: JobCalls(state, self.host.clock.monotonic_s))
         start_execution(
@@ -401,6 +404,9 @@ class Node:
         engine, store, inspector = self._config.storage.engine, self._disk.store, self._inspector
         bulk = (self._topic_log, self._chunks)
         backups = backups_of(self.host, self._directory, self._history, engine, store, *bulk)
+        tunnels = open_tunnels(
+            self._actors, self.host, self.state, self.peers, self.addresses, lambda: self.gateway
+        )
         return Gateway(
             self.host,
             self.state,
@@ -430,6 +436,7 @@ class Node:
                 new_authority=self.tls.new_authority,
                 check_module=check_module,
                 files=self.files,
+                tunnels=tunnels,
                 diagnostics=NodeDiagnostics(
                     self._config, self._directory.run, self._actors, inspector.pools
                 ),

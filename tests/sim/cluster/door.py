@@ -86,6 +86,7 @@ class Door:
                 load=inspector.load,
                 pools=inspector.pools,
                 pool_waits=inspector.pool_waits,
+                tunnels=cast(Any, None),
                 usage_of=lambda _: None,
                 join_keys=lambda _: (b"", ""),
                 new_authority=cast(Any, None),

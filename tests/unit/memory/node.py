@@ -11,6 +11,7 @@ import tempfile
 import weakref
 from collections.abc import Iterable
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any, cast
 
 from msgspec.structs import replace
@@ -60,6 +61,7 @@ from jobd.api.gateway.node_view import node_view
 from jobd.api.gateway.own_node import OwnNode
 from jobd.api.views.diagnosis_views import Diagnosis
 from jobd.api.views.node_views import NodeView
+from jobd.tunnel.tickets import Tickets
 from tests.unit.memory.audit import MemoryAudit
 from tests.unit.memory.files import MemoryArtifacts, MemoryJobLogs
 from tests.unit.memory.past import MemoryPast
@@ -209,6 +211,7 @@ class MemoryNode:
                 files=self.files,
                 diagnostics=NothingToReport(),
                 new_authority=self._new_authority,
+                tunnels=cast(Any, SimpleNamespace(redeem=Tickets().redeem)),
             ),
             vault=self.vault,
             audit=self.audit,

@@ -1,0 +1,98 @@
+"""Find TCP listeners in /proc, and whether an attempt's processes hold them."""
+
+from __future__ import annotations
+
+import os
+import struct
+from collections.abc import Iterator
+from contextlib import suppress
+from ipaddress import ip_address
+from pathlib import Path
+from typing import Final, NamedTuple
+
+from actors.backends.proc import mark_of_process, read_proc
+from actors.core.supervisor.attempt_mark import mark_of
+
+_LOCAL, _STATE, _USER, _INODE = 1, 3, 7, 9  # columns of /proc/net/tcp
+_LISTENING: Final = "0A"
+_REMEMBERED: Final = 256
+
+
+class _Listener(NamedTuple):
+    address: str
+    user: int
+    inode: str
+
+
+class ProcListeners:
+    """Implements jobd.tunnel.job_ports.Listeners. Any thread may call it."""
+
+    def __init__(self) -> None:
+        self._likely: dict[str, int] = {}  # by attempt: the process to look at before all others
+
+    def on_node(self, attempt: str, port: int) -> list[tuple[str, bool]]:
+        """Return the address of each listener on a port, and whether the attempt holds it."""
+        return [
+            (each.address, any(_holds(pid, each) for pid in self._processes(attempt)))
+            for each in _listeners("self", port)
+        ]
+
+    def in_container(self, attempt: str, port: int) -> list[str] | None:
+        """Return the addresses of the listeners in an attempt's network, or None if unknown."""
+        pid = next(self._processes(attempt), None)
+        return None if pid is None else [each.address for each in _listeners(str(pid), port)]
+
+    def _processes(self, attempt: str) -> Iterator[int]:
+        """Yield an attempt's processes, beginning with the one at which the last search stopped."""
+        mark = mark_of(attempt)
+        if (pid := self._likely.get(attempt)) and mark_of_process(pid) == mark:
+            yield pid
+        if len(self._likely) >= _REMEMBERED:
+            self._likely.clear()
+        for process in Path("/proc").glob("[0-9]*"):
+            if mark_of_process(pid := int(process.name)) == mark:
+                self._likely[attempt] = pid
+                yield pid
+
+
+def network_id() -> str:
+    """Return a text that two processes have in common only if they share their loopback."""
+    boot = read_proc("/proc/sys/kernel/random/boot_id").decode().strip() or os.urandom(16).hex()
+    return f"{boot}/{Path('/proc/self/ns/net').stat().st_ino}"
+
+
+def _listeners(process: str, port: int) -> Iterator[_Listener]:
+    """Yield the listeners on a port in the network of a process."""
+    for name in ("tcp", "tcp6"):
+        with suppress(OSError), Path(f"/proc/{process}/net/{name}").open() as table:
+            next(table, "")
+            for row in map(str.split, table):
+                if row[_STATE] != _LISTENING:  # Linux lists the listeners first
+                    break
+                address, _, number = row[_LOCAL].partition(":")
+                if int(number, 16) == port:
+                    yield _Listener(_address(address), int(row[_USER]), row[_INODE])
+
+
+def _address(words: str) -> str:
+    numbers = [int(words[start : start + 8], 16) for start in range(0, len(words), 8)]
+    address = ip_address(struct.pack(f"={len(numbers)}I", *numbers))
+    return str(getattr(address, "ipv4_mapped", None) or address)
+
+
+def _holds(pid: int, listener: _Listener) -> bool:
+    """Return whether a process has a socket open.
+
+    The files of another user's process may be hidden. Then the socket's owner has to be that user.
+    """
+    try:
+        for fd in Path(f"/proc/{pid}/fd").iterdir():
+            with suppress(FileNotFoundError):
+                if str(fd.readlink()) == f"socket:[{listener.inode}]":
+                    return True
+    except PermissionError:
+        users = read_proc(f"/proc/{pid}/status").partition(b"\nUid:")[2].split()[:4]
+        return listener.user != os.geteuid() and b"%d" % listener.user in users
+    except OSError:  # it has exited
+        pass
+    return False

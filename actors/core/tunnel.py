@@ -1,0 +1,85 @@
+"""Where a tunnel leads, and the messages with which nodes arrange one.
+
+Only these messages use the links between nodes. A tunnel's bytes have connections of their own.
+"""
+
+from __future__ import annotations
+
+from typing import Final, TypeAlias
+
+import msgspec
+
+from actors.core.store.view import View
+from actors.errors import Conflict, NotFound
+from actors.model import keys
+from actors.model.ids import is_id
+from actors.model.job import TERMINAL
+
+TUNNEL_LEVEL: Final = 6  # the cluster schema version from which all nodes know these messages
+
+
+class Port(msgspec.Struct, frozen=True, tag=True):
+    """A TCP port on which the job listens. For a container, this is the port inside it."""
+
+    number: int
+
+
+Target: TypeAlias = Port
+
+
+class Place(msgspec.Struct, frozen=True):
+    """How to reach the node at which the ends of a tunnel meet.
+
+    `public` has each HOST:PORT of its TLS listener. `local` is that of its plain listener, which is
+    only for nodes on the same `machine`.
+    """
+
+    public: tuple[str, ...]
+    machine: str = ""
+    local: str = ""
+
+
+class Ticket(msgspec.Struct, frozen=True):
+    """To the attempt's node: bring `secret` to a place, and connect that tunnel to the target.
+
+    Without a place, the sender brings the secret to the attempt's node. The response is "" if the
+    node has done its part, or else why it can't reach the place.
+    """
+
+    secret: str
+    attempt: str
+    fence: int
+    target: Target
+    place: Place | None
+
+
+class Meeting(msgspec.Struct, frozen=True):
+    """To a node with a public listener: join the two connections that bring these secrets."""
+
+    near: str
+    far: str
+
+
+TUNNEL_TYPES: Final = (Meeting, Ticket)
+
+
+def running_attempt(view: View, job_id: str, task: int) -> str:
+    """Return the key of the attempt to which a tunnel can lead now. Raises NotFound, Conflict."""
+    job = view.get(keys.job(job_id)) if is_id(job_id) else None
+    if job is None:
+        raise NotFound(f"there is no job {job_id!r}", remedy="`jobctl job list` lists the jobs.")
+    if task >= job.noun.tasks:
+        raise NotFound(f"job {job_id} has no task {task}: it has {job.noun.tasks}, numbered from 0")
+    for key, entry in view.scan(keys.attempts_of(job_id)):
+        if keys.attempt_parts(key)[1] != task:
+            continue
+        if entry.noun.pool:
+            raise Conflict(
+                f"job {job_id} runs in the pool {entry.noun.pool}, which tunnels can't reach",
+                remedy="Use the pool's own tools, or run the job on a node.",
+            )
+        return key
+    if job.noun.state in TERMINAL:
+        raise Conflict(f"job {job_id} has ended ({job.noun.state})")
+    which = f"task {task} of job {job_id}" if job.noun.tasks > 1 else f"job {job_id}"
+    raise Conflict(f"{which} is not running", remedy=f"`jobctl job why {job_id}` explains why.")

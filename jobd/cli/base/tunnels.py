@@ -1,0 +1,146 @@
+"""Open tunnels to jobs, and forward a port of 127.0.0.1 through them.
+
+This module loads aiohttp, so import it only in the functions that need it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import socket
+import threading
+from collections.abc import AsyncIterator, Iterator
+from contextlib import AsyncExitStack, asynccontextmanager, contextmanager
+from functools import partial
+from typing import Any, Final
+
+import msgspec
+
+from actors.errors import JobdError
+from jobd.api.base.problem import problem_of
+from jobd.cli.base import transport
+from jobd.cli.base.client import HURRY_S, Client, Refused, Unreachable, refusal_of, target_of
+from jobd.cli.base.failure import Failure
+from jobd.cli.base.output import note
+from jobd.tls.pinned import pinned_context
+from jobd.tunnel.ends import End, ResetError, SocketEnd, splice
+from jobd.tunnel.legs import Leg, opened
+from jobd.tunnel.websocket import Address, RejectedError, dial
+
+_PAUSE_S: Final = 0.1
+
+
+@asynccontextmanager
+async def open_tunnel(client: Client, path: str, query: dict[str, Any]) -> AsyncIterator[End]:
+    """Give an end that is connected to the far end of a route. Raises Failure, also later on."""
+    try:
+        async with _leg(client, target_of(path, query)) as leg, opened(leg) as end:
+            yield end
+    except JobdError as error:
+        problem = problem_of(error)
+        raise Refused(problem.status, msgspec.to_builtins(problem)) from None
+
+
+@asynccontextmanager
+async def _leg(client: Client, target: str) -> AsyncIterator[Leg]:
+    """Give a leg to the first node that can be reached."""
+    failures: list[Failure] = []
+    async with AsyncExitStack() as stack:
+        for node in client.nodes:
+            url = f"{node.scheme}://{node.netloc}"
+            is_pinned = client.ca and node.scheme == "https"
+            dialling = dial(
+                Address(url, pinned_context(client.ca) if is_pinned else None),
+                target,
+                client.headers,
+                who=f"the node at {url}",
+                timeout_s=HURRY_S,
+                on_connected=partial(client.check_listener, node),
+            )
+            try:
+                leg = await stack.enter_async_context(dialling)
+            except Unreachable as error:
+                failures.append(error)
+            except OSError as error:
+                remedy = transport.remedy(error, node, client.ca)
+                failures.append(Unreachable(url, transport.why(error), remedy=remedy))
+            except RejectedError as rejected:
+                failures.append(refusal_of(rejected.status, rejected.body))
+                if rejected.status != Unreachable.status:
+                    raise failures[-1] from None
+            else:
+                client.prefer(node)
+                yield leg
+                return
+    raise failures[0]
+
+
+@contextmanager
+def forwarding(
+    client: Client, listener: socket.socket, path: str, query: dict[str, Any]
+) -> Iterator[None]:
+    """During a block, give each connection to a listener its own tunnel, in another thread.
+
+    If the block ends without an error, this waits for the connections that are still open.
+    """
+    loop = asyncio.new_event_loop()
+    forwarder = _Forwarder(client, path, query)
+    serving = loop.create_task(forwarder.serve(listener))
+
+    def run() -> None:
+        with asyncio.Runner(loop_factory=lambda: loop) as runner:
+            runner.run(forwarder.drain_after(serving))
+
+    thread = threading.Thread(target=run, name="forwarder", daemon=True)
+    thread.start()
+    try:
+        yield
+    finally:
+        loop.call_soon_threadsafe(serving.cancel)
+    while thread.is_alive():  # Windows can't interrupt a longer wait
+        thread.join(_PAUSE_S)
+
+
+class _Forwarder:
+    def __init__(self, client: Client, path: str, query: dict[str, Any]) -> None:
+        self._open = partial(open_tunnel, client, path, query)
+        self._connections: set[asyncio.Task[None]] = set()
+        self._trouble = ""
+
+    async def serve(self, listener: socket.socket) -> None:
+        listener.setblocking(False)
+        with listener:
+            while True:
+                try:
+                    connection, _ = await asyncio.get_running_loop().sock_accept(listener)
+                except OSError as error:  # for example, the process has no file descriptor left
+                    self._report(Failure(f"a connection can't be accepted: {error.strerror}"))
+                    await asyncio.sleep(_PAUSE_S)
+                    continue
+                task = asyncio.create_task(self._carry(connection))
+                self._connections.add(task)
+                task.add_done_callback(self._connections.discard)
+
+    async def drain_after(self, serving: asyncio.Task[None]) -> None:
+        await asyncio.wait([serving])
+        await asyncio.gather(*self._connections)
+
+    async def _carry(self, connection: socket.socket) -> None:
+        try:
+            with SocketEnd(connection, "the local program") as near:
+                async with self._open() as far:
+                    self._trouble = ""
+                    try:
+                        await splice(near, far)
+                    except ResetError:
+                        raise ConnectionResetError from None
+        except Failure as failure:
+            self._report(failure)
+        except ConnectionResetError:  # browsers do that all the time
+            pass
+
+    def _report(self, failure: Failure) -> None:
+        """Tell the user, unless the previous connection failed in the same way."""
+        if failure.cause != self._trouble:
+            remedy = [f"  {failure.remedy}"] if failure.remedy else []
+            note(f"jobctl: a connection failed: {failure.cause}", *remedy)
+        self._trouble = failure.cause

@@ -1,0 +1,140 @@
+"""`jobctl job forward` and `run --forward`: lead ports of this machine to the ports of a job."""
+
+from __future__ import annotations
+
+import re
+import socket
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager, suppress
+from typing import Any, Final, NamedTuple
+
+import click
+
+from jobd.cli.base.client import Client
+from jobd.cli.base.complete import JOB
+from jobd.cli.base.failure import CONFLICT, USAGE, Failure
+from jobd.cli.base.output import note
+from jobd.cli.base.session import Session, pass_session
+from jobd.cli.jobs.follow import ENDED, WAIT_S
+from jobd.discovery import is_loopback
+
+_HOST: Final = "127.0.0.1"
+_LAST_PORT: Final = 65_535
+
+
+class Forward(NamedTuple):
+    """A port of a job, and the local port that leads to it. None is the same port, if possible."""
+
+    port: int
+    local: int | None = None
+
+
+class _ForwardType(click.ParamType[Forward]):
+    name = "[local:]port"
+
+    def convert(
+        self, value: Any, param: click.Parameter | None, ctx: click.Context | None
+    ) -> Forward:
+        parts = re.fullmatch(r"(?:([0-9]{1,5}):)?([0-9]{1,5})", str(value))
+        if parts is None or not 0 < int(parts[2]) <= _LAST_PORT or int(parts[1] or 0) > _LAST_PORT:
+            self.fail(f"{value!r} is not a port such as 8888, or 9000:8888", param, ctx)
+        return Forward(int(parts[2]), int(parts[1]) if parts[1] else None)
+
+
+FORWARD: Final = _ForwardType()
+
+
+@click.command()
+@click.argument("reference", metavar="JOB", type=JOB)
+@click.argument("forwards", metavar="[LOCAL:]PORT…", type=FORWARD, nargs=-1, required=True)
+@click.option("--task", type=click.IntRange(min=0), help="The task of a fan-out.  [default: 0]")
+@pass_session
+def forward(
+    session: Session, reference: str, forwards: tuple[Forward, ...], task: int | None
+) -> None:
+    """Forward ports of this machine to a job, on whichever node it runs.
+
+    Connections to 127.0.0.1:LOCAL lead to the job's PORT. LOCAL is the same as PORT if that port is
+    available, and 0 picks a free port. A container has to publish PORT with `ports`.
+
+    The command runs until the job ends or you press Ctrl-C, which leaves the job running.
+    """
+    client, job_id = session.client, session.one_job(reference, ended=False)
+    job = client.get(f"/jobs/{job_id}")
+    if job["state"] in ENDED:
+        raise Failure(f"job {job_id} has ended ({job['state']})", exit_code=CONFLICT)
+    check_forwards(job["spec"], forwards)
+    with (
+        suppress(KeyboardInterrupt),
+        listening(client, job["spec"], forwards) as listeners,
+        forwarding_to(client, job_id, listeners, task=task, tell=click.echo),
+    ):
+        note(f"jobctl: job {job_id} has ended ({_wait_for_end(client, job_id)})")
+
+
+def check_forwards(spec: dict[str, Any], forwards: Sequence[Forward]) -> None:
+    """Raise Failure for a job to which no connection could ever lead."""
+    if not forwards:
+        return
+    if spec.get("placement", {}).get("pool"):
+        raise Failure(
+            "tunnels can't reach a job in a pool",
+            remedy="Use the pool's own tools, or run the job on a node.",
+            exit_code=USAGE,
+        )
+    if spec.get("type") in ("js", "wasm"):
+        raise Failure(f"a {spec['type']} job can't listen on a port", exit_code=USAGE)
+
+
+@contextmanager
+def listening(
+    client: Client, spec: dict[str, Any], forwards: Sequence[Forward]
+) -> Iterator[list[tuple[socket.socket, int]]]:
+    """Give a local listener for each port of a job. Raises Failure if a chosen port is taken."""
+    # A job on this machine needs its port for itself, even if it has not opened that port yet.
+    is_isolated = spec.get("type") == "container"
+    may_run_here = not is_isolated and is_loopback(client.nodes[0].hostname or "")
+    with ExitStack() as stack:
+        yield [(stack.enter_context(_listen(each, may_run_here)), each.port) for each in forwards]
+
+
+def _listen(wanted: Forward, may_run_here: bool) -> socket.socket:
+    if wanted.local is None and not may_run_here:
+        with suppress(OSError):
+            return socket.create_server((_HOST, wanted.port))
+    try:
+        return socket.create_server((_HOST, wanted.local or 0))
+    except OSError as error:
+        raise Failure(
+            f"can't listen on {_HOST}:{wanted.local}: {str(error.strerror).partition(' (')[0]}",
+            remedy=f"Choose another local port, or use 0:{wanted.port} for any free port.",
+            exit_code=USAGE,
+        ) from None
+
+
+@contextmanager
+def forwarding_to(
+    client: Client,
+    job_id: str,
+    listeners: Sequence[tuple[socket.socket, int]],
+    *,
+    task: int | None = None,
+    tell: Callable[[str], None] = note,
+) -> Iterator[None]:
+    """During a block, lead the connections of each listener to its port of a job."""
+    with ExitStack() as stack:
+        for listener, port in listeners:
+            from jobd.cli.base.tunnels import forwarding
+
+            local, path = listener.getsockname()[1], f"/jobs/{job_id}/ports/{port}"
+            stack.enter_context(forwarding(client, listener, path, {"task": task}))
+            tell(f"Forwarding {_HOST}:{local} to port {port} of job {job_id}")
+        yield
+
+
+def _wait_for_end(client: Client, job_id: str) -> str:
+    """Return the state in which a job has ended, however long no node can be reached."""
+    while True:
+        job = client.outlast(f"/jobs/{job_id}", wait=f"{WAIT_S}s", until="terminal")
+        if job["state"] in ENDED:
+            return str(job["state"])

@@ -1,0 +1,43 @@
+"""Connect a node's tunnels to its other nodes, and to the far end of each kind of target."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+
+from actors import addresses
+from actors.backends.listeners import ProcListeners, network_id
+from actors.core.cluster.peers import Peers
+from actors.core.store.view import View
+from actors.core.supervisor.supervisor_protocol import Held
+from actors.core.tunnel import Port, Target
+from actors.execution.supervisor_link import SupervisorLink
+from actors.runtime import LoopHost
+from jobd.api.gateway.gateway import Gateway
+from jobd.config_sections.cluster import from_this_machine
+from jobd.node.wiring.actors import PinnedActors
+from jobd.tunnel.crossings import Crossings
+from jobd.tunnel.job_ports import JobPorts
+from jobd.tunnel.tunnels import FarEnd, Tunnels
+
+
+def open_tunnels(
+    actors: PinnedActors,
+    host: LoopHost,
+    view: View,
+    peers: Peers,
+    bound: Mapping[str, str],
+    gateway: Callable[[], Gateway],
+) -> Tunnels:
+    """Return the tunnels of a node. `bound` will have the addresses of its listeners."""
+
+    def container(attempt: str) -> Held | None:
+        link: SupervisorLink | None = actors.present.get(addresses.supervisor("container"))
+        return link.held(attempt) if link is not None else None
+
+    async def wait_revision(after: int, timeout_s: float) -> int:
+        return await gateway().wait_revision(after, timeout_s)
+
+    ports = JobPorts(view, ProcListeners(), container)
+    far_ends: dict[type[Target], FarEnd] = {Port: ports.connect}
+    crossings = Crossings(host, view, peers, network_id(), lambda: from_this_machine(bound["http"]))
+    return Tunnels(view, peers, crossings, far_ends, wait_revision)

@@ -1,0 +1,129 @@
+"""The far end of a port: connect to an attempt's own listener, and never to any other.
+
+The node and other programs listen on loopback too. A port counts as the job's only if one of its
+processes holds the socket, or if its running container publishes the port.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import socket
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager
+from ipaddress import ip_address
+from typing import Final, Protocol
+
+from actors import limits
+from actors.core.store.view import View
+from actors.core.supervisor.published_port import published_port
+from actors.core.supervisor.supervisor_protocol import Held
+from actors.core.tunnel import Port
+from actors.errors import Conflict, Forbidden, Unavailable
+from actors.model import keys
+from actors.model.spec import JobSpec
+from jobd.tunnel.ends import End, SocketEnd
+
+# Each address of loopback, with the addresses of the listeners that it may lead to.
+_LOOPBACKS: Final = {
+    "127.0.0.1": ("127.0.0.1", "0.0.0.0", "::"),  # noqa: S104 - of other sockets
+    "::1": ("::1", "::"),
+}
+
+
+class Listeners(Protocol):
+    """Finds TCP listeners. Both methods block."""
+
+    def on_node(self, attempt: str, port: int) -> list[tuple[str, bool]]:
+        """Return the address of each listener on a port, and whether the attempt holds it."""
+
+    def in_container(self, attempt: str, port: int) -> list[str] | None:
+        """Return the addresses of the listeners in an attempt's network, or None if unknown."""
+
+
+class JobPorts:
+    """`container` gives what the supervisor of containers reports about an attempt."""
+
+    def __init__(
+        self, view: View, listeners: Listeners, container: Callable[[str], Held | None]
+    ) -> None:
+        self._view = view
+        self._listeners = listeners
+        self._container = container
+
+    @asynccontextmanager
+    async def connect(self, attempt: str, port: Port) -> AsyncIterator[End]:
+        """Give a connection to a port of an attempt on this node.
+
+        Raises Unavailable while nothing listens, Forbidden for another program's port, and Conflict
+        for a port that the container doesn't publish.
+        """
+        entry = self._view.get(keys.spec(keys.attempt_parts(attempt)[0]))
+        if entry is None:
+            raise Conflict("the job has been deleted")
+        spec = entry.noun
+        if spec.type == "container" and spec.backend.get("network") != "host":
+            host, number = await self._published(attempt, spec, port.number)
+        else:
+            host, number = await self._on_loopback(attempt, port.number), port.number
+        connection = socket.socket(socket.AF_INET6 if ":" in host else socket.AF_INET)
+        with SocketEnd(connection) as end:
+            try:
+                connection.bind((host, 0))  # fails for the address of another host
+                async with asyncio.timeout(limits.TUNNEL_TICKET_S):
+                    await asyncio.get_running_loop().sock_connect(connection, (host, number))
+            except ConnectionRefusedError:
+                raise _nothing_listens(port.number) from None
+            except OSError as error:
+                why = error.strerror or "it accepts no connection"
+                raise Unavailable(f"the job's port {port.number} is unreachable: {why}") from None
+            yield end
+
+    async def _on_loopback(self, attempt: str, port: int) -> str:
+        """Return an address of loopback at which only the attempt listens on a port."""
+        found = await asyncio.to_thread(self._listeners.on_node, attempt, port)
+        for host, reached in _LOOPBACKS.items():
+            are_own = [is_own for address, is_own in found if address in reached]
+            if are_own and all(are_own):
+                return host
+        if not found:
+            raise _nothing_listens(port)
+        if all(is_own for _, is_own in found):
+            raise Conflict(
+                f"the job listens on port {port} only at {found[0][0]}",
+                remedy="Make it listen on 127.0.0.1.",
+            )
+        raise Forbidden(
+            f"port {port} of the job's node belongs to another program, not to the job",
+            remedy="Forward a port on which one of the job's own processes listens.",
+        )
+
+    async def _published(self, attempt: str, spec: JobSpec, port: int) -> tuple[str, int]:
+        """Return where the attempt's container publishes one of its ports."""
+        inside, held = f"{port}/tcp", self._container(attempt)
+        if all(published_port(each).inside != inside for each in spec.backend.get("ports", ())):
+            raise Conflict(
+                f"the job's container doesn't publish the port {port}",
+                remedy=f"Add `ports: [{port}]` to the job, or start it with --forward {port}.",
+            )
+        if held is None or held.state != "running":  # its port may be anybody's
+            raise Unavailable("the job's container is not running yet", remedy="Try again soon.")
+        ports = map(published_port, spec.backend["ports"])
+        found = next(each for each in ports if each.inside == inside)
+        # An engine's proxy accepts every connection, which would hide these two mistakes.
+        addresses = await asyncio.to_thread(self._listeners.in_container, attempt, port)
+        if addresses == []:
+            raise _nothing_listens(port)
+        if addresses and all(ip_address(each).is_loopback for each in addresses):
+            raise Unavailable(
+                f"the job listens on port {port} only at {addresses[0]} inside its container",
+                remedy="Make it listen on 0.0.0.0.",
+            )
+        is_anywhere = ip_address(found.address).is_unspecified
+        return "127.0.0.1" if is_anywhere else found.address, int(found.port)
+
+
+def _nothing_listens(port: int) -> Unavailable:
+    return Unavailable(
+        f"nothing listens on the job's port {port}",
+        remedy="Check the port number, or wait until the job's server has started.",
+    )

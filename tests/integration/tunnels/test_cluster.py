@@ -1,0 +1,123 @@
+"""Tunnels between real nodes, each of which believes that it has a machine to itself.
+
+Only `cloud` has a public listener. `twin` shares the machine of `pc`.
+"""
+
+from __future__ import annotations
+
+import os
+import signal
+import subprocess
+import sys
+from contextlib import ExitStack
+
+import pytest
+
+from jobd.dev.free_port import free_port
+from tests.integration.access.conftest import public_node
+from tests.integration.node_process import NodeProcess, until
+from tests.integration.tunnels import server
+from tests.integration.tunnels.forwards import (
+    Forwarded,
+    client_of,
+    complaint,
+    echoes,
+    forwarded,
+    patch,
+    read_all,
+    start_server,
+)
+
+pytestmark = pytest.mark.slow
+
+
+def on_machine(node, machine):
+    return patch(
+        node,
+        "import actors.backends.listeners as found; limits.TUNNEL_TICKET_S = 4; "
+        f"found.network_id = lambda: {machine!r}",
+    )
+
+
+@pytest.fixture(scope="module")
+def nodes(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("tunnels")
+    with ExitStack() as stack:
+        made = {"cloud": on_machine(public_node(folder / "cloud", "--slots=4"), "cloud")}
+        stack.callback(made["cloud"].end)
+        made["cloud"].start()
+        for name, machine in (("pc", "pc"), ("twin", "pc"), ("nas", "nas")):
+            command = [sys.executable, "-m", "jobd.cli", f"--data={folder / 'cloud'}", "invite"]
+            invite = subprocess.check_output([*command, "--node"], text=True).strip()
+            flags = (f"--name={name}", "--slots=4", f"--http=127.0.0.1:{free_port()}")
+            made[name] = on_machine(NodeProcess(folder / name, *flags, "--join", invite), machine)
+            stack.callback(made[name].end)
+            made[name].start()
+        yield made
+        assert [name for name, node in made.items() if "Traceback" in node.log()] == []
+
+
+@pytest.fixture(scope="module")
+def jobs(nodes):
+    cloud = nodes["cloud"]
+    started = {name: start_server(cloud, placement={"node": name}) for name in ("cloud", "pc")}
+    yield started
+    for each in started.values():
+        cloud.call("POST", f"/jobs/{each.job}/cancel")
+        cloud.ended(each.job)
+
+
+@pytest.mark.parametrize(
+    ("entry", "runner"),
+    [("cloud", "pc"), ("pc", "cloud"), ("nas", "pc"), ("twin", "pc")],
+    ids=["dialled back", "at the job's node", "at a third node", "on one machine"],
+)
+def test_two_nodes_meet(nodes, jobs, entry, runner, capfd):
+    client = client_of(nodes[entry])
+    with forwarded(client, jobs[runner]) as local:
+        local.check_transfers()
+        with local.connect("reset") as connection, pytest.raises(ConnectionResetError):
+            connection.recv(1)
+    with forwarded(client, jobs[runner]._replace(port=free_port())) as local:
+        assert "nothing listens" in complaint(capfd, local)
+
+
+def test_the_last_bytes_of_a_job_pass_three_nodes_to_a_slow_reader(nodes):
+    cloud = nodes["cloud"]
+    job = start_server(cloud, placement={"node": "pc"})
+    with forwarded(client_of(nodes["nas"]), job) as local, local.connect("last_words 60") as slow:
+        received = b""
+        while cloud.job(job.job)["state"] == "running":
+            received += slow.recv(2**20)
+        assert received + read_all(slow) == server.BLOCK * 60
+
+
+def test_a_sleeping_node_is_named_and_is_reached_again_when_it_wakes(nodes, jobs, capfd):
+    with forwarded(client_of(nodes["cloud"]), jobs["pc"]) as local, local.connect() as old:
+        assert echoes(old)
+        os.kill(nodes["pc"].pid, signal.SIGSTOP)
+        try:
+            assert "node pc doesn't respond" in complaint(capfd, local)
+        finally:
+            os.kill(nodes["pc"].pid, signal.SIGCONT)
+        until(local.works)
+        assert echoes(old)
+
+
+@pytest.mark.parametrize("restarted", ["pc", "nas"])
+def test_the_command_outlasts_the_restart_of_a_node(nodes, jobs, restarted):
+    job, nas = jobs["pc"], nodes["nas"]
+    command = [sys.executable, "-m", "jobd.cli", f"--data={nas.data}", "job", "forward"]
+    with subprocess.Popen([*command, job.job, f"0:{job.port}"], stdout=subprocess.PIPE) as jobctl:
+        try:
+            local = Forwarded(int(jobctl.stdout.readline().split()[1].rpartition(b":")[2]))
+            with local.connect() as old:
+                assert echoes(old)
+                nodes[restarted].kill()
+                with pytest.raises(ConnectionResetError):
+                    old.recv(1)
+            nodes[restarted].start()
+            until(local.works)
+        finally:
+            jobctl.send_signal(signal.SIGINT)
+    assert jobctl.returncode == 0
