@@ -1,0 +1,85 @@
+"""A cloud machine, a PC behind a home router and a laptop, each of which is a network namespace."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import subprocess
+from contextlib import ExitStack, contextmanager
+from typing import NamedTuple
+
+from tests.integration.service.machine import Machine
+
+CLOUD = "198.51.100.1"
+NETWORK = f"""
+cloud  ip link add wan type bridge
+cloud  ip link add to-router master wan up type veth peer name wan netns {{router}}
+cloud  ip link add to-laptop master wan up type veth peer name wan netns {{laptop}}
+router ip link add lan up type veth peer name wan netns {{pc}}
+cloud  ip address add {CLOUD}/24 dev wan
+router ip address add 198.51.100.2/24 dev wan
+laptop ip address add 198.51.100.3/24 dev wan
+router ip address add 192.168.1.1/24 dev lan
+pc     ip address add 192.168.1.2/24 dev wan
+cloud  ip link set wan up
+router ip link set wan up
+laptop ip link set wan up
+pc     ip link set wan up
+pc     ip route add default via 192.168.1.1
+router sysctl -q net.ipv4.ip_forward=1
+router iptables -w -t nat -A POSTROUTING -o wan -j MASQUERADE
+router iptables -w -A FORWARD -i wan -m conntrack --ctstate NEW -j DROP
+"""
+
+
+@contextmanager
+def networks():
+    """Give, for each machine, the prefix that runs a command in its network. This needs root."""
+    spaces = {name: f"story{os.getpid()}-{name}" for name in ("cloud", "router", "pc", "laptop")}
+    prefixes = {name: (shutil.which("ip"), "netns", "exec", at) for name, at in spaces.items()}
+    with ExitStack() as cleanup:
+        for space in spaces.values():
+            subprocess.run(["ip", "netns", "add", space], check=True)
+            cleanup.callback(subprocess.run, ["ip", "netns", "delete", space], check=True)
+            subprocess.run(["ip", "-n", space, "link", "set", "lo", "up"], check=True)
+        for line in NETWORK.format(**spaces).strip().splitlines():
+            name, *command = line.split()
+            subprocess.run([*prefixes[name], *command], check=True)
+        yield prefixes
+
+
+class Home(NamedTuple):
+    """The machines, the invites that they have used, and the processes of the nodes by name."""
+
+    cloud: Machine
+    pc: Machine
+    laptop: Machine
+    invites: tuple[str, str]
+    nodes: dict[str, subprocess.Popen]
+
+
+@contextmanager
+def set_up(inside, folder, **pc_environment):
+    """Set the machines up as the guide describes."""
+    cloud = Machine(folder / "cloud", inside["cloud"])
+    pc = Machine(folder / "pc", inside["pc"], **pc_environment)
+    laptop = Machine(folder / "laptop", inside["laptop"])
+    with cloud.running(cloud.run("jobd", "install", "--public", CLOUD)) as voter:
+        invite = ("jobctl", "--data", cloud.data, "invite")
+        for_pc = cloud.run(*invite, "--node").strip()
+        for_laptop = cloud.run(*invite, "owner", "--scope", "admin").strip()
+        with pc.running(pc.run("jobd", "install", "--join", for_pc)) as worker:
+            laptop.run("jobctl", "login", for_laptop)
+            yield Home(cloud, pc, laptop, (for_pc, for_laptop), {"cloud": voter, "pc": worker})
+
+
+@contextmanager
+def slow_uplink(inside):
+    """Limit what the PC sends to 10 Mbit/s, with the queue of a home router."""
+    qdisc = (*inside["router"], "tc", "qdisc")
+    shape = ("tbf", "rate", "10mbit", "burst", "32kbit", "latency", "50ms")
+    subprocess.run([*qdisc, "add", "dev", "wan", "root", *shape], check=True)
+    try:
+        yield
+    finally:
+        subprocess.run([*qdisc, "delete", "dev", "wan", "root"], check=True)
