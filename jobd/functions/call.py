@@ -12,6 +12,7 @@ from typing import Any, Final, Generic, TypeVar
 from actors.errors import InvalidInput, JobdError
 from jobd.client import Accepted, Client, JobDetail, LogLine
 from jobd.client.flow import mint_key
+from jobd.functions.awaited import cancelling_kept_calls, kept
 from jobd.functions.definition import Definition
 from jobd.functions.failure import JobFailed
 from jobd.functions.patience import patiently
@@ -52,7 +53,9 @@ class Call(Generic[R]):
             left_s = None if timeout_s is None else round(max(0, deadline - time.monotonic()), 3)
             return self._client.wait(self.id, timeout_s=left_s)
 
-        job = patiently(wait, deadline - 0.001)  # allows for the rounding
+        with cancelling_kept_calls():
+            job = patiently(wait, deadline - 0.001)  # allows for the rounding
+        kept.pop(job.id, None)
         if job.state != "succeeded":
             raise failure_of(self._client, job)
         outputs = (partial(self._client.output, job, task=task) for task in range(job.tasks))
@@ -68,10 +71,16 @@ class Call(Generic[R]):
 def submit(definition: Definition, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Call[Any]:
     """Submit a call. Raises TypeError for its arguments, and the errors of `Client.submit`."""
     spec = definition.call_spec(definition.signature.input_of(args, kwargs))
-    if owner := definition.owner_label(of_attempt=False):
+    owner = definition.owner_label(of_attempt=False)
+    if owner and definition.is_attached:
         spec["labels"] = {**(spec.get("labels") or {}), **owner}
     client = definition.client
-    return Call(client, definition.ask(partial(client.submit, spec, idempotency_key=mint_key())))
+    call: Call[Any] = Call(
+        client, definition.ask(partial(client.submit, spec, idempotency_key=mint_key()))
+    )
+    if owner and not definition.is_attached:
+        kept[call.id] = call
+    return call
 
 
 def failure_of(client: Client, job: JobDetail) -> JobFailed:

@@ -48,8 +48,10 @@ class Definition:
         self.signature = Signature(function)
         self._client = client
         keys = dict(keys)
+        detached = keys.pop("detached", None)
+        self.is_attached = detached is False
         # A job for later, or one that several submitters may share, belongs to none of them.
-        self._is_detached = any([keys.pop("detached", 0), *map(keys.get, _DETACHING)])
+        self._is_detached = any(map(keys.get, _DETACHING)) if detached is None else bool(detached)
         source = source_of(function, loaded)
         self.code = source.code
         spec = {

@@ -179,7 +179,8 @@ def job(**keys: Any) -> _Decorator: ...
 def job(function: Any = None, /, **keys: Any) -> Any:
     """Let a function run as a job. `keys` are keys of a job spec, such as `retry` or `resources`.
 
-    With `detached=True`, a call that another job submits isn't cancelled together with that job.
+    A call that another job submits is cancelled together with that job if the job is waiting for
+    its calls. With `detached=True` it never is, and with `detached=False` it always is.
     Raises TypeError for a function that a job could not import by its name.
     """
     if function is None:

@@ -117,11 +117,19 @@ def drive(name: str) -> None:
 
 
 @jobd.job
-def spawn(children: list[dict], seconds: float) -> None:
+def spawn(children: list[dict], ending: str) -> None:
+    """Submit calls, keep those that aren't named "dropped", and then sleep, wait or return."""
+    calls = []
     for keys in children:
-        grandchildren = [{"name": "grandchild"}] if keys["name"] == "child" else []
-        spawn.options(**keys).submit(grandchildren, 600)
-    time.sleep(seconds)
+        grandchild = {"name": "grandchild", "placement": {"labels": {"no": "node"}}}
+        arguments = ([grandchild], "wait") if keys["name"] == "child" else ([], "sleep")
+        calls.append(spawn.options(**keys).submit(*arguments))
+        if keys["name"] == "dropped":
+            calls.pop()
+    sys.stdout.write(f"{os.getpid()}\n")
+    if ending == "wait":
+        calls[0].result()
+    time.sleep(600 if ending == "sleep" else 0)
 
 
 @jobd.job

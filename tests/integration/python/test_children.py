@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import os
+import re
 import signal
 import socket
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import pytest
 
@@ -45,27 +47,57 @@ def test_the_jobs_of_a_map_end_with_the_attempt_that_drives_it(client, ending):
     assert all(driver.id in job.detail for job in client.list_jobs(name=ending))
 
 
-def test_a_cancel_reaches_children_and_grandchildren_unless_they_are_meant_to_stay(client):
-    staying = [
-        {"detached": True},
-        {"trigger": {"delay": "1h"}},
-        {"idempotency": {"key": "shared"}},
-    ]
-    children = [{"name": "staying", "placement": {"labels": {"no": "node"}}} | k for k in staying]
-    parent = f.spawn.options(client=client).submit([*children, {"name": "child"}], 600)
-    until(lambda: list(client.list_jobs(name="grandchild")))
+def _parent(client, children, ending):
+    """Start a job that submits calls, of which only "child" can run. Return it and its pid."""
+    nowhere = {"placement": {"labels": {"no": "node"}}}
+    children = [keys if keys["name"] == "child" else keys | nowhere for keys in children]
+    parent = f.spawn.options(client=client).submit(children, ending)
+    return parent, _pid(client, parent, is_waiting=ending == "wait")
+
+
+def _pid(client, job, is_waiting):
+    pid = int(until(lambda: _log(client, job)))
+    until(lambda: not is_waiting or _handles(pid, signal.SIGTERM))
+    return pid
+
+
+def _handles(pid, number):
+    mask = re.search(r"SigCgt:\s(\w+)", Path(f"/proc/{pid}/status").read_text())[1]
+    return int(mask, 16) >> (number - 1) & 1
+
+
+def _cancelled(client, *names):
+    """Return whether each job of these names was cancelled, once the controller had its turn."""
+    f.one.options(client=client).submit().result()
+    return [job.cancel_requested for name in names for job in client.list_jobs(name=name)]
+
+
+def test_a_cancel_reaches_the_calls_that_a_waiting_job_has_kept(client):
+    staying = [{"detached": True}, {"trigger": {"delay": "1h"}}, {"idempotency": {"key": "a"}}]
+    children = [{"name": name} for name in ("child", "next", "dropped")]
+    parent, _ = _parent(client, children + [{"name": "staying"} | k for k in staying], "wait")
+    _pid(client, next(client.list_jobs(name="child")), is_waiting=True)
     parent.cancel()
-    assert _states(client, "child") + _states(client, "grandchild") == ["cancelled"] * 2
     assert client.wait(parent).state == "cancelled"
-    assert [job.cancel_requested for job in client.list_jobs(name="staying")] == [False] * 3
+    for name in ("child", "next", "grandchild"):
+        assert _states(client, name) == ["cancelled"]
+    assert _cancelled(client, "dropped", "staying") == [False] * 4
 
 
-def test_a_child_outlives_a_parent_that_ends_by_itself(client):
-    f.spawn.options(client=client).submit([{"name": "orphan"}], 0).result()
-    f.one.options(client=client).submit().result()  # the controller has had its turn
-    (orphan,) = client.list_jobs(name="orphan")
-    assert not orphan.cancel_requested
-    client.cancel(orphan)
+def test_a_job_that_is_not_waiting_takes_only_its_attached_calls_along(client):
+    parent, _ = _parent(client, [{"name": "free"}, {"name": "tied", "detached": False}], "sleep")
+    parent.cancel()
+    assert client.wait(parent).state == "cancelled"
+    assert _cancelled(client, "free", "tied") == [False, True]
+
+
+@pytest.mark.parametrize("ending", ["return", "wait"])
+def test_calls_outlive_a_parent_that_ends_without_a_cancel(client, ending):
+    parent, pid = _parent(client, [{"name": ending}, {"name": ending, "detached": False}], ending)
+    if ending == "wait":
+        os.kill(pid, signal.SIGTERM)
+    assert client.wait(parent).reason == ("signal" if ending == "wait" else "exit")
+    assert _cancelled(client, ending) == [False] * 2
 
 
 def test_a_parent_and_its_caller_outlast_an_absence_of_the_node(tmp_path, monkeypatch, caplog):

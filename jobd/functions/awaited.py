@@ -1,0 +1,50 @@
+"""Cancel the calls that a job is waiting for when that job is cancelled.
+
+A job that only hands out work must leave it running. Only the job's own process can tell the two
+apart: it is inside `result()` when the signal arrives, and it still holds the calls.
+"""
+
+from __future__ import annotations
+
+import os
+import signal
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from typing import Final
+from weakref import WeakValueDictionary
+
+from actors.errors import Conflict, JobdError, NotFound
+from jobd.client import Client
+
+kept: Final[WeakValueDictionary[str, object]] = WeakValueDictionary()  # unfinished calls, by id
+_TIMEOUT_S: Final = 5.0
+
+
+@contextmanager
+def cancelling_kept_calls() -> Iterator[None]:
+    """Handle SIGTERM during a wait, unless the job has a handler of its own."""
+    is_main = threading.current_thread() is threading.main_thread()
+    if not (kept and is_main and signal.getsignal(signal.SIGTERM) is signal.SIG_DFL):
+        yield
+        return
+    signal.signal(signal.SIGTERM, _cancel_and_die)
+    try:
+        yield
+    finally:
+        signal.signal(signal.SIGTERM, signal.SIG_DFL)
+
+
+def _cancel_and_die(number: int, _frame: object) -> None:
+    signal.signal(number, signal.SIG_DFL)
+    try:
+        job_id = os.environ["JOBD_JOB_ID"]
+        with Client(timeout_s=_TIMEOUT_S) as client:  # the interrupted client may hold a lock
+            if client.get_job(job_id).cancel_requested:  # a timeout sends the same signal
+                for call_id in reversed(list(kept)):  # queued calls first, or they would start
+                    with suppress(Conflict, NotFound):
+                        client.cancel(call_id, f"job {job_id}, which waited for it, was stopped")
+    except JobdError as error:
+        os.write(2, f"JobD can't cancel this job's calls: {error.message}\n".encode())
+    finally:
+        signal.raise_signal(number)
