@@ -5,14 +5,12 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncGenerator, Iterable
 from contextlib import aclosing
-from functools import partial
 from typing import TYPE_CHECKING, Any, Literal, Self, TypeVar, overload
 
 from actors.errors import JobdError
 from actors.runtime.transport.zmq_context import ZmqContext
 from jobd.api.jobs.jobs import Accepted
 from jobd.api.views.job_views import JobDetail
-from jobd.client.address import find_nodes
 from jobd.client.api import Api
 from jobd.client.async_connection import AsyncConnection
 from jobd.client.flow import Flow, Items, Work
@@ -21,7 +19,7 @@ from jobd.client.handles import NAMESPACE, connect_actors, find_actor
 from jobd.client.jobs import submit
 from jobd.client.operation import Operation, Spec
 from jobd.client.others import NODES, others_told
-from jobd.client.retry import TIMEOUT_S, Nodes, Retry
+from jobd.client.retry import Nodes, Retry, nodes_and_timeout
 from jobd.client.verb import Awaited
 
 if TYPE_CHECKING:
@@ -47,9 +45,9 @@ class AsyncClient(Api[Awaited]):
         address: str | Iterable[str] | None = None,
         *,
         token: str | None = None,
-        timeout_s: float = TIMEOUT_S,
+        timeout_s: float | None = None,
     ) -> None:
-        self._prepare(Nodes(partial(find_nodes, address, token)), timeout_s)
+        self._prepare(*nodes_and_timeout(address, token, timeout_s))
 
     @classmethod
     def _beside(cls, other: Api[Any]) -> Self:

@@ -4,13 +4,11 @@ from __future__ import annotations
 
 import time
 from collections.abc import Generator, Iterable
-from functools import partial
 from typing import TYPE_CHECKING, Any, Literal, Self, TypeVar, overload
 
 from actors.errors import JobdError
 from jobd.api.jobs.jobs import Accepted
 from jobd.api.views.job_views import JobDetail
-from jobd.client.address import find_nodes
 from jobd.client.api import Api
 from jobd.client.flow import Flow, Items, Work
 from jobd.client.follow import Follow, items_of
@@ -18,7 +16,7 @@ from jobd.client.handles import NAMESPACE, connect_actors, find_actor
 from jobd.client.jobs import submit
 from jobd.client.operation import Operation, Spec
 from jobd.client.pool import Pool
-from jobd.client.retry import TIMEOUT_S, Nodes, Retry
+from jobd.client.retry import Retry, nodes_and_timeout
 from jobd.client.verb import Blocking
 
 if TYPE_CHECKING:
@@ -35,7 +33,8 @@ class Client(Api[Blocking]):
     doesn't respond, the client tries the next. The default is JOBD_ADDRESS, the current context
     from `jobctl login`, or the node on this machine. `token` defaults to JOBD_TOKEN, or else the
     token of that context or node. `timeout_s` is how long a call is retried, not counting time that
-    you ask the node to `wait`.
+    you ask the node to `wait`. The default is 30 seconds, but a Python job waits for its own node
+    for as long as that node is away.
 
     Methods raise the same errors as the node, from `actors.errors`. Any method may raise
     ActorUnavailable if no node responds, OutcomeUnknown if a submission may have been accepted,
@@ -47,11 +46,10 @@ class Client(Api[Blocking]):
         address: str | Iterable[str] | None = None,
         *,
         token: str | None = None,
-        timeout_s: float = TIMEOUT_S,
+        timeout_s: float | None = None,
     ) -> None:
-        self._nodes = Nodes(partial(find_nodes, address, token))
+        self._nodes, self._timeout_s = nodes_and_timeout(address, token, timeout_s)
         self._pool = Pool(self._nodes)
-        self._timeout_s = timeout_s
 
     def __enter__(self) -> Self:
         return self

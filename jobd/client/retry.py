@@ -10,15 +10,19 @@
 5. Giving up on an operation that has a key and may have taken effect raises `OutcomeUnknown`.
 6. The time for which a stream is open does not count towards the deadline.
 7. After a node without a quorum has answered a long poll, the next poll goes to another node.
+8. A job can outlive its node's restart. So a job's own client renews its deadline for as long as
+   there is no node or no quorum, unless the caller has chosen an address or a timeout.
 """
 
 from __future__ import annotations
 
+import logging
 import random
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
+from functools import partial
 from typing import Any, Final, TypeVar
 
 import msgspec
@@ -29,19 +33,36 @@ from actors.errors import (
     InFlight,
     JobdError,
     NodeUnreachable,
+    NoQuorum,
     OutcomeUnknown,
     ReadOnly,
 )
 from actors.model.ids import is_id
 from jobd.api.base.message import ApiReply, ApiRequest
-from jobd.client.address import GIVEN, Target
+from jobd.client.address import GIVEN, Target, find_nodes
 from jobd.client.operation import Operation
 
 T = TypeVar("T")
-TIMEOUT_S: Final = 30.0  # of a call, unless the caller says otherwise
+_TIMEOUT_S: Final = 30.0  # of a call, unless the caller says otherwise
 _FIRST_PAUSE_S: Final = 0.05
 _LONGEST_PAUSE_S: Final = 2.0
 _NOT_SOON: Final = (NodeUnreachable, ReadOnly)
+_OF_JOB: Final = "jobd_job."  # the beginning of an attempt's token
+_log: Final = logging.getLogger("jobd.client")
+
+
+def nodes_and_timeout(
+    address: str | Iterable[str] | None, token: str | None, timeout_s: float | None
+) -> tuple[Nodes, float]:
+    """Return the nodes and the timeout of a client that was created with these arguments."""
+    is_default = address is None and timeout_s is None
+    nodes = Nodes(partial(find_nodes, address, token), is_default=is_default)
+    return nodes, _TIMEOUT_S if timeout_s is None else timeout_s
+
+
+def warn_of_absence(error: JobdError) -> None:
+    """Log that a call is waiting for the cluster without a deadline."""
+    _log.warning("JobD is still waiting for the cluster: %s", error.message)
 
 
 class Nodes:
@@ -54,10 +75,11 @@ class Nodes:
     shown goes with each read, and the next one waits until it has that.
     """
 
-    def __init__(self, locate: Callable[[], Target]) -> None:
+    def __init__(self, locate: Callable[[], Target], *, is_default: bool = False) -> None:
         self._locate = locate
         self.reached = False  # whether any of them ever answered
         self._use(locate(), ())
+        self.are_awaited = is_default and self.token.startswith(_OF_JOB)
         self._turn = 0
         self._seen = 0
         self._lock = threading.Lock()  # of `_seen`
@@ -166,7 +188,13 @@ class Retry:
         if moves:
             self._nodes.failed(address)
         pause_s = self._pause_s(moves)
-        if not self._may_try(error) or pause_s > self.left_s:
+        if not self._may_try(error):
+            raise self._final(error)
+        if self._nodes.are_awaited and isinstance(error, ActorUnavailable | NoQuorum):
+            self._deadline = time.monotonic() + pause_s + self._timeout_s
+            if self._failures == self._nodes.count:
+                warn_of_absence(error)
+        elif pause_s > self.left_s:
             raise self._final(error)
         return pause_s
 
@@ -176,7 +204,8 @@ class Retry:
         if self._operation.again == "once" and _may_be_done(error):
             return False
         tried_all = self._failures >= self._nodes.count
-        return not tried_all or (self._nodes.reached and not isinstance(error, _NOT_SOON))
+        may_return = self._nodes.reached or self._nodes.are_awaited
+        return not tried_all or (may_return and not isinstance(error, _NOT_SOON))
 
     def _pause_s(self, moves: bool) -> float:
         rounds, rest = divmod(self._failures, self._nodes.count if moves else 1)

@@ -11,7 +11,6 @@ from typing import Any, Final, Generic, TypeVar
 
 from actors.errors import InvalidInput, JobdError
 from jobd.client import Accepted, Client, JobDetail, LogLine
-from jobd.client.flow import mint_key
 from jobd.functions.awaited import cancelling_kept_calls, kept
 from jobd.functions.definition import Definition
 from jobd.functions.failure import JobFailed
@@ -74,10 +73,7 @@ def submit(definition: Definition, args: tuple[Any, ...], kwargs: dict[str, Any]
     owner = definition.owner_label(of_attempt=False)
     if owner and definition.is_attached:
         spec["labels"] = {**(spec.get("labels") or {}), **owner}
-    client = definition.client
-    call: Call[Any] = Call(
-        client, definition.ask(partial(client.submit, spec, idempotency_key=mint_key()))
-    )
+    call: Call[Any] = Call(definition.client, definition.client.submit(spec))
     if owner and not definition.is_attached:
         kept[call.id] = call
     return call

@@ -8,18 +8,16 @@ import os
 import re
 from collections.abc import Callable
 from functools import cache
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from actors.core.job.owner import OWNER
 from jobd.client import Client
 from jobd.files.large_module import without_large_code
 from jobd.files.sources import with_absolute_paths
 from jobd.functions.loaded import LoadedModule
-from jobd.functions.patience import patiently
 from jobd.functions.signature import Signature
 from jobd.functions.source import source_of
 
-T = TypeVar("T")
 _FIXED: Final = ("type", "module", "code", "function", "input")
 _DETACHING: Final = ("trigger", "idempotency")
 
@@ -72,11 +70,6 @@ class Definition:
     def client(self) -> Client:
         """The client that was given, or else the one that `Client()` would be."""
         return self._client or _shared_client(os.getpid())
-
-    def ask(self, request: Callable[[], T]) -> T:
-        """Make a first request. A job waits for its own node, which may be restarting."""
-        is_own = self._client is None and "JOBD_JOB_ID" in os.environ
-        return patiently(request) if is_own else request()
 
     def owner_label(self, *, of_attempt: bool) -> dict[str, str]:
         """Return the label that ties a job to the job that runs this process, or to its attempt."""

@@ -98,8 +98,7 @@ class _Map:
         self._client = definition.client
         self._returns_exceptions = return_exceptions
         self._items = Items(items, definition)
-        # This uploads its files once.
-        keys = definition.ask(lambda: self._client.run(sent_values(definition.keys())))
+        keys = self._client.run(sent_values(definition.keys()))  # uploads its files once
         labels = {MAP: mint_key(), **definition.owner_label(of_attempt=True)}
         self._keys = keys | {"labels": {**keys.get("labels", {}), **labels}}
         self._unsent: dict[int, _Group] = {}
@@ -108,7 +107,7 @@ class _Map:
         self._waiting_bytes = 0  # of the unsent groups and the finished results
         self._next = 0  # the index of the next result, if they come in order
         self._progress = Progress(definition.name, self._items.total)
-        slots = definition.ask(lambda: self._slots(keys.get("placement", {}).get("pool")))
+        slots = self._slots(keys.get("placement", {}).get("pool"))
         self._size = GroupSize(max(1, slots))
         self._width = min(MAP_JOBS, 2 * slots + 2)
 

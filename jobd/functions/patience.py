@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-import logging
 import math
 import time
 from collections.abc import Callable
 from typing import Final, TypeVar
 
 from actors.errors import ActorUnavailable, Busy, NodeUnreachable, ReadOnly, Unavailable
+from jobd.client.retry import warn_of_absence
 
 T = TypeVar("T")
-_log: Final = logging.getLogger("jobd.client")
 _PAUSE_S: Final = 0.5
 
 
@@ -27,6 +26,6 @@ def patiently(call: Callable[[], T], deadline: float = math.inf) -> T:
             if time.monotonic() >= deadline:
                 raise
             if not has_warned:
-                _log.warning("JobD is still waiting for the cluster: %s", error.message)
+                warn_of_absence(error)
             has_warned = True
         time.sleep(max(0.0, min(_PAUSE_S, deadline - time.monotonic())))

@@ -136,9 +136,13 @@ def spawn(children: list[dict], ending: str) -> None:
 def submit_after(gate: str) -> list:
     import logging
 
+    from jobd.client import Client
+
     logging.basicConfig(filename=f"{gate}.log")
     sys.stdout.write("waiting\n")
     wait_for([gate, ""])
+    with Client() as client:
+        client.kv.put("notes", "last", b"")
     return [one.submit().result(), list(square.map([2]))]
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -16,6 +17,7 @@ from actors.errors import (
     InFlight,
     JobdError,
     NodeUnreachable,
+    NoQuorum,
     NotFound,
     OutcomeUnknown,
     ReadOnly,
@@ -111,6 +113,22 @@ def test_pauses_grow_up_to_a_bound() -> None:
 def test_the_deadline_is_the_end() -> None:
     with pytest.raises(ActorUnavailable):
         Retry(LOOK, nodes_at("a"), 0).after(LOST, "a")
+
+
+def test_only_a_job_s_default_client_waits_for_its_node_without_a_deadline(monkeypatch) -> None:
+    monkeypatch.setenv("JOBD_ADDRESS", "a:1")
+    monkeypatch.setenv("JOBD_TOKEN", "jobd_job.a.0.1_secret")
+
+    def waits(asked: Operation[Any], error: JobdError, **arguments: Any) -> bool:
+        with jobd.client.Client(**arguments) as client, suppress(JobdError):
+            Retry(asked, client._nodes, 0).after(error, "a:1")
+            return True
+        return False
+
+    assert waits(PUT, REFUSED) and waits(LOOK, LOST) and waits(LOOK, NoQuorum(""))
+    assert not waits(PUT, LOST) and not waits(LOOK, Busy(""))
+    for own in ({"timeout_s": 30}, {"address": "b:1"}, {"token": "jobd_a_secret"}):
+        assert not waits(LOOK, REFUSED, **own)
 
 
 def test_giving_up_in_doubt_tells_the_key() -> None:
