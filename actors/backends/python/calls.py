@@ -88,9 +88,23 @@ def _call(function: Callable[..., Any], given: Any) -> Any:
     """Pass an object's keys as named arguments, and any other input as the only argument."""
     if given is _NO_INPUT:
         return function()
-    if type(given) is dict and not _takes_whole(function, given):
-        return function(**given)
-    return function(given)
+    if type(given) is not dict or _takes_whole(function, given):
+        return function(given)
+    if _refuses_names(function, given):
+        import inspect
+
+        bound = inspect.signature(function).bind(**given)
+        return function(*bound.args, **bound.kwargs)
+    return function(**given)
+
+
+def _refuses_names(function: Any, given: dict[str, Any]) -> bool:
+    """Return whether a function is a wrapper whose own parameters lack one of the input's names."""
+    code = getattr(function, "__code__", None)
+    if code is None or code.co_flags & _VARKEYWORDS or not hasattr(function, "__wrapped__"):
+        return False
+    last = code.co_argcount + code.co_kwonlyargcount
+    return not given.keys() <= set(code.co_varnames[code.co_posonlyargcount : last])
 
 
 def _takes_whole(function: Any, given: dict[str, Any]) -> bool:
