@@ -13,12 +13,24 @@ import sys
 import types
 from collections.abc import Collection
 from contextlib import suppress
+from importlib.machinery import SourceFileLoader
 from itertools import islice
-from typing import Any
+from typing import Any, Final
 
 from actors.backends.python.module_files import ModuleFiles
 from actors.backends.python.preloading import is_installed, preload
 from actors.core.python.loading import LoadingStopped, loading
+
+_KEPT: Final = ("__main__", "actors")  # they run the job
+
+
+class _Loader(SourceFileLoader):
+    """Supplies the text of a module that may have no file, for tracebacks and for submissions."""
+
+    source: str | None = None
+
+    def get_source(self, fullname: str) -> str | None:
+        return super().get_source(fullname) if self.source is None else self.source
 
 
 class JobModule:
@@ -34,7 +46,6 @@ class JobModule:
             top.isidentifier() and top != "__main__" and bool(importlib.util.find_spec(top))
         )
         self._is_in_library = "/" in path and self._is_taken and is_installed(top)
-        self._preloaded: set[str] = set()  # top-level names
         self._shared = 0  # how many of `sys.modules` the fork server has imported
         self._directory = ""
 
@@ -49,14 +60,8 @@ class JobModule:
             self._code = compile(self._source, self.path, "exec", dont_inherit=True)
         except (SyntaxError, ValueError):
             return
-        before = set(sys.modules)
         preload(self._source, trusted)
         self._shared = len(sys.modules)
-        self._preloaded = {name.partition(".")[0] for name in sys.modules.keys() - before}
-
-    def get_source(self, _name: str) -> str | None:
-        """Return the source, for tracebacks and for jobs that submit the module's functions."""
-        return self._source
 
     def run_as_script(self) -> None:
         """Execute the module as `python PATH` does."""
@@ -109,7 +114,7 @@ class JobModule:
     def import_in_worker(self, name: str, file: str) -> None:
         """Run the module in place of the stub that a worker process of the job is importing."""
         module = sys.modules[name]
-        module.__file__, module.__loader__ = file, self  # type: ignore[assignment]
+        self._locate(module, file)
         if "__path__" in vars(module):
             module.__path__ = [file.rpartition("/")[0]]
         with loading, suppress(LoadingStopped):
@@ -131,17 +136,27 @@ class JobModule:
         self._forget_shadowed(sys.path[0])
         self._shared -= sys.modules.pop(name, None) is not None
         module = sys.modules[name] = types.ModuleType(name)
-        module.__file__ = here + self.path
+        self._locate(module, here + self.path)
         if self._source is not None and not self._is_taken:
             files.write_source(here[:-1], self.path, self._source)
-        module.__loader__ = self  # type: ignore[assignment]
         return module
+
+    def _locate(self, module: types.ModuleType, file: str) -> None:
+        """Give a module the attributes that it would get from its file."""
+        name, loader = module.__name__, _Loader(module.__name__, file)
+        loader.source = self._source
+        module.__file__, module.__loader__ = file, loader
+        if name != "__main__":
+            module.__spec__ = importlib.util.spec_from_file_location(name, file, loader=loader)
 
     def _forget_shadowed(self, folder: str) -> None:
         """Unload the libraries in whose place the job has modules of its own."""
         with suppress(OSError):
-            names = {name.removesuffix(".py") for name in os.listdir(folder)}  # noqa: PTH208
-            if shadowed := names & self._preloaded:
+            if shadowed := {
+                entry.removesuffix(".py")
+                for entry in os.listdir(folder)  # noqa: PTH208
+                if _hides_library(folder, entry)
+            }:
                 for name in [name for name in sys.modules if name.partition(".")[0] in shadowed]:
                     del sys.modules[name]
                     self._shared -= 1
@@ -158,3 +173,12 @@ class JobModule:
                 ) from None
         code = self._code or compile(self._source, self.path, "exec", dont_inherit=True)
         exec(code, module.__dict__)  # noqa: S102 - this is the job
+
+
+def _hides_library(folder: str, entry: str) -> bool:
+    """Return whether a new interpreter would import a file or folder instead of a loaded module."""
+    name = entry.removesuffix(".py")
+    spec = getattr(sys.modules.get(name), "__spec__", None)
+    if spec is None or name in _KEPT or spec.origin in ("built-in", "frozen"):
+        return False
+    return name != entry or os.access(f"{folder}/{entry}/__init__.py", os.F_OK)

@@ -96,3 +96,39 @@ def test_a_function_can_spawn_workers(node, tmp_path, module, method, has_cwd):
 def test_a_module_can_read_its_own_file(node, code):
     code = code.format("print(open(__file__).read())")
     assert _log(node, _run(node, code, module="shop/own.py")["id"]) == f"{code}\n"
+
+
+@pytest.mark.parametrize("code", ["{}", "def run(): {}"])
+def test_a_job_s_own_modules_hide_those_that_the_server_has_imported(node, tmp_path, code):
+    for name in ("json", "signal"):
+        (tmp_path / f"{name}.py").write_text("OWN = 1")
+    code = code.format("import json, signal; print(json.OWN + signal.OWN)")
+    job = _run(node, code, cwd=str(tmp_path))
+    assert (job["state"], _log(node, job["id"])) == ("succeeded", "2\n")
+
+
+def test_a_folder_of_data_does_not_unload_a_library_of_its_name(node, tmp_path):
+    (tmp_path / "logging").mkdir()
+    code = "import asyncio, logging\ndef run(): return asyncio.log.logging is logging"
+    assert _output(node, code, cwd=str(tmp_path))
+
+
+def test_a_function_s_module_has_a_spec(node):
+    code = """
+        import importlib.util, os, pkgutil
+        def run():
+            spec = importlib.util.find_spec(__name__)
+            assert b"pkgutil" in pkgutil.get_data(__name__, "own.py")
+            return spec.name, spec.parent, os.path.relpath(spec.origin)
+    """
+    assert _output(node, code, module="shop/own.py") == ["shop.own", "shop", "shop/own.py"]
+
+
+@pytest.mark.parametrize("parameters", ["*given", "x, y"])
+def test_a_decorator_that_takes_no_names_gets_the_arguments_in_order(node, parameters):
+    code = f"""
+        import functools
+        def run(a, b): return a - b
+        run = functools.wraps(run)(lambda {parameters}: run.__wrapped__({parameters}))
+    """
+    assert _output(node, code, input={"b": 1, "a": 3}) == 2
