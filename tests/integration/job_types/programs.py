@@ -8,7 +8,7 @@ flaky     fails unless this is its second attempt
 echo      returns its input
 nap       writes `up`, and returns its input a second later
 index     returns the index of its task
-read      returns the contents of data.json
+read      returns the contents of in/data.json
 write     creates out.txt
 """
 
@@ -30,7 +30,7 @@ SHELL = {
     "echo": "cat $JOBD_INPUT > $JOBD_OUTPUT",
     "nap": "echo up; sleep 1; cat $JOBD_INPUT > $JOBD_OUTPUT",
     "index": "echo $JOBD_TASK_INDEX > $JOBD_OUTPUT",
-    "read": "cat data.json > $JOBD_OUTPUT",
+    "read": "cat in/data.json > $JOBD_OUTPUT",
     "write": "printf made > out.txt",
 }
 PYTHON = {
@@ -44,7 +44,7 @@ PYTHON = {
     "echo": "return given",
     "nap": "print('up'); time.sleep(1); return given",
     "index": "return int(os.environ['JOBD_TASK_INDEX'])",
-    "read": "return json.load(open('data.json'))",
+    "read": "return json.load(open('in/data.json'))",
     "write": "with open('out.txt', 'w') as file: file.write('made')",
 }
 JAVASCRIPT = {
@@ -55,9 +55,10 @@ JAVASCRIPT = {
     "await sleep(200); ctx.log('bye')",
     "flaky": "if (ctx.job.attempt !== 2) throw new Error('not yet')",
     "echo": "return ctx.input",
-    "nap": "ctx.log('up'); await sleep(1000); return ctx.input",
+    "nap": "ctx.log('up'); for (const end = Date.now() + 1000; Date.now() < end; );"  # it is busy
+    "return ctx.input",
     "index": "return Number(ctx.env.JOBD_TASK_INDEX)",
-    "read": "return (await import('./data.json', { with: { type: 'json' } })).default",
+    "read": "return (await import('./in/data.json', { with: { type: 'json' } })).default",
     "write": "",
 }
 
@@ -102,7 +103,7 @@ WASM = {  # the body, and its texts
         "TASK_INDEX=",
         "output",
     ),
-    "read": (f"(call $copy_all {reading(WORK)} {writing(JOBD, 1)})", "data.json", "output"),
+    "read": (f"(call $copy_all {reading(WORK)} {writing(JOBD, 1)})", "in/data.json", "output"),
     "write": (f"(call $write {writing(WORK)} {{1}})", "out.txt", "made"),
 }
 

@@ -77,7 +77,7 @@ class Cell:
         assert self.output(self.node.call("POST", "/jobs", body)["id"]) == given
 
     def files(self):
-        assert self.output(self.submit("read", {"data.json": b'{"a": 1}'})) == {"a": 1}
+        assert self.output(self.submit("read", {"in/data.json": b'{"a": 1}'})) == {"a": 1}
 
     def artifacts(self):
         job_id = succeeded(self.node, self.submit("write", artifacts=["out.txt"]))
