@@ -9,12 +9,14 @@ from __future__ import annotations
 import os
 import posixpath
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path, PurePath
 from typing import Any, NamedTuple
 
 from actors.core.files.links import Links
 from actors.errors import InvalidInput
 from actors.folders.packing import Packed, pack, walk
+from actors.folders.script_modules import read_modules
 from jobd.files.digest_cache import DigestFile
 from jobd.files.large_script import large_modules, with_modules_sent
 from jobd.files.selection import Selection, select_folder
@@ -32,6 +34,7 @@ class Source(NamedTuple):
     path: Path
     name: str
     is_temporary: bool = False  # JobD wrote it, so nothing is left out or remembered
+    has_modules: bool = False  # a JavaScript job gets it
 
 
 class Prepared(NamedTuple):
@@ -64,18 +67,19 @@ def with_sets(spec: Any, start: Path, send: Callable[[Source], str]) -> Any:
     has_shared_files = isinstance(spec, dict) and bool(spec.get("files"))
     spec = _map_jobs(spec, lambda job: _with_module(job, start, has_shared_files))
     _map_sources(spec, lambda written, target: _locate(written, target, start))
-    digests: dict[tuple[Path, str], str] = {}
+    digests: dict[tuple[Path, str, bool], str] = {}
 
-    def replace(written: str, target: str | None) -> dict[str, str]:
+    def replace(has_modules: bool, written: str, target: str | None) -> dict[str, str]:
         source, folder = _locate(written, target, start)
-        if (key := (source.path, source.name)) not in digests:
-            digests[key] = send(source)
+        if (key := (source.path, source.name, has_modules)) not in digests:
+            digests[key] = send(source._replace(has_modules=has_modules))
         return {"set": digests[key], "source": written} | ({"target": folder} if folder else {})
 
     def send_modules(module: str, folder: Path) -> str:
         return send(Source(module, folder, "", is_temporary=True))
 
-    return _map_jobs(_map_sources(spec, replace), lambda job: with_modules_sent(job, send_modules))
+    spec = _map_jobs(spec, lambda job: _map_files(job, partial(replace, job.get("type") == "js")))
+    return _map_jobs(spec, lambda job: with_modules_sent(job, send_modules))
 
 
 def _unlisted_module(job: dict[str, Any]) -> str:
@@ -201,6 +205,9 @@ def prepare(source: Source, progress: Progress | None = None) -> Prepared:
         selection = Selection(list(walk(source.path, source.name)), {}, [])
     else:
         selection = select_folder(source.path)
+    if source.has_modules:
+        files = ((each.path, Path(each.source)) for each in selection.found)
+        list(read_modules((name, file) for name, file in files if file.is_file()))
     cache = DigestFile(source.path)
     total = sum(each.stat.st_size for each in selection.found)
     packed = pack(selection.found, cache=cache, progress=counting(progress, "reading", total))

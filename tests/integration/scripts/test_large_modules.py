@@ -99,19 +99,28 @@ def test_waiting_for_a_failed_job_shows_its_error(laptop):
 
 
 @pytest.mark.parametrize(
-    ("make", "problem"),
+    ("make", "problem", "is_submitted"),
     [
-        (lambda file: file.write_text(""), "the module main.js is not among the job's files"),
-        (lambda file: file.write_bytes(b"\xff"), "lib/a.js can't be read as a module"),
-        (lambda file: file.symlink_to("b.js"), "lib/a.js is a link"),
+        (lambda file: file.write_text(""), "the module main.js is not among the job's files", True),
+        (lambda file: file.write_bytes(b"\xff"), "a.js is not UTF-8 text", False),
+        (lambda file: file.symlink_to("b.js"), "a.js is a link", False),
     ],
 )
-def test_files_that_are_not_the_jobs_modules(laptop, make, problem):
+def test_files_that_are_not_the_jobs_modules(node, laptop, make, problem, is_submitted):
     write(laptop, {"lib/b.js": ""})
     make(laptop.folder / "lib/a.js")
-    ran = create(laptop, "unusable", "main.js", "--send", "lib")
+    name = f"unusable-{len(problem)}"
+    ran = create(laptop, name, "main.js", "--send", "lib")
     assert ran.code != 0
     assert problem in ran.err
+    assert bool(node.call("GET", f"/jobs?name={name}")["items"]) == is_submitted
+
+
+def test_a_binary_file_that_is_already_in_the_cluster_fails_the_attempt(node):
+    maker = node.submit(type="command", shell=r"printf '\377' > a.js", artifacts=["a.js"])
+    node.ended(maker)
+    job = node.ended(node.submit(type="js", module="a.js", files=[{"job": maker}]))
+    assert "a.js is not UTF-8 text" in job["detail"]
 
 
 def test_a_bundle_of_several_mib_names_its_source_files(node, project):

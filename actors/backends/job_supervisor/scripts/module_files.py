@@ -10,7 +10,7 @@ from typing import Final
 from actors.backends.javascript.messages import Source
 from actors.core.supervisor.supervisor_protocol import Launch
 from actors.errors import InvalidInput
-from actors.limits import SCRIPT_FILES, SCRIPT_FILES_BYTES
+from actors.folders.script_modules import read_modules
 
 _PIECE_CHARS: Final = 512 * 1024  # so that a piece fits into a frame
 
@@ -32,18 +32,4 @@ def sources_of(launch: Launch) -> list[Source]:
 
 def _read(folder: Path) -> Iterator[tuple[str, str]]:
     files = (Path(parent, name) for parent, _, names in os.walk(folder) for name in names)
-    size_bytes = 0
-    for count, file in enumerate(files, 1):
-        name = file.relative_to(folder).as_posix()
-        if file.is_symlink():  # it could lead to any file of the node
-            raise InvalidInput(f"{name} is a link, but a JavaScript job's files must be modules")
-        try:
-            size_bytes += file.stat().st_size
-            if size_bytes > SCRIPT_FILES_BYTES or count > SCRIPT_FILES:
-                raise InvalidInput(
-                    f"a JavaScript job can have at most {SCRIPT_FILES} files (SCRIPT_FILES) with "
-                    f"{SCRIPT_FILES_BYTES} bytes in total (SCRIPT_FILES_BYTES)"
-                )
-            yield name, file.read_bytes().decode()
-        except (OSError, UnicodeDecodeError) as error:
-            raise InvalidInput(f"{name} can't be read as a module: {error}") from None
+    return read_modules((file.relative_to(folder).as_posix(), file) for file in files)
