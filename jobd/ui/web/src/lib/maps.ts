@@ -1,11 +1,11 @@
 // The maps of Python functions. A map has no record: it consists of the jobs that carry its label.
 
-import { get } from "./api";
+import { get, type Params } from "./api";
 import { count, ID, number } from "./format";
 import { cache, useApi } from "./queries";
 import type { JobView, MapView } from "./schema";
 
-const IDLE_MS = 10_000;
+export const IDLE_MS = 10_000;
 const RECENT_MAPS = 20;
 
 /** Return the id of the map that a job belongs to. The node applies the same rule. */
@@ -46,10 +46,22 @@ export function useMap(id?: string) {
   return useApi("/maps/{id}", { id }, { live: !isIdle, everyMs: isIdle ? IDLE_MS : undefined });
 }
 
+/** Return a job of each of the newest maps that match the filters of a list of jobs. */
+async function jobsOfNewestMaps({ label, ...filters }: Params) {
+  const labels = label ? ["map", String(label)] : "map";
+  const wanted = { ...filters, type: "python", label: labels, fold_maps: true, limit: RECENT_MAPS };
+  return (await get("/jobs", wanted)).items.filter(mapOf);
+}
+
+const mapsOf = (jobs: JobView[]) =>
+  Promise.all(jobs.map((job) => get("/maps/{id}", { id: mapOf(job) })));
+
 /** Return the latest map of each function that has been mapped recently. */
 export async function latestMaps(since: string) {
-  const filters = { type: "python", label: "map", since, fold_maps: true, limit: RECENT_MAPS };
-  const jobs = (await get("/jobs", filters)).items.filter(mapOf);
-  const ids = new Map(jobs.toReversed().map((job) => [job.name, mapOf(job)]));
-  return Promise.all([...ids.values()].toReversed().map((id) => get("/maps/{id}", { id })));
+  const jobs = await jobsOfNewestMaps({ since });
+  return mapsOf(jobs.filter((job) => job === jobs.find(({ name }) => name === job.name)));
 }
+
+/** Return the newest maps that have failed items. Their jobs may all have succeeded. */
+export const mapsWithFailures = async (filters: Params) =>
+  (await mapsOf(await jobsOfNewestMaps(filters))).filter((map) => map.failed);

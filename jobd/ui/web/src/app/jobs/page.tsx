@@ -4,17 +4,19 @@ import { useState } from "react";
 import { Action, ButtonTo, IRREVERSIBLE } from "@/components/action";
 import { Choice, NoMatch, Period, Search, usePeriod } from "@/components/filters";
 import { NoJobs, useJobColumns } from "@/components/job/columns";
+import { MapState } from "@/components/job/map";
 import { JobTally } from "@/components/job/tally";
-import { Page } from "@/components/page";
+import { Page, Section } from "@/components/page";
 import { useApiSort } from "@/components/sorting";
-import { ListTable, type Column } from "@/components/table";
-import { useParams } from "@/lib/address";
+import { linkColumn, ListTable, timeColumn, type Column } from "@/components/table";
+import { pageOf, useParams } from "@/lib/address";
+import type { Params } from "@/lib/api";
 import { remove, verb } from "@/lib/command";
 import { useFeed } from "@/lib/feed";
 import { count, shortId } from "@/lib/format";
-import { mapOf } from "@/lib/maps";
-import { useApi } from "@/lib/queries";
-import type { JobView } from "@/lib/schema";
+import { IDLE_MS, mapOf, mapsWithFailures } from "@/lib/maps";
+import { useApi, useRead } from "@/lib/queries";
+import type { JobView, MapView } from "@/lib/schema";
 
 const STATES: JobView["state"][] = [
   "running",
@@ -58,6 +60,33 @@ function BulkActions({ jobs, onDone }: { jobs: JobView[]; onDone: () => void }) 
         </>
       )}
     </>
+  );
+}
+
+/** A job with failed items succeeds, so the list of failed jobs doesn't have it. */
+function MapsWithFailures({ filters }: { filters: Params }) {
+  const read = () => mapsWithFailures(filters);
+  const maps = useRead(["maps with failures", filters], read, { live: false, everyMs: IDLE_MS });
+  return (
+    Boolean(maps.data?.length) && (
+      <Section title="Recent maps with failed items">
+        <ListTable<MapView>
+          label="Maps"
+          list={maps}
+          columns={[
+            linkColumn(
+              "Name",
+              (map) => `${map.name}.map`,
+              (map) => pageOf("map", map.id),
+            ),
+            { title: "State", cell: (map) => <MapState map={map} /> },
+            timeColumn("Submitted", (map) => map.submitted_at),
+          ]}
+          keyOf={(map) => map.id}
+          empty={null}
+        />
+      </Section>
+    )
   );
 }
 
@@ -135,6 +164,9 @@ export default function Jobs() {
         />
         <Period />
       </div>
+      {state === "failed" && (!type || type === "python") && (
+        <MapsWithFailures filters={{ q, label, since, until }} />
+      )}
       <ListTable
         label="Jobs"
         list={list}
