@@ -6,6 +6,7 @@ call's result. A flow that lists things also yields its items, either in batches
 
 from __future__ import annotations
 
+import logging
 import secrets
 import time
 from collections.abc import Callable, Container, Generator, Mapping, Sequence
@@ -17,6 +18,7 @@ from jobd.api.routing.query import Page
 from jobd.client.follow import Follow
 from jobd.client.operation import Operation, read, reads_as
 
+_log: Final = logging.getLogger("jobd.client")
 T = TypeVar("T")
 Call: TypeAlias = Callable[[Operation[Any]], Any]  # performs an operation, from any thread
 
@@ -71,6 +73,8 @@ def pages(
         size = _PAGE if left is None else min(left, _PAGE)
         asked = {**(query or {}), "cursor": cursor, "limit": size}
         found: Page[T] = yield read(name, reads_as(page), params=params, query=asked)
+        if getattr(found, "partial", False):
+            _log.warning("%s: the history is not responding, so items may be missing or late", name)
         yield found.items
         cursor = found.next_cursor
         if cursor is None:

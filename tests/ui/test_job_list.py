@@ -10,6 +10,7 @@ from tests.integration.node_process import NodeProcess, until
 from tests.integration.wasm.conftest import run
 from tests.integration.wasm.guests import program
 from tests.ui.tab import Tab
+from tests.unit.http.test_why import forget
 from tests.unit.pipelines.test_routes import advance
 
 LATER = {"type": "command", "shell": "true", "trigger": {"delay": "1h"}}
@@ -146,3 +147,18 @@ def test_a_step_whose_job_has_not_started_does_not_look_as_if_it_ran(memory_tab)
     expect(box).to_contain_text("○ pending")
     served.do(served.node.start, step["job"])
     expect(box).to_contain_text("● running")
+
+
+def test_a_list_says_when_it_lacks_the_history(memory_tab) -> None:
+    tab, served = memory_tab, memory_tab.node
+    ids = [served.call("POST", "/jobs", {"name": name, **LATER})["id"] for name in ("kept", "gone")]
+    served.call("POST", f"/jobs/{ids[1]}/cancel", {})
+    forget(served, ids[1], kept=True)
+    served.node.past.is_down = True
+    tab.tolerate("503")
+    tab.log_in()
+    tab.sees("The history did not respond in time")
+    served.node.past.is_down = False
+    tab.main.get_by_role("status").get_by_role("button", name="Try again").click()
+    expect(tab.row("gone")).to_be_visible()
+    expect(tab.main).not_to_contain_text("did not respond in time")

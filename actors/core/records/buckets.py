@@ -14,9 +14,11 @@ B5  Hour keys are kept for `CLOSED_HOURS_KEEP_S`. The API never gives a new job 
 from __future__ import annotations
 
 from functools import lru_cache
+from itertools import islice
 from typing import Final
 
 from actors import limits
+from actors.core.store.state import State
 from actors.core.store.txn import Txn, absent, at
 from actors.core.store.view import View
 from actors.model import keys
@@ -51,6 +53,19 @@ def open_from_ms(view: View, time_ms: int) -> int:
             time_ms = (time_ms // FINE_MS + 1) * FINE_MS
         else:
             return time_ms
+
+
+def evicted_before_ms(state: State, now_ms: int, began_ms: int) -> int:
+    """Return a time that is later than every evicted id, or 0 if there is no sign of an eviction.
+
+    Old buckets are forgotten (B5), which matters if the store `began_ms` that long ago.
+    """
+    forgotten_ms = now_ms - limits.CLOSED_HOURS_KEEP_S * 1000
+    ends_ms = [forgotten_ms if began_ms < forgotten_ms else 0]
+    for kind, length_ms in (("s", FINE_MS), ("h", HOUR_MS)):
+        for key, _ in islice(state.newest(keys.closed(kind)), 1):
+            ends_ms.append((_parse(key)[1] + 1) * length_ms)
+    return max(ends_ms)
 
 
 def mint(view: View, now_ms: int, random80: int) -> str:

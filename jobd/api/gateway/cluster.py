@@ -11,6 +11,7 @@ from actors.core.cluster import joining, membership, node_state, node_tokens
 from actors.core.cluster.absence import patience_ms
 from actors.core.cluster.peers import Peers
 from actors.core.ownership.homes import home_key, ranks
+from actors.core.records.buckets import evicted_before_ms
 from actors.core.security import client_keys
 from actors.core.store.level import level_of
 from actors.core.store.txn import Txn, at
@@ -18,6 +19,7 @@ from actors.core.topic.grants import check_removal
 from actors.errors import Conflict, NotFound
 from actors.model import keys
 from actors.model.epoch import Member
+from actors.model.ids import id_time_ms, is_id, make_id
 from actors.model.join_token import JoinTokenText, format_join_token
 from actors.store.replica_messages import ChangeEpoch
 from jobd.api.gateway import MintedToken, RequestKey
@@ -58,6 +60,12 @@ class Cluster:
     def stale_ms(self) -> int:
         """How long ago this node last heard a majority of the voters, 0 while it does."""
         return self._contact.isolated_ms
+
+    def evicted_below(self) -> str:
+        """Return an id above those of all evicted jobs and runs, or "" if there seem to be none."""
+        began_ms = id_time_ms(self._peers.node) if is_id(self._peers.node) else 0
+        time_ms = evicted_before_ms(self._state, self._clock.now_ms(), began_ms)
+        return make_id(time_ms, 0) if time_ms else ""
 
     def view(self) -> ClusterView:
         """Return the cluster as this node sees it."""

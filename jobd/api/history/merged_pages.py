@@ -2,20 +2,23 @@
 
 Records don't leave the store in the order of any list. Each page therefore takes the first items of
 both sources that follow the cursor, and merges them. Only a list that starts with the newest item
-avoids reading the whole store, and only that list is served while the history is unavailable.
+avoids reading the whole store. That list also skips the history for a page that is newer than every
+evicted record, and is served while the history is slow or unavailable.
 """
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import AsyncGenerator, Awaitable, Callable
 from contextlib import aclosing
-from typing import Annotated, Final, NamedTuple, TypeVar
+from typing import Annotated, Final, Generic, NamedTuple, TypeVar
 
 import msgspec
 
 from actors.core.history.list_order import ENDLESS_MS, NEWEST_FIRST, Order, Rank, Sort
 from actors.errors import InvalidInput, Unavailable
 
+PROMPT_S: Final = 2.0  # how long a page waits for the history if it has items of the store
 _T = TypeVar("_T")
 _TEXT_RANK: Final = msgspec.json.Decoder(tuple[str, str])
 _NUMBER_RANK: Final = msgspec.json.Decoder(
@@ -32,6 +35,22 @@ class _Place(NamedTuple):
     history: Rank | None = None
 
 
+class Merged(msgspec.Struct, Generic[_T], frozen=True):
+    """A page, the place where its list continues, and whether it lacks items of the history."""
+
+    items: list[_T]
+    place: str | None
+    is_partial: bool = False
+
+
+async def promptly(asking: Awaitable[_T]) -> _T:
+    """Return the history's answer for a list that can do without it. Raises Unavailable."""
+    try:
+        return await asyncio.wait_for(asking, PROMPT_S)
+    except TimeoutError:
+        raise Unavailable("the history is not responding") from None
+
+
 async def merged_page(
     sort: Sort,
     start: str,
@@ -40,26 +59,37 @@ async def merged_page(
     in_store: Callable[[str], AsyncGenerator[Rank, None]],
     in_history: Callable[[Order], Awaitable[tuple[list[tuple[Rank, _T | None]], bool]]],
     from_store: Callable[[str], _T | None],
-) -> tuple[list[_T], str | None]:
-    """Return the page after `start`, and the place where the list continues, or None at its end.
+    evicted_below: Callable[[], str],
+) -> Merged[_T]:
+    """Return the page after `start`.
 
     `in_store` yields the ranks of the items below an id, newest first. `in_history` returns the
     history's page and whether it has more. An item of that page is None if the store still has it.
+    `evicted_below` returns an id above all that have left the store, or "" if none has.
     Raises InvalidInput, Unavailable.
     """
     place = _read_place(sort, start)
     order = Order(sort, place.store)
     # The store comes first, so that an item which moves to the history meanwhile is found there.
     present = await _first(order, limit + 1, in_store)
-    try:
-        upto = present[-1] if len(present) > limit else None
-        past, has_more = await in_history(Order(sort, place.history, upto))
-    except Unavailable:
-        if sort != NEWEST_FIRST or not present:
-            raise
-        page = present[:limit]
+    page, horizon = present[:limit], evicted_below()
+
+    def of_store(history: Rank | None, *, is_partial: bool) -> Merged[_T]:
         items = [item for _, id_ in page if (item := from_store(id_)) is not None]
-        return items, _write_place(sort, place._replace(store=page[-1]))
+        if len(present) <= limit and not horizon:
+            return Merged(items, None)
+        return Merged(items, _write_place(sort, _Place(page[-1], history)), is_partial)
+
+    if sort == NEWEST_FIRST and len(page) == limit and page[-1][1] >= horizon:
+        return of_store(page[-1], is_partial=False)
+    asking = in_history(Order(sort, place.history, present[-1] if len(present) > limit else None))
+    if sort != NEWEST_FIRST or (horizon and not present):
+        past, has_more = await asking
+    else:
+        try:
+            past, has_more = await promptly(asking)
+        except Unavailable:
+            return of_store(place.history, is_partial=True)
     by_id = {rank[1]: rank for rank in (*present, *(rank for rank, _ in past))}
     ranks = sorted(by_id.values(), reverse=order.is_descending)
     if has_more:
@@ -69,9 +99,11 @@ async def merged_page(
     found = (evicted.get(r) or (from_store(r[1]) if order.includes(r) else None) for r in page)
     items = [item for item in found if item is not None]
     if not has_more and len(ranks) <= limit:
-        return items, None
+        return Merged(items, None)
     end = page[-1]
-    return items, _write_place(sort, _Place(end if order.includes(end) else place.store, end))
+    return Merged(
+        items, _write_place(sort, _Place(end if order.includes(end) else place.store, end))
+    )
 
 
 async def _first(

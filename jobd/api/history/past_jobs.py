@@ -17,7 +17,7 @@ from actors.errors import Conflict, NotFound, Unavailable
 from actors.model import keys
 from actors.model.ids import is_id
 from actors.model.job import TERMINAL, Job
-from jobd.api.history.merged_pages import merged_page
+from jobd.api.history.merged_pages import Merged, merged_page
 from jobd.api.views.job_views import JobView, job_view
 
 if TYPE_CHECKING:
@@ -48,8 +48,8 @@ async def merged_jobs(
     present: Callable[[str], AsyncIterator[tuple[str, Entry[Job]]]],
     asked: ListJobs,
     start: str,
-) -> tuple[list[JobView], str | None]:
-    """Return a page of the store's and the history's jobs, and the place where it ends.
+) -> Merged[JobView]:
+    """Return a page of the store's and the history's jobs.
 
     `present` yields the store's matching jobs below an id, newest first.
     """
@@ -75,6 +75,7 @@ async def merged_jobs(
         ),
         in_history=in_history,
         from_store=from_store,
+        evicted_below=gateway.cluster.evicted_below,
     )
 
 

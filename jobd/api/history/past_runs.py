@@ -15,7 +15,7 @@ from actors.errors import Conflict, NotFound
 from actors.model import keys
 from actors.model.ids import is_id
 from actors.model.run import RUN_TERMINAL, Run, RunSummary
-from jobd.api.history.merged_pages import merged_page
+from jobd.api.history.merged_pages import Merged, merged_page
 from jobd.api.views.run_views import RunView, ended_run_view, run_view
 
 if TYPE_CHECKING:
@@ -45,8 +45,8 @@ async def merged_runs(
     present: Callable[[str], AsyncIterator[tuple[str, Entry[Run]]]],
     asked: ListRuns,
     start: str,
-) -> tuple[list[RunView], str | None]:
-    """Return a page of the store's and the history's runs, and the place where it ends.
+) -> Merged[RunView]:
+    """Return a page of the store's and the history's runs.
 
     `present` yields the store's matching runs below an id, newest first.
     """
@@ -72,6 +72,7 @@ async def merged_runs(
         ),
         in_history=in_history,
         from_store=from_store,
+        evicted_below=gateway.cluster.evicted_below,
     )
 
 

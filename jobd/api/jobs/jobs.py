@@ -96,8 +96,14 @@ class BatchReply(msgspec.Struct, frozen=True):
     items: list[BatchItem]
 
 
-class JobPage(Page[JobView], frozen=True):
-    """A page of jobs, by default newest first."""
+class JobPage(Page[JobView], frozen=True, omit_defaults=True):
+    """A page of jobs, by default newest first.
+
+    `partial` is true if the history didn't respond in time. Finished jobs may then be missing from
+    this page, and follow on later pages.
+    """
+
+    partial: bool = False
 
 
 async def submit_job(call: Call[ChangeQuery, bytes]) -> Reply:
@@ -173,9 +179,10 @@ async def list_jobs(call: Call[SortedJobList, None]) -> Reply:
     present: Present = partial(matching_jobs, call.gateway, query, now_ms)
     if query.fold_maps:
         present, asked = await folded(call.gateway, present, asked)
-    items, place = await merged_jobs(call.gateway, present, asked, read_cursor(query))
-    next_cursor = make_cursor(place, query) if place is not None else None
-    return Reply(JobPage(await with_pool_waits(call.gateway, items), next_cursor), revision=as_of)
+    page = await merged_jobs(call.gateway, present, asked, read_cursor(query))
+    next_cursor = make_cursor(page.place, query) if page.place is not None else None
+    items = await with_pool_waits(call.gateway, page.items)
+    return Reply(JobPage(items, next_cursor, page.is_partial), revision=as_of)
 
 
 async def get_job(call: Call[JobGet, None]) -> Reply:

@@ -22,6 +22,7 @@ from actors.model.ids import is_id
 from actors.model.job import TERMINAL, Job
 from jobd.api.base.reading import beside_loop
 from jobd.api.base.stamp import Stamp, stamp
+from jobd.api.history.merged_pages import promptly
 from jobd.api.jobs.job_filter import JobList, matching_jobs
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.query import ReadQuery
@@ -128,9 +129,10 @@ async def folded(gateway: Gateway, present: Present, asked: ListJobs) -> tuple[P
     """
     in_store = {found: job_id async for job_id, e in present("") if (found := map_of(e.noun))}
     in_history: dict[str, str] = {}
-    if in_store:
+    if in_store and gateway.cluster.evicted_below():
         with suppress(Unavailable):  # the list decides whether it can do without the history
-            in_history = await gateway.past.first_jobs(FindFirstJobs(asked, tuple(in_store)))
+            wanted = FindFirstJobs(asked, tuple(in_store))
+            in_history = await promptly(gateway.past.first_jobs(wanted))
     firsts = {min(first, in_history.get(each, first)) for each, first in in_store.items()}
 
     async def narrowed(before: str) -> AsyncGenerator[tuple[str, Entry[Job]], None]:

@@ -12,8 +12,9 @@ from actors.core.history.history_port import ListRuns
 from actors.core.history.list_order import NEWEST_FIRST, Order, Sort
 from actors.core.store.view import Entry
 from actors.model.run import Run, RunState
+from jobd.api.history.merged_pages import Merged
 from jobd.api.history.past_runs import merged_runs
-from jobd.api.routing.cursor import make_cursor, read_cursor
+from jobd.api.routing.cursor import read_cursor
 from jobd.api.routing.query import ListQuery, Since, period_of
 from jobd.api.views.run_views import RunView
 
@@ -41,10 +42,8 @@ class RunList(ListQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
     sort: Sort = NEWEST_FIRST
 
 
-async def page_of_runs(
-    gateway: Gateway, query: RunList, now_ms: int
-) -> tuple[list[RunView], str | None]:
-    """Return a page of runs and the next page's cursor. Raises InvalidInput, Unavailable."""
+async def page_of_runs(gateway: Gateway, query: RunList, now_ms: int) -> Merged[RunView]:
+    """Return a page of runs. Raises InvalidInput, Unavailable."""
     start = read_cursor(query)
     since_ms, until_ms = period_of(query.since, query.until, now_ms)
     asked = ListRuns(
@@ -58,10 +57,7 @@ async def page_of_runs(
         until_ms=until_ms,
         order=Order(query.sort),
     )
-    items, place = await merged_runs(
-        gateway, partial(_matching, gateway, query, asked), asked, start
-    )
-    return items, make_cursor(place, query) if place is not None else None
+    return await merged_runs(gateway, partial(_matching, gateway, query, asked), asked, start)
 
 
 async def _matching(

@@ -14,6 +14,7 @@ from jobd.api.pipelines.graph_svg import draw
 from jobd.api.pipelines.pipelines import RunBegun
 from jobd.api.pipelines.run_list import RunList, page_of_runs
 from jobd.api.routing.call import Call, Reply, once
+from jobd.api.routing.cursor import make_cursor
 from jobd.api.routing.query import ChangeQuery, ListQuery, Page, ReadQuery, Wait, wait_seconds
 from jobd.api.routing.route import Route
 from jobd.api.routing.submitter import submitter_of
@@ -29,8 +30,14 @@ class OwnRuns(ListQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
     state: list[RunState] = []
 
 
-class RunPage(Page[RunView], frozen=True):
-    """A page of runs, by default newest first."""
+class RunPage(Page[RunView], frozen=True, omit_defaults=True):
+    """A page of runs, by default newest first.
+
+    `partial` is true if the history didn't respond in time. Finished runs may then be missing from
+    this page, and follow on later pages.
+    """
+
+    partial: bool = False
 
 
 class RunGet(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -78,8 +85,9 @@ async def list_pipeline_runs(call: Call[OwnRuns, None]) -> Reply:
 
 async def _list(call: Call[RunList, None] | Call[OwnRuns, None], query: RunList) -> Reply:
     as_of = call.gateway.view.revision
-    items, next_cursor = await page_of_runs(call.gateway, query, call.clock())
-    return Reply(RunPage(items, next_cursor), revision=as_of)
+    page = await page_of_runs(call.gateway, query, call.clock())
+    next_cursor = make_cursor(page.place, query) if page.place is not None else None
+    return Reply(RunPage(page.items, next_cursor, page.is_partial), revision=as_of)
 
 
 async def get_run(call: Call[RunGet, None]) -> Reply:

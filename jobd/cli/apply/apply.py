@@ -29,6 +29,7 @@ from jobd.cli.base.output import (
     Column,
     because,
     coloured,
+    items_of,
     note,
     note_problems,
     output_option,
@@ -313,7 +314,7 @@ def _stored(client: Client, noun: str, wanted: dict[str, Any]) -> tuple[str, Any
     if noun == "schedule":
         return schedule_spec(client, wanted)
     if noun == "job":
-        newest = client.get("/jobs", name=name, limit=1)["items"]
+        newest = items_of(client.get("/jobs", name=name, limit=1), "job")
         name = newest[0]["id"] if newest else name
     found = client.find(path_of(noun, name))
     if found is None:

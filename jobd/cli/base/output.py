@@ -56,7 +56,7 @@ def print_items(
     key: str = "id",
 ) -> None:
     """Print a list from the API. The format `name` prints `<kind>/<key>` on each line."""
-    items = body["items"]
+    items = items_of(body, kind)
     if form in ("json", "yaml"):
         _print_data(form, body)
     elif form == "name":
@@ -64,6 +64,19 @@ def print_items(
             print_lines([f"{kind}/{str(item[key]).lstrip('/')}"])
     else:
         print_lines(table_lines([*columns, *wide] if form == "wide" else columns, items))
+
+
+def items_of(page: dict[str, Any], noun: str) -> list[dict[str, Any]]:
+    """Return the items of a page, with a warning if it lacks those of the history."""
+    if page.get("partial"):
+        note(f"jobctl: warning: {missing_history(noun)}")
+    items: list[dict[str, Any]] = page["items"]
+    return items
+
+
+def missing_history(noun: str) -> str:
+    """Say what a partial page lacks."""
+    return f"the history is not responding, so finished {noun}s may have been overlooked"
 
 
 def print_one(form: str, body: dict[str, Any], *, name: str) -> None:

@@ -18,7 +18,7 @@ from actors.model.ids import is_id
 from jobd.cli.base.client import Client
 from jobd.cli.base.discovery import Given, discover
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
-from jobd.cli.base.output import age, note
+from jobd.cli.base.output import age, items_of, note
 
 _LISTED: Final = 10  # of those that a name may mean
 _STATES: Final[dict[tuple[str, bool | None], tuple[str, ...]]] = {  # (noun, whether it has ended)
@@ -67,10 +67,10 @@ class Session:
             return reference
         if not reference:  # an unset variable of a script; as a filter it would be any job
             raise Failure("the job's id or name is empty", exit_code=USAGE)
-        named = self.client.get("/jobs", name=reference, limit=1)["items"]
+        named = items_of(self.client.get("/jobs", name=reference, limit=1), "job")
         if named:
             return str(named[0]["id"])
-        begun = self.client.get("/jobs", id_prefix=reference, limit=2)["items"]
+        begun = items_of(self.client.get("/jobs", id_prefix=reference, limit=2), "job")
         if len(begun) > 1:
             raise Failure(
                 f"more than one job id begins with {reference!r}",
@@ -110,10 +110,10 @@ class Session:
             return reference
         if not reference:
             raise Failure("the run's id is empty", exit_code=USAGE)
-        named = self.client.get("/runs", pipeline=reference, limit=1)["items"]
+        named = items_of(self.client.get("/runs", pipeline=reference, limit=1), "run")
         if named:
             return str(named[0]["id"])
-        begun = self.client.get("/runs", id_prefix=reference, limit=2)["items"]
+        begun = items_of(self.client.get("/runs", id_prefix=reference, limit=2), "run")
         if len(begun) == 1:
             return str(begun[0]["id"])
         raise Failure(
@@ -124,13 +124,19 @@ class Session:
 
     def _only(self, noun: str, ended: bool | None, **named: str) -> str | None:
         states = _STATES.get((noun, ended))
-        found = self.current.get(f"/{noun}s", state=states, limit=_LISTED, **named)["items"]
+        read = partial(self.current.get, f"/{noun}s", state=states, limit=_LISTED, **named)
+        page = read()
+        found = page["items"]
+        # The page after a partial one waits for the history, which may have a second match.
+        while len(found) < 2 and page["next_cursor"]:
+            page = read(cursor=page["next_cursor"])
+            found += page["items"]
         if len(found) < 2:
             return str(found[0]["id"]) if found else None
         for item in found:
             since = age(item.get("submitted_at") or item["created_at"])
             note(f"{noun}/{item['id']}  {item['state']}  {since}")
-        count = f"{_LISTED} or more" if len(found) == _LISTED else len(found)
+        count = f"{_LISTED} or more" if len(found) >= _LISTED else len(found)
         which = {None: "", False: " that have not finished", True: " that have finished"}[ended]
         raise Failure(
             f"{count} {noun}s{which} are named {next(iter(named.values()))!r}; nothing was changed",

@@ -8,6 +8,7 @@ import pytest
 
 from tests.unit.cli.conftest import Jobctl
 from tests.unit.http.facade import Facade
+from tests.unit.http.test_why import forget
 from tests.unit.pipelines.test_routes import DEMO, YAML, end, trigger
 
 
@@ -94,3 +95,19 @@ def test_an_empty_name_is_no_filter_that_all_jobs_pass(served: Facade, jobctl: J
     _make(served, jobctl)
     assert jobctl("job", "list", "--name", "", "-o", "name").out == b""
     assert jobctl("job", "list", "--name", "same", "-o", "name").out != b""
+
+
+def test_without_the_history_a_name_is_never_resolved_silently(
+    served: Facade, jobctl: Jobctl
+) -> None:
+    older = _make(served, jobctl, ended=True)
+    served.node.clock.time_ms += 1000
+    forget(served, _make(served, jobctl, ended=True), kept=True)
+    served.node.past.is_down = True
+    for command in (("get", "same"), ("list",), ("list", "-o", "name")):
+        ran = jobctl("job", *command)
+        assert (ran.code, older in ran.out.decode()) == (0, True)
+        assert "the history is not responding" in ran.err
+    assert jobctl("job", "delete", "same").code != 0
+    assert jobctl("job", "retry", "same").code != 0
+    assert list(_states(served)) == [older]

@@ -7,7 +7,11 @@ from typing import get_args
 
 import pytest
 
+from actors import limits
 from actors.core.history.list_order import Sort
+from actors.core.records.buckets import FINE_MS, HOUR_MS
+from actors.core.store.txn import Txn
+from jobd.api.history import merged_pages
 from jobd.api.jobs.job_filter import SortedJobList
 from jobd.api.pipelines.run_list import RunList
 from jobd.api.routing.cursor import make_cursor
@@ -26,7 +30,7 @@ class Jobs:
         self.ids = [self._finished() for _ in range(8)][::-1]
 
     def _finished(self):
-        self.served.node.clock.time_ms += 1000
+        self.served.node.clock.time_ms += FINE_MS
         id_ = self.create()
         assert self.served.api("POST", f"{self.path}/{id_}/cancel", {}).status == 200
         self.settle(id_)
@@ -125,3 +129,40 @@ def test_without_the_history_the_store_is_listed_and_the_rest_follows_later(reco
     assert records.get("limit=5", cursor).status == 503
     past.is_down = False
     assert records.rest("limit=2", cursor) == ids[2::2]
+
+
+def test_a_full_page_that_is_newer_than_every_eviction_does_not_ask_the_history(records):
+    ids, past = records.ids, records.served.node.past
+    records.evict(ids[4])
+    for limit in (1, 4):
+        listed, cursor = records.page(f"limit={limit}")
+        assert (listed, past.asked) == (ids[:limit], 0)
+    assert records.rest("limit=4", cursor) == ids[4:]
+
+
+def test_the_history_is_asked_when_the_store_has_forgotten_its_evictions(records):
+    node = records.served.node
+    records.evict(records.ids[0])
+    closed = [key for key, _ in node.state.scan("closed/")]
+    records.served.do(node.commit, Txn((), tuple((key, None) for key in closed)))
+    node.clock.time_ms += limits.CLOSED_HOURS_KEEP_S * 1000 + HOUR_MS
+    assert records.page("limit=1")[0] == records.ids[:1]
+
+
+def test_a_page_does_not_wait_for_a_slow_history_unless_it_would_be_empty(records, monkeypatch):
+    monkeypatch.setattr(merged_pages, "PROMPT_S", 0.01)
+    ids, past = records.ids, records.served.node.past
+    records.evict(ids[0])
+    past.delay_s = 3600
+    page = records.get("limit=50").json
+    assert ([item["id"] for item in page["items"]], page["partial"]) == (ids[1:], True)
+    past.delay_s = 0.05
+    rest = records.get("limit=50", page["next_cursor"]).json
+    assert ([item["id"] for item in rest["items"]], rest.get("partial")) == (ids[:1], None)
+
+
+def test_a_page_is_complete_without_the_history_if_nothing_was_evicted(records, monkeypatch):
+    monkeypatch.setattr(limits, "CLOSED_HOURS_KEEP_S", 2**40)
+    records.served.node.past.is_down = True
+    page = records.get("limit=50").json
+    assert (len(page["items"]), page["next_cursor"], page.get("partial")) == (8, None, None)

@@ -30,11 +30,17 @@ async def whole_list(sort, store, history, chance):
             page = sorted(left, reverse=order.is_descending)[: chance.randint(1, limit)]
             return [(r, None if r in store else r[1]) for r in page], len(page) < len(left)
 
-        page, place = await merged_page(
-            sort, place, limit, in_store=in_store, in_history=in_history, from_store=str
+        page = await merged_page(
+            sort,
+            place,
+            limit,
+            in_store=in_store,
+            in_history=in_history,
+            from_store=str,
+            evicted_below=lambda: max(rank[1] for rank in history if rank not in store) + "0",
         )
-        assert len(page) <= limit
-        items += page
+        assert len(page.items) <= limit
+        items, place = items + page.items, page.place
     return items
 
 

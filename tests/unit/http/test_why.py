@@ -18,7 +18,7 @@ from actors.model.spec import JobSpec
 from tests.unit.http.facade import Facade
 from tests.unit.http.test_cluster import moved
 from tests.unit.http.test_jobs import SPEC, submit
-from tests.unit.pipelines.test_routes import advance, end, evicted
+from tests.unit.pipelines.test_routes import advance, end, evict_keys, evicted
 
 SHORT = b"name: demo\njobs: {a: {type: command, cmd: a}, b: {type: command, cmd: b, needs: [a]}}"
 LINKS = ("kind", "name")
@@ -192,8 +192,7 @@ def forget(served: Facade, job_id: str, *, kept: bool) -> None:
     if kept:
         ended = EndedJob(job_id, job.revision, job.noun, spec.noun, None, None)
         served.node.past.jobs[job_id] = ended
-    gone = Txn((), ((keys.job(job_id), None), (keys.spec(job_id), None)))
-    served.do(served.node.commit, gone)
+    evict_keys(served, job_id, [keys.job(job_id), keys.spec(job_id)])
 
 
 def test_what_only_history_has_is_a_link_and_what_nobody_has_is_said(served: Facade) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from typing import Any
 
 from actors.core.history.history import EndedJob
@@ -41,8 +42,13 @@ class MemoryPast:
         self.runs: dict[str, RunSummary] = {}
         self.kept: list[Event] = []
         self.is_down = False
+        self.delay_s = 0.0
+        self.asked = 0
 
     async def ask(self, address: str, message: Any, *, timeout_s: float) -> Any:
+        self.asked += 1
+        if self.delay_s:
+            await asyncio.sleep(self.delay_s)
         if self.is_down:
             raise Unavailable("the history is down")
         match message:

@@ -14,6 +14,7 @@ from actors.core import dag
 from actors.core.job import evict
 from actors.core.job.states import move
 from actors.core.pipeline_spec import pipeline_from_mapping
+from actors.core.records.buckets import buckets_of
 from actors.core.store.txn import Txn, at
 from actors.model import keys
 from actors.model.codec import encode
@@ -310,6 +311,12 @@ def test_a_map_over_what_is_no_list_says_what_it_is(served: Facade) -> None:
     )
 
 
+def evict_keys(served: Facade, id_: str, gone: list[str]) -> None:
+    """Delete the records of a job or a run, and close the bucket of its id, as an eviction does."""
+    closed = (buckets_of(id_)[0], encode(True))
+    served.do(served.node.commit, Txn((), (closed, *((key, None) for key in gone))))
+
+
 def evicted(served: Facade, run_id: str) -> None:
     """Have only the history know a run."""
     node = served.node
@@ -317,7 +324,7 @@ def evicted(served: Facade, run_id: str) -> None:
     assert summary is not None
     node.past.runs[run_id] = summary
     gone = [keys.run(run_id), *(key for key, _ in node.state.scan(keys.steps_of(run_id)))]
-    served.do(node.commit, Txn((), tuple((key, None) for key in gone)))
+    evict_keys(served, run_id, gone)
 
 
 def test_a_run_that_only_the_history_has_looks_as_it_did(served: Facade) -> None:

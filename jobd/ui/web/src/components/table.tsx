@@ -236,9 +236,26 @@ export function ListTable<Row>({
   }, [data, loadMore]);
   return (
     <Loaded source={list} what={`the ${props.label.toLowerCase()}`}>
-      {(rows) =>
-        rows.length ? <Table {...props} rows={rows} loadMore={loadMore} waiting={waiting} /> : empty
-      }
+      {(rows) => (
+        <>
+          {list.isPartial && !list.error && (
+            <div className="notice ask row spread" role="status">
+              <p>
+                The history did not respond in time, so finished work may be missing or out of
+                order.
+              </p>
+              <button type="button" onClick={() => list.refetch()}>
+                Try again
+              </button>
+            </div>
+          )}
+          {rows.length ? (
+            <Table {...props} rows={rows} loadMore={loadMore} waiting={waiting} />
+          ) : (
+            empty
+          )}
+        </>
+      )}
     </Loaded>
   );
 }

@@ -64,9 +64,8 @@ function judge(name: string, failed: Execution, total: number, latest: Execution
 const jobsOf = ({ key: name, states, last }: JobGroup, state?: string[]) =>
   cache.fetchQuery({
     queryKey: ["jobs of", name, state, states, last[0]?.id],
-    queryFn: async () =>
-      (await get("/jobs", { name, state, since: SINCE, limit: JOBS_OF_A_NAME })).items,
-    staleTime: "static",
+    queryFn: () => get("/jobs", { name, state, since: SINCE, limit: JOBS_OF_A_NAME }),
+    staleTime: ({ state }) => (state.data?.partial ? 0 : "static"),
     gcTime: 120_000,
   });
 
@@ -81,21 +80,27 @@ async function brokenJobs() {
   const all = await get("/jobs/summary", { since: SINCE, name: groups.map((group) => group.key) });
   // A step is judged by its run. Other pipelines, and jobs outside them, may have the same name.
   const outsideRuns = (jobs: JobView[]) => jobs.filter((job) => !job.run);
+  let isPartial = partial;
+  async function latestOf(group: JobGroup, state?: string[]) {
+    const page = await jobsOf(group, state);
+    isPartial ||= Boolean(page.partial);
+    return page.items;
+  }
   const found = await Promise.all(
     groups.map(async (group) => {
-      const failures = await jobsOf(group, FAILED);
+      const failures = await latestOf(group, FAILED);
       const own = outsideRuns(failures);
       if (!own[0]) return { names: [], steps: group.total };
       const steps = failures.length - own.length;
       const namesakes = all.groups.find(({ key }) => key === group.key);
-      const latest = namesakes ? outsideRuns(await jobsOf(namesakes)) : [];
+      const latest = namesakes ? outsideRuns(await latestOf(namesakes)) : [];
       return { names: [judge(group.key, own[0], group.total - steps, latest)], steps };
     }),
   );
   return {
     names: found.flatMap(({ names }) => names),
     steps: found.reduce((sum, { steps }) => sum + steps, 0),
-    partial,
+    partial: isPartial,
   };
 }
 

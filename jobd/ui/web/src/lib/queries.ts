@@ -101,7 +101,7 @@ export function useApi<P extends Path>(path: P, params: Params = {}, options?: O
 }
 
 export type Item<P extends Path> = Reply<P> extends { items: (infer Row)[] } ? Row : never;
-export type ListPage<Row> = { items: Row[]; next_cursor: string | null };
+export type ListPage<Row> = { items: Row[]; next_cursor: string | null; partial?: boolean };
 
 /** Something that is being read. */
 export interface Source<Data> {
@@ -112,6 +112,8 @@ export interface Source<Data> {
 
 export interface List<Row> extends Source<Row[]> {
   loadMore?: () => unknown;
+  /** Whether the history didn't respond in time, so that rows may be missing or out of order. */
+  isPartial?: boolean;
   /** New rows that wait until the viewer asks for them. */
   waiting?: { count: number; more?: boolean; show: () => unknown };
 }
@@ -121,7 +123,8 @@ export function rowsOf<Data, Row>(
   { data, error, refetch }: Source<Data>,
   pick: (data: Data) => Row[],
 ): List<Row> {
-  return { data: data === undefined ? undefined : pick(data), error, refetch };
+  const isPartial = (data as Partial<ListPage<Row>> | undefined)?.partial;
+  return { data: data === undefined ? undefined : pick(data), error, refetch, isPartial };
 }
 
 /** Keep a paged list up to date. */
@@ -145,6 +148,7 @@ export function useList<P extends Path>(
     data: rows,
     error,
     refetch,
+    isPartial: data?.pages.some((page) => page.partial),
     loadMore: hasNextPage && !isFetching && !error ? fetchNextPage : undefined,
   };
 }
