@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import stat
-from collections.abc import Container
+from collections.abc import Callable, Container
 from contextlib import suppress
 from pathlib import Path
 from typing import Literal
@@ -20,12 +20,18 @@ class Present:
     """The parts of a set that a directory has already. `taken` has all the paths of the set.
 
     `look` records the paths that are complete, the version of each file that differs, and the
-    number of good chunks in each partial file.
+    number of good chunks in each partial file. `on_written` gets each path that is then written.
     """
 
-    def __init__(self, directory: Path, taken: Container[str] = ()) -> None:
+    def __init__(
+        self,
+        directory: Path,
+        taken: Container[str] = (),
+        on_written: Callable[[str], None] = lambda _: None,
+    ) -> None:
         self.directory = directory
         self.taken = taken
+        self.on_written = on_written
         self.complete: set[str] = set()
         self.different: dict[str, Version] = {}
         self.started: dict[str, int] = {}

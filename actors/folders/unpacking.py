@@ -150,6 +150,7 @@ class _Writer:
                 self._fill(partial, entry)
             self._check_unchanged(entry.path)
             partial.replace(place)
+            self._present.on_written(entry.path)
         except BaseException:
             if not is_resumable:
                 partial.unlink(missing_ok=True)

@@ -18,7 +18,8 @@ from jobd.client.operation import body_of, read, reads_as
 from jobd.client.sent_files import sent_values
 from jobd.client.verb import Verbs, listing, verb
 from jobd.files.download import Download, Downloaded
-from jobd.files.sent_sets import recall
+from jobd.files.received import Received
+from jobd.files.sent_sets import Sent
 
 C = TypeVar("C")
 
@@ -63,7 +64,7 @@ class FileVerbs(Verbs[C]):
 
         Call it again to resume an interrupted download. Raises NotFound if the job left no files
         or a path matches none, and Conflict if a local file differs and `overwrite` is false.
-        If you sent a file from `to` and the job left it unchanged, your local version stays.
+        If you have edited a file that the job left as it was sent, your version stays.
         """
         params = {"id": id_of(job)}
         result = yield from _result_of(params, task)
@@ -71,9 +72,18 @@ class FileVerbs(Verbs[C]):
 
         def work(call: Call) -> Downloaded:
             chunks = partial(_read_chunks, call, params, task)
-            sent = recall(spec, Path(to))
-            download = Download(chunks, result.set, Path(to), paths, sent=sent, overwrite=overwrite)
-            done = download.write()
+            sent = Sent(spec, folder := Path(to), partial(_read_listing_chunk, call))
+            with Received(folder) as received:
+                download = Download(
+                    chunks,
+                    result.set,
+                    folder,
+                    paths,
+                    sent=sent,
+                    received=received,
+                    overwrite=overwrite,
+                )
+                done = download.write()
             for warning in download.warnings:
                 _log.warning("%s", warning)
             for skipped in result.skipped:
@@ -86,12 +96,12 @@ class FileVerbs(Verbs[C]):
         return done
 
 
-def _spec_of(params: dict[str, str]) -> Flow[dict[str, Any]]:
-    """Return a job's spec, or nothing if its artifacts have outlived its record."""
+def _spec_of(params: dict[str, str]) -> Flow[dict[str, Any] | None]:
+    """Return a job's spec, or None if its artifacts have outlived its record."""
     try:
         job: dict[str, Any] = yield read("get_job", reads_as(dict[str, Any]), params=params)
     except NotFound:
-        return {}
+        return None
     spec: dict[str, Any] = job["spec"]
     return spec
 
@@ -117,4 +127,10 @@ def _read_chunks(call: Call, params: dict[str, str], task: int, digests: Sequenc
     data: bytes = call(
         read("read_job_chunks", body_of, params=params, query={"task": task}, body=body)
     )
+    return data
+
+
+def _read_listing_chunk(call: Call, digest: str, chunk: str) -> bytes:
+    params = {"digest": digest, "chunk": chunk}
+    data: bytes = call(read("get_listing_chunk", body_of, params=params))
     return data

@@ -7,6 +7,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
+from actors.core.files.listing import digest_of
 from jobd.user_folders import cache_folder
 
 _KEPT: Final = 64  # files of one kind; the least recently written go first
@@ -15,6 +16,11 @@ _KEPT: Final = 64  # files of one kind; the least recently written go first
 def cache_of(kind: str) -> Path:
     """Return the folder for one kind of file."""
     return cache_folder(os.environ) / kind
+
+
+def name_for(folder: Path) -> str:
+    """Return a name that stands for a local folder."""
+    return digest_of(os.fsencode(os.path.normcase(os.path.realpath(folder))))[:16]
 
 
 def save(file: Path, data: bytes) -> None:

@@ -16,6 +16,7 @@ from actors.errors import Corrupt
 from actors.folders.resuming import Present
 from actors.folders.unpacking import check_windows_names, unpack
 from jobd.files.merge import Before, Merge
+from jobd.files.received import Received
 from jobd.files.sent_sets import Sent
 from jobd.files.sizes import some_of
 from jobd.files.transfer import Progress, counting, overlapped
@@ -51,6 +52,7 @@ class Download:
         *,
         inside: str = "",
         sent: Sent | None = None,
+        received: Received | None = None,
         before: Before | None = None,
         overwrite: bool = False,
     ) -> None:
@@ -61,8 +63,10 @@ class Download:
             check_windows_names(entries)
         self._read_chunks = read_chunks
         self._unmatched = Patterns(paths).unmatched([entry.path for entry in wanted])
-        self._present = Present(folder, {entry.path for entry in select(listing, "", inside)})
-        merge = Merge(entries, self._present, sent or Sent(), before, overwrite)
+        sent, received = sent or Sent({}, folder), received or Received(folder)
+        taken = {entry.path for entry in select(listing, "", inside)}
+        self._present = Present(folder, taken, received.add)
+        merge = Merge(entries, self._present, sent, received, inside, before, overwrite)
         self._entries = sorted(merge.entries, key=lambda entry: entry.path)
         self.warnings = list(merge.warnings())
         if cut_off := Links(wanted).dangling().keys() - Links(listing).dangling().keys():

@@ -1,11 +1,12 @@
 """Decide which of a job's files are written into a folder that may have changed meanwhile.
 
 Rules:
-M1  A file that the job left as it was sent never replaces a local file.
+M1  A file that the job left as it was sent never replaces a local edit.
 M2  With a `Before`, as for `--get`, a local file is replaced unless it has changed meanwhile. If it
     has, or if only one side is a folder, the job's version gets another name. A file that was
     deleted meanwhile comes back only if the job has changed it.
-M3  Without one, a local file is replaced only with `overwrite`.
+M3  Without one, a local file is replaced only with `overwrite`, and only if the job is known to
+    have changed it or if it holds no edit. If that is unknown, the job's version gets another name.
 M4  Nothing is written if a file is in the way and no rule resolves that.
 """
 
@@ -23,14 +24,14 @@ from typing import Final
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.files.links import Links
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
 from actors.errors import Conflict, InvalidInput
 from actors.folders.collecting import matching_files
 from actors.folders.resuming import Present, Version, has_contents, status_of, version_of
 from actors.folders.unpacking import in_the_way
-from jobd.files.sent_sets import Sent
+from jobd.files.received import Received
+from jobd.files.sent_sets import Sent, Tree
 from jobd.files.sizes import some_of
 
 _NAME_BYTES: Final = 200  # that the other name of a file keeps; file systems allow 255
@@ -59,24 +60,32 @@ class Before:
 
 
 class Merge:
-    """The `entries` to write for one set, at their final paths. Raises Conflict (M4)."""
+    """The `entries` to write for one set, at their final paths. Raises Conflict (M4).
+
+    The paths begin with `inside`, if that names the folder of a task.
+    """
 
     def __init__(
         self,
         entries: Iterable[FileEntry],
         present: Present,
         sent: Sent,
+        received: Received,
+        inside: str,
         before: Before | None,
         overwrite: bool,
     ) -> None:
         self.entries: list[FileEntry] = []
         self._present = present
-        self._originals = sent.originals
-        self._sent = sent.originals if before is None else sent.entries
-        self._sent_links = Links(self._sent.values())
+        self._sent = sent
+        self._received = received
+        self._inside = inside
+        self._originals = Tree({}) if inside else sent.originals
+        self._known = self._originals if inside or before is None else sent.everything
         self._before = before
         self._overwrite = overwrite
         self._kept: list[str] = []
+        self._replaced: list[str] = []
         self._moved: dict[str, str] = {}
         self._other_names: set[str] = set()
         self._refused: list[str] = []
@@ -90,18 +99,24 @@ class Merge:
             )
 
     def warnings(self) -> Iterator[str]:
-        """Describe the files that aren't written under their own names."""
+        """Describe the files that aren't written under their own names, or that replace an edit."""
         if self._kept:
             yield f"kept your changes to files that the job didn't change: {some_of(self._kept)}"
+        if self._replaced:
+            yield f"replaced these files with the job's versions: {some_of(self._replaced)}"
         for path, other in self._moved.items():
-            yield f"both you and the job changed {path}, so the job's version is in {other}"
+            if self._before is None:
+                cause = f"JobD can't tell whether the job changed {path}, so yours stays and"
+            else:
+                cause = f"both you and the job changed {path}, so"
+            yield f"{cause} the job's version is in {other}"
 
     def _add(self, entry: FileEntry) -> None:
         path, state = entry.path, self._present.look(entry)
         was_deleted = self._before is not None and path in self._before.versions
         if state == "same":
             self.entries.append(entry)
-        elif self._is_as_sent(entry) and (state != "missing" or was_deleted):
+        elif self._known.has(entry) and (state != "missing" or was_deleted):
             is_file = entry.kind != "directory" and state != "blocked"
             if is_file and not self._is_behind_its_link(entry):
                 self._kept.append(path)
@@ -111,17 +126,24 @@ class Merge:
             self.entries.append(entry)
         elif self._before is not None:
             self._add_beside(entry, path)
+        elif self._overwrite:
+            self._add_over_edit(entry)
         else:
             self._refused.append(str(self._present.directory / path))
 
-    def _is_as_sent(self, entry: FileEntry) -> bool:
-        """A node may have replaced a link that was sent with the contents of its target."""
-        paths = (entry.path, self._sent_links.resolve(entry.path) or "")
-        return any(_contents(self._sent.get(path)) == _contents(entry) for path in paths)
+    def _add_over_edit(self, entry: FileEntry) -> None:
+        in_job = replace(entry, path=entry.path.removeprefix(f"{self._inside}/"))
+        if self._sent.everything.has(in_job):
+            self._kept.append(entry.path)
+        elif self._sent.everything.may_have(in_job):
+            self._add_beside(entry, entry.path)
+        else:
+            self._replaced.append(entry.path)
+            self.entries.append(entry)
 
     def _is_behind_its_link(self, entry: FileEntry) -> bool:
         """Return whether an entry is at or below a link that is still as it was sent."""
-        link = self._sent.get(self._present.obstacle(entry) or entry.path)
+        link = self._known.entries.get(self._present.obstacle(entry) or entry.path)
         return link is not None and link.kind == "link" and self._has(link)
 
     def _has(self, entry: FileEntry) -> bool:
@@ -130,11 +152,12 @@ class Merge:
         )
 
     def _may_replace(self, path: str) -> bool:
+        """Return whether a local file holds no edit, and the caller allows replacing it."""
+        original, version = self._originals.entries.get(path), self._present.different[path]
         if self._before is None:
-            return self._overwrite
-        if path in self._originals:
-            return self._has(self._originals[path])
-        return self._before.is_unchanged(path, self._present.different[path])
+            is_original = original is not None and self._has(original)
+            return self._overwrite and (is_original or self._received.has(path, version))
+        return self._has(original) if original else self._before.is_unchanged(path, version)
 
     def _add_blocked(self, entry: FileEntry) -> None:
         obstacle = self._present.obstacle(entry)
@@ -165,10 +188,6 @@ class Merge:
 
 class FilesDiffer(Conflict):
     """Local files are in the way, and `overwrite` would replace them."""
-
-
-def _contents(entry: FileEntry | None) -> object:
-    return entry and (entry.kind, entry.chunks, entry.target)
 
 
 def _other_names(path: str) -> Iterator[str]:

@@ -1,33 +1,92 @@
-"""Remember the listings of the sets that were sent, so that a download knows what a job changed.
+"""Find the listings of the sets that a job was sent, so that a download knows what the job changed.
 
-A cache file is named after the set and the local folder from which it was sent.
+The machine that sent a set keeps its listing in a cache file, which is named after the set and the
+local folder. Without that file, the cluster is asked, which has the set until a day after its last
+use.
 """
 
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
+from functools import cached_property, partial
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
 import msgspec
 
-from actors.core.files.listing import FileEntry, digest_of, is_digest, read_listing, select
+from actors.core.files.links import Links
+from actors.core.files.listing import FileEntry, is_digest, read_listing, select
 from actors.core.files.patterns import names_of
 from actors.errors import JobdError
 from actors.folders.packing import Packed
-from jobd.files.cache_files import cache_of, save
+from jobd.files.cache_files import cache_of, name_for, save
+
+AskCluster = Callable[[str, str], bytes]  # returns a chunk of a set's listing; raises JobdError
 
 
-class Sent(NamedTuple):
-    """The files with which a job started, by path.
+class Tree:
+    """Entries that a job started with, by path. The folders in `unknown` may have had others."""
 
-    `originals` has those that were sent from the same path in the folder that gets the results.
+    def __init__(self, entries: Mapping[str, FileEntry], unknown: tuple[str, ...] = ()) -> None:
+        self.entries = entries
+        self._unknown = tuple(f"{folder}/".lstrip("/") for folder in unknown)
+        self._links = Links(entries.values())
+
+    def has(self, entry: FileEntry) -> bool:
+        """Return whether an artifact is as it was sent, or has the contents of a link that was."""
+        paths = (entry.path, self._links.resolve(entry.path) or "")
+        return any(_contents(self.entries.get(path)) == _contents(entry) for path in paths)
+
+    def may_have(self, entry: FileEntry) -> bool:
+        """Return whether an artifact may have come from a set whose listing is unknown."""
+        return entry.path.startswith(self._unknown)
+
+
+class Sent:
+    """The `files` of a job's stored spec, for a download into `folder`. Each part is found lazily.
+
+    `spec` is None if the artifacts have outlived the job's record.
     """
 
-    entries: Mapping[str, FileEntry] = {}
-    originals: Mapping[str, FileEntry] = {}
+    def __init__(
+        self, spec: Mapping[str, Any] | None, folder: Path, ask: AskCluster | None = None
+    ) -> None:
+        self._has_spec = spec is not None
+        self._folder = folder
+        self._ask = ask
+        self._sets = [
+            (source["set"], "/".join(names_of(source.get("target", ""))))
+            for source in (spec or {}).get("files", ())
+            if is_digest(source.get("set", ""))
+            and not source.get("job")
+            and not source.get("target", "").startswith("/")
+        ]
+
+    @cached_property
+    def everything(self) -> Tree:
+        """All that the job was sent."""
+        entries: dict[str, FileEntry] = {}
+        unknown = [] if self._has_spec else [""]
+        for digest, target in self._sets:
+            listing = _cached_listing(digest)
+            if listing is None and self._ask is not None:
+                with suppress(JobdError):
+                    listing = read_listing(digest, partial(self._ask, digest))
+            if listing is None:
+                unknown.append(target)
+            entries |= _placed(listing or [], target)
+        return Tree(entries, tuple(unknown))
+
+    @cached_property
+    def originals(self) -> Tree:
+        """The files that this machine remembers sending from the same paths in the folder."""
+        entries: dict[str, FileEntry] = {}
+        for digest, target in self._sets:
+            if os.path.exists(_file_of(digest, self._folder / target)):  # noqa: PTH110 - never raises
+                entries |= _placed(_cached_listing(digest) or [], target)
+        return Tree(entries)
 
 
 def remember(packed: Packed, folder: Path) -> None:
@@ -35,32 +94,22 @@ def remember(packed: Packed, folder: Path) -> None:
     save(_file_of(packed.summary.digest, folder), msgspec.msgpack.encode(packed.listing))
 
 
-def recall(spec: Mapping[str, Any], folder: Path) -> Sent:
-    """Return the `files` of a job's stored spec, as far as this machine remembers sending them."""
-    entries: dict[str, FileEntry] = {}
-    originals: dict[str, FileEntry] = {}
-    for source in spec.get("files", ()):
-        digest, target = source.get("set", ""), source.get("target", "")
-        if not is_digest(digest) or source.get("job") or target.startswith("/"):
-            continue
-        target = "/".join(names_of(target))
-        placed = {each.path: each for each in select(_listing(digest), "", target)}
-        if target:
-            placed[target] = FileEntry(target, "directory")
-        entries |= placed
-        if os.path.exists(_file_of(digest, folder / target)):  # noqa: PTH110 - never raises
-            originals |= placed
-    return Sent(entries, originals)
+def _contents(entry: FileEntry | None) -> object:
+    return entry and (entry.kind, entry.chunks, entry.target)
 
 
-def _listing(digest: str) -> list[FileEntry]:
+def _placed(listing: list[FileEntry], target: str) -> dict[str, FileEntry]:
+    top = [FileEntry(target, "directory")] if target else []
+    return {each.path: each for each in top + select(listing, "", target)}
+
+
+def _cached_listing(digest: str) -> list[FileEntry] | None:
     with suppress(OSError, ValueError, KeyError, JobdError):
         for file in cache_of("sent").glob(f"{digest}.*"):
             chunks = msgspec.msgpack.decode(file.read_bytes(), type=dict[str, bytes])
             return read_listing(digest, chunks.__getitem__)
-    return []
+    return None
 
 
 def _file_of(digest: str, folder: Path) -> Path:
-    place = os.fsencode(os.path.normcase(os.path.realpath(folder)))
-    return cache_of("sent") / f"{digest}.{digest_of(place)[:16]}"
+    return cache_of("sent") / f"{digest}.{name_for(folder)}"

@@ -117,6 +117,7 @@ SCOPE_OF: Final = {
         "cancel_run",
         "commit_batch",
         "fire_schedule",
+        "get_listing_chunk",
         "put_file_set",
         "rerun",
         "retry_job",

@@ -9,12 +9,12 @@ import msgspec
 
 from actors import limits
 from actors.core.files.holders import record_of
-from actors.core.files.listing import is_digest
+from actors.core.files.listing import is_digest, read_root
 from actors.core.files.references import no_such_set
-from actors.errors import InvalidInput
+from actors.errors import InvalidInput, NotFound
 from actors.files.holdings import Guard
 from jobd.api.routing.call import Call, Reply
-from jobd.api.routing.query import ChangeQuery
+from jobd.api.routing.query import ChangeQuery, ReadQuery
 from jobd.api.routing.route import Route
 from jobd.api.routing.validity import Validity
 
@@ -46,7 +46,7 @@ class FileSetView(msgspec.Struct, frozen=True, kw_only=True):
     skipped: list[SkippedFile] = []
 
 
-def _digest(call: Call[ChangeQuery, None] | Call[ChangeQuery, bytes]) -> str:
+def _digest(call: Call[Any, Any]) -> str:
     digest = call.path("digest")
     if not is_digest(digest):
         raise InvalidInput(f"{digest[:80]!r} is not a SHA-256 digest in lower-case hexadecimal")
@@ -127,6 +127,24 @@ async def upload_archive(call: Call[ChangeQuery, AsyncIterator[bytes]]) -> Reply
     )
 
 
+async def get_listing_chunk(call: Call[ReadQuery, None]) -> Reply:
+    """Download the root or a page of the listing of a file set that was uploaded.
+
+    The root has the digest of the set. Clients compare the listing with a job's artifacts, to find
+    the files that the job has changed. The contents of files are not served.
+    """
+    digest, chunk, files = _digest(call), call.path("chunk"), call.gateway.files
+    record = record_of(call.gateway.view, digest)
+    if record is None or record.copies != "majority":
+        raise no_such_set(digest)
+    (data,) = [each async for each in files.read(digest, [digest])]
+    if chunk != digest:
+        if chunk not in dict(read_root(digest, data).pages):
+            raise NotFound(f"the listing of the file set has no chunk {chunk[:80]!r}")
+        (data,) = [each async for each in files.read(digest, [chunk])]
+    return Reply(data, headers={"Content-Disposition": "attachment"})
+
+
 ROUTES: Final = (
     Route(
         "POST",
@@ -163,5 +181,16 @@ ROUTES: Final = (
         status=204,
         counted=True,
         errors=("conflict",),
+    ),
+    Route(
+        "GET",
+        "/filesets/{digest}/listing/{chunk}",
+        "run",
+        get_listing_chunk,
+        "Download part of the listing of a file set",
+        query=ReadQuery,
+        returns=bytes,
+        produces=_BYTES,
+        errors=("node_unreachable",),
     ),
 )

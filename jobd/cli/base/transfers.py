@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any, Final
 
-from actors.errors import Conflict, InvalidInput, JobdError, ReadOnly, TooLarge
+from actors.errors import Conflict, InvalidInput, JobdError, NotFound, ReadOnly, TooLarge
 from jobd.cli.base import failure
 from jobd.cli.base.client import Client, Refused
 from jobd.cli.base.failure import Failure
@@ -50,6 +50,13 @@ class HttpTransfers:
         """Return a bundle with the first of these chunks of a job's files."""
         path = f"/jobs/{job_id}/chunks?task={task}"
         return self._client.transfer("POST", path, {"digests": digests}).body
+
+    def read_listing_chunk(self, digest: str, chunk: str) -> bytes:
+        """Return a chunk of a sent set's listing. Raises NotFound if the node won't give it."""
+        try:
+            return self._client.transfer("GET", f"/filesets/{digest}/listing/{chunk}").body
+        except Refused as refusal:
+            raise NotFound(refusal.cause) from None
 
 
 @contextmanager

@@ -87,8 +87,8 @@ def download(
     A PATH is a file, a folder or a glob pattern. Without one, all files are downloaded. If a
     download is interrupted, run the same command again to resume it.
 
-    If you sent a file from this folder and the job left it unchanged, your version of it stays,
-    even with --force, if the job's files were among your last 64 uploads.
+    If you have edited a file that the job left as it was sent, your version stays, even with
+    --force.
     """
     job_id = session.job_id(reference)
     unmatched = fetch_files(session.client, job_id, paths, folder, task=task, overwrite=force)
@@ -145,7 +145,8 @@ def fetch_files(
     """Download a job's files, and return the paths that matched nothing. Raises Failure."""
     from jobd.cli.base.transfers import HttpTransfers, transferring
     from jobd.files.download import Download
-    from jobd.files.sent_sets import recall
+    from jobd.files.received import Received
+    from jobd.files.sent_sets import Sent
 
     results = [each for each in _results(client, job_id) if task in (None, each["task"])]
     if not results:  # the node knows why there are none
@@ -153,16 +154,18 @@ def fetch_files(
     job = client.find(f"/jobs/{job_id}")
     is_fan_out = job["tasks"] > 1 if job else any(result["task"] for result in results)
     is_numbered = task is None and is_fan_out
-    sent = recall(job["spec"], folder) if job and not is_numbered else None
+    transfers, received = HttpTransfers(client), Received(folder)
+    sent = Sent(job and job["spec"], folder, transfers.read_listing_chunk)
 
     def plan(result: dict[str, Any]) -> Download:
         return Download(
-            partial(HttpTransfers(client).read_chunks, job_id, result["task"]),
+            partial(transfers.read_chunks, job_id, result["task"]),
             result["set"],
             folder,
             paths,
             inside=str(result["task"]) if is_numbered else "",
             sent=sent,
+            received=received,
             before=before,
             overwrite=overwrite,
         )
@@ -170,11 +173,11 @@ def fetch_files(
     with closing(client), transferring("files"):
         downloads = _planned(plan, results)
     done = []
-    for result, planned in zip(results, downloads, strict=True):
-        with closing(client):
+    with closing(client), received:
+        for result, planned in zip(results, downloads, strict=True):
             done.append(_write(planned, partial(plan, result), 1 if before is None else _MERGES))
-        for skipped in result["skipped"]:
-            note(f"jobctl: warning: the node could not keep {skipped}")
+            for skipped in result["skipped"]:
+                note(f"jobctl: warning: the node could not keep {skipped}")
     if count := sum(each.files for each in done):
         amount = files_text(count, sum(each.size_bytes for each in done))
         note(f"jobctl: downloaded {amount} to {folder.absolute()}")

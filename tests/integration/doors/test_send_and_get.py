@@ -7,6 +7,7 @@ import json
 import os
 import random
 import re
+import shutil
 from contextlib import closing
 from subprocess import PIPE
 
@@ -68,6 +69,19 @@ def test_get_keeps_an_edit_that_was_made_while_the_job_ran(laptop, tmp_path):
         assert net.read_text() == "layers = 4"
     assert laptop("job", "download", "train", "--to", "other").code == 0
     assert (tmp_path / "other/model/net.py").read_text() == "layers = 2"
+
+
+def test_force_keeps_edits_on_a_machine_that_does_not_know_the_upload(laptop, node, tmp_path):
+    (tmp_path / "net.py").write_text("sent")
+    arguments = ("--name", "forgotten", "--tasks", "2", "--send", ".", "--get", ".")
+    assert laptop("run", *arguments, "echo job > w").code == 0
+    shutil.rmtree(node.data.parent / "laptop-home/.cache")
+    for folder, more in ((tmp_path / "1", ()), (tmp_path, ("--task", "0"))):
+        for name in ("net.py", "w"):
+            (folder / name).write_text("mine")
+        ran = laptop("job", "download", "forgotten", "--force", *more)
+        assert [(folder / name).read_text() for name in ("net.py", "w")] == ["mine", "job\n"]
+        assert (ran.code, "didn't change" in ran.err) == (0, True), ran.err
 
 
 @pytest.mark.parametrize(
@@ -222,6 +236,7 @@ def test_the_client_library_does_not_revert_an_edit(node, address, tmp_path, cap
     with Client(address, token=node.token) as client:
         job = client.submit(SPEC | {"files": ["."], "artifacts": ["."]}, wait=True)
         (tmp_path / "a").write_text("edited")
+        shutil.rmtree(node.data.parent / "cache")
         client.download_files(job, overwrite=True)
     assert [(tmp_path / name).read_text() for name in "ab"] == ["edited", "TEXT"]
     assert "didn't change: a" in caplog.text

@@ -88,6 +88,15 @@ def test_chunks_are_served_only_through_the_job_that_left_them(node, trained):
     assert ask(upload(node, {"private": b"x"})["set"])[0] == 404
 
 
+def test_only_the_listing_of_an_upload_is_served_by_its_digest(node, trained):
+    digest = upload(node, {"private": b"x"})["set"]
+    listing = f"/filesets/{digest}/listing"
+    (entry,) = read_listing(digest, lambda chunk: fetch(node, f"{listing}/{chunk}")[2])
+    assert fetch(node, f"{listing}/{entry.chunks[0]}")[0] == 404
+    (result,) = node.call("GET", f"/jobs/{trained}/results")["items"]
+    assert fetch(node, f"/filesets/{result['set']}/listing/{result['set']}")[0] == 404
+
+
 def test_a_job_can_take_the_artifacts_of_another(node, trained):
     files = [
         {"job": trained, "artifact": "model", "target": "base"},

@@ -81,6 +81,7 @@ COMMANDS = {
     "list_join_tokens": "cluster token list",
     "list_job_events": "job events",
     "list_job_files": "job files",
+    "get_listing_chunk": "job download",
     **dict.fromkeys(["list_results", "read_job_chunks"], "job download"),
     "list_jobs": "job list",
     "list_gpus": "gpu list",

@@ -18,7 +18,8 @@ from actors.folders.unpacking import unpack
 from jobd.cli.jobs.job_files import _write
 from jobd.files.download import Download
 from jobd.files.merge import Before
-from jobd.files.sent_sets import recall
+from jobd.files.received import Received
+from jobd.files.sent_sets import Sent
 from jobd.files.sources import prepare, with_sets
 
 
@@ -60,7 +61,7 @@ class Run:
 
     def download(self, **options):
         packed = pack(artifacts_in(self.job, Patterns(self._get), []))
-        sent = recall(self._spec, self.mine)
+        sent = Sent(self._spec, self.mine)
 
         def chunks(digests):
             return bundle((digest, packed.read(digest)) for digest in digests)
@@ -185,8 +186,33 @@ def test_a_later_download_replaces_a_changed_file_only_on_request(tmp_path):
     change(run.job, JOB)
     with pytest.raises(Conflict, match="a already exists"):
         run.download()
-    run.download(overwrite=True).write()
+    (download := run.download(overwrite=True)).write()
     assert contents(run.mine) == JOB | {"b": "my edit", "c": "old"}
+    assert download.warnings[1].endswith("with the job's versions: a")
+
+
+@pytest.mark.parametrize("has_record", [True, False])
+def test_overwriting_keeps_a_file_if_nobody_knows_what_was_sent(tmp_path, cache, has_record):
+    run = Run(tmp_path, OLD)
+    shutil.rmtree(cache)
+    run._spec = run._spec if has_record else None
+    change(run.mine, MINE)
+    (download := run.download(overwrite=True)).write()
+    assert contents(run.mine) == MINE | {"a.from-job": "old"}
+    assert "can't tell whether the job changed a" in download.warnings[0]
+
+
+def test_overwriting_renews_the_folder_of_a_task_except_for_edits(tmp_path):
+    for text in ("first", "the second"):
+        change(tmp_path, {"job": None})
+        run = Run(tmp_path, {"edited": text, "untouched": text})
+        with Received(run.mine) as received:
+            (download := run.download(inside="0", received=received, overwrite=True)).write()
+        if text == "first":
+            change(run.mine, {"0/edited": "my edit"})
+    expected = {"edited": "my edit", "untouched": "the second"}
+    assert expected.items() <= contents(run.mine / "0").items()
+    assert download.warnings[0].endswith("didn't change: 0/edited")
 
 
 def test_get_keeps_an_edit_that_is_made_during_the_download(tmp_path):
