@@ -138,7 +138,10 @@ class Sidecars:
 
     async def _list(self, pod: Pod, work: Work) -> Matches:
         matches = Matches(work.artifacts)
-        feed = partial(asyncio.to_thread, matches.feed)  # many patterns on deep paths are slow
+
+        async def feed(data: bytes) -> None:
+            await asyncio.to_thread(matches.feed, data)  # many patterns on deep paths are slow
+
         await self._run(pod, ("list",), take=feed, is_long=True)
         return matches
 
