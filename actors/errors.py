@@ -24,6 +24,7 @@
     ├── TaskError                 an actor's method raised; also has that exception's type
     ├── Cancelled                 the call was cancelled before it finished
     ├── DeadLetter                no actor has that address
+    ├── ServerFailed              a server got the request, but gave no valid response
     ├── Corrupt                   stored data failed its check, and is never served
     ├── SealingKeyLost            this node's key can't decrypt its secrets
     ├── StorageFailed             a write or an fsync failed; the node must stop
@@ -65,6 +66,7 @@ __all__ = [
     "Problem",
     "ReadOnly",
     "SealingKeyLost",
+    "ServerFailed",
     "StorageFailed",
     "TaskError",
     "TooLarge",
@@ -293,6 +295,12 @@ class DeadLetter(JobdError):
     """No actor has that address."""
 
     code = "dead_letter"
+
+
+class ServerFailed(JobdError):
+    """A server received the request and may have acted on it, but gave no valid response."""
+
+    code = "server_failed"
 
 
 class Corrupt(JobdError):

@@ -724,6 +724,16 @@ DISK_LOGS_PERCENT: Final = 85
 # The disk usage above which new work is rejected with ReadOnly.
 DISK_PERCENT: Final = 95
 
+# -- servers
+# Requests and connections that wait for servers at one node. Further ones are rejected with Busy.
+SERVER_REQUESTS_WAITING: Final = 256
+# The body of a request to a server, which is streamed. A larger body is rejected with TooLarge.
+SERVER_BODY_BYTES: Final = 64 * 1024**3
+# How long a readiness probe waits for a response. After that, the node probes again.
+SERVER_PROBE_S: Final = 10
+# How long a server must be idle before it gives way to waiting work, a game or a new definition.
+SERVER_YIELD_S: Final = 10
+
 # -- tunnels
 # Tunnels in which a node takes part. A further tunnel is rejected with Busy.
 TUNNELS: Final = 256

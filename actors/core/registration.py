@@ -38,7 +38,16 @@ from actors.model.target import Target
 from actors.model.trigger import TriggerRecord
 
 # Stored fingerprints lack these newer fields, and must stay equal while the fields are unset.
-_HASHED_IF_SET: Final = ("artifacts", "files", "batch", "stream", "overlap", "pool")
+_HASHED_IF_SET: Final = (
+    "artifacts",
+    "files",
+    "batch",
+    "stream",
+    "overlap",
+    "pool",
+    "serve",
+    "server",
+)
 
 
 def register(

@@ -24,7 +24,13 @@ class Port(msgspec.Struct, frozen=True, tag=True):
     number: int
 
 
-Target: TypeAlias = Port
+class ServerPort(msgspec.Struct, frozen=True, tag=True):
+    """The port of a server. With `is_request`, the connection carries a single HTTP request."""
+
+    is_request: bool
+
+
+Target: TypeAlias = Port | ServerPort
 
 
 class Place(msgspec.Struct, frozen=True):

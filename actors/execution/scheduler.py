@@ -16,7 +16,7 @@ unless a waiting job could start (C7).
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from functools import partial
 from typing import ClassVar, Final
 
@@ -49,6 +49,7 @@ from actors.core.store.view import Change, View
 from actors.execution.agent import CardsWithheld, ClaimsAllowed, ClaimsForbidden, LookAtSlots
 from actors.execution.checkpoints import WhichAreKept
 from actors.execution.pool_link import PoolOffered, StartedInPool
+from actors.execution.servers import Serve
 from actors.execution.slot import Begin, CutOff, Look, SlotFree
 from actors.execution.supervisor_link import Unreached, Wake
 from actors.model import keys
@@ -82,7 +83,7 @@ class Scheduler(StoreActor):
     """One per node. The node has `total`, and the slots that executors offer beside it.
 
     There are `slots` slot actors, and `add_slot` starts another with the given number. `cards`
-    returns the node's cards as they were measured last.
+    returns the node's cards as they were measured last. `free_port` finds a port for a server.
     """
 
     mailbox_limit = 100_000  # more than the doors let wait: what a slot tells must not be dropped
@@ -101,6 +102,7 @@ class Scheduler(StoreActor):
         add_slot: Callable[[int], object] = int,
         offers: Mapping[str, Offer] = {},
         cards: Callable[[], Iterable[Card]] = tuple,
+        free_port: Callable[[], int] = int,
     ) -> None:
         super().__init__(view)
         self._node = node = total.node
@@ -108,6 +110,7 @@ class Scheduler(StoreActor):
         self._turns = ClaimTurns(node)
         self._total = total
         self._cards = cards
+        self._free_port = free_port
         self._are_cards_withheld = False
         self._claim_as: dict[str, ClaimsAllowed] = {}  # by executor
         self._conditions: dict[str, str] = {}  # by executor: why it can start nothing
@@ -132,13 +135,21 @@ class Scheduler(StoreActor):
     @property
     def room(self) -> NodeRoom:
         """The node's total and free capacity."""
+        return self._room_beside(self._held.taken.values())
+
+    def room_without(self, attempts: Collection[str]) -> NodeRoom:
+        """Return the node's capacity as it would be if these attempts were gone."""
+        held = self._held.taken.items()
+        return self._room_beside([taken for key, taken in held if key not in attempts])
+
+    def _room_beside(self, taken: Collection[Taken]) -> NodeRoom:
         total = self._total._replace(
             executors=frozenset(self._claim_as) or self._total.executors,
             cordoned=cordoned(self.view, self._node),
             ready=self._may_claim,
         )
         held = self._held
-        room = room_beside(total, self._cards(), held.taken.values(), held.offers, held.pools)
+        room = room_beside(total, self._cards(), taken, held.offers, held.pools)
         if not self._are_cards_withheld:
             return room
         whole = [GpuGrant(each.card.uuid, 0, exclusive=True) for each in room.cards]
@@ -221,7 +232,8 @@ class Scheduler(StoreActor):
     def _hold(self, attempt: Key[Attempt], fence: int, noun: Attempt) -> Iterator[Effect]:
         """Give an attempt of this node to its slot, or count what it uses of another node."""
         job_id, index, _ = keys.attempt_parts(attempt)
-        taken = _taken(self._spec(job_id), noun.gpus)
+        spec = self._spec(job_id)
+        taken = _taken(spec, noun.gpus)
         is_mine = bool(self._epochs.get(noun.pool)) if noun.pool else noun.node == self._node
         if not is_mine:
             if taken.pool is None:
@@ -238,6 +250,8 @@ class Scheduler(StoreActor):
         if self._is_cut_off:  # a slot actor that was added since has not been told
             yield Tell(addresses.slot(slot), CutOff(is_cut_off=True))
         yield Tell(addresses.slot(slot), Begin(attempt, fence))
+        if spec.server is not None:
+            yield Tell(addresses.SERVERS, Serve(attempt))
 
     @handles(SlotFree)
     def slot_free(self, message: SlotFree, context: Context) -> Effects:
@@ -454,6 +468,7 @@ class Scheduler(StoreActor):
             behind=sorted(self._held.ending),
             pool=pool,
             epoch=self._epochs.get(pool, 0),
+            free_port=self._free_port,
             now_ms=self.clock.now_ms(),
         )
 

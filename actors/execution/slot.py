@@ -336,6 +336,9 @@ class ExecutorSlot(LoopActor):
         )
         if self._job_types[spec.type].has_token:
             what = msgspec.structs.replace(what, token=job_token(self._view, self.attempt))
+        if spec.server is not None and (attempt := self._view.get(self.attempt)) is not None:
+            environment = what.environment | {"JOBD_PORT": str(attempt.noun.port)}
+            what = msgspec.structs.replace(what, environment=environment)
         if self._input is not None:
             what = self._input.given_to(what)
         if spec.checkpoint is not None and not what.refusal:

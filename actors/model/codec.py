@@ -58,6 +58,7 @@ SPEC_FIELDS: Final = {
     3: "gpu checkpoint module_digest source",
     4: "batch",
     5: "files artifacts",
+    6: "server",
 }
 TYPES_OF_SCHEMA_5: Final = ("python", "wasm")  # older nodes can't run or finish their jobs
 _PLAIN_SPEC: Final = JobSpec(name="", type="")
@@ -68,19 +69,17 @@ _LATER_FIELDS: Final = [
 
 
 def _schema_of_spec(spec: JobSpec) -> int:
-    if spec.type in TYPES_OF_SCHEMA_5:
-        return 5
-    if spec.has_container_options or spec.placement.pool is not None:
-        return 5
+    is_of_5 = spec.type in TYPES_OF_SCHEMA_5 or spec.has_container_options
+    least = 5 if is_of_5 or spec.placement.pool is not None else 1
     for schema, read, defaults in _LATER_FIELDS:
         if read(spec) != defaults:
-            return schema
-    return 1
+            return max(schema, least)
+    return least
 
 
 # Which schema a noun needs that has fields of a later one than the first, by its type.
 _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
-    Attempt: lambda attempt: 5 if attempt.pool else 3 if attempt.gpus else 1,
+    Attempt: lambda attempt: 6 if attempt.port else 5 if attempt.pool else 3 if attempt.gpus else 1,
     Authority: lambda _: 5,
     Broadcast: lambda _: 3,
     Content: lambda _: 2,
@@ -103,7 +102,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Run: lambda run: 6 if run.caller else 2 if run.inputs_digest or run.outputs_digest else 1,
     Token: lambda token: 6 if token.only else 1,
     Topic: lambda _: 4,
-    TriggerRecord: lambda trigger: 4 if trigger.stream else 1,
+    TriggerRecord: lambda trigger: 6 if trigger.serve else 4 if trigger.stream else 1,
 }
 
 NOUNS: Final[dict[str, Any]] = {

@@ -87,6 +87,7 @@ class Attempt(msgspec.Struct, frozen=True, array_like=True, gc=False):
     permits: tuple[str, ...] = ()
     gpus: tuple[GpuGrant, ...] = ()  # what it holds of the cards of its node
     pool: str = ""
+    port: int = 0  # on which a server's job is to listen
 
 
 class Permit(msgspec.Struct, frozen=True, array_like=True):

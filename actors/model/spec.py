@@ -15,7 +15,7 @@ from actors.model.job_files import Artifacts, FileSource
 from actors.model.recurrence import Recurrence
 from actors.model.resources import Resources
 from actors.model.topic import Batch
-from actors.model.trigger import EventSource, StreamSource, WebhookSource
+from actors.model.trigger import EventSource, ServerJob, ServeSource, StreamSource, WebhookSource
 
 __all__ = [
     "KILL_GRACE_MS",
@@ -98,8 +98,8 @@ class Limits(msgspec.Struct, frozen=True, array_like=True, gc=False):
 class Trigger(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """When a job becomes due: at a time, after a delay, or by default immediately.
 
-    With a recurrence, events, a webhook or a stream, the spec is not a job. It is the template for
-    the jobs of a schedule or a trigger.
+    With a recurrence, events, a webhook, a stream or `serve`, the spec is not a job. It is the
+    template for the jobs of a schedule or a trigger.
     """
 
     at_ms: int | None = None
@@ -108,11 +108,13 @@ class Trigger(msgspec.Struct, frozen=True, array_like=True, gc=False):
     events: EventSource | None = None
     webhook: WebhookSource | None = None
     stream: StreamSource | None = None
+    serve: ServeSource | None = None
 
     @property
     def defines(self) -> bool:
         """Whether a spec with this trigger defines something that starts jobs."""
-        return self.recurrence is not None or self.stream is not None or self.is_given_input
+        sources = (self.recurrence, self.stream, self.serve)
+        return sources != (None, None, None) or self.is_given_input
 
     @property
     def is_given_input(self) -> bool:
@@ -188,6 +190,7 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
     batch: Batch | None = None  # of a stream trigger's job: the records that are its input
     files: tuple[FileSource, ...] = ()
     artifacts: Artifacts | None = None
+    server: ServerJob | None = None  # of a job that a request to a server has started
 
     @property
     def executor(self) -> str:

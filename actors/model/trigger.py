@@ -1,4 +1,4 @@
-"""Triggers, which start a job or pipeline on an event, a webhook or a topic's records.
+"""Triggers, which start a job or pipeline on an event, a webhook, records or a request.
 
 `trigger/<name>` holds the trigger, including an event trigger's position in the event log.
 `webhook/<path>` names the only trigger of a path, and `consumer/<topic>/<group>` names the only
@@ -50,6 +50,23 @@ class StreamSource(msgspec.Struct, frozen=True, array_like=True):
         return f"{self.topic}.dlq.{self.group}"
 
 
+class ServeSource(msgspec.Struct, frozen=True, array_like=True):
+    """Requests to a server, whose job runs only while there is demand."""
+
+    port: int = 0  # 0: a free port
+    ready: str = "/"
+    idle_ms: int = 600_000
+    wait_ms: int = 120_000
+    start_timeout_ms: int = 1_800_000
+
+
+class ServerJob(msgspec.Struct, frozen=True, array_like=True):
+    """The definition that a server's job was started from. The trigger has the job's name."""
+
+    source: ServeSource
+    template_revision: int
+
+
 class TriggerRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     """trigger/<name>: one source, and either a target to start or the type of an event to emit."""
 
@@ -70,4 +87,12 @@ class TriggerRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     refusal: str = ""  # why it refused last
     refused_ms: int = 0
     stream: StreamSource | None = None
-    paused: bool = False  # of a stream: no job is started
+    paused: bool = False  # of a stream or a server: no job is started
+    serve: ServeSource | None = None
+    is_ready: bool = False  # the server's `last` job has passed its readiness probe
+    failed_starts: int = 0  # in a row, before the `last` job
+
+    @property
+    def can_pause(self) -> bool:
+        """Whether the trigger is of a kind that can be paused."""
+        return self.stream is not None or self.serve is not None

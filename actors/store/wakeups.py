@@ -49,7 +49,17 @@ class Wakeups(StoreActor):
     """Wakes waiting requests. It follows all commits only while a request waits for ANYTHING."""
 
     mailbox_limit = 100_000
-    follows: ClassVar = ("job", "task", "attempt", "output", "run", "step", "broadcast", "pool")
+    follows: ClassVar = (
+        "job",
+        "task",
+        "attempt",
+        "output",
+        "run",
+        "step",
+        "broadcast",
+        "pool",
+        "trigger",
+    )
 
     def __init__(self, view: View) -> None:
         super().__init__(view)
@@ -90,7 +100,7 @@ class Wakeups(StoreActor):
             self._wake(subject)
 
     def changed(self, change: Change) -> Effects:
-        """Wake the requests that wait for the job, run or broadcast of this key."""
+        """Wake the requests that wait for the job, run, broadcast or trigger of this key."""
         if not self._waiters:
             return None
         kind, _, rest = change.key.partition("/")

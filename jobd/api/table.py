@@ -38,7 +38,7 @@ from jobd.api.pipelines import pipelines, runs
 from jobd.api.routing.route import Route
 from jobd.api.schedules import schedule_preview, schedules
 from jobd.api.streams import consumers, groups, topic_records, topic_tail, topics
-from jobd.api.triggers import events, hooks, registrations, triggers, webhooks
+from jobd.api.triggers import events, hooks, registrations, servers, triggers, webhooks
 
 PREFIX: Final = "/api/v1"
 
@@ -63,6 +63,7 @@ ROUTES: Final[tuple[Route, ...]] = (
     *changes.ROUTES,
     *groups.ROUTES,
     *triggers.ROUTES,
+    *servers.ROUTES,
     *consumers.ROUTES,
     *hooks.ROUTES,
     *webhooks.ROUTES,

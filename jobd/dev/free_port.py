@@ -14,11 +14,15 @@ _TURNS: Final = itertools.count(random.randrange(len(_PORTS)))  # noqa: S311 - n
 
 
 def free_port() -> int:
-    """Return a port of loopback that is free, and that nobody gets by asking for any."""
-    while True:
+    """Return a port of loopback that is free, and that nobody gets by asking for any.
+
+    If no port can be tried, as without a file descriptor to spare, the result is only a guess.
+    """
+    for _ in _PORTS:
         port = _PORTS[next(_TURNS) % len(_PORTS)]
         try:
             socket.create_server(("127.0.0.1", port)).close()
         except OSError:
             continue
-        return port
+        break
+    return port

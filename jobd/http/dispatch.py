@@ -15,12 +15,13 @@ from aiohttp.abc import AbstractStreamWriter
 from actors.errors import NoQuorum, Unauthenticated
 from jobd.api.base.problem import ProblemDetails
 from jobd.api.gateway.gateway import Gateway
-from jobd.api.routing.call import Clock, File, Pieces, Reply, Stream, Tunnel
+from jobd.api.routing.call import Clock, File, Pieces, Proxied, Reply, Stream
 from jobd.api.routing.route import JSON, WEBSOCKET, Request, Route, encode_value, perform
 from jobd.api.routing.validity import Validity
 from jobd.http.bodies import Bodies, stream_body
 from jobd.http.compression import COMPRESSED_FROM_BYTES, choose_coding, compress
 from jobd.http.exchange import EXCHANGE
+from jobd.http.proxy import proxy
 from jobd.http.sse import EventStream
 from jobd.http.websockets import check_upgrade, run_tunnel
 
@@ -57,10 +58,12 @@ def dispatcher(
             return _FileResponse(answer, Validity(gateway.view, exchange.principal, clock))
         if isinstance(answer, Pieces):
             return await _send_pieces(request, answer)
-        if isinstance(answer, Tunnel):
-            validity = Validity(gateway.view, exchange.principal, clock)
-            return await run_tunnel(request, answer, validity)
-        return await _send_items(request, answer)
+        if isinstance(answer, Stream):
+            return await _send_items(request, answer)
+        validity = Validity(gateway.view, exchange.principal, clock)
+        if isinstance(answer, Proxied):
+            return await proxy(request, answer, validity)
+        return await run_tunnel(request, answer, validity)
 
     return dispatch
 

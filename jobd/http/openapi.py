@@ -18,7 +18,7 @@ from actors.model.ids import GROUP_RE, ID_RE, MEMBER_RE, MODULE_RE, NAME_RE, TOP
 from jobd.api.base.problem import STATUS, ProblemDetails
 from jobd.api.routing.call import MOST_TAGS
 from jobd.api.routing.query import ReadQuery
-from jobd.api.routing.route import JSON, SSE, Route
+from jobd.api.routing.route import JSON, PROXIED, SSE, Route
 from jobd.http.plain_schema import plain, referring, whole_alternatives
 
 _PARAMETER: Final = re.compile(r"{(\w+)(?::[^}]*)?}")
@@ -35,6 +35,7 @@ _SEGMENTS: Final = {
     "module": {"type": "string", "pattern": f"^{MODULE_RE.pattern}$"},
     "key": {"type": "string", "pattern": "^[!-~]{1,256}$"},
     "path": _NAME,
+    "rest": {"type": "string"},
     "topic": {"type": "string", "pattern": f"^{TOPIC_RE.pattern}$"},
     "group": {"type": "string", "pattern": f"^{GROUP_RE.pattern}$"},
     "member": {"type": "string", "pattern": f"^{MEMBER_RE.pattern}$"},
@@ -257,6 +258,8 @@ def _answers(route: Route, refs: dict[Any, Any]) -> dict[str, Any]:
         schema = {"type": "string"} if route.produces == SSE else refs.get(route.returns, _BINARY)
         answer["content"] = {route.produces: {"schema": schema}}
     answers = {str(status): answer for status in (route.status, *route.others)}
+    if route.produces == PROXIED:
+        return {"default": answer | {"description": "The server's response"}}
     if "204" in answers:
         answers["204"] = {key: item for key, item in answer.items() if key != "content"}
     if route.repeatable:
@@ -282,7 +285,7 @@ def _parameters(path: str, route: Route) -> Iterator[dict[str, Any]]:
         schema = _SEGMENTS.get(name, {"type": "string", "minLength": 1})
         yield {"name": name, "in": "path", "required": True, "schema": schema}
     yield from _query_parameters(route)
-    sent = ["Idempotency-Key"] if route.changes else []
+    sent = ["Idempotency-Key"] if route.changes and not route.http_only else []
     if route.conditional:
         sent.append("If-Match")
     if route.method == "PUT" and route.conditional:

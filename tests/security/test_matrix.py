@@ -38,6 +38,8 @@ SCOPE_OF: Final = {
         "explain_job",
         "fetch_batches",
         "get_actor",
+        "get_server",
+        "list_servers",
         "get_artifact",
         "get_broadcast",
         "get_cluster",
@@ -109,6 +111,8 @@ SCOPE_OF: Final = {
     },
     "run": {
         "forward_port",
+        "forward_server",
+        *(f"{method}_at_server" for method in ("get", "post", "put", "patch", "delete")),
         "add_chunks",
         "answer_gate",
         "backfill_schedule",

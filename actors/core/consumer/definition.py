@@ -91,7 +91,7 @@ def stream_warnings(view: View, source: StreamSource | None) -> tuple[str, ...]:
 
 
 def set_paused(view: View, name: str, now_ms: int, *, paused: bool) -> Txn | None:
-    """Return what pauses a stream trigger, or resumes it and its paused partitions.
+    """Return what pauses a stream trigger or a server, or resumes it and any paused partitions.
 
     None when it is so. Raises NotFound, Conflict.
     """
@@ -102,12 +102,14 @@ def set_paused(view: View, name: str, now_ms: int, *, paused: bool) -> Txn | Non
             f"there is no trigger {name}", remedy="`jobctl trigger list` lists the triggers."
         )
     record = entry.noun
-    if record.stream is None:
+    if not record.can_pause:
         raise Conflict(
-            f"the trigger {name} is not a stream trigger, so it can't be paused or resumed",
+            f"the trigger {name} is not a stream trigger or a server, so it can't be paused or "
+            "resumed",
             remedy="to stop it, delete the trigger, and create it again later",
         )
-    stopped = [] if paused else [c for c in consumers_of(view, record.stream) if c.cursor.paused]
+    consumers = () if paused or record.stream is None else consumers_of(view, record.stream)
+    stopped = [each for each in consumers if each.cursor.paused]
     if record.paused == paused and not stopped:
         return None
     checks = [at(key, entry.revision), *[at(each.key, each.revision) for each in stopped]]

@@ -126,7 +126,7 @@ def retry_job(
     Returns None if the job is missing or unfinished. The new job has its own copy of the spec, so
     `retry_of` is only a name, and the old job may be evicted at any time (R10 doesn't apply). The
     check at(job) ensures that the copy is of the job that the client saw. `cause` is the job that
-    made the request, or None for a person. Raises Conflict for a job that processed a batch.
+    made the request, or None for a person. Raises Conflict for a batch or a server.
     """
     old, spec = view.get(keys.job(job_id)), view.get(keys.spec(job_id))
     if old is None or spec is None or old.noun.state not in TERMINAL:
@@ -139,6 +139,11 @@ def retry_job(
                 "use `jobctl stream redrive` for dead letters, or `jobctl stream reset` for other "
                 "records"
             ),
+        )
+    if spec.noun.server is not None:
+        raise Conflict(
+            f"job {job_id} belongs to the server {spec.noun.name}, which starts on demand",
+            remedy=f"send it a request, for example through `jobctl job forward {spec.noun.name}`",
         )
     txn = accept(
         view,

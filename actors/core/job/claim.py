@@ -18,7 +18,7 @@ C8  A claim for a pool checks `at(pool/<name>)`, so only the pool's holder start
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
 from actors.core.job import permits
@@ -54,12 +54,14 @@ def claim(
     behind: Iterable[str] = (),
     pool: str = "",
     epoch: int = 0,
+    free_port: Callable[[], int] = int,
     now_ms: int,
 ) -> Txn | Wait:
     """Return the transaction that starts the next attempt, or why it has to wait.
 
     `behind` are the attempts whose room the claimant counts as free, as their finish is under way.
-    `epoch` is that under which the claimant holds the job's `pool`.
+    `epoch` is that under which the claimant holds the job's `pool`. `free_port` chooses the port
+    of a server that has none.
     """
     work = load(view, job_id, task_index)
     if work is None:
@@ -91,7 +93,8 @@ def claim(
     checks += (absent(attempt), at(keys.session(node), session_revision))
     if pool:
         checks.append(at(keys.pool(pool), epoch))
-    held = Attempt(node, slot, supervisor, now_ms, tuple(taken), gpus, pool)
+    port = 0 if work.spec.server is None else work.spec.server.source.port or free_port()
+    held = Attempt(node, slot, supervisor, now_ms, tuple(taken), gpus, pool, port)
     ops = [put(work.key, record), put(attempt, held)]
     for permit, concurrency in zip(taken, work.spec.concurrency, strict=True):
         checks.append(absent(permit))

@@ -10,11 +10,12 @@ F4  While a node's session is up, only that node ends its attempts (I-l). Any no
     node's attempts. It checks `at(session/<node>, lost)`, so the node's return cancels the loss.
 F5  An attempt in a pool is its holder's. Its end checks `at(pool/<name>)`, so a takeover wins over
     both the former holder's finish and the loss of that holder.
+F6  A server's job is never requeued, because nobody may be asking for the server any more.
 """
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, Final
 
 import msgspec
 from msgspec.structs import replace
@@ -39,6 +40,9 @@ from actors.model.job_files import JobResult
 from actors.model.keys import Key
 
 _OUTCOMES = frozenset(row.target for row in ATTEMPT if row.source == "running")
+# How the reasons begin with which a node asks for the stop of a server. The detail follows.
+SERVER_IDLE: Final = "idle: "
+SERVER_NOT_READY: Final = "start_timeout: "
 
 
 class Ending(msgspec.Struct, frozen=True):
@@ -147,6 +151,8 @@ def after_attempt(work: Work, summary: Summary, *, now_ms: int, rand: float) -> 
         return move(record, "succeed", "succeeded", now_ms=now_ms, **why)
     if work.stopping and summary.outcome in ("cancelled", "lost", "preempted"):
         return stopped(work, now_ms=now_ms, last=last)
+    if summary.outcome == "preempted" and spec.server is not None:
+        return move(record, "cancel", "cancelled", now_ms=now_ms, **why)
     if summary.outcome == "preempted":
         return move(record, "requeue", "pending", now_ms=now_ms, eligible_ms=now_ms, **why)
     if (
@@ -167,8 +173,19 @@ def after_attempt(work: Work, summary: Summary, *, now_ms: int, rand: float) -> 
 
 
 def stopped(work: Work, *, now_ms: int, **changes: object) -> Job | Task:
-    """Return the record after a requested stop: cancelled, or failed if `total_timeout` expired."""
+    """Return the record after a requested stop: cancelled, or failed if a time limit expired.
+
+    A server that was stopped while it was idle has succeeded.
+    """
     job = work.job
+    if work.spec.server is not None and job.cancel_reason.startswith(
+        (SERVER_IDLE, SERVER_NOT_READY)
+    ):
+        reason, _, detail = job.cancel_reason.partition(": ")
+        changes = {"reason": reason, "detail": detail, **changes}
+        if job.cancel_reason.startswith(SERVER_IDLE):
+            return move(work.record, "succeed", "succeeded", now_ms=now_ms, **changes)
+        return move(work.record, "timeout", "failed", now_ms=now_ms, **changes)
     if isinstance(work.record, Job) and job.cancel_reason == "total_timeout":
         return move(work.record, "timeout", "failed", now_ms=now_ms, reason="timeout", **changes)
     reason = "cancelled" if job.cancel_ms else "fail_fast"

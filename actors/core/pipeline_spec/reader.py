@@ -197,6 +197,8 @@ class _Reader:
             self._problems.add(
                 ("trigger", "stream"), "a stream trigger can start jobs, but not pipelines"
             )
+        if trigger.serve is not None:
+            self._problems.add(("trigger", "serve"), "only a job can be a server, not a pipeline")
         if trigger.delay_ms is not None:
             recurrence = Recurrence(delay_ms=max(1, trigger.delay_ms), overlap="allow")
         elif trigger.at_ms is not None:

@@ -39,6 +39,7 @@ from actors.core.spec.problems import (
     format_path,
     shown,
 )
+from actors.core.spec.serve import check_server
 from actors.core.spec.stream import BATCH_RETRY, with_name
 from actors.core.spec.template import fill
 from actors.core.spec.unfilled_templates import may_have_templates, unfilled_in_job
@@ -133,7 +134,8 @@ def check_size(spec: JobSpec) -> None:
 
 def job_warnings(obj: Values) -> Iterator[tuple[Path, str]]:
     """Yield settings that are valid but probably mistakes, such as `retry` without attempts."""
-    for key in ("retry", "on_failure"):
+    is_server = isinstance(obj.get("trigger"), dict) and obj["trigger"].get("serve") is not None
+    for key in () if is_server else ("retry", "on_failure"):  # it sets a server's backoff
         if isinstance(obj.get(key), dict) and obj[key].get("max_attempts") is None:
             yield (key,), "the job won't be retried unless you set max_attempts"
     yield from gpu_variable_warnings(obj)
@@ -155,6 +157,7 @@ def read_job(
         _take_own(obj, values, JOB_TYPES[type_], problems)
         check_files(values, JOB_TYPES[type_], problems)
         check_pool(obj, type_, problems)
+        check_server(obj, values, JOB_TYPES[type_], problems)
     if not is_stored:
         _check_delays(obj, values, problems)
         _check_schemas(values, problems)

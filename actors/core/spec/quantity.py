@@ -46,6 +46,12 @@ def duration_ms(text: str) -> int | None:
     return sum(_scaled(number, UNIT_MS[unit]) for number, unit in parts)
 
 
+def duration_text(time_ms: int) -> str:
+    """Write a duration in the largest unit that divides it, such as `90s` or `10m`."""
+    unit, size_ms = next(each for each in UNIT_MS.items() if time_ms % each[1] == 0)
+    return f"{time_ms // size_ms}{unit}"
+
+
 def size(text: str) -> int | None:
     """Return the bytes of `512MiB`, `512Mi`, `512m` (2^20 each), `512MB` or `512M` (10^6)."""
     if not _SIZE.fullmatch(text):

@@ -1,4 +1,4 @@
-"""Parse the `trigger` key of a spec: a start time, a schedule, events, a webhook or a stream."""
+"""Parse the `trigger` key of a spec: a time, a schedule, or a source that starts jobs."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from typing import Any, Final
 from actors.core.spec.kinds import MOMENT, Field, Kind, durations, record
 from actors.core.spec.problems import Path, Problems
 from actors.core.spec.schedule import SCHEDULE, recurrence_of
+from actors.core.spec.serve import SERVE
 from actors.core.spec.sources import BESIDE, EVENT, WEBHOOK, take_filter
 from actors.core.spec.stream import STREAM
 from actors.model.spec import Trigger
@@ -28,7 +29,9 @@ _SOURCES: Final = {
         "webhook", WEBHOOK, "start a job for each incoming request: {path, auth, wait, filter}"
     ),
     "stream": Field("stream", STREAM, "start a job for each batch of a topic's records"),
+    "serve": Field("serve", SERVE, "start the job for the first request, and stop it when idle"),
 }
+_KINDS: Final = ("event", "webhook", "stream", "serve")
 _MAPPING: Final = record({**_ONCE, **SCHEDULE, **_SOURCES}, dict)
 
 
@@ -38,8 +41,9 @@ def _read(value: Any, path: Path, problems: Problems) -> Trigger | None:
         return None
     take_filter(found, value, path, problems)
     once = {target: found.pop(target) for target in ("at_ms", "delay_ms") if target in found}
-    sources = {key: found.pop(key) for key in ("events", "webhook", "stream") if key in found}
-    given = [key for key in ("event", "webhook", "stream") if value.get(key) is not None]
+    targets = [_SOURCES[key].target for key in _KINDS]
+    sources = {target: found.pop(target) for target in targets if target in found}
+    given = [key for key in _KINDS if value.get(key) is not None]
     recurring = [key for key in value if key in SCHEDULE and value[key] is not None]
     others = [key for key in value if key not in (*given[:1], "filter")]
     if given and others:

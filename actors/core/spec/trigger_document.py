@@ -19,7 +19,7 @@ from actors.limits import HOOK_BYTES
 from actors.model.ids import NAME_RE
 from actors.model.spec import JobSpec
 from actors.model.target import Target
-from actors.model.trigger import EventSource, StreamSource, WebhookSource
+from actors.model.trigger import EventSource, ServeSource, StreamSource, WebhookSource
 
 _PAGE: Final = "hook-spec"
 _NAME: Final = text(NAME_RE.pattern, "a name of up to 63 characters from a-z, 0-9, `.`, `_`, `-`")
@@ -55,6 +55,7 @@ class TriggerSpec(NamedTuple):
     template: JobSpec | None
     written: dict[str, Any]
     stream: StreamSource | None = None
+    serve: ServeSource | None = None
 
 
 def trigger_schema() -> dict[str, Any]:

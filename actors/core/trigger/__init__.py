@@ -11,6 +11,7 @@ reached.
 """
 
 from actors.core.trigger.definition import (
+    cancel_unstarted,
     define_trigger,
     next_place,
     no_schedule,
@@ -33,6 +34,7 @@ from actors.core.trigger.receiving import receive
 __all__ = [
     "SearchResult",
     "Sent",
+    "cancel_unstarted",
     "define_trigger",
     "enqueue",
     "fire",

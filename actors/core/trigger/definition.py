@@ -14,8 +14,10 @@ from typing import NamedTuple
 import msgspec
 
 from actors import limits
+from actors.core.job import cancel
 from actors.core.job.files import remove_template
-from actors.core.store.txn import Check, Op, absent, at
+from actors.core.job.work import load_job
+from actors.core.store.txn import Check, Op, Txn, absent, at
 from actors.core.store.view import View
 from actors.errors import Busy, Conflict, NotFound
 from actors.model import keys
@@ -66,7 +68,8 @@ def define_trigger(view: View, name: str, record: TriggerRecord, *, resumes: boo
             last_ms=before.last_ms,
             refusal=before.refusal,
             refused_ms=before.refused_ms,
-            paused=before.paused and record.stream is not None,
+            paused=before.paused and record.can_pause,
+            is_ready=before.is_ready and record.serve is not None,
         )
     if record.events is not None:
         resumed = resumes and before is not None and before.events is not None
@@ -93,6 +96,20 @@ def remove_trigger(view: View, name: str) -> Change:
     if record.target is not None and record.target.kind == "job":
         ops += remove_template(view, record.target.name)
     return Change((at(keys.trigger(name), entry.revision),), tuple(ops))
+
+
+def cancel_unstarted(view: View, name: str, now_ms: int) -> Txn | None:
+    """Return what cancels the job of a server that is being deleted, if it hasn't started yet.
+
+    A running job is left to its node, which lets it finish its responses.
+    """
+    entry = view.get(keys.trigger(name))
+    if entry is None or entry.noun.serve is None:
+        return None
+    work = load_job(view, entry.noun.last)
+    if work is None or work.spec.server is None or work.job.state == "running":
+        return None
+    return cancel(view, work.job_id, "its trigger was deleted", now_ms)
 
 
 def released(view: View, name: str) -> tuple[Op, ...]:

@@ -12,6 +12,7 @@ S4  A chain of causes is at most `CAUSE_DEPTH` long, which ends any loop that a 
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Any, Final, NamedTuple
 
 import msgspec
@@ -56,12 +57,13 @@ def start(
     now_ms: int,
     principal: str,
     trace: str = "",
+    adapt: Callable[[JobSpec], JobSpec] = lambda spec: spec,
 ) -> Txn | Refused:
     """Return the transaction that starts a target, or why it can't start.
 
     `given_input` is its input; None leaves the template's own. `new_id` is the id of the job or run
     to be, `principal` the token that answers for it, `trace` the traceparent that it goes on.
-    Raises Busy while there is no room for its input.
+    `adapt` changes a job's spec at the end. Raises Busy while there is no room for its input.
     """
     if refused := too_deep(cause):
         return refused
@@ -90,7 +92,7 @@ def start(
     try:
         txn = accept(
             view,
-            spec,
+            adapt(spec),
             new_id,
             now_ms=now_ms,
             principal=principal,

@@ -37,6 +37,7 @@ STATUS: Final[dict[str, tuple[int, str]]] = {
     "precondition_failed": (412, "Precondition failed"),
     "read_only": (503, "Read-only"),
     "sealing_key_lost": (500, "Sealing key lost"),
+    "server_failed": (502, "Server failed"),
     "storage_failed": (503, "Storage failed"),
     "task_failed": (500, "An actor's method failed"),
     "timeout": (503, "Timed out"),

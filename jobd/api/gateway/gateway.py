@@ -52,6 +52,7 @@ from jobd.api.gateway.registrations import Registrations
 from jobd.api.gateway.repeats import Repeats
 from jobd.api.gateway.schedules import Schedules
 from jobd.api.gateway.secrets import Secrets
+from jobd.api.gateway.servers import Servers
 from jobd.api.gateway.tokens import Tokens
 from jobd.api.gateway.topics import Topics
 from jobd.api.gateway.webhooks import Webhooks
@@ -98,6 +99,7 @@ class Gateway:
         self.hooks = Hooks(repeats, self._check_spec, self.consumers)
         self.registrations = Registrations(state, writer, self.consumers, clock=clock)
         self.webhooks = Webhooks(repeats, vault)
+        self.servers = Servers(repeats, reads, own.explain)
         self.modules = Modules(state, writer, clock=clock, check=own.check_module)
         self.pipelines = Pipelines(repeats, reads.wait)
         self.kv = KeyValues(repeats)

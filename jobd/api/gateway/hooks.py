@@ -14,6 +14,7 @@ from actors.core.spec.hook import HookSpec
 from actors.core.spec.trigger_document import TriggerSpec
 from actors.core.store.txn import Op, Txn, absent, at, with_checks
 from actors.core.trigger import (
+    cancel_unstarted,
     define_trigger,
     next_place,
     no_schedule,
@@ -80,7 +81,7 @@ class Hooks:
         template = msgspec.structs.replace(spec, trigger=Trigger())
         target = Target("job", spec.name)
         wanted = TriggerSpec(
-            trigger.events, trigger.webhook, target, "", template, {}, trigger.stream
+            trigger.events, trigger.webhook, target, "", template, {}, trigger.stream, trigger.serve
         )
         await self._writer.catch_up()
         starts = await self._consumers.starts(trigger.stream)
@@ -108,6 +109,7 @@ class Hooks:
             webhook=spec.webhook,
             spec=spec.written,
             stream=spec.stream,
+            serve=spec.serve,
         )
         free = [unregistered(self._state, name)]
         change = define_trigger(self._state, name, record)
@@ -124,9 +126,11 @@ class Hooks:
         def decide() -> Txn:
             change = remove_trigger(self._state, name)
             check_place(self._state, keys.trigger(name), if_match)
+            now_ms = self._clock.now_ms()
             if registered_by(self._state, name):
-                return deregister(self._state, name, self._clock.now_ms())
-            return Txn(change.checks, change.ops, now_ms=self._clock.now_ms())
+                return deregister(self._state, name, now_ms)
+            job = cancel_unstarted(self._state, name, now_ms) or Txn((), ())
+            return Txn(change.checks + job.checks, change.ops + job.ops, job.events, now_ms=now_ms)
 
         return await self._writer.write(decide, frees=True)
 

@@ -8,8 +8,8 @@ and outputs, because no record says which of them has one.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncGenerator, AsyncIterator, Callable
-from contextlib import aclosing, asynccontextmanager, suppress
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Sequence
+from contextlib import AsyncExitStack, aclosing, asynccontextmanager, suppress
 from pathlib import Path
 
 from msgspec.structs import replace
@@ -115,16 +115,19 @@ class Reads:
     async def wait(self, subject: str, there: Callable[[], bool], timeout_s: float) -> None:
         """Return once `there` says so of a job, a run or ANYTHING, or at the timeout."""
         async with self.wakeups(subject) as wakeup:
-            deadline = asyncio.get_running_loop().time() + timeout_s
-            while not there():
-                left = deadline - asyncio.get_running_loop().time()
-                if left <= 0:
-                    return
-                try:
-                    await asyncio.wait_for(wakeup.wait(), left)
-                except TimeoutError:
-                    return
-                wakeup.clear()
+            await _until(there, wakeup, timeout_s)
+
+    async def wait_for_change(self, watched: Sequence[str], timeout_s: float) -> None:
+        """Return once one of these jobs or triggers has changed, or at the timeout."""
+
+        def revisions() -> list[int]:
+            return [entry.revision if (entry := self._state.get(key)) else 0 for key in watched]
+
+        seen, wakeup = revisions(), asyncio.Event()
+        async with AsyncExitStack() as stack:
+            for key in watched:
+                await stack.enter_async_context(self._watching(Watch(keys.last(key), wakeup.set)))
+            await _until(lambda: revisions() != seen, wakeup, timeout_s)
 
     @asynccontextmanager
     async def _watching(self, watch: Watch) -> AsyncIterator[None]:
@@ -235,3 +238,16 @@ class Reads:
             return (await self._peers.read_copy(node, asked)).data
         answer: OutputBytes = await self._host.ask(addresses.RUN_LOG, asked)
         return answer.data
+
+
+async def _until(there: Callable[[], bool], wakeup: asyncio.Event, timeout_s: float) -> None:
+    deadline = asyncio.get_running_loop().time() + timeout_s
+    while not there():
+        left = deadline - asyncio.get_running_loop().time()
+        if left <= 0:
+            return
+        try:
+            await asyncio.wait_for(wakeup.wait(), left)
+        except TimeoutError:
+            return
+        wakeup.clear()

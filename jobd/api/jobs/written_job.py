@@ -27,6 +27,7 @@ _FOLDED_IN: Final = (
     "idempotency_key",
     "idempotency_ttl_ms",
     "secrets",
+    "server",
 )
 
 

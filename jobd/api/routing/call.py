@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import hashlib
 import re
-from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Mapping
+from contextlib import AbstractAsyncContextManager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, Generic, NamedTuple, TypeVar
 
@@ -17,6 +18,7 @@ from jobd.api.routing.principal import Principal
 
 if TYPE_CHECKING:
     from jobd.api.gateway.gateway import Gateway
+    from jobd.tunnel.ends import End
     from jobd.tunnel.legs import Leg
 
 
@@ -142,7 +144,14 @@ class Tunnel(msgspec.Struct, frozen=True):
     serve: Callable[[Leg], Awaitable[None]]
 
 
-Answer = Reply | File | Pieces | Stream | Tunnel
+class Proxied(msgspec.Struct, frozen=True):
+    """A response that a server gives. The request goes to the end that `opening` leads to."""
+
+    opening: AbstractAsyncContextManager[End]
+    body: AsyncIterator[bytes]
+
+
+Answer = Reply | File | Pieces | Stream | Tunnel | Proxied
 
 
 def revisions_to_match(text: str | None) -> list[int | None]:

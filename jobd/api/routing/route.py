@@ -62,6 +62,7 @@ CATCH_UP_S: Final = 10.0
 _NOTHING_BYTES: Final = 16  # an empty object, which some clients always send, with its spaces
 _PARAMETER: Final = re.compile(r"{(\w+)(?::[^}]*)?}")
 
+PROXIED: Final = "proxied"  # likewise: a server chooses the response
 T = TypeVar("T")
 Handler = Callable[[Call[Any, Any]], Awaitable[Answer]]
 
@@ -143,16 +144,16 @@ class Route:
     @cached_property
     def is_audited(self) -> bool:
         """Whether the audit trail records its requests: changes, and the tunnels of clients."""
-        return self.changes or (self.produces == WEBSOCKET and self.scope != "public")
+        return self.changes or (self.http_only and self.scope != "public")
 
     @cached_property
     def http_only(self) -> bool:
         """Whether the route needs the HTTP connection itself, so that no other transport has it."""
-        return self.produces == WEBSOCKET
+        return self.produces in (WEBSOCKET, PROXIED)
 
     @cached_property
     def is_for_senders(self) -> bool:
-        """Whether the route receives webhooks, whose senders don't follow JobD's conventions."""
+        """Whether its clients, such as senders of webhooks, don't follow JobD's conventions."""
         return issubclass(self.query, SenderQuery)
 
 

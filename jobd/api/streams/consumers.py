@@ -33,13 +33,17 @@ class Redriven(msgspec.Struct, frozen=True):
 
 
 async def pause_trigger(call: Call[ChangeQuery, None]) -> Reply:
-    """Stop a stream trigger from starting new jobs. Running jobs continue, and new records wait."""
+    """Stop a stream trigger or a server from starting new jobs.
+
+    A stream's running jobs continue, and new records wait. A server rejects new requests, and its
+    job stops once it isn't busy.
+    """
     name = name_of(call.path("name"))
     return Reply(revision=await call.gateway.consumers.set_paused(name, paused=True))
 
 
 async def resume_trigger(call: Call[ChangeQuery, None]) -> Reply:
-    """Resume a stream trigger, including any partitions that a failed record has paused."""
+    """Resume a server, or a stream trigger with any partitions that a failed record has paused."""
     name = name_of(call.path("name"))
     return Reply(revision=await call.gateway.consumers.set_paused(name, paused=False))
 
@@ -72,7 +76,7 @@ ROUTES: Final = (
         "/triggers/{name}/pause",
         "write",
         pause_trigger,
-        "Pause a stream trigger",
+        "Pause a stream trigger or a server",
         status=204,
         errors=("conflict",),
     ),
@@ -81,7 +85,7 @@ ROUTES: Final = (
         "/triggers/{name}/resume",
         "write",
         resume_trigger,
-        "Resume a stream trigger",
+        "Resume a stream trigger or a server",
         status=204,
         errors=("conflict",),
     ),

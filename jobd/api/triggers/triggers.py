@@ -1,4 +1,4 @@
-"""Handlers for /triggers: manage the named triggers for events, webhooks and records."""
+"""Handlers for /triggers: manage the named triggers for events, webhooks, records and servers."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ import msgspec
 from actors.core.consumer.consumer import consumers_of
 from actors.core.consumer.definition import waits_for
 from actors.core.registration import is_finished, registered_by
+from actors.core.server.status import find_server
 from actors.core.spec.trigger_document import parse_trigger, trigger_schema
 from actors.core.store.view import Entry, View
 from actors.errors import InvalidInput, NotFound
@@ -24,6 +25,7 @@ from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
 from jobd.api.routing.query import ChangeQuery, ListQuery, Page, ReadQuery
 from jobd.api.routing.route import JSON, Route
+from jobd.api.triggers.servers import ServerView, server_view
 from jobd.api.views.job_views import normal_form
 
 if TYPE_CHECKING:
@@ -77,7 +79,8 @@ class TriggerView(msgspec.Struct, frozen=True, kw_only=True):
 
     `after` is the last event that an event trigger is recorded to have examined. `refusal` says why
     the trigger last rejected an event or a request. For compatibility with older clients, a trigger
-    with a `stream` is reported as the kind `event`, with the event type `topic/<name>`.
+    with a `stream` is reported as the kind `event`, with the event type `topic/<name>`, and a
+    trigger with `serve` likewise, with the event type `server/<name>`.
     """
 
     name: str
@@ -97,6 +100,7 @@ class TriggerView(msgspec.Struct, frozen=True, kw_only=True):
     updated_at: Stamp
     revision: int
     stream: StreamView | None = None
+    serve: ServerView | None = None
 
 
 class TriggerDetail(TriggerView, frozen=True, kw_only=True):
@@ -192,7 +196,7 @@ def shown(source: EventSource) -> SourceView:
 def _fields(gateway: Gateway, name: str, entry: Entry[TriggerRecord]) -> dict[str, Any]:
     record: TriggerRecord = gateway.webhooks.counts.added_to(name, entry)
     webhook, target = record.webhook, record.target
-    fields = {
+    fields: dict[str, Any] = {
         "name": name,
         "kind": "event" if record.events is not None else "webhook",
         "event": shown(record.events) if record.events is not None else None,
@@ -222,6 +226,9 @@ def _fields(gateway: Gateway, name: str, entry: Entry[TriggerRecord]) -> dict[st
     }
     if record.stream is not None:
         fields |= _stream_fields(gateway.view, record.stream, paused=record.paused)
+    if (server := find_server(gateway.view, name) if record.serve else None) is not None:
+        event = SourceView([f"server/{name}"], {})
+        fields |= {"kind": "event", "event": event, "serve": server_view(gateway.view, server)}
     return fields
 
 
@@ -259,7 +266,9 @@ def _spec(view: View, record: TriggerRecord) -> dict[str, Any] | None:
         template = view.get(keys.template(record.target.name))
         if template is None:
             return None
-        trigger = Trigger(events=record.events, webhook=record.webhook, stream=record.stream)
+        trigger = Trigger(
+            events=record.events, webhook=record.webhook, stream=record.stream, serve=record.serve
+        )
         return normal_form(msgspec.structs.replace(template.noun, trigger=trigger))
     return record.spec if record.spec.keys() & {"event", "webhook"} else None
 

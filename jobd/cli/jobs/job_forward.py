@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import re
 import socket
+import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from typing import Any, Final, NamedTuple
 
 import click
 
-from jobd.cli.base.client import Client
+from actors.model.ids import NAME_RE, is_id
+from jobd.cli.base.client import Client, path_of
 from jobd.cli.base.complete import JOB
 from jobd.cli.base.failure import CONFLICT, USAGE, Failure
 from jobd.cli.base.output import note
@@ -45,20 +47,32 @@ FORWARD: Final = _ForwardType()
 
 
 @click.command()
-@click.argument("reference", metavar="JOB", type=JOB)
-@click.argument("forwards", metavar="[LOCAL:]PORT…", type=FORWARD, nargs=-1, required=True)
+@click.argument("reference", metavar="JOB|SERVER", type=JOB)
+@click.argument("forwards", metavar="[[LOCAL:]PORT]…", type=FORWARD, nargs=-1)
 @click.option("--task", type=click.IntRange(min=0), help="The task of a fan-out.  [default: 0]")
 @pass_session
 def forward(
     session: Session, reference: str, forwards: tuple[Forward, ...], task: int | None
 ) -> None:
-    """Forward ports of this machine to a job, on whichever node it runs.
+    """Forward ports of this machine to a job or a server, on whichever node it runs.
 
     Connections to 127.0.0.1:LOCAL lead to the job's PORT. LOCAL is the same as PORT if that port is
     available, and 0 picks a free port. A container has to publish PORT with `ports`.
 
     The command runs until the job ends or you press Ctrl-C, which leaves the job running.
+
+    A server needs no PORT. Each connection starts the server if necessary, and the command runs
+    until you press Ctrl-C.
     """
+    if task is None and (server := _server(session.client, reference, forwards)) is not None:
+        _forward_server(session.client, server, forwards)
+        return
+    if not forwards:
+        raise Failure(
+            f"there is no server {reference}, and a job needs a port",
+            remedy=f"For a job, add its port: `jobctl job forward {reference} 8888`.",
+            exit_code=USAGE,
+        )
     client, job_id = session.client, session.one_job(reference, ended=False)
     job = client.get(f"/jobs/{job_id}")
     if job["state"] in ENDED:
@@ -70,6 +84,32 @@ def forward(
         forwarding_to(client, job_id, listeners, task=task, tell=click.echo),
     ):
         note(f"jobctl: job {job_id} has ended ({_wait_for_end(client, job_id)})")
+
+
+def _server(client: Client, name: str, forwards: Sequence[Forward]) -> dict[str, Any] | None:
+    """Return the server that the arguments mean, or None if they mean the ports of a job."""
+    if len(forwards) > 1 or is_id(name) or not NAME_RE.fullmatch(name):
+        return None
+    server = client.find(path_of("server", name))
+    is_other_port = server and forwards and server["port"] not in (None, forwards[0].port)
+    return None if is_other_port else server
+
+
+def _forward_server(client: Client, server: dict[str, Any], forwards: Sequence[Forward]) -> None:
+    from jobd.cli.base.tunnels import forwarding
+
+    name, wanted = server["name"], forwards[0] if forwards else Forward(server["port"] or 0)
+    if server["port"] is None and wanted.local is None:  # the port of its job varies
+        wanted = wanted._replace(local=wanted.port)
+    with (
+        suppress(KeyboardInterrupt),
+        listening(client, server, [wanted]) as ((listener, _),),
+        forwarding(client, listener, f"{path_of('trigger', name)}/tunnel", {}),
+    ):
+        local = listener.getsockname()[1]
+        click.echo(f"Forwarding {_HOST}:{local} to the server {name}")
+        while True:
+            time.sleep(WAIT_S)
 
 
 def check_forwards(spec: dict[str, Any], forwards: Sequence[Forward]) -> None:

@@ -30,7 +30,7 @@ _BROADCAST_KEYS: Final = ("$.broadcast", "$.reduce")
 _KINDS: Final = {"jobs": "pipeline", "on": "hook", "emit": "trigger", "pipeline": "trigger"}
 _TRIGGERS: Final = (
     (("cron", "every", "every_secs", "every_ms"), "schedule"),
-    (("event", "webhook", "stream"), "trigger"),
+    (("event", "webhook", "stream", "serve"), "trigger"),
 )
 _DIVIDER: Final = re.compile(rb"---(?=\s|$)")
 _JSON: Final = re.compile(rb'\s*(\{\s*["}]|\[)')

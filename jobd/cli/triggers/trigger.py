@@ -1,4 +1,4 @@
-"""`jobctl trigger`: manage the triggers that react to events, webhooks and records."""
+"""`jobctl trigger`: manage the triggers that react to events, webhooks, records and requests."""
 
 from __future__ import annotations
 
@@ -21,6 +21,9 @@ from jobd.cli.specs.job_spec import read_spec_file
 
 
 def _waits_for(item: dict[str, Any]) -> str:
+    if serve := item.get("serve"):
+        where = f" on {serve['node']}" if serve["node"] else ""
+        return f"requests ({serve['state']}{where})"
     if stream := item.get("stream"):
         return f"{stream['topic']} as {stream['group']}{_standstill(stream)}"
     if item["event"] is not None:
@@ -51,7 +54,7 @@ _TRIGGERS: Final[tuple[Column, ...]] = (
 
 @click.group()
 def trigger() -> None:
-    """Manage triggers for events, webhooks and stream records.
+    """Manage triggers for events, webhooks and stream records, and servers.
 
     `jobctl trigger put` creates a trigger that turns incoming webhooks into events. To create a
     trigger that starts a job, add a `trigger:` section to the job's spec.
@@ -105,9 +108,10 @@ def list_triggers(session: Session, limit: int, cursor: str | None, form: str) -
 @click.argument("name", type=TRIGGER)
 @pass_session
 def pause_trigger(session: Session, name: str) -> None:
-    """Stop a stream trigger from starting new jobs.
+    """Stop a stream trigger or a server from starting new jobs.
 
-    Running jobs continue, and new records wait until you resume the trigger.
+    A stream's running jobs continue, and new records wait until you resume the trigger. A server
+    rejects new requests, and its job stops once it isn't busy.
     """
     session.client.request("POST", f"{path_of('trigger', name)}/pause")
     note(f"trigger/{name} paused")
@@ -117,7 +121,7 @@ def pause_trigger(session: Session, name: str) -> None:
 @click.argument("name", type=TRIGGER)
 @pass_session
 def resume_trigger(session: Session, name: str) -> None:
-    """Resume a stream trigger, including any paused partitions."""
+    """Resume a server, or a stream trigger with any paused partitions."""
     session.client.request("POST", f"{path_of('trigger', name)}/resume")
     note(f"trigger/{name} resumed")
 

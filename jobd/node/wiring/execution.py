@@ -39,6 +39,7 @@ from actors.model.node import NodeRecord
 from actors.model.spec import pool_executor
 from actors.runtime import LoopHost
 from jobd.config import ExecutionSection, NodeSection
+from jobd.dev.free_port import free_port
 from jobd.node.data.data_directory import NodeDirectory
 from jobd.node.open_files import GIVEN
 from jobd.node.processes.supervisor_port import Client, OnFrame, OnLost, ReconnectingPort
@@ -89,7 +90,9 @@ def start_execution(
         checkpoints=str(checkpoints),
         workspaces=start_workspaces(actors, state, peers, directory.path, settings, vault),
     )
-    scheduler = partial(Scheduler, state, peers, total=capacity, offers=offers, cards=cards)
+    scheduler = partial(
+        Scheduler, state, peers, total=capacity, offers=offers, cards=cards, free_port=free_port
+    )
     actors.spawn(
         addresses.SCHEDULER, partial(scheduler, add_slot=partial(_add_slot, actors, slot)), parent
     )

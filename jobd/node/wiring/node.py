@@ -31,6 +31,7 @@ from actors.core.ownership.homes import Homes
 from actors.core.placement import Offer
 from actors.core.records import buckets
 from actors.core.security.sealing import Vault
+from actors.core.server.stopping import Served
 from actors.core.storage.ports import DiskUsage
 from actors.core.store.level import level_of
 from actors.core.timing.ageing import Ageing
@@ -102,6 +103,7 @@ from jobd.node.wiring.pipelines import start_pipelines
 from jobd.node.wiring.pools import start_pool_leases
 from jobd.node.wiring.port_keys import join_keys, open_keys
 from jobd.node.wiring.seal_box import open_seal_box
+from jobd.node.wiring.servers import start_servers
 from jobd.node.wiring.tls import NodeTls
 from jobd.node.wiring.topics import open_topic_log, start_topics
 from jobd.node.wiring.tunnels import open_tunnels
@@ -239,6 +241,7 @@ class Node:
         actors.spawn(addresses.TUNNELS, lambda: TunnelDoor(self.gateway.tunnels))
         actors.spawn(addresses.CERTIFICATES, self._certificates)
         actors.spawn(addresses.JOB_CALLS, lambda: JobCalls(state, self.host.clock.monotonic_s))
+        start_servers(actors, self.host, state, self.peers.node, self._served)
         start_execution(
             actors,
             state,
@@ -404,8 +407,15 @@ class Node:
         engine, store, inspector = self._config.storage.engine, self._disk.store, self._inspector
         bulk = (self._topic_log, self._chunks)
         backups = backups_of(self.host, self._directory, self._history, engine, store, *bulk)
+        self._served: dict[str, Served] = {}
         tunnels = open_tunnels(
-            self._actors, self.host, self.state, self.peers, self.addresses, lambda: self.gateway
+            self._actors,
+            self.host,
+            self.state,
+            self.peers,
+            self.addresses,
+            lambda: self.gateway,
+            self._served,
         )
         return Gateway(
             self.host,

@@ -7,9 +7,10 @@ from collections.abc import Callable, Mapping
 from actors import addresses
 from actors.backends.listeners import ProcListeners, network_id
 from actors.core.cluster.peers import Peers
+from actors.core.server.stopping import Served
 from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import Held
-from actors.core.tunnel import Port, Target
+from actors.core.tunnel import Port, ServerPort, Target
 from actors.execution.supervisor_link import SupervisorLink
 from actors.runtime import LoopHost
 from jobd.api.gateway.gateway import Gateway
@@ -17,6 +18,7 @@ from jobd.config_sections.cluster import from_this_machine
 from jobd.node.wiring.actors import PinnedActors
 from jobd.tunnel.crossings import Crossings
 from jobd.tunnel.job_ports import JobPorts
+from jobd.tunnel.server_ports import ServerPorts
 from jobd.tunnel.tunnels import FarEnd, Tunnels
 
 
@@ -27,17 +29,25 @@ def open_tunnels(
     peers: Peers,
     bound: Mapping[str, str],
     gateway: Callable[[], Gateway],
+    served: Mapping[str, Served],
 ) -> Tunnels:
     """Return the tunnels of a node. `bound` will have the addresses of its listeners."""
+
+    async def wait_revision(after: int, timeout_s: float) -> int:
+        return await gateway().wait_revision(after, timeout_s)
+
+    ports = job_ports(actors, view)
+    servers = ServerPorts(ports, served, lambda: int(host.clock.monotonic_s() * 1000))
+    far_ends: dict[type[Target], FarEnd] = {Port: ports.connect, ServerPort: servers.connect}
+    crossings = Crossings(host, view, peers, network_id(), lambda: from_this_machine(bound["http"]))
+    return Tunnels(view, peers, crossings, far_ends, wait_revision)
+
+
+def job_ports(actors: PinnedActors, view: View) -> JobPorts:
+    """Return what connects to the ports of this node's jobs."""
 
     def container(attempt: str) -> Held | None:
         link: SupervisorLink | None = actors.present.get(addresses.supervisor("container"))
         return link.held(attempt) if link is not None else None
 
-    async def wait_revision(after: int, timeout_s: float) -> int:
-        return await gateway().wait_revision(after, timeout_s)
-
-    ports = JobPorts(view, ProcListeners(), container)
-    far_ends: dict[type[Target], FarEnd] = {Port: ports.connect}
-    crossings = Crossings(host, view, peers, network_id(), lambda: from_this_machine(bound["http"]))
-    return Tunnels(view, peers, crossings, far_ends, wait_revision)
+    return JobPorts(view, ProcListeners(), container)

@@ -11,6 +11,7 @@ import sys
 
 from tests.sim.cluster.events import run_events
 from tests.sim.cluster.next_door import run_next_door
+from tests.sim.cluster.servers import run_servers
 from tests.sim.cluster.shared_order import SharedOrder
 from tests.sim.cluster.simulation import run_seed
 from tests.sim.cluster.tempo_order import TempoOrder, ThreeVoters
@@ -24,17 +25,19 @@ def main(argv: list[str] | None = None) -> int:
     parser.add_argument("--size", type=int, default=3, help="how many nodes, at most 5")
     parser.add_argument("--tempo", action="store_true", help="over the real consensus")
     parser.add_argument("--events", action="store_true", help="triggers and hooks, at three nodes")
+    parser.add_argument("--servers", action="store_true", help="servers on demand, at three nodes")
     parser.add_argument("--doors", action="store_true", help="requests from node to node")
     parser.add_argument("--workers", action="store_true", help="as --tempo, and only three vote")
     options = parser.parse_args(argv)
     tempo = options.tempo or options.doors
     order = ThreeVoters if options.workers else TempoOrder if tempo else SharedOrder
     run = run_next_door if options.doors else run_seed
+    special = run_events if options.events else run_servers if options.servers else None
     logging.disable(logging.CRITICAL)
     seeds = range(options.seed, options.seed + options.seeds)
     return report(
         f"{options.size} nodes, {options.seeds} seeds from {options.seed}",
-        (run_events(seed) if options.events else run(seed, options.size, order) for seed in seeds),
+        (special(seed) if special else run(seed, options.size, order) for seed in seeds),
     )
 
 

@@ -40,6 +40,9 @@ class _OwnNode:
     def ask(self, address: str, message: Any, **how: Any) -> Any:
         return self._host.ask(at(self._node, address), message, **how)
 
+    def tell(self, address: str, message: Any) -> None:
+        self._host.tell(at(self._node, address), message)
+
     def call_later(self, delay_s: float, function: Callable[..., object], *args: Any) -> Any:
         return self._host.call_on(self._node, delay_s, function, *args)
 

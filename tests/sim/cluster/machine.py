@@ -19,6 +19,7 @@ from actors.core.history.history import NodeSample
 from actors.core.ownership.homes import Homes
 from actors.core.placement import NodeCapacity
 from actors.core.security.fetch_port import Outgoing
+from actors.core.server.stopping import Served
 from actors.core.store.state import State
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.core.timing.cluster_clock import ClusterClock
@@ -26,6 +27,7 @@ from actors.execution.agent import NodeAgent
 from actors.execution.parent import Execution
 from actors.execution.run_log import RunLog
 from actors.execution.scheduler import Scheduler
+from actors.execution.servers import Servers
 from actors.execution.slot import ExecutorSlot
 from actors.execution.supervisor_link import LinkLost, SupervisorLink
 from actors.history.recorder import History
@@ -84,6 +86,7 @@ class Machine:
         self.receiver: SimReceiver | None = None  # of hooks; with one its processes act on events
         self.drops_events = False  # whether the next process begins without those of the past
         self.late_s: list[float] = []  # how late those that fired here were
+        self.probe: Callable[[Process, Served], None] = lambda _, __: None  # of its servers
         self.process: Process | None = None
 
     def _spawned(self, attempt: str) -> None:
@@ -131,6 +134,7 @@ class Process:
         self.peers = Peers(name)
         self._clock = ClusterClock(machine.clock, name, wait_ms=TIMEOUT_MS)
         self._actors: dict[str, Any] = {}
+        self.served: dict[str, Served] = {}
         host.set_clock(name, self._clock)
         self._port = SimPort(
             machine.supervisor,
@@ -257,6 +261,7 @@ class Process:
 
     def _start_execution(self) -> None:
         state, parent = self.state, addresses.EXECUTION
+        self._spawn(addresses.SERVERS, self._servers)
         self._spawn(parent, Execution)
         self._spawn(
             addresses.supervisor("command"), lambda: SupervisorLink(self._port, "command"), parent
@@ -296,6 +301,16 @@ class Process:
                 ),
             ),
             parent,
+        )
+
+    def _servers(self) -> Servers:
+        return Servers(
+            self.state,
+            self.name,
+            self.served,
+            probe=lambda served: self.machine.probe(self, served),
+            capacity=lambda: self.actor(addresses.SCHEDULER),
+            cards=self._cards,
         )
 
     def _slot(self, index: int) -> Callable[[], ExecutorSlot]:

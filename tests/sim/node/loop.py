@@ -52,6 +52,9 @@ class SimLoop:
         where = context if context is not None else contextvars.copy_context()
         return self._host.call_later(delay, self._run, callback, args, where)
 
+    def call_at(self, when: float, callback: Any, *args: Any, context: Any = None) -> Any:
+        return self.call_later(max(when - self.time(), 0), callback, *args, context=context)
+
     def call_soon(self, callback: Any, *args: Any, context: Any = None) -> Any:
         return self.call_later(0, callback, *args, context=context)
 

@@ -40,7 +40,7 @@ from actors.model.level import Level
 from actors.model.node import NodeRecord
 from actors.runtime import Context, Effects, LoopActor, Reply, handles
 from jobd.api.routing.principal import Principal, authenticated
-from jobd.api.table import ROUTES
+from jobd.api.table import operations
 from tests.unit.cluster.doors import SPEC, Node, run
 
 JOB = {"name": "j", "type": "command", "shell": "true"}
@@ -776,7 +776,7 @@ async def stage_backup(a: Node, b: Node) -> None:
 
 
 def test_every_change_has_a_case() -> None:
-    assert set(CASES) == {route.operation for route in ROUTES if route.changes}
+    assert set(CASES) == {name for name, route in operations().items() if route.changes}
 
 
 @pytest.mark.parametrize("operation", CASES)

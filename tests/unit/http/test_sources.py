@@ -67,7 +67,7 @@ def test_every_field_of_a_spec_is_written_back() -> None:
     for spec in specs:
         assert parse_job(as_yaml([written_job(spec)]).encode(), now_ms=NOW_MS) == spec
     untested = set(JobSpec.__struct_fields__).difference(*map(normal_form, specs))
-    assert untested == {"batch", "input_digest", "module_digest", "source"}
+    assert untested == {"batch", "input_digest", "module_digest", "server", "source"}
 
 
 @pytest.mark.parametrize(

@@ -93,6 +93,7 @@ COMMAND: Final = JobType(
     normalize=_normalize,
     summary=_summary,
     files="directory",
+    listens=True,
     frees_room_early=True,
     rules=None,
     launch=_launch,

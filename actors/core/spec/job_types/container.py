@@ -26,6 +26,7 @@ from actors.core.spec.kinds import (
 )
 from actors.core.spec.problems import Path, Problems
 from actors.core.supervisor.container_rules import ContainerRules
+from actors.core.supervisor.published_port import published_port
 from actors.core.supervisor.supervisor_protocol import Container, Launch, SecretValues, Volume
 from actors.core.supervisor.volume import volume_of
 from actors.errors import Conflict, InvalidInput
@@ -176,6 +177,8 @@ def _normalize(written: Values, values: Values, problems: Problems) -> None:
             ("ports",),
             "with `network: host` the container listens on the node's own ports; remove `ports`",
         )
+    if (trigger := values.get("trigger")) is not None and trigger.serve is not None:
+        _publish(trigger.serve.port, own, problems)
     if type(line := own.get("command")) is str:
         if own.get("entrypoint"):
             problems.add(
@@ -184,6 +187,19 @@ def _normalize(written: Values, values: Values, problems: Problems) -> None:
                 "a list",
             )
         own |= {"entrypoint": ["/bin/sh", "-c"], "command": [line]}
+
+
+def _publish(port: int, own: Values, problems: Problems) -> None:
+    """Publish a server's port on a free port of the node, unless the spec publishes it already."""
+    network, ports = own.get("network"), own.get("ports", [])
+    if network == "host" or not problems.clean("trigger", "ports"):
+        return
+    if network == "none":
+        problems.add(("network",), "with `network: none`, nothing could connect to the server")
+    elif not port:
+        problems.add(("trigger", "serve", "port"), "port is missing: give the container's own port")
+    elif all(published_port(each).inside != f"{port}/tcp" for each in ports):
+        own["ports"] = [*ports, str(port)]
 
 
 def _summary(spec: JobSpec, keys: _Keys) -> str:
@@ -243,6 +259,7 @@ CONTAINER: Final = JobType(
     normalize=_normalize,
     summary=_summary,
     files="container",
+    listens=True,
     rules=ContainerRules(),
     launch=_launch,
     directory="containers",

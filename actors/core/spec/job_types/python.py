@@ -116,6 +116,7 @@ PYTHON: Final = JobType(
     normalize=_normalize,
     summary=_summary,
     files="directory",
+    listens=True,
     frees_room_early=True,
     rules=None,
     launch=_launch,

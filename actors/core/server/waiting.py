@@ -1,0 +1,114 @@
+"""Explain why a server can't take a request, and decide whether waiting could help."""
+
+from __future__ import annotations
+
+from typing import Any, Final, NamedTuple
+
+from actors.core.cluster.gpu_pause import paused_until_ms
+from actors.core.cluster.node_names import name_of
+from actors.core.server.status import Server, node_of, state_of
+from actors.core.spec.quantity import duration_text
+from actors.core.store.view import View
+from actors.model import keys
+from actors.model.job import Job
+
+_NEEDS_A_PERSON: Final = frozenset(("executor", "no_node", "files"))
+_NODES_TOLD: Final = 3
+
+Explanation = dict[str, Any]  # from `actors.core.scheduling.explain`
+
+
+class Refusal(NamedTuple):
+    """Why a request fails. `detail` may name commands and other jobs, so narrow tokens lack it."""
+
+    message: str
+    detail: str = ""
+    remedy: str = ""
+
+
+def failed_start(server: Server, now_ms: int) -> Refusal:
+    """Return the refusal for a server whose last job has ended instead of serving."""
+    assert server.work is not None, "that job is in the view"
+    job_id, job = server.work.job_id, server.work.job
+    remedy = f"Read its log with `jobctl job logs {job_id}`."
+    if (left_ms := server.next_start_ms - now_ms) > 0:
+        remedy += f" The server can start again in {duration_text(left_ms + -left_ms % 1000)}."
+    message = f"the server {server.name} did not start: job {job_id} {_how(job)}"
+    return Refusal(message, job.detail, remedy)
+
+
+def ending_of(job: Job) -> str:
+    """Return a phrase that says why a server's job has ended."""
+    return job.detail or f"it {_how(job)}"
+
+
+def _how(job: Job) -> str:
+    code = job.last[-1].exit_code if job.last else None
+    if job.state == "cancelled":
+        return "was cancelled"
+    if job.reason == "exit" and code is not None:
+        return f"exited with code {code}"
+    return f"failed with the reason {job.reason}"
+
+
+def hopeless(view: View, server: Server, why: Explanation, now_ms: int) -> Refusal | None:
+    """Return a refusal if the server's job needs a node that is away, or a GPU that is paused."""
+    assert server.work is not None, "the explanation is of that job"
+    cannot = f"the server {server.name} is unavailable"
+    if state_of(view, server) == "away":
+        return Refusal(f"{cannot}: {_node_name(view, server)} is away", remedy=_ask(server))
+    for reason in why["reasons"]:
+        is_away = reason["code"] == "node_away" and not any(
+            _is_up(view, n) for n in reason["nodes"]
+        )
+        if is_away or reason["code"] in _NEEDS_A_PERSON:
+            return Refusal(f"{cannot}: {reason['message']}", _of_nodes(why), _ask(server))
+    able = [n for n in why.get("nodes", ()) if not any(r["permanent"] for r in n["reasons"])]
+    paused = [node for node in able if paused_until_ms(view, node["node"], now_ms)]
+    if server.work.spec.gpu is None or not paused:
+        return None
+    if any(_is_up(view, node["node"]) for node in able if node not in paused):
+        return None
+    names = " and ".join(node["name"] or node["node"] for node in paused)
+    remedy = "Resume them with `jobctl gpu resume`."
+    return Refusal(f"{cannot}: the GPUs of node {names} are paused", remedy=remedy)
+
+
+def too_late(view: View, server: Server, why: Explanation, problem: str) -> Refusal:
+    """Return the refusal for a request that has waited for `wait`.
+
+    `problem` is why its last connection failed, if it has tried to connect.
+    """
+    state = state_of(view, server)
+    if state == "starting":
+        cause = f"it is still starting on {_node_name(view, server)}"
+    elif state == "stopping":
+        cause = "its previous job is still stopping"
+    else:
+        cause = "; ".join(reason["message"] for reason in why["reasons"]) or problem
+    waited = duration_text(server.source.wait_ms)
+    message = f"the server {server.name} was not ready within {waited}"
+    remedy = f"Try again, or raise `trigger.serve.wait`. {_ask(server)}"
+    return Refusal(f"{message}: {cause}" if cause else message, _of_nodes(why), remedy)
+
+
+def _is_up(view: View, node: str) -> bool:
+    session = view.get(keys.session(node))
+    return session is not None and session.noun.state == "up"
+
+
+def _node_name(view: View, server: Server) -> str:
+    assert server.work is not None, "its job is running"
+    return f"node {name_of(view, node_of(view, server.work))}"
+
+
+def _of_nodes(why: Explanation) -> str:
+    return "; ".join(
+        f"node {node['name'] or node['node']}: {node['reasons'][0]['message']}"
+        for node in why.get("nodes", ())[:_NODES_TOLD]
+        if node["reasons"]
+    )
+
+
+def _ask(server: Server) -> str:
+    return f"`jobctl job why {server.record.last}` has the details."

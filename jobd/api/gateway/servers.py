@@ -1,0 +1,146 @@
+"""Bring a server up for a request: start its job if necessary, wait, and connect to it."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator, Callable
+from contextlib import AbstractAsyncContextManager, AsyncExitStack, asynccontextmanager, suppress
+from dataclasses import dataclass
+from typing import Any, Final, TypeVar
+
+from actors import limits
+from actors.core.cluster.node_names import with_node_names
+from actors.core.server.starting import Connect, Step, Wait, next_step
+from actors.core.server.status import Server, server_named
+from actors.core.server.waiting import Refusal, hopeless, too_late
+from actors.errors import Busy, Conflict, OutcomeUnknown, Unavailable
+from actors.model import keys
+from jobd.api.gateway.reads import Reads
+from jobd.api.gateway.repeats import Repeats
+
+T = TypeVar("T")
+_LOOK_S: Final = 1.0  # heartbeats, which say whether a node is away, wake nobody
+_RECONNECT_S: Final = 0.25
+
+
+@dataclass
+class _Request:
+    """A request that waits for a server."""
+
+    name: str
+    deadline_s: float
+    awaited: str = ""  # the job for whose start it has waited
+    problem: str = ""  # why its last connection failed
+
+
+class Servers:
+    """Starts servers on demand. `explain` says why a job is in its state."""
+
+    def __init__(
+        self, repeats: Repeats, reads: Reads, explain: Callable[[str], dict[str, Any]]
+    ) -> None:
+        self._view = repeats.state
+        self._writer = repeats.writer
+        self._clock = repeats.clock
+        self._new_id = repeats.new_id
+        self._reads = reads
+        self._explain = explain
+        self._waiting = 0
+
+    @asynccontextmanager
+    async def connect(
+        self,
+        name: str,
+        open_: Callable[[str], AbstractAsyncContextManager[T]],
+        *,
+        tells_details: bool,
+    ) -> AsyncIterator[T]:
+        """Enter `open_(attempt)` for the attempt that serves `name`, once there is one.
+
+        `open_` is tried again if it fails, so it must have passed nothing on to the server by then.
+        Raises NotFound, Busy at SERVER_REQUESTS_WAITING, and Unavailable with the cause.
+        """
+        if self._waiting >= limits.SERVER_REQUESTS_WAITING:
+            raise Busy(
+                f"{self._waiting} requests are already waiting for servers at this node "
+                "(SERVER_REQUESTS_WAITING)",
+                remedy="Try again once the server has started.",
+            )
+        wait_s = server_named(self._view, name).source.wait_ms / 1000
+        request = _Request(name, self._clock.monotonic_s() + wait_s)
+        async with AsyncExitStack() as stack:
+            self._waiting += 1
+            try:
+                while isinstance(step := await self._until_ready(request), Connect):
+                    try:
+                        opened = await stack.enter_async_context(open_(step.attempt))
+                        break
+                    except Busy:
+                        raise
+                    except (Unavailable, Conflict) as error:
+                        request.problem = error.message
+                        await self._pause(request, _RECONNECT_S)
+                else:
+                    raise self._error(step, tells_details=tells_details)
+            finally:
+                self._waiting -= 1
+            yield opened
+
+    async def _until_ready(self, request: _Request) -> Connect | Refusal:
+        """Return the attempt to connect to, or a refusal that isn't due to a stale view."""
+        step = await self._follow(request)
+        if isinstance(step, Refusal):
+            seen = self._view.revision
+            with suppress(Unavailable):
+                await self._writer.barrier()
+            if self._view.revision != seen:
+                return await self._follow(request)
+        return step
+
+    async def _follow(self, request: _Request) -> Connect | Refusal:
+        while True:
+            server = server_named(self._view, request.name)
+            step = self._step(request)
+            is_late = self._clock.monotonic_s() >= request.deadline_s
+            if isinstance(step, Refusal) or (isinstance(step, Connect) and not request.problem):
+                return step
+            if is_late:
+                return too_late(self._view, server, self._why(server), request.problem)
+            if isinstance(step, Connect):
+                return step
+            if isinstance(step, Wait):
+                if refusal := hopeless(self._view, server, self._why(server), self._clock.now_ms()):
+                    return refusal
+                request.awaited = step.job_id if step.is_starting else request.awaited
+                await self._pause(request, _LOOK_S)
+            else:
+                await self._start(request)
+
+    async def _start(self, request: _Request) -> None:
+        with suppress(OutcomeUnknown):  # the next step shows whether a job was accepted
+            await self._writer.write(lambda: self._step(request))
+            request.awaited = server_named(self._view, request.name).record.last
+
+    def _step(self, request: _Request) -> Step:
+        return next_step(
+            self._view,
+            server_named(self._view, request.name),
+            awaited=request.awaited,
+            new_id=self._new_id,
+            now_ms=self._clock.now_ms(),
+        )
+
+    def _why(self, server: Server) -> dict[str, Any]:
+        return self._explain(server.work.job_id) if server.work is not None else {"reasons": []}
+
+    async def _pause(self, request: _Request, at_most_s: float) -> None:
+        """Wait until the server's trigger or its job changes."""
+        job_id = server_named(self._view, request.name).record.last
+        watched = (keys.trigger(request.name), keys.job(job_id))
+        left_s = request.deadline_s - self._clock.monotonic_s()
+        await self._reads.wait_for_change(watched, min(at_most_s, left_s))
+
+    def _error(self, refusal: Refusal, *, tells_details: bool) -> Unavailable:
+        message = refusal.message
+        if tells_details and refusal.detail:
+            message += f" ({refusal.detail})"
+        return Unavailable(with_node_names(self._view, message), remedy=refusal.remedy)

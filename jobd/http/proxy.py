@@ -1,0 +1,175 @@
+"""Pass an HTTP request through a tunnel to a server, and stream its response back.
+
+The route shares its origin with the admin UI, and a server is only as trustworthy as its job.
+
+X1  The server gets no credential of the client, and can't set anything that outlives the response,
+    such as a cookie.
+X2  Every response is sandboxed, so a browser runs no script of the server with the UI's origin.
+X3  A request is sent once. If the response is cut short, so is the client's connection.
+X4  The tunnel closes when the client hangs up or its token ends, which tells the server to stop.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import socket
+from collections.abc import AsyncIterator, Iterator
+from contextlib import asynccontextmanager, suppress
+from functools import partial
+from typing import Final
+
+import aiohttp
+from aiohttp import web
+from aiohttp.client_proto import ResponseHandler
+from multidict import CIMultiDict, CIMultiDictProxy
+from yarl import URL
+
+from actors.errors import InvalidInput, JobdError, ServerFailed, Unavailable
+from jobd.api.routing.call import Proxied
+from jobd.api.routing.validity import Validity
+from jobd.http.connections import note_arrival
+from jobd.tunnel.ends import End, SocketEnd, splice, unless
+
+_HOST: Final = "localhost"  # Jupyter and Ollama reject other names
+_PREFIX_SEGMENTS: Final = len(("", "api", "v1", "servers", "NAME"))
+_LOOK_S: Final = 0.25
+_HOP_BY_HOP: Final = ("connection", "keep-alive", "proxy-", "te", "trailer", "transfer-", "upgrade")
+# A name that ends in a hyphen stands for all names that begin with it.
+_KEPT_FROM_SERVER: Final = ("authorization", "cookie", "expect", "host", "origin", "x-jobd-")
+_KEPT_FROM_CLIENT: Final = (
+    "access-control-",
+    "alt-svc",
+    "cache-control",
+    "clear-site-data",
+    "content-security-policy",
+    "cross-origin-",
+    "nel",
+    "referrer-policy",
+    "report-to",
+    "service-worker-allowed",
+    "set-cookie",
+    "strict-transport-security",
+    "www-authenticate",
+    "x-content-type-options",
+    "x-jobd-",
+)
+_SANDBOX: Final = "sandbox; default-src 'none'; frame-ancestors 'none'"
+
+
+async def proxy(request: web.Request, proxied: Proxied, validity: Validity) -> web.StreamResponse:
+    """Return once the server's response has been passed on. Raises JobdError before it begins."""
+    if "websocket" in request.headers.get("Upgrade", "").lower():
+        raise InvalidInput(
+            "this route doesn't pass WebSockets on", remedy="Use `jobctl job forward` instead."
+        )
+    response = web.StreamResponse()
+    try:
+        async with unless(partial(_hang_up, request)):
+            await validity.during(_exchange(request, proxied, response))
+    except JobdError:
+        if not response.prepared:
+            raise
+        if request.transport is not None:
+            request.transport.close()  # without the end of the body (X3)
+    return response
+
+
+async def _hang_up(request: web.Request) -> JobdError:
+    while request.transport is not None and not request.transport.is_closing():
+        await asyncio.sleep(_LOOK_S)  # aiohttp tells a handler nothing when its client is gone
+    return Unavailable("the client has hung up")
+
+
+async def _exchange(request: web.Request, proxied: Proxied, response: web.StreamResponse) -> None:
+    *prefix, rest = request.rel_url.raw_path.split("/", _PREFIX_SEGMENTS)
+    query = request.rel_url.raw_query_string
+    url = URL.build(scheme="http", host=_HOST, path=f"/{rest}", query_string=query, encoded=True)
+    async with proxied.opening as far, _session_over(far) as session:
+        try:
+            async with session.request(
+                request.method,
+                url,
+                headers=CIMultiDict(_without(request.headers, _KEPT_FROM_SERVER)),
+                data=proxied.body if request.can_read_body else None,
+                allow_redirects=False,
+            ) as answer:
+                await _pass_back(request, answer, response, "/".join(prefix))
+        except aiohttp.ClientError as error:
+            if isinstance(error.__cause__, JobdError):  # from the request's body
+                raise error.__cause__ from None
+            is_garbled = isinstance(error, aiohttp.ClientResponseError)
+            raise ServerFailed(
+                f"the server {prefix[-1]} got the request, but "
+                + ("its response is not HTTP" if is_garbled else "the connection broke"),
+                remedy=f"Read its log with `jobctl job logs {prefix[-1]}`.",
+            ) from None
+
+
+async def _pass_back(
+    request: web.Request, answer: aiohttp.ClientResponse, response: web.StreamResponse, prefix: str
+) -> None:
+    response.set_status(answer.status)
+    response.headers.extend(_without(answer.headers, _KEPT_FROM_CLIENT))
+    response.headers["Content-Security-Policy"] = _SANDBOX
+    if (location := response.headers.get("Location")) is not None:
+        path = location.removeprefix(f"http://{_HOST}")
+        if path.startswith("/") and not path.startswith("//"):
+            response.headers["Location"] = prefix + path
+    await response.prepare(request)
+    answered = note_arrival(request)  # what the client still sends is the body, not a new request
+    try:
+        async for piece in answer.content.iter_any():
+            await response.write(piece)
+        await response.write_eof()
+    finally:
+        answered()
+
+
+def _without(headers: CIMultiDictProxy[str], kept: tuple[str, ...]) -> Iterator[tuple[str, str]]:
+    """Yield the headers that are passed on."""
+    of_connection = ",".join(headers.getall("Connection", ())).lower().replace(" ", "").split(",")
+    names = {*_HOP_BY_HOP, *kept, *of_connection} - {"content-length"}
+    families = tuple(name for name in (*_HOP_BY_HOP, *kept) if name.endswith("-"))
+    for name, value in headers.items():
+        if name.lower() not in names and not name.lower().startswith(families):
+            yield name, value
+
+
+@asynccontextmanager
+async def _session_over(far: End) -> AsyncIterator[aiohttp.ClientSession]:
+    """Give an HTTP client whose only connection leads into a tunnel."""
+    ours, theirs = socket.socketpair()
+
+    async def carry() -> None:
+        with suppress(JobdError), SocketEnd(ours) as near:
+            await splice(near, far)
+
+    carrying = asyncio.create_task(carry())
+    try:
+        async with aiohttp.ClientSession(
+            connector=_OneConnection(theirs),
+            timeout=aiohttp.ClientTimeout(total=None),
+            cookie_jar=aiohttp.DummyCookieJar(),
+            skip_auto_headers=("Accept", "Accept-Encoding", "Content-Type", "User-Agent"),
+            auto_decompress=False,
+        ) as session:
+            yield session
+    finally:
+        carrying.cancel()
+        await asyncio.wait([carrying])
+        ours.close()
+
+
+class _OneConnection(aiohttp.BaseConnector):
+    """Hands out one socket, so that aiohttp can't send a request again (X3)."""
+
+    def __init__(self, connection: socket.socket) -> None:
+        super().__init__(force_close=True)
+        self._unused = [connection]
+
+    async def _create_connection(self, *_: object, **__: object) -> ResponseHandler:
+        if not self._unused:
+            raise aiohttp.ServerDisconnectedError
+        loop = asyncio.get_running_loop()
+        handler = partial(ResponseHandler, loop)
+        return (await loop.create_unix_connection(handler, sock=self._unused.pop()))[1]

@@ -1,0 +1,156 @@
+"""A slice of the simulation of servers, and the planted bugs that it detects."""
+
+from importlib import import_module
+
+import msgspec
+import pytest
+
+from actors.core.server import sharing, starting
+from actors.core.server.status import Server
+from actors.core.server.stopping import Served
+from actors.core.server.traffic import Traffic
+from actors.model import keys
+from actors.model.gpu import GpuRequest
+from tests.sim.cluster.events import FAULTS
+from tests.sim.cluster.servers import (
+    PC,
+    SCENARIOS,
+    SOURCE,
+    ServerCluster,
+    races_with_idle_stops,
+    run_servers,
+)
+from tests.sim.cluster.shared_order import SharedOrder
+from tests.sim.outcome import broken_by
+
+
+def _run(scenario, order=SharedOrder):
+    cluster = ServerCluster(1, order)
+    return broken_by(lambda: SCENARIOS[scenario](cluster))
+
+
+@pytest.mark.parametrize("scenario", SCENARIOS)
+def test_a_scenario_holds(scenario):
+    assert _run(scenario) == ("", "")
+
+
+@pytest.mark.slow
+def test_no_request_fails_in_a_thousand_races_with_an_idle_stop():
+    firsts = races_with_idle_stops(ServerCluster(2, SharedOrder), 1_000)
+    assert min(firsts["request"], firsts["stop"], firsts["stop, at the node"]) > 20, firsts
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("fault", FAULTS)
+def test_requests_end_and_servers_recover_after_a_fault(fault):
+    outcome = run_servers(1, fault)
+    assert not outcome.letter, outcome.text
+
+
+def test_a_request_fails_at_once_while_the_pc_sleeps_and_finds_the_server_warm_afterwards():
+    cluster = ServerCluster(1, SharedOrder)
+    cluster.define("s", gpu=GpuRequest())
+    job_id = cluster.warm("s")
+    cluster.machines[PC].suspend(12, offline_s=1)
+    early = cluster.request("s", "a")
+    cluster.run_for(9)
+    late = cluster.request("s", "a")
+    assert cluster.finish(early, late) == ["the server s is unavailable: node c is away"] * 2
+    assert (late.waited_s < 0.5, cluster.state("s")) == (True, "away")
+    cluster.run_for(8)
+    assert cluster.warm("s") == job_id
+
+
+def test_a_job_for_a_sleeping_pc_is_refused_at_once_and_expires():
+    cluster = ServerCluster(1, SharedOrder)
+    cluster.define("s", msgspec.structs.replace(SOURCE, wait_ms=3_000), gpu=GpuRequest())
+    cluster.machines[PC].suspend(60)
+    cluster.run_for(9)
+    request = cluster.request("s", "a")
+    assert "waiting for node c, which is away" in cluster.finish(request)[0]
+    assert request.waited_s < 0.5
+    cluster.run_for(5)
+    assert ([job.state for job in cluster.jobs("s")], cluster.state("s")) == (
+        ["expired"],
+        "stopped",
+    )
+
+
+def _unchecked(patch):
+    """A job is accepted without checking the trigger's revision."""
+    real = starting._start
+
+    def start(view, server, *more):
+        txn = real(view, server, *more)
+        checks = tuple(each for each in txn.checks if each[0] != keys.trigger(server.name))
+        return msgspec.structs.replace(txn, checks=checks)
+
+    patch.setattr(starting, "_start", start)
+
+
+def _open_while_stopping(patch):
+    """A server takes connections until its job has ended."""
+
+    def admit(served, hang_up, now_ms, *, is_request):
+        return served.traffic.open(hang_up, now_ms, is_request=is_request)
+
+    patch.setattr(Served, "admit", admit)
+
+
+def _never_busy(patch):
+    """Only bytes count, so the wait for a slow answer looks idle."""
+    patch.setattr(Traffic, "idle_ms", lambda traffic, now_ms: now_ms - traffic.active_ms)
+
+
+def _no_sharing(patch):
+    patch.setattr("actors.execution.servers.must_make_room", lambda *_, **__: [])
+
+
+def _all_make_room(patch):
+    """Every idle server stops, although one would do."""
+
+    def every(waiting, *, idle, **more):
+        return idle if sharing.must_make_room(waiting, idle=idle, **more) else []
+
+    patch.setattr("actors.execution.servers.must_make_room", every)
+
+
+def _blind_to_games(patch):
+    patch.setattr(Served, "_yielding", lambda *_: iter(()))
+
+
+def _requeued(patch):
+    """A server's job is requeued like any other."""
+    finish = import_module("actors.core.job.finish")  # the package has a function of that name
+    real = finish.after_attempt
+
+    def after(work, *more, **how):
+        plain = msgspec.structs.replace(work.spec, server=None)
+        is_evicted = more[0].outcome == "preempted"
+        return real(msgspec.structs.replace(work, spec=plain) if is_evicted else work, *more, **how)
+
+    patch.setattr(finish, "after_attempt", after)
+
+
+def _no_backoff(patch):
+    patch.setattr(Server, "next_start_ms", 0)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("plant", "scenario", "letter"),
+    [
+        (_unchecked, "fifty_first_requests", "V-a"),
+        (_open_while_stopping, "races_with_idle_stops", "V-b"),
+        (_never_busy, "a_slow_answer", "V-b"),
+        (_no_sharing, "a_training_job", "V-f"),
+        (_all_make_room, "a_training_job", "V-f"),
+        (_blind_to_games, "a_game", "V-f"),
+        (_requeued, "a_game", "V-d"),
+        (_no_backoff, "a_server_that_crashes", "V-e"),
+    ],
+)
+def test_a_planted_bug_is_detected(plant, scenario, letter, monkeypatch):
+    plant(monkeypatch)
+    seen, text = _run(scenario)
+    assert seen == letter, text

@@ -1,0 +1,95 @@
+"""`trigger: {serve: …}`: its defaults, what a server can't have, and its stored form."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import msgspec
+import pytest
+
+from actors.core.pipeline_spec import parse_pipeline
+from actors.core.spec import job_from_mapping
+from actors.core.spec.job import job_warnings
+from actors.errors import InvalidSpec
+from actors.model.codec import decode, encode
+from actors.model.job import Attempt
+from actors.model.spec import JobSpec
+from actors.model.trigger import ServerJob, ServeSource, TriggerRecord
+
+COMMAND = {"type": "command", "cmd": "true"}
+CONTAINER = {"type": "container", "image": "ollama/ollama"}
+
+
+def read(serve: Any, program: dict[str, Any] = COMMAND, **more: Any) -> JobSpec:
+    return job_from_mapping({"name": "s", "trigger": {"serve": serve}} | program | more, now_ms=0)
+
+
+def test_the_defaults() -> None:
+    spec = read({})
+    assert spec.trigger.serve == ServeSource(0, "/", 600_000, 120_000, 1_800_000)
+    assert spec.trigger.defines
+    assert not list(job_warnings({"trigger": {"serve": {}}, "retry": {"delay": "1s"}}))
+
+
+@pytest.mark.parametrize(
+    ("more", "published"),
+    [
+        ({}, ["80"]),
+        ({"ports": ["8080:80"]}, ["8080:80"]),
+        ({"ports": ["80:80/udp"]}, ["80:80/udp", "80"]),
+        ({"network": "host"}, None),
+    ],
+)
+def test_a_container_publishes_its_port(more: dict[str, Any], published: list[str] | None) -> None:
+    assert read({"port": 80}, CONTAINER, **more).backend.get("ports") == published
+
+
+@pytest.mark.parametrize(
+    ("serve", "more", "path"),
+    [
+        (80, {}, "$.trigger.serve"),
+        ({"port": 65536}, {}, "$.trigger.serve.port"),
+        ({"ready": "health"}, {}, "$.trigger.serve.ready"),
+        ({"ready": "/a\r\nHost: b"}, {}, "$.trigger.serve.ready"),
+        ({"idle": "0s"}, {}, "$.trigger.serve.idle"),
+        ({}, {"trigger": {"serve": {}, "cron": "* * * * *"}}, "$.trigger.cron"),
+        ({}, {"program": CONTAINER}, "$.trigger.serve.port"),
+        ({"port": 80}, {"program": CONTAINER, "network": "none"}, "$.network"),
+        ({"port": 80}, {"program": CONTAINER, "ports": [None]}, "$.ports[0]"),
+        ({}, {"program": {"type": "js", "code": "1"}}, "$.trigger.serve"),
+        ({}, {"tasks": 2}, "$.tasks"),
+        ({}, {"expires_secs": 5}, "$.expires_secs"),
+        ({}, {"idempotent": True}, "$.idempotent"),
+        ({}, {"idempotency": {"key": "k"}}, "$.idempotency"),
+        ({}, {"retry": {"max_attempts": 3}}, "$.retry.max_attempts"),
+        ({}, {"node_lost": {"then": "requeue"}}, "$.node_lost.then"),
+        ({}, {"placement": {"pool": "ray"}}, "$.placement.pool"),
+    ],
+)
+def test_a_mistake_is_reported_at_its_place(serve: Any, more: dict[str, Any], path: str) -> None:
+    with pytest.raises(InvalidSpec) as raised:
+        read(serve, **more)
+    assert [problem.path for problem in raised.value.problems] == [path]
+
+
+def test_a_pipeline_is_no_server() -> None:
+    text = b"{name: p, trigger: {serve: {}}, jobs: {a: {type: command, cmd: id}}}"
+    with pytest.raises(InvalidSpec, match="only a job can be a server"):
+        parse_pipeline(text, now_ms=0)
+
+
+@pytest.mark.parametrize(
+    ("kind", "plain", "added"),
+    [
+        ("trigger", TriggerRecord(principal="p", created_ms=1, updated_ms=1), "serve"),
+        ("spec", JobSpec(name="s", type="python"), "server"),
+        ("attempt", Attempt("n", 0, "s", 1), "port"),
+    ],
+)
+def test_only_a_servers_records_need_schema_6(kind: str, plain: Any, added: str) -> None:
+    value = {"serve": ServeSource(), "server": ServerJob(ServeSource(), 7), "port": 80}[added]
+    assert encode(msgspec.structs.replace(plain, **{added: value}))[0] == 6
+    stored = encode(plain)
+    older = msgspec.msgpack.decode(stored[1:])[: plain.__struct_fields__.index(added)]
+    assert stored[0] < 6
+    assert decode(kind, stored[:1] + msgspec.msgpack.encode(older)) == plain
