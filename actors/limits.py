@@ -252,6 +252,11 @@ INVITE_FILE_BYTES: Final = 64 * 1024
 INVITE_JOIN_S: Final = 15
 # How long a node's certificate is valid. It is renewed when a third of this time is left.
 CERTIFICATE_DAYS: Final = 90
+# The grants of a narrow token. More are rejected with InvalidInput (400).
+TOKEN_GRANTS: Final = 32
+# Unfinished runs that one narrow token has started, not counting their sub-runs. A further run is
+# rejected with Busy (429).
+RUNS_PER_NARROW_TOKEN: Final = 100
 # Login links and sessions of one token. A new link replaces whichever would expire first.
 LOGINS_PER_TOKEN: Final = 100
 # An older login link is rejected (401).

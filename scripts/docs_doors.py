@@ -26,7 +26,8 @@ describes the conventions and lists the routes. `GET /api/v1/openapi.json` descr
 
 Send `Authorization: Bearer jobd_<id>_<secret>`. A request without a valid token gets 401, and a
 token without the route's scope gets 403. On its first start, a node writes a token with every scope
-to `<data>/admin.token`.
+to `<data>/admin.token`. A [narrow token](../operations/security.md#narrow-tokens) can use only the
+routes that are marked `narrow`, and only for its grants and its own runs.
 
 | scope | allows you to |
 |---|---|
@@ -244,7 +245,7 @@ def http_page() -> str:
         shown = re.sub(r"{(\w+):[^}]*}", r"{\1}", path)
         cells = (
             f"`{route.method} {shown}`",
-            route.scope,
+            f"{route.scope}, or narrow" if route.subject else route.scope,
             route.summary,
             _parameters(route),
             _type(route.body),

@@ -143,10 +143,19 @@ class Tokens(Section[C]):
 
     @verb
     def create(
-        self, name: str, scopes: Sequence[str], *, ttl: str | None = None
+        self,
+        name: str,
+        scopes: Sequence[str] = (),
+        *,
+        only: Sequence[str] = (),
+        ttl: str | None = None,
     ) -> Operation[Minted]:
-        """Create a token. The scopes are read, run, write and admin. You get it only once."""
-        body = msgspec.json.encode({"name": name, "scopes": list(scopes), "ttl": ttl})
+        """Create a token with `scopes`, or a narrow token with grants. You get it only once.
+
+        The scopes are read, run, write and admin. `only` lists grants such as `pipeline/embed`.
+        """
+        grants = {"only": list(only)} if only else {}  # older nodes reject the key
+        body = msgspec.json.encode({"name": name, "scopes": list(scopes), "ttl": ttl, **grants})
         return operation("create_token", reads_as(Minted), body=body, key=mint_key())
 
     @verb

@@ -315,6 +315,7 @@ def _sub_run(draft: Draft, spec: StepSpec, given: tuple[Any] | None) -> Step:
             now_ms=now_ms,
             cause=Cause("run", draft.run_id, depth, _via(run.cause)),
             principal=run.principal,
+            caller=run.caller,
             trace=run_span(draft.run_id, run.trace).traceparent,
             of=(draft.run_id, spec.name),
         )

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Annotated, Final, Literal
+from typing import TYPE_CHECKING, Annotated, Final
 
 import msgspec
 from msgspec import Meta
@@ -12,6 +12,7 @@ from actors.core.spec.quantity import DURATION_PATTERN, duration_ms
 from actors.errors import InvalidInput, Unauthenticated
 from actors.model import keys
 from actors.model.ids import NAME_RE
+from jobd.api.access.permissions import Grants, Scopes, grant_warnings, permissions_of
 from jobd.api.base.stamp import Stamp, stamp
 from jobd.api.routing.call import Call, Reply, once
 from jobd.api.routing.query import ChangeQuery, NoQuery, Page, ReadQuery
@@ -30,10 +31,11 @@ class NodeInviteBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class InviteBody(NodeInviteBody, frozen=True, forbid_unknown_fields=True, kw_only=True):
-    """A request for a person's invite, with the name and the scopes of the future token."""
+    """A request for a person's invite, with the future token's `name`, and `scopes` or `only`."""
 
     name: Annotated[str, Meta(extra_json_schema={"pattern": f"^{NAME_RE.pattern}$"})]
-    scopes: Annotated[list[Literal["read", "run", "write", "admin"]], Meta(min_length=1)]
+    scopes: Scopes = []
+    only: Grants = []
 
 
 class NewInvite(msgspec.Struct, frozen=True):
@@ -42,6 +44,7 @@ class NewInvite(msgspec.Struct, frozen=True):
     id: str
     invite: str | None
     expires_at: Stamp | None
+    warnings: list[str] = []
 
 
 class InviteView(msgspec.Struct, frozen=True, kw_only=True):
@@ -52,6 +55,7 @@ class InviteView(msgspec.Struct, frozen=True, kw_only=True):
     scopes: tuple[str, ...]
     created_at: Stamp
     expires_at: Stamp
+    only: tuple[str, ...] = ()
 
 
 class InvitePage(Page[InviteView], frozen=True):
@@ -75,6 +79,7 @@ class LoggedIn(msgspec.Struct, frozen=True, kw_only=True):
     scopes: tuple[str, ...]
     urls: list[str]
     addresses: list[str]
+    only: tuple[str, ...] = ()
 
 
 async def list_invites(call: Call[ReadQuery, None]) -> Reply:
@@ -84,6 +89,7 @@ async def list_invites(call: Call[ReadQuery, None]) -> Reply:
             id=keys.last(key),
             name=entry.noun.name,
             scopes=entry.noun.scopes,
+            only=entry.noun.only,
             created_at=stamp(entry.noun.created_ms),
             expires_at=stamp(entry.noun.expires_ms),
         )
@@ -104,9 +110,11 @@ async def create_invite(call: Call[ChangeQuery, InviteBody]) -> Reply:
             f"{body.name!r} is not a valid name",
             remedy="Use up to 63 lowercase letters, digits, dots, hyphens and underscores.",
         )
-    scopes, request = tuple(sorted(set(body.scopes))), call.request_key("create_invite")
-    invite = call.gateway.access.invite_person
-    return _reply(await invite(body.name, scopes, ttl_ms_of(body.ttl), request=request))
+    scopes, only = permissions_of(body.scopes, body.only)
+    made = await call.gateway.access.invite_person(
+        body.name, scopes, ttl_ms_of(body.ttl), only=only, request=call.request_key("create_invite")
+    )
+    return _reply(made, *grant_warnings(call.gateway.view, only))
 
 
 async def create_node_invite(call: Call[ChangeQuery, NodeInviteBody]) -> Reply:
@@ -131,6 +139,7 @@ async def accept_invite(call: Call[NoQuery, AcceptBody]) -> Reply:
         token_id=body.id,
         name=token.noun.name,
         scopes=token.noun.scopes,
+        only=token.noun.only,
         urls=[f"https://{address}" for address in access.public_addresses()],
         addresses=[f"{each.key.hex()}@{each.address}".removeprefix("@") for each in ports],
     )
@@ -145,10 +154,11 @@ def ttl_ms_of(text: str) -> int:
     return ttl_ms
 
 
-def _reply(made: Invited) -> Reply:
+def _reply(made: Invited, *warnings: str) -> Reply:
     if made.invite is None:
         return once(made.written, NewInvite(made.id, None, None))
-    return once(made.written, NewInvite(made.id, made.invite.text(), stamp(made.invite.expires_ms)))
+    new = NewInvite(made.id, made.invite.text(), stamp(made.invite.expires_ms), list(warnings))
+    return once(made.written, new)
 
 
 ROUTES: Final = (

@@ -12,6 +12,7 @@ from actors.model import keys
 from actors.model.token import SCOPES
 from jobd.api.base.stamp import Stamp, stamp, stamp_or_none
 from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.grants import grants_of, own_token
 from jobd.api.routing.principal import LOCAL, Principal, authenticate
 from jobd.api.routing.query import ChangeQuery, NoQuery, ReadQuery
 from jobd.api.routing.route import Route
@@ -43,6 +44,7 @@ class SessionView(msgspec.Struct, frozen=True, kw_only=True):
     token_id: str
     scopes: list[str]
     expires_at: Stamp | None
+    only: tuple[str, ...] = ()
 
 
 class NewSession(SessionView, frozen=True, kw_only=True):
@@ -74,7 +76,7 @@ async def create_session(call: Call[NoQuery, LoginBody]) -> Reply:
 
 
 async def get_session(call: Call[ReadQuery, None]) -> Reply:
-    """Return the caller's identity and scopes."""
+    """Return the caller's identity, and its scopes or grants."""
     return Reply(SessionView(**_fields(call.gateway.view, call.principal)))
 
 
@@ -110,6 +112,7 @@ def _fields(view: View, principal: Principal) -> dict[str, Any]:
         "name": token.noun.name if token is not None else principal.token_id,
         "token_id": principal.token_id,
         "scopes": list(filter(principal.may, SCOPES)),
+        "only": grants_of(view, principal),
         "expires_at": stamp_or_none(min(filter(None, ends), default=0)),
     }
 
@@ -149,6 +152,7 @@ ROUTES: Final = (
         "Get the caller's session and scopes",
         query=ReadQuery,
         returns=SessionView,
+        subject=own_token,
     ),
     Route(
         "DELETE", "/sessions/self", "read", end_session, "Log out", status=204, errors=("conflict",)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Final, Literal
+from typing import Annotated, Any, Final
 
 import msgspec
 from msgspec import Meta
@@ -12,6 +12,7 @@ from actors.core.spec.quantity import DURATION_PATTERN, duration_ms
 from actors.errors import InvalidInput
 from actors.model import keys
 from actors.model.ids import NAME_RE
+from jobd.api.access.permissions import Grants, Scopes, grant_warnings, permissions_of
 from jobd.api.base.stamp import Stamp, stamp, stamp_or_none
 from jobd.api.routing.call import Call, Reply, once
 from jobd.api.routing.query import ChangeQuery, Page, ReadQuery
@@ -19,15 +20,19 @@ from jobd.api.routing.route import Route
 
 
 class TokenBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """A request for an API token. `ttl` is a duration such as `30d`; the default is no expiry."""
+    """A request for an API token. `ttl` is a duration such as `30d`; the default is no expiry.
+
+    Give either `scopes`, or the grants of a narrow token in `only`, such as `pipeline/embed`.
+    """
 
     name: Annotated[str, Meta(extra_json_schema={"pattern": f"^{NAME_RE.pattern}$"})]
-    scopes: Annotated[list[Literal["read", "run", "write", "admin"]], Meta(min_length=1)]
+    scopes: Scopes = []
     ttl: Annotated[str, Meta(extra_json_schema={"pattern": DURATION_PATTERN})] | None = None
+    only: Grants = []
 
 
 class TokenView(msgspec.Struct, frozen=True, kw_only=True):
-    """A token without its secret."""
+    """A token without its secret. A narrow token has grants in `only` instead of `scopes`."""
 
     id: str
     name: str
@@ -35,6 +40,7 @@ class TokenView(msgspec.Struct, frozen=True, kw_only=True):
     created_at: Stamp
     expires_at: Stamp | None
     revision: int
+    only: tuple[str, ...] = ()
 
 
 class TokenPage(Page[TokenView], frozen=True):
@@ -44,11 +50,13 @@ class TokenPage(Page[TokenView], frozen=True):
 class Minted(msgspec.Struct, frozen=True):
     """A new API token. The token itself is included only in the first response, not in a replay.
 
-    If you lose the first response, revoke the token by its id and create another.
+    If you lose the first response, revoke the token by its id and create another. `warnings`
+    lists granted names that don't exist, and templates that let a narrow token choose code.
     """
 
     id: str
     token: str | None
+    warnings: list[str] = []
 
 
 async def list_tokens(call: Call[ReadQuery, None]) -> Reply:
@@ -64,6 +72,7 @@ async def list_tokens(call: Call[ReadQuery, None]) -> Reply:
                 created_at=stamp(token.created_ms),
                 expires_at=stamp_or_none(token.expires_ms),
                 revision=entry.revision,
+                only=token.only,
             )
         )
     return Reply(TokenPage(items, None))
@@ -83,11 +92,11 @@ async def create_token(call: Call[ChangeQuery, TokenBody]) -> Reply:
             remedy="Omit ttl for a token that never expires.",
         )
     expires_ms = call.clock() + ttl_ms if ttl_ms else 0
-    scopes = tuple(sorted(set(body.scopes)))
+    scopes, only = permissions_of(body.scopes, body.only)
     minted = await call.gateway.tokens.create(
-        body.name, scopes, expires_ms, request=call.request_key("create_token")
+        body.name, scopes, expires_ms, only=only, request=call.request_key("create_token")
     )
-    value = Minted(minted.token_id, minted.text)
+    value = Minted(minted.token_id, minted.text, grant_warnings(call.gateway.view, only))
     return once(minted.written, value, etag=minted.written.revision)
 
 

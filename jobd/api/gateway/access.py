@@ -51,11 +51,17 @@ class Access:
     # -- people
 
     async def invite_person(
-        self, name: str, scopes: tuple[str, ...], ttl_ms: int, *, request: RequestKey
+        self,
+        name: str,
+        scopes: tuple[str, ...],
+        ttl_ms: int,
+        *,
+        only: tuple[str, ...],
+        request: RequestKey,
     ) -> Invited:
         """Create an invite for a person. Raises Conflict, Unavailable, Busy."""
         invite_id, secret, now_ms = self._repeats.new_id(), secrets.token_bytes(32), self._now_ms()
-        stored = Invite(name, scopes, hash_secret(secret.hex()), now_ms, now_ms + ttl_ms)
+        stored = Invite(name, scopes, hash_secret(secret.hex()), now_ms, now_ms + ttl_ms, only)
         await self._wait_for_a_certificate(invites.create(self._state, invite_id, stored))
         made: list[PersonInvite] = []
 

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Iterator
+from functools import partial
 from typing import Any, Final
 
 from actors import limits
 from actors.core import dag, schedule
+from actors.core.dag.narrow import trigger_for
 from actors.core.dag.step_files import refer_to_sets
 from actors.core.pipeline_spec import ReadPipeline
 from actors.core.records.names import unknown
@@ -24,6 +26,7 @@ from actors.errors import Busy, Conflict, NotFound
 from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.codec import encode
+from actors.model.ids import is_id
 from actors.model.pipeline import Pipeline
 from actors.model.run import RUN_TERMINAL, Run
 from actors.model.target import Target
@@ -92,7 +95,8 @@ class Pipelines:
                 warnings=warnings,
             )
             record = with_source(self._state, record, text)
-            if entry is not None and _is_same(entry.noun, record) and not (timed[1] or started.ops):
+            is_same = entry is not None and _is_same(entry.noun, record)
+            if entry and is_same and not (timed[1] or started.ops or self._is_orphan(entry.noun)):
                 return entry.revision
             seen = absent(key) if entry is None else at(key, entry.revision)
             checks, puts, events = timed
@@ -102,6 +106,16 @@ class Pipelines:
             return Txn(checks, put, events, now_ms=now_ms)
 
         return await self._writer.write(decide)
+
+    def _is_orphan(self, pipeline: Pipeline) -> bool:
+        """Return whether the token that defined a pipeline has ended, so that a put takes it over.
+
+        The runs of narrow tokens act as that token.
+        """
+        token = self._state.get(keys.token(pipeline.principal))
+        if token is None:
+            return is_id(pipeline.principal)  # without authentication there is no token
+        return token.noun.has_expired(self._clock.now_ms())
 
     def _schedule(self, read: ReadPipeline, principal: str) -> schedule.Parts:
         """Return what makes the schedule of a pipeline what its spec says; no ops when it is so.
@@ -203,21 +217,27 @@ class Pipelines:
         principal: str,
         request: RequestKey,
         cause: Cause | None = None,
+        is_narrow: bool = False,
     ) -> tuple[Written, str]:
         """Start a run once; return its id. Raises NotFound, InvalidInput (the inputs)."""
         run_id, now_ms = self._new_id(), self._clock.now_ms()
 
         def decide() -> Txn:
-            self._pipeline(name)
+            if not is_narrow:
+                self._pipeline(name)  # its error suggests the names of other pipelines
+            start = (
+                partial(trigger_for, caller=principal)
+                if is_narrow
+                else partial(dag.trigger, principal=principal)
+            )
             return _begun(
-                dag.trigger(
+                start(
                     self._state,
                     name,
                     run_id=run_id,
                     inputs=inputs,
                     now_ms=now_ms,
                     cause=cause or Cause("request", ""),
-                    principal=principal,
                     trace=CURRENT.get() or "",
                 )
             )

@@ -7,6 +7,7 @@ import secrets
 from msgspec.structs import replace
 
 from actors.core.cluster import node_tokens
+from actors.core.dag.narrow import seats_of
 from actors.core.store.txn import Txn, absent
 from actors.model import keys
 from actors.model.codec import encode
@@ -36,6 +37,7 @@ class Tokens:
         *,
         request: RequestKey,
         node: str = "",
+        only: tuple[str, ...] = (),
     ) -> MintedToken:
         """Create a token once, and store its hash; `expires_ms` 0 is never.
 
@@ -44,7 +46,7 @@ class Tokens:
         """
         token_id, secret = self._repeats.new_id(), secrets.token_hex(32)
         now_ms = self._now_ms()
-        token = Token(name, hash_secret(secret), scopes, now_ms, expires_ms, node)
+        token = Token(name, hash_secret(secret), scopes, now_ms, expires_ms, node, only)
         key = keys.token(token_id)
         txn = Txn((absent(key),), ((key, encode(token)),), now_ms=now_ms)
         written, made = await self._repeats.write(lambda: txn, request, made=token_id)
@@ -62,7 +64,7 @@ class Tokens:
             await self._writer.write(decide)
 
     async def revoke(self, token_id: str, *, if_match: int | None = None) -> int:
-        """Delete a token with the client key of its login, or the unused invite with this id.
+        """Delete a token with its client key and its seats, or the unused invite with this id.
 
         Raises NotFound, PreconditionFailed.
         """
@@ -71,8 +73,10 @@ class Tokens:
         def decide() -> Txn:
             stored = keys.token(token_id) if self._state.get(invite) is None else invite
             txn = deletion(self._state, stored, f"token {token_id}", if_match, self._now_ms())
-            if self._state.get(client_key) is None:
-                return txn
-            return replace(txn, ops=(*txn.ops, (client_key, None)))
+            more: list[str] = [client_key] if self._state.get(client_key) is not None else []
+            token = self._state.get(keys.token(token_id))
+            if token is not None and token.noun.only:
+                more += seats_of(token_id)  # all of them: another node may be filling a seat
+            return replace(txn, ops=(*txn.ops, *((key, None) for key in more)))
 
         return await self._writer.write(decide, frees=True)

@@ -22,6 +22,7 @@ from actors.model import keys
 from actors.model.job_files import JobResult
 from jobd.api.base.reading import beside_loop
 from jobd.api.base.stamp import stamp
+from jobd.api.history.callers import own_job
 from jobd.api.history.past_jobs import view_of
 from jobd.api.jobs.job_results import TaskQuery
 from jobd.api.routing.call import Call, Pieces, Reply
@@ -219,6 +220,7 @@ ROUTES: Final = (
         "List a job's results",
         query=ListQuery,
         returns=ResultPage,
+        subject=own_job,
     ),
     Route(
         "GET",
@@ -229,6 +231,7 @@ ROUTES: Final = (
         query=FilesQuery,
         returns=JobFilePage,
         errors=_ELSEWHERE,
+        subject=own_job,
     ),
     Route(
         "GET",
@@ -240,6 +243,7 @@ ROUTES: Final = (
         returns=bytes,
         produces=_BYTES,
         errors=_ELSEWHERE,
+        subject=own_job,
     ),
     Route(
         "GET",
@@ -251,6 +255,7 @@ ROUTES: Final = (
         returns=bytes,
         produces=_TAR,
         errors=_ELSEWHERE,
+        subject=own_job,
     ),
     Route(
         "POST",
@@ -263,5 +268,6 @@ ROUTES: Final = (
         returns=bytes,
         produces=_BYTES,
         errors=_ELSEWHERE,
+        subject=own_job,
     ),
 )

@@ -34,9 +34,12 @@ from actors.errors import InvalidInput, NodeUnreachable, NotFound
 from actors.model import keys
 from actors.model.job import TERMINAL
 from jobd.api.base.stamp import Stamp, stamp
+from jobd.api.history.callers import own_job
 from jobd.api.history.past_jobs import view_of
+from jobd.api.jobs.hidden_specs import shown_to
 from jobd.api.jobs.log_search import PAGE_LINES, first_lines, last_lines, line_filter
 from jobd.api.routing.call import HEARTBEAT_S, Call, Item, Items, Reply, Stream
+from jobd.api.routing.principal import Principal
 from jobd.api.routing.query import Number, PageSize, ReadQuery, Since, TaskIndex, moment_or_ago
 from jobd.api.routing.route import SSE, Route
 from jobd.api.views.job_views import job_view, job_with_task, node_of_attempt, progress_of
@@ -194,26 +197,28 @@ async def stream_logs(call: Call[StreamQuery, None]) -> Stream | Reply:
         tail.place = Place(query.task or 0, query.attempt, 0)
     tail.one_task = query.task is not None
     tail.last_task = query.task if query.task is not None else job.tasks - 1
-    return Stream(_follow(call.gateway, view, job_id, tail))
+    return Stream(_follow(call.gateway, view, job_id, tail, call.principal))
 
 
-async def follow_task(gateway: Gateway, job_id: str, start: Place) -> Items:
+async def follow_task(gateway: Gateway, job_id: str, start: Place, reader: Principal) -> Items:
     """Return the stream of one task's log from a place on. Raises NotFound."""
     view = await view_of(gateway, job_id)
     job_with_task(view, job_id, start.task)
     tail = LogTail(gateway, view, job_id, None, 0)
     tail.place, tail.last_task, tail.one_task = start, start.task, True
-    return _follow(gateway, view, job_id, tail)
+    return _follow(gateway, view, job_id, tail, reader)
 
 
-async def _follow(gateway: Gateway, view: View, job_id: str, tail: LogTail) -> Items:
+async def _follow(
+    gateway: Gateway, view: View, job_id: str, tail: LogTail, reader: Principal
+) -> Items:
     async with gateway.reads.wakeups(job_id) as wakeup:
         while True:
             wakeup.clear()
             async for items in tail.advance():
                 yield items
             if tail.over:
-                yield [_end(view, job_id)]
+                yield [_end(view, job_id, reader)]
                 return
             try:
                 async with asyncio.timeout(HEARTBEAT_S):
@@ -337,11 +342,11 @@ def _packed(records: list[LogRecord]) -> Iterator[LogRecord]:
         yield packed._replace(data=b"".join(parts))
 
 
-def _end(view: View, job_id: str) -> Item:
+def _end(view: View, job_id: str, reader: Principal) -> Item:
     entry = view.get(keys.job(job_id))
     if entry is None:
         return Item("end", {"id": job_id, "state": "deleted"}, _END)
-    return Item("end", job_view(view, job_id, entry), _END)
+    return Item("end", shown_to(reader, job_view(view, job_id, entry)), _END)
 
 
 def _number(stream: str | None) -> int | None:
@@ -375,6 +380,7 @@ ROUTES: Final = (
         query=LogQuery,
         returns=LogPageView,
         errors=("node_unreachable",),
+        subject=own_job,
     ),
     Route(
         "GET",
@@ -386,5 +392,6 @@ ROUTES: Final = (
         returns=LogLine,
         produces=SSE,
         others=(204,),
+        subject=own_job,
     ),
 )

@@ -12,6 +12,7 @@ from actors.core.scheduling.waiting import spec_of
 from actors.core.store.view import View
 from actors.errors import NotFound
 from actors.model import keys
+from jobd.api.history.callers import own_job
 from jobd.api.history.past_jobs import view_of
 from jobd.api.jobs.pools import waits_in
 from jobd.api.routing.call import Call, File, Pieces, Reply
@@ -169,6 +170,7 @@ ROUTES: Final = (
         "List a job's attempts",
         query=ListQuery,
         returns=AttemptPage,
+        subject=own_job,
     ),
     Route(
         "GET",
@@ -189,6 +191,7 @@ ROUTES: Final = (
         returns=Any,
         etag=True,
         errors=("node_unreachable",),
+        subject=own_job,
     ),
     Route(
         "GET",
@@ -198,6 +201,7 @@ ROUTES: Final = (
         "List a job's artifacts",
         query=ReadQuery,
         returns=ArtifactPage,
+        subject=own_job,
     ),
     Route(
         "GET",
@@ -209,5 +213,6 @@ ROUTES: Final = (
         returns=bytes,
         produces="application/octet-stream",
         errors=("node_unreachable",),
+        subject=own_job,
     ),
 )

@@ -32,8 +32,10 @@ from actors.model.spec import JobSpec
 from jobd.api.base.problem import Place, ProblemDetails, problem_of
 from jobd.api.base.reading import read_text
 from jobd.api.gateway import Submitted, Until
+from jobd.api.history.callers import own_job, own_steps
 from jobd.api.history.past_jobs import check_present, merged_jobs, view_of
 from jobd.api.jobs.fit import fit_warnings
+from jobd.api.jobs.hidden_specs import shown_to
 from jobd.api.jobs.job_filter import SortedJobList, matching_jobs, past_filter
 from jobd.api.jobs.maps import Present, folded
 from jobd.api.jobs.pools import with_pool_waits
@@ -173,7 +175,10 @@ async def submit_batch(call: Call[ChangeQuery, BatchBody]) -> Reply:
 
 
 async def list_jobs(call: Call[SortedJobList, None]) -> Reply:
-    """List jobs, by default newest first. The list includes the history."""
+    """List jobs, by default newest first. The list includes the history.
+
+    A narrow token must set `run` to one of its own runs.
+    """
     query, now_ms, as_of = call.query, call.clock(), call.gateway.view.revision
     asked = replace(past_filter(query, now_ms, query.limit), order=Order(query.sort))
     present: Present = partial(matching_jobs, call.gateway, query, now_ms)
@@ -181,7 +186,8 @@ async def list_jobs(call: Call[SortedJobList, None]) -> Reply:
         present, asked = await folded(call.gateway, present, asked)
     page = await merged_jobs(call.gateway, present, asked, read_cursor(query))
     next_cursor = make_cursor(page.place, query) if page.place is not None else None
-    items = await with_pool_waits(call.gateway, page.items)
+    jobs = await with_pool_waits(call.gateway, page.items)
+    items = [shown_to(call.principal, job) for job in jobs]
     return Reply(JobPage(items, next_cursor, page.is_partial), revision=as_of)
 
 
@@ -194,7 +200,7 @@ async def get_job(call: Call[JobGet, None]) -> Reply:
         view = await view_of(call.gateway, job_id)
     detail = detail_of(view, job_id, find_job(view, job_id))
     (shown,) = await with_pool_waits(call.gateway, [detail])
-    return Reply(shown, etag=shown.revision)
+    return Reply(shown_to(call.principal, shown), etag=shown.revision)
 
 
 async def delete_job(call: Call[ChangeQuery, None]) -> Reply:
@@ -324,7 +330,16 @@ ROUTES: Final = (
         repeatable=True,
         errors=("invalid_spec", "not_found"),
     ),
-    Route("GET", "/jobs", "read", list_jobs, "List jobs", query=SortedJobList, returns=JobPage),
+    Route(
+        "GET",
+        "/jobs",
+        "read",
+        list_jobs,
+        "List jobs",
+        query=SortedJobList,
+        returns=JobPage,
+        subject=own_steps,
+    ),
     Route(
         "GET",
         "/jobs/{id}",
@@ -334,6 +349,7 @@ ROUTES: Final = (
         query=JobGet,
         returns=JobDetail,
         etag=True,
+        subject=own_job,
     ),
     Route(
         "DELETE",

@@ -103,7 +103,9 @@ async def _look(gateway: Gateway, key: str) -> _Found:
     if keys.kind(key) == "run":
         run: Run = (await summary_of(gateway, id_)).run
         link = _link("run", id_, run, run.pipeline, run.created_ms)
-        return await _behind(gateway, link, (run.of_run, run.of_step), run.cause, run.principal)
+        return await _behind(
+            gateway, link, (run.of_run, run.of_step), run.cause, run.caller or run.principal
+        )
     entry = (await view_of(gateway, id_)).get(keys.job(id_))
     assert entry is not None, "the view has it"
     job = entry.noun

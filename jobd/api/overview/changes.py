@@ -84,7 +84,9 @@ async def stream_changes(call: Call[ChangesQuery, None]) -> Stream:
     query = call.query
     if query.log is not None:
         place = Place(query.task, query.attempt, query.from_)
-        return Stream(_merged(_ticks(call), await follow_task(call.gateway, query.log, place)))
+        return Stream(
+            _merged(_ticks(call), await follow_task(call.gateway, query.log, place, call.principal))
+        )
     if query.topic is not None:
         tail = await tail_topic(replace(call, params={"topic": query.topic}))
         return Stream(_merged(_ticks(call), tail.items))

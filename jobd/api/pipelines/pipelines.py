@@ -7,6 +7,7 @@ from typing import Any, Final
 import msgspec
 
 from actors.core import dag
+from actors.core.dag import narrow
 from actors.core.pipeline_spec import (
     ReadPipeline,
     parse_pipeline,
@@ -15,15 +16,17 @@ from actors.core.pipeline_spec import (
 )
 from actors.core.records.names import check_known, unknown
 from actors.core.store.view import View
-from actors.errors import InvalidInput, InvalidSpec, Problem
+from actors.errors import InvalidInput, InvalidSpec, NotFound, Problem
 from actors.model import keys
 from actors.model.run import StepKind
+from actors.model.token import granted
 from jobd.api.base.catch_up import catch_up_of_request
 from jobd.api.base.problem import Place
 from jobd.api.base.reading import read_text
 from jobd.api.jobs.jobs import YAML
 from jobd.api.routing.call import Call, Reply, once
 from jobd.api.routing.cursor import page_of
+from jobd.api.routing.grants import named
 from jobd.api.routing.query import ChangeQuery, ListQuery, Page, ReadQuery
 from jobd.api.routing.route import JSON, Route
 from jobd.api.routing.submitter import submitter_of
@@ -161,10 +164,16 @@ async def list_pipelines(call: Call[ListQuery, None]) -> Reply:
 
 
 async def get_pipeline(call: Call[ReadQuery, None]) -> Reply:
-    """Return a pipeline and its spec."""
+    """Return a pipeline and its spec. A narrow token gets only the spec's `name` and `inputs`."""
     view, name = call.gateway.view, call.path("name")
+    if call.principal.is_narrow and view.get(keys.pipeline(name)) is None:
+        raise NotFound(f"there is no pipeline {name!r}")  # without the names of other pipelines
     entry = find_pipeline(view, name)
-    return Reply(pipeline_detail(view, name, entry), etag=entry.revision)
+    detail = pipeline_detail(view, name, entry)
+    if call.principal.is_narrow:
+        spec = {key: detail.spec[key] for key in ("name", "inputs") if key in detail.spec}
+        detail = msgspec.structs.replace(detail, spec=spec, warnings=[], updated_by="")
+    return Reply(detail, etag=entry.revision)
 
 
 async def delete_pipeline(call: Call[ChangeQuery, None]) -> Reply:
@@ -182,6 +191,7 @@ async def trigger_pipeline(call: Call[ChangeQuery, TriggerBody]) -> Reply:
         principal=call.principal.token_id,
         request=call.request_key(f"trigger {name}"),
         cause=await submitter_of(call),
+        is_narrow=call.principal.is_narrow,
     )
     location = {"Location": f"/api/v1/runs/{run_id}"}
     return once(written, RunBegun(run_id, written.key), headers=location)
@@ -209,7 +219,18 @@ def _warnings(view: View, read: ReadPipeline) -> list[Place]:
         for child in read.children
         if (message := unknown(view, "pipeline", child.name))
     ]
-    return [*(Place(*warning) for warning in read.warnings), *children]
+    return [*(Place(*warning) for warning in read.warnings), *children, *_risks(view, read)]
+
+
+def _risks(view: View, read: ReadPipeline) -> list[Place]:
+    """Return warnings about risky templates, if a narrow token can start the pipeline."""
+    grants = [grant for _, entry in view.scan(keys.token("")) for grant in entry.noun.only]
+    if read.spec.name not in narrow.reached_from(view, granted(grants, "pipeline")):
+        return []
+    risks = list(narrow.risky_templates(read.spec))
+    for child in filter(None, narrow.reached_from(view, narrow.children_of(read.spec)).values()):
+        risks += [("$", warning) for _, warning in narrow.risky_templates(child)]
+    return [Place(path, 0, 0, warning) for path, warning in risks]
 
 
 ROUTES: Final = (
@@ -260,6 +281,7 @@ ROUTES: Final = (
         query=ReadQuery,
         returns=PipelineDetail,
         etag=True,
+        subject=named("pipeline"),
     ),
     Route(
         "DELETE",
@@ -281,5 +303,6 @@ ROUTES: Final = (
         status=202,
         repeatable=True,
         headers=("Location",),
+        subject=named("pipeline"),
     ),
 )

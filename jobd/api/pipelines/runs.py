@@ -9,6 +9,7 @@ import msgspec
 from actors.core.dag.layers import layers_of
 from actors.model import keys
 from actors.model.run import RUN_TERMINAL, RunState
+from jobd.api.history.callers import own_run
 from jobd.api.history.past_runs import check_present, summary_of
 from jobd.api.pipelines.graph_svg import draw
 from jobd.api.pipelines.pipelines import RunBegun
@@ -174,6 +175,7 @@ ROUTES: Final = (
         query=RunGet,
         returns=RunDetail,
         etag=True,
+        subject=own_run,
     ),
     Route(
         "GET",
@@ -184,6 +186,7 @@ ROUTES: Final = (
         query=ReadQuery,
         returns=bytes,
         produces=SVG,
+        subject=own_run,
     ),
     Route(
         "GET",
@@ -204,6 +207,7 @@ ROUTES: Final = (
         returns=RunDetail,
         etag=True,
         conditional=True,
+        subject=own_run,
     ),
     Route(
         "POST",

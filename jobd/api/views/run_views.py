@@ -108,7 +108,8 @@ class RunView(msgspec.Struct, frozen=True, kw_only=True):
     """A run, as it appears in a list. `steps` counts its steps by state.
 
     `inputs_summary` is a short form of its inputs for people to read, such as `env=prod`. `gates`
-    lists the first three steps that need approval.
+    lists the first three steps that need approval. `caller` is the id of the narrow token that
+    started the run, if any.
     """
 
     id: str
@@ -130,6 +131,7 @@ class RunView(msgspec.Struct, frozen=True, kw_only=True):
     revision: int
     inputs_summary: str = ""
     gates: list[WaitingGate] = []
+    caller: str | None = None
 
 
 class RunDetail(RunView, frozen=True, kw_only=True):
@@ -311,6 +313,7 @@ def _run(view: View, run_id: str, run: Run, revision: int, steps: dict[str, int]
         "of_step": run.of_step or None,
         "cause": None if cause is None else {"kind": cause.kind, "id": cause.id},
         "revision": revision,
+        "caller": run.caller or None,
         "inputs_summary": _inputs_summary(view, run),
     }
 

@@ -9,7 +9,7 @@ from typing import Any, Final
 import click
 
 from jobd.cli.access.invite import create
-from jobd.cli.access.token import SCOPES
+from jobd.cli.access.token import SCOPES, note_grant_warnings, only_option, permissions
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import CONTEXT
 from jobd.cli.base.config_file import ConfigFile
@@ -174,12 +174,12 @@ def move(name: str, place: str, old: str | None) -> None:
     "scopes",
     type=SCOPES,
     multiple=True,
-    required=True,
     help="A scope to grant to the new token. Repeatable.",
 )
+@only_option
 @click.option("--name", default="ci", show_default=True, help="The name of the new token.")
 @pass_session
-def export(session: Session, scopes: tuple[str, ...], name: str) -> None:
+def export(session: Session, scopes: tuple[str, ...], only: tuple[str, ...], name: str) -> None:
     """Create credentials for CI, and print them as environment variables.
 
     This creates another token and client key, so your own stay on this machine. With the variables,
@@ -189,9 +189,11 @@ def export(session: Session, scopes: tuple[str, ...], name: str) -> None:
     from jobd.cli.access.login import Secrets, accept
     from jobd.tls.pinned import inline
 
-    client = session.client
-    text = create(client, "/invites", {"name": name, "scopes": scopes, "ttl": "10m"})["invite"]
-    invite, ca = parse_person_invite(text), inline(client.get("/cluster/ca")["certificate"])
+    body, client = {"name": name, "ttl": "10m"} | permissions(scopes, only), session.client
+    invited = create(client, "/invites", body)
+    note_grant_warnings(invited)
+    invite = parse_person_invite(invited["invite"])
+    ca = inline(client.get("/cluster/ca")["certificate"])
     made, _ = accept(client, invite, Secrets.draw(), name=name, ca=ca)
     variables = {
         "JOBD_URL": ",".join(made.urls),

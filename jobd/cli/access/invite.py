@@ -6,7 +6,7 @@ from typing import Any, Final
 
 import click
 
-from jobd.cli.access.token import SCOPES
+from jobd.cli.access.token import SCOPES, allowed
 from jobd.cli.base.client import Client
 from jobd.cli.base.output import Column, note, output_option, print_items, print_one
 from jobd.cli.base.session import Session, pass_session
@@ -15,7 +15,7 @@ DEFAULT_SCOPES: Final = ("read", "run", "write")
 _COLUMNS: Final[tuple[Column, ...]] = (
     ("ID", lambda item: item["id"]),
     ("NAME", lambda item: item["name"]),
-    ("SCOPES", lambda item: ",".join(item["scopes"])),
+    ("SCOPES", allowed),
     ("EXPIRES", lambda item: item["expires_at"]),
 )
 

@@ -90,7 +90,7 @@ def accept(
         raise
     token = format_token(invite.id, drawn.token)
     context = Context(name, tuple(made["urls"]), token, ca, tuple(made["addresses"]), drawn.key)
-    return context, made["scopes"]
+    return context, made["scopes"] or made["only"]
 
 
 def _parsed(argument: str) -> PersonInvite:

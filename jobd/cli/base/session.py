@@ -15,7 +15,7 @@ from typing import Final
 import click
 
 from actors.model.ids import is_id
-from jobd.cli.base.client import Client
+from jobd.cli.base.client import Client, Refused
 from jobd.cli.base.discovery import Given, discover
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
 from jobd.cli.base.output import age, items_of, note
@@ -50,7 +50,12 @@ class Session:
 
     @cached_property
     def _node_names(self) -> dict[str, str]:
-        return {node["id"]: node["name"] for node in self.client.get("/nodes")["items"]}
+        try:
+            return {node["id"]: node["name"] for node in self.client.get("/nodes")["items"]}
+        except Refused as refusal:
+            if refusal.code == "forbidden":  # a narrow token sees only the ids
+                return {}
+            raise
 
     def node_name(self, node: str | None) -> str:
         """Return a node's name for a table, or its id if it has left the cluster."""

@@ -70,6 +70,13 @@ def test_a_wrong_password_is_explained_and_audited(broker):
     until(lambda: audited(broker, operation="login", decision="denied"))
 
 
+def test_a_narrow_token_cannot_log_in(broker):
+    made = broker.node.call("POST", "/tokens", {"name": "shop", "only": ["pipeline/embed"]})
+    with Wire(broker.port) as shop:
+        failed = shop.log_in(made["token"])
+    assert (failed.error, "narrow" in failed.message) == (Code.SASL_AUTHENTICATION_FAILED, True)
+
+
 def test_an_old_client_sends_its_credentials_bare(broker):
     with Wire(broker.port) as old:
         old.call(cluster.SaslHandshakeRequest(mechanism="PLAIN"), 0)

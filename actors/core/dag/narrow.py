@@ -1,0 +1,138 @@
+"""Start runs for narrow tokens, and find the templates through which their holders choose code.
+
+Rules of this file:
+N1  A run of a narrow token acts as the token that defined the pipeline. The narrow token is its
+    `caller`, and also the caller of its sub-runs.
+N2  A token has `RUNS_PER_NARROW_TOKEN` seats, each of which names the run that took it last. A new
+    run takes a seat whose run has finished, and checks the seat's revision. The limit therefore
+    holds across nodes, and a finishing run has nothing to release.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator
+from typing import Any, Final
+from zlib import crc32
+
+from msgspec.structs import replace
+
+from actors import limits
+from actors.core.dag.definition import plan_of
+from actors.core.dag.template import Ref, refs_in
+from actors.core.dag.trigger import NotBegun, is_open, trigger
+from actors.core.store.txn import Txn, absent, at
+from actors.core.store.view import View
+from actors.model import keys
+from actors.model.cause import Cause
+from actors.model.codec import encode
+from actors.model.keys import Key
+from actors.model.pipeline import PipelineSpec
+
+_SETTINGS: Final = (
+    "image",
+    "module",
+    "function",
+    "dependencies",
+    "files",
+    "user",
+    "volumes",
+    "cwd",
+)
+_COMMAND_LINE: Final = ("cmd", "args", "entrypoint", "command")
+_INTERPRETER: Final = re.compile(r"(\S*/)?([a-z]{0,2}sh|python[0-9.]*) -[a-z]*c")  # as in `sh -c`
+
+
+def trigger_for(
+    view: View,
+    name: str,
+    *,
+    caller: str,
+    run_id: str,
+    inputs: Any,
+    now_ms: int,
+    cause: Cause,
+    trace: str,
+) -> Txn | NotBegun:
+    """Return the transaction that starts a run for a narrow token (N1, N2)."""
+    pipeline = view.get(keys.pipeline(name))
+    begun = trigger(
+        view,
+        name,
+        run_id=run_id,
+        inputs=inputs,
+        now_ms=now_ms,
+        cause=cause,
+        principal=pipeline.noun.principal if pipeline is not None else "",
+        caller=caller,
+        trace=trace,
+    )
+    if isinstance(begun, NotBegun):
+        return begun
+    seats = [(key, view.get(key)) for key in seats_of(caller)]
+    free = [(key, held) for key, held in seats if held is None or not is_open(view, held.noun)]
+    if not free:
+        return NotBegun(
+            "busy", f"this token already has {len(seats)} unfinished runs (RUNS_PER_NARROW_TOKEN)"
+        )
+    key, held = free[crc32(run_id.encode()) % len(free)]  # simultaneous requests rarely conflict
+    check = absent(key) if held is None else at(key, held.revision)
+    return replace(begun, checks=(*begun.checks, check), ops=(*begun.ops, (key, encode(run_id))))
+
+
+def seats_of(token_id: str) -> list[Key[str]]:
+    """Return the keys of all of a token's seats, whether or not they have been used."""
+    return [keys.seat(token_id, i) for i in range(limits.RUNS_PER_NARROW_TOKEN)]
+
+
+def reached_from(view: View, names: Iterable[str]) -> dict[str, PipelineSpec | None]:
+    """Return some pipelines and all that their steps run, with None for those that don't exist."""
+    found: dict[str, PipelineSpec | None] = {}
+    ahead = list(names)
+    for name in ahead:
+        if name not in found:
+            entry = view.get(keys.pipeline(name))
+            plan = plan_of(view, entry.noun.definition) if entry is not None else None
+            found[name] = plan.spec if plan is not None else None
+            ahead += children_of(plan.spec) if plan is not None else ()
+    return found
+
+
+def children_of(spec: PipelineSpec) -> list[str]:
+    """Return the names of the pipelines that a pipeline's steps run."""
+    return [step.pipeline for step in spec.steps if step.pipeline]
+
+
+def risky_templates(spec: PipelineSpec) -> Iterator[tuple[str, str]]:
+    """Yield the path and a warning for each key through which inputs can choose what a step runs.
+
+    Outputs and items count too, because they may be derived from the inputs.
+    """
+    for step in spec.steps:
+        for key, value in _deciding(step.job):
+            if any(isinstance(ref, Ref) and _is_data(ref) for _, ref in refs_in(value)):
+                yield (
+                    f"$.{'finally' if step.is_final else 'jobs'}.{step.name}.{key}",
+                    f"step {step.name} of the pipeline {spec.name} has a template in `{key}`, so "
+                    "the inputs of a narrow token may decide what the step runs or can reach",
+                )
+
+
+def _deciding(job: dict[str, Any]) -> Iterator[tuple[str, Any]]:
+    """Yield the parts of a job that decide which code runs or what it can reach, by their keys."""
+    yield from ((key, job.get(key)) for key in _SETTINGS)
+    if isinstance(job.get("environment"), str):  # it can set any variable, such as LD_PRELOAD
+        yield "environment", job["environment"]
+    words: list[tuple[str, Any]] = []
+    for key in _COMMAND_LINE:
+        value = job.get(key, [])
+        words += [(key, word) for word in (value if isinstance(value, list) else [value])]
+    if job.keys() & {"cmd", "entrypoint", "command"} and words:
+        yield words[0]
+    for (_, program), (_, flag), script in zip(words, words[1:], words[2:], strict=False):
+        if _INTERPRETER.fullmatch(f"{program} {flag}"):
+            yield script
+
+
+def _is_data(ref: Ref) -> bool:
+    return ref.root in ("inputs", "item") or ref.part == "output"

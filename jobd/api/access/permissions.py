@@ -1,0 +1,51 @@
+"""Validate the scopes or grants that a request gives to a new token, and warn about grants."""
+
+from __future__ import annotations
+
+from typing import Annotated, Final, Literal
+
+from msgspec import Meta
+
+from actors import limits
+from actors.core.dag import narrow
+from actors.core.records.names import unknown
+from actors.core.store.view import View
+from actors.errors import InvalidInput
+from actors.model.token import GRANT_RE, granted
+
+Scopes = list[Literal["read", "run", "write", "admin"]]
+Grants = list[Annotated[str, Meta(extra_json_schema={"pattern": f"^{GRANT_RE.pattern}$"})]]
+
+_SHOWN_CHARS: Final = 80
+
+
+def permissions_of(scopes: Scopes, only: Grants) -> tuple[tuple[str, ...], tuple[str, ...]]:
+    """Return a new token's scopes and grants, sorted and without repeats. Raises InvalidInput."""
+    if bool(scopes) == bool(only):
+        raise InvalidInput(
+            "a token needs either `scopes` or `only`, and can't have both",
+            remedy="Give it scopes such as read, or grants such as pipeline/embed.",
+        )
+    grants = tuple(sorted(set(only)))
+    if len(grants) > limits.TOKEN_GRANTS:
+        raise InvalidInput(
+            f"a token can have at most {limits.TOKEN_GRANTS} grants (TOKEN_GRANTS)",
+            remedy="Split the grants between several tokens.",
+        )
+    for grant in grants:
+        if not GRANT_RE.fullmatch(grant):
+            raise InvalidInput(
+                f"{grant[:_SHOWN_CHARS]!r} is not a valid grant",
+                remedy="Use pipeline/NAME or trigger/NAME, with an exact name and no wildcards.",
+            )
+    return tuple(sorted(set(scopes))), grants
+
+
+def grant_warnings(view: View, grants: tuple[str, ...]) -> list[str]:
+    """Return warnings about granted names that don't exist, and about risky templates."""
+    pipelines = granted(grants, "pipeline")
+    missing = [unknown(view, "pipeline", name) for name in pipelines]
+    missing += [unknown(view, "trigger", name) for name in granted(grants, "trigger")]
+    specs = filter(None, narrow.reached_from(view, pipelines).values())
+    risks = [warning for spec in specs for _, warning in narrow.risky_templates(spec)]
+    return [*filter(None, missing), *risks]

@@ -1,0 +1,219 @@
+"""Create narrow tokens, and follow their runs through changes of pipelines and tokens."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+
+import pytest
+
+from actors.core import dag
+from actors.core.dag.narrow import risky_templates, trigger_for
+from actors.core.history.history import EndedJob
+from actors.errors import Conflict
+from actors.model import keys
+from actors.model.cause import Cause
+from actors.model.pipeline import PipelineSpec, StepSpec
+from tests.unit.access.narrow import HIDDEN, INPUTS, STEP, Shop
+from tests.unit.limits.reaching import reach, refused
+
+
+@pytest.fixture
+def shop() -> Iterator[Shop]:
+    with closing(Shop()) as node:
+        yield node
+
+
+def id_of(token: str) -> str:
+    return token.split("_")[1]
+
+
+def stored(shop: Shop, key: str):
+    return shop.do(shop.node.state.get, key).noun
+
+
+def test_a_narrow_token_has_grants_and_no_scopes(shop):
+    listed = shop.call("GET", "/tokens")["items"][-1]
+    own = shop.call("GET", "/sessions/self", token=shop.narrow)
+    for shown in (listed, own):
+        assert (shown["scopes"], shown["only"]) == ([], ["pipeline/embed", "trigger/ollama"])
+
+
+def test_invalid_grants_are_rejected(shop):
+    wrong = ("embed", "job/embed", "pipeline/", "pipeline/*", "pipeline/a/b", "pipeline/a\n", "own")
+    bodies = [{}, {"scopes": []}, {"scopes": ["read"], "only": ["pipeline/embed"]}]
+    for body in (*bodies, *({"only": [grant]} for grant in wrong)):
+        for path in ("/tokens", "/invites"):
+            answer = shop.api("POST", path, {"name": "t", **body})
+            assert (answer.status, bool(answer.json["remedy"])) == (400, True), body
+
+
+@pytest.mark.limits(TOKEN_GRANTS=2)
+def test_too_many_grants(shop):
+    full = refused("TOKEN_GRANTS", lambda: shop.mint("pipeline/a", "pipeline/b", "pipeline/c"))
+    full.advises("Split")
+    assert shop.mint("pipeline/a", "pipeline/b", "pipeline/a")
+
+
+def test_steps_and_sub_runs_act_as_the_token_that_defined_the_pipeline(shop):
+    definer = shop.do(shop.node.mint, "write", "run")
+    shop.define("embed", definer, a=STEP, b={"pipeline": "payroll"})
+    run = shop.finished_run(shop.narrow)
+    sub_run = shop.call("GET", f"/runs/{run['graph'][1]['run']}", token=shop.narrow)
+    for each in (run, sub_run):
+        job = each["graph"][0]["job"]
+        assert each["caller"] == id_of(shop.narrow)
+        assert stored(shop, keys.job(job)).principal == id_of(definer)
+        assert shop.call("GET", f"/jobs/{job}", token=shop.narrow)["spec"] == {}
+        assert HIDDEN in str(shop.call("GET", f"/jobs/{job}")["spec"])
+    assert id_of(shop.narrow) in str(shop.call("GET", f"/runs/{run['id']}/why"))
+
+
+def test_an_ordinary_token_stays_the_principal_of_its_run(shop):
+    runner = shop.do(shop.node.mint, "run")
+    run = stored(shop, keys.run(shop.trigger(runner)))
+    assert (run.principal, run.caller) == (id_of(runner), "")
+
+
+def test_the_same_spec_takes_over_a_pipeline_only_from_a_revoked_token(shop):
+    definer, path = shop.do(shop.node.mint, "write", "run"), "/pipelines/embed"
+    shop.define("embed", definer, b=STEP)
+    shop.define("embed", b=STEP)
+    assert shop.call("GET", path)["updated_by"] == id_of(definer)
+    shop.do(shop.node.revoke, definer)
+    assert shop.finished_run(shop.narrow)["state"] == "succeeded"
+    shop.define("embed", b=STEP)
+    assert stored(shop, keys.run(shop.trigger(shop.narrow))).principal == id_of(shop.token)
+
+
+def test_reruns_and_retries_by_others_are_not_its_own(shop):
+    run = shop.finished_run(shop.narrow)
+    rerun = shop.call("POST", f"/runs/{run['id']}/rerun", {"from": "start"})["run_id"]
+    retry = shop.call("POST", f"/jobs/{run['graph'][0]['job']}/retry")["id"]
+    for path in (f"/runs/{rerun}", f"/jobs/{retry}"):
+        assert shop.api("GET", path, token=shop.narrow).status == 404
+
+
+def test_it_lists_only_the_jobs_of_one_of_its_runs(shop):
+    shop.define("embed", each=STEP | {"map": {"over": [1, 2]}})
+    run, other = shop.finished_run(shop.narrow), shop.finished_run(shop.token)
+    jobs = shop.call("GET", f"/jobs?run={run['id']}", token=shop.narrow)["items"]
+    assert sorted(job["step"] for job in jobs) == ["each/0", "each/1"]
+    for query in ("", "?run=", "?name=each", f"?run={run['id']}&run={other['id']}"):
+        assert shop.api("GET", f"/jobs{query}", token=shop.narrow).status >= 400, query
+
+
+def test_its_runs_stay_its_own_in_the_history(shop):
+    run, other = shop.finished_run(shop.narrow), shop.mint("pipeline/embed")
+    job, state, past = run["graph"][0]["job"], shop.node.state, shop.node.past
+    past.runs[run["id"]] = shop.do(dag.summary_of, state, run["id"])
+    records = stored(shop, keys.job(job)), stored(shop, keys.spec(job))
+    past.jobs[job] = EndedJob(job, 1, *records, None, None)
+    shop.pass_time(2 * 86_400)
+    shop.pass_time(3_600)
+    assert shop.stored("run") == shop.stored("job") == []
+    for path in (f"/runs/{run['id']}", f"/jobs/{job}", f"/jobs/{job}/logs"):
+        answer = shop.api("GET", path, token=shop.narrow)
+        assert (answer.status, HIDDEN.encode() in answer.body) == (200, False)
+        assert shop.api("GET", path, token=other).status == 404
+
+
+def test_a_grant_follows_the_name_of_a_pipeline(shop):
+    run_id = shop.trigger(shop.narrow)
+    shop.call("DELETE", "/pipelines/embed")
+    shop.define("embeds")
+    for method, path in (("GET", "/pipelines/embed"), ("POST", "/pipelines/embed/trigger")):
+        answer = shop.api(method, path, token=shop.narrow)
+        assert (answer.status, answer.json["detail"]) == (404, "there is no pipeline 'embed'")
+    assert shop.call("POST", f"/runs/{run_id}/cancel", token=shop.narrow)["stop_requested"]
+    shop.define("embed")
+    assert shop.trigger(shop.narrow)
+    spec = shop.call("GET", "/pipelines/embed", token=shop.narrow)["spec"]
+    assert spec == {"name": "embed", "inputs": INPUTS}
+
+
+def test_a_new_token_of_the_same_name_inherits_nothing(shop):
+    key = {"headers": {"Idempotency-Key": "order-7"}}
+    run_id = shop.trigger(shop.narrow, **key)
+    assert shop.trigger(shop.narrow, **key) == run_id
+    shop.call("DELETE", f"/tokens/{id_of(shop.narrow)}")
+    assert shop.stored("seat") == []
+    assert shop.api("GET", f"/runs/{run_id}", token=shop.narrow).status == 401
+    again = shop.mint("pipeline/embed")
+    assert shop.api("GET", f"/runs/{run_id}", token=again).status == 404
+    assert shop.trigger(again, **key) != run_id
+
+
+def test_a_missing_grant_is_audited_as_a_denial(shop):
+    answer = shop.api("POST", "/pipelines/payroll/trigger", token=shop.narrow)
+    assert "limited to pipeline/embed, trigger/ollama" in answer.json["remedy"]
+    last = shop.node.audit.records[-1]
+    assert (last.decision, last.subject) == ("denied", "/pipelines/payroll/trigger")
+
+
+@pytest.mark.limits(RUNS_PER_NARROW_TOKEN=2)
+def test_unfinished_runs_of_one_token(shop):
+    shop.define("embed", a={"pipeline": "payroll"})  # sub-runs don't count
+    key = {"headers": {"Idempotency-Key": "first"}}
+    first = shop.trigger(shop.narrow, **key)
+    full = reach("RUNS_PER_NARROW_TOKEN", lambda _: shop.trigger(shop.narrow), after=1)
+    assert shop.trigger(shop.narrow, **key) == first
+    assert shop.trigger(shop.mint("pipeline/embed"))
+    with full.remedy("cancel"):
+        shop.call("POST", f"/runs/{first}/cancel", token=shop.narrow)
+
+
+@pytest.mark.limits(RUNS_PER_NARROW_TOKEN=1)
+def test_two_nodes_cannot_both_take_the_last_seat(shop):
+    def decide():
+        asked = {"inputs": {}, "now_ms": 1, "cause": Cause("request", ""), "trace": ""}
+        return trigger_for(shop.node.state, "embed", caller="t", run_id=shop.node.new_id(), **asked)
+
+    first, second = shop.do(decide), shop.do(decide)
+    shop.do(shop.node.commit, first)
+    with pytest.raises(Conflict):
+        shop.do(shop.node.commit, second)
+
+
+def test_a_burst_of_requests_gets_exactly_100_runs(shop):
+    def start(_: int) -> int:
+        return shop.api("POST", "/pipelines/embed/trigger", token=shop.narrow).status
+
+    with ThreadPoolExecutor(20) as pool:
+        assert sorted(pool.map(start, range(105))) == [202] * 100 + [429] * 5
+
+
+def test_templates_that_choose_code_are_warned_about(shop):
+    risky = {"type": "container", "image": "${inputs.text}", "command": ["x", "${inputs.text}"]}
+    safe = STEP | {"cmd": "/opt/${run.pipeline}", "args": ["${inputs.text}"]}
+    assert shop.define("payroll", a=risky, b=safe)["warnings"] == []
+    (own,) = shop.define("embed", a=STEP | {"cmd": "${inputs.text}"})["warnings"]
+    assert own["path"] == "$.jobs.a.cmd"
+    (nested,) = shop.define("embed", a={"pipeline": "payroll"})["warnings"]
+    assert "step a of the pipeline payroll has a template in `image`" in nested["message"]
+    assert len(shop.define("payroll", a=risky, b=safe)["warnings"]) == 1
+    made = shop.call("POST", "/tokens", {"name": "t", "only": ["pipeline/embed", "pipeline/embd"]})
+    assert made["warnings"] == [
+        "there is no pipeline embd; did you mean embed?",
+        nested["message"],
+    ]
+
+
+@pytest.mark.parametrize(
+    ("job", "key"),
+    [
+        ({"cmd": "${steps.a.output.tool}"}, "cmd"),
+        ({"cmd": "/bin/bash", "args": ["-ec", "echo ${inputs.text}"]}, "args"),
+        ({"entrypoint": ["python3", "-c"], "command": ["print(${item})"]}, "command"),
+        ({"command": "${inputs.words}"}, "command"),
+        ({"environment": "${inputs.all}"}, "environment"),
+        ({"volumes": ["${inputs.folder}:/data"]}, "volumes"),
+        ({"cmd": "sh", "args": ["-c", 'echo "$0"', "${inputs.text}"]}, None),
+        ({"cmd": "head", "args": ["-c", "${inputs.size}"]}, None),
+        ({"module": "m", "args": ["${inputs.text}"], "environment": {"A": "${item}"}}, None),
+    ],
+)
+def test_which_templates_are_risky(job, key):
+    spec = PipelineSpec(name="p", steps=(StepSpec(name="s", job=job),))
+    assert [path for path, _ in risky_templates(spec)] == ([f"$.jobs.s.{key}"] if key else [])
