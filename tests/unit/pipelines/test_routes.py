@@ -20,6 +20,7 @@ from actors.model import keys
 from actors.model.codec import encode
 from actors.model.job import TERMINAL, Output
 from actors.model.pipeline import Pipeline
+from tests.integration.node_process import until
 from tests.unit.http.facade import Facade
 
 YAML = {"Content-Type": "application/yaml"}
@@ -280,9 +281,7 @@ def test_a_webhook_that_waits_is_answered_with_the_outputs_of_its_run(served: Fa
     assert put(served, HOOKED, "hooked").status == 200
     with ThreadPoolExecutor(1) as sender:
         asked = sender.submit(served.api, "POST", "/webhooks/hooked", {"n": 1})
-        deadline = time.monotonic() + 10
-        while not (runs := served.api("GET", "/pipelines/hooked/runs").json["items"]):
-            assert time.monotonic() < deadline, "no run was started"
+        runs = until(lambda: served.api("GET", "/pipelines/hooked/runs").json["items"])
         served.do(advance, served, runs[0]["id"])
         end(served, runs[0]["id"], "one", output="[1, 2]")
         answer = asked.result()
