@@ -1,0 +1,279 @@
+"""Servers on a real node: the HTTP route, `jobctl job forward`, and starts and stops."""
+
+from __future__ import annotations
+
+import hashlib
+import http.client
+import json
+import os
+import signal
+import socket
+import subprocess
+import sys
+from contextlib import ExitStack, closing, suppress
+
+import pytest
+
+from jobd.dev.free_port import free_port
+from tests.integration.node_process import NodeProcess, Refused, until
+from tests.integration.servers import web as web_program
+from tests.integration.servers.servers import Server
+from tests.integration.tunnels.forwards import patch
+
+slow = pytest.mark.slow
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    made = NodeProcess(tmp_path_factory.mktemp("servers") / "node", "--name=pc", "--slots=4")
+    lowered = "SERVER_REQUESTS_WAITING=2, SERVER_BODY_BYTES=2**25, SERVER_PROBE_S=1"
+    patch(made, f"vars(limits).update({lowered}, HEAD_TIMEOUT_S=1)")
+    try:
+        yield made.start()
+        assert "Traceback" not in made.log()
+    finally:
+        made.end()
+
+
+@pytest.fixture(scope="module")
+def web(node):
+    server = Server(node, "web").define()
+    yield server
+    server.delete()
+
+
+@pytest.fixture
+def server(node, request):
+    """A name for a server of the test's own."""
+    made = Server(node, f"s{request.node.location[1]}")
+    yield made
+    with suppress(Refused):
+        made.delete()
+
+
+def narrow(server):
+    wanted = {"name": f"for-{server.name}-{free_port()}", "only": [f"trigger/{server.name}"]}
+    made = server.node.call("POST", "/tokens", wanted)
+    return server._replace(token=made["token"]), made["id"]
+
+
+# -- the HTTP route
+
+
+def test_the_first_request_starts_a_job_that_serves_the_next_requests_too(web):
+    assert (web.shown["state"], web.jobs) == ("stopped", [])
+    job_id = web.warm()
+    assert web.warm() == job_id
+    (listed,) = [
+        each for each in web.node.call("GET", "/servers")["items"] if each["job"] == job_id
+    ]
+    assert (listed["state"], listed["node"], listed["port"]) == ("ready", "pc", None)
+    assert web.node.call("GET", "/triggers/web")["serve"] == listed
+
+
+@pytest.mark.parametrize("method", ["GET", "POST", "PUT", "PATCH", "DELETE"])
+def test_a_server_gets_the_request_without_credentials(web, method):
+    path, body = "/echo/a%2Fb/%C3%A9//c?limit=x&limit=%20&wait", b"\x1f\x8b" * 100_000
+    headers = {"Cookie": "a=1", "X-Mine": "1", "Content-Encoding": "gzip", "Idempotency-Key": "a b"}
+    got = web.request(method, path, body, **headers).json
+    assert (got["method"], got["path"]) == (method, path)
+    assert got["sha256"] == hashlib.sha256(body).hexdigest()
+    assert got["headers"] == {
+        "host": "localhost",
+        "accept-encoding": "identity",
+        "connection": "close",
+        "content-encoding": "gzip",
+        "content-length": "200000",
+        "idempotency-key": "a b",
+        "x-mine": "1",
+    }
+
+
+def test_a_response_is_sandboxed_and_can_not_touch_the_origin(web):
+    status, headers, body = web.request("GET", "/page")
+    assert (status, body, headers["X-Model"]) == (307, b"<script></script>", "small")
+    (policy,) = headers.get_all("Content-Security-Policy")
+    assert policy.startswith("sandbox;")
+    assert (headers["Set-Cookie"], headers["Clear-Site-Data"]) == (None, None)
+    assert headers["Location"] == "/api/v1/servers/web/echo/"
+    assert web.request("HEAD", "/page").headers["Content-Length"] == "17"
+    assert web.request("GET", "/").status == 200
+
+
+def test_both_bodies_are_streamed(web):
+    with web.sending("POST", "/talk", b"", **{"Transfer-Encoding": "chunked"}) as connection:
+        connection.send(b"1\r\na\r\n")
+        with connection.getresponse() as response:
+            assert response.read(1) == b"a"
+            connection.send(b"1\r\nb\r\n")
+            assert response.read(1) == b"b"
+            connection.send(b"0\r\n\r\n")
+            assert response.read() == b""
+
+
+def test_a_broken_response_is_not_taken_for_a_whole_one(web):
+    with pytest.raises(http.client.IncompleteRead):
+        web.request("GET", "/half")
+    assert "its response is not HTTP" in web.refusal(502, "/garbage")
+
+
+@pytest.mark.limits("SERVER_BODY_BYTES")
+def test_requests_that_can_not_be_passed_on_are_explained(web):
+    assert Server(web.node, "nobody").refusal(404) == "there is no server nobody"
+    assert web._replace(token="wrong").refusal(401)
+    assert "WebSockets" in web.request("GET", "/", Upgrade="websocket").json["detail"]
+    large = web.request("POST", "/echo", b"", **{"Content-Length": str(2**25 + 1)})
+    assert (large.status, "SERVER_BODY_BYTES" in large.json["detail"]) == (413, True)
+
+
+def test_the_server_learns_that_a_client_has_gone_or_lost_its_token(web):
+    job_id, (shop, token_id) = web.warm(), narrow(web)
+    with web.sending("GET", "/hold") as connection, connection.getresponse() as response:
+        assert response.read(1) == b"."
+    until(lambda: len(web.node.logs(job_id)) == 1)
+    assert shop._replace(name="other").refusal(403)
+    with shop.sending("GET", "/hold") as connection, connection.getresponse() as response:
+        assert response.read(1) == b"."
+        web.node.call("DELETE", f"/tokens/{token_id}")
+        with pytest.raises(http.client.IncompleteRead):
+            response.read()
+    until(lambda: len(web.node.logs(job_id)) == 2)
+
+
+# -- starts and stops
+
+
+@slow
+def test_a_new_definition_a_pause_and_a_deletion_each_stop_the_job(server, node):
+    first = server.define(environment={"VERSION": "1"}).warm()
+    server.define(environment={"VERSION": "2"})
+    second = server.request("GET", "/echo").json
+    assert second["version"] == "2"
+    node.call("POST", f"/triggers/{server.name}/pause")
+    assert server.refusal() == f"the server {server.name} is paused"
+    node.ended(second["job"])
+    node.call("POST", f"/triggers/{server.name}/resume")
+    third = server.warm()
+    server.delete()
+    ended = [node.job(each) for each in (first, second["job"], third)]
+    assert [(job["state"], job["reason"], job["detail"]) for job in ended] == [
+        ("succeeded", "idle", "its definition has changed"),
+        ("succeeded", "idle", "its trigger was paused"),
+        ("succeeded", "idle", "its trigger was deleted"),
+    ]
+    with pytest.raises(Refused, match="starts on demand"):
+        node.call("POST", f"/jobs/{third}/retry")
+
+
+@slow
+def test_a_failed_start_is_reported_and_not_repeated_during_the_backoff(server):
+    server.define(shell="exit 3", retry={"delay": "1m", "jitter": "none"})
+    for _ in range(2):
+        assert server.refusal().endswith(f"job {server.jobs[0]['id']} exited with code 3")
+    assert (len(server.jobs), server.shown["state"]) == (1, "failed")
+    assert server.define().warm()
+
+
+@slow
+def test_a_job_that_no_node_can_run_is_refused_at_once_and_replaced_by_a_corrected_one(server):
+    server.define(resources={"gpu": 1})
+    assert server.refusal().endswith("job's requirements (node pc: the node has no GPU)")
+    assert narrow(server)[0].refusal().endswith("job's requirements")
+    server.define().warm()
+    assert [job["state"] for job in server.jobs] == ["running", "cancelled"]
+
+
+@slow
+def test_a_job_that_still_waits_is_cancelled_with_its_trigger(server):
+    server.define(resources={"gpu": 1}).refusal()
+    server.node.call("DELETE", f"/triggers/{server.name}")
+    assert [job["state"] for job in server.jobs] == ["cancelled"]
+
+
+@slow
+def test_a_python_job_is_a_server_too(server):
+    run = f"runpy.run_path({web_program.__file__!r}, run_name='__main__')"
+    code = f"import runpy, sys\ndef main(*_): del sys.argv[1:]; {run}"
+    wanted = {"name": server.name, "type": "python", "code": code, "trigger": {"serve": {}}}
+    server.node.call("POST", "/jobs", wanted | {"function": "main"})
+    assert server.node.job(server.warm())["type"] == "python"
+
+
+@slow
+def test_a_request_that_crashes_the_server_is_sent_once(server, node):
+    job_id = server.define().warm()
+    assert "the connection broke" in server.refusal(502, "/crash")
+    assert server.warm() != job_id
+    assert [line["text"].strip() for line in node.logs(job_id)] == ["crashing"]
+    assert [job["state"] for job in server.jobs] == ["running", "failed"]
+
+
+@slow
+@pytest.mark.limits("SERVER_REQUESTS_WAITING")
+def test_loading_outlasts_a_request_and_only_so_many_requests_wait(server, tmp_path):
+    server.define(tmp_path / "loaded", serve={"wait": "2s"})
+    with ExitStack() as stack:
+        sent = [stack.enter_context(server.sending("GET", "/echo")) for _ in range(3)]
+        told = sorted(json.load(each.getresponse())["detail"] for each in sent)
+    assert "SERVER_REQUESTS_WAITING" in told[0]
+    assert told[1] == told[2]
+    assert "was not ready within 2s" in told[1]
+    until(lambda: server.shown["state"] == "starting")
+    (tmp_path / "loaded").touch()
+    until(lambda: server.shown["state"] == "ready")
+    assert [job["id"] for job in server.jobs] == [server.warm()]
+
+
+@slow
+@pytest.mark.parametrize(
+    ("ready", "cause"),
+    [("/", "GET / returned 503"), ("/garbage", "GET /garbage got no HTTP response")],
+)
+def test_a_server_that_never_becomes_ready_fails(server, tmp_path, ready, cause):
+    server.define(tmp_path / "never", serve={"ready": ready, "start_timeout": "3s"})
+    assert f"start_timeout (it was not ready within 3s: {cause})" in server.refusal()
+    assert server.jobs[0]["state"] == "failed"
+
+
+@slow
+def test_another_programs_port_does_not_make_a_server_ready(server):
+    with socket.create_server(("127.0.0.1", 0)) as other:
+        port = other.getsockname()[1]
+        server.define(shell="sleep 60", serve={"port": port, "start_timeout": "1s"})
+        assert "belongs to another program" in server.refusal()
+
+
+@slow
+def test_a_forwarded_connection_starts_the_server_but_does_not_keep_it(server, node):
+    shop, _ = narrow(server.define(serve={"idle": "1s"}))
+    environment = os.environ | {"JOBD_URL": node.url, "JOBD_TOKEN": shop.token}
+    command = [sys.executable, "-m", "jobd.cli", "job", "forward", server.name]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env=environment) as forward:
+        try:
+            address, _, rest = forward.stdout.readline().removeprefix("Forwarding ").partition(" ")
+            assert (rest.startswith(f"to the server {server.name}"), server.jobs) == (True, [])
+            for _ in range(2):
+                with closing(http.client.HTTPConnection(address, timeout=60)) as pooled:
+                    pooled.request("GET", "/echo")
+                    job_id = json.load(pooled.getresponse())["job"]
+                    assert pooled.sock.recv(1) == b""
+                ended = node.ended(job_id)
+                assert (ended["state"], ended["detail"]) == (
+                    "succeeded",
+                    "it had no traffic for 1s",
+                )
+        finally:
+            forward.send_signal(signal.SIGINT)
+    assert forward.returncode == 0
+
+
+@slow
+def test_a_server_outlives_its_node_while_it_loads_and_once_it_is_ready(server, node, tmp_path):
+    server.define(tmp_path / "loaded", serve={"wait": "1s"}).refusal()
+    until(lambda: server.shown["state"] == "starting")
+    for _ in range(2):
+        node.kill()
+        (tmp_path / "loaded").touch()
+        node.start()
+        until(lambda: server.shown["state"] == "ready")
+        assert [job["id"] for job in server.jobs] == [server.warm()]

@@ -1,0 +1,112 @@
+"""The program of a server's job. The first segment of a path names the method that responds.
+
+With an argument, it responds to its readiness probe with 503 until that file exists.
+"""
+# ruff: noqa: N815, T201 -- the names of http.server, and the job's log
+
+import hashlib
+import json
+import os
+import sys
+from http.server import BaseHTTPRequestHandler
+from pathlib import Path
+from socketserver import ThreadingTCPServer
+
+
+class Handler(BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+
+    def do_GET(self):
+        getattr(self, self.path.split("?")[0].split("/")[1] or "ready")()
+
+    do_POST = do_PUT = do_PATCH = do_DELETE = do_HEAD = do_GET
+
+    def ready(self):
+        self._send(200 if all(Path(each).exists() for each in sys.argv[1:]) else 503)
+
+    def echo(self):
+        body = b"".join(self._pieces())
+        about = {
+            "method": self.command,
+            "path": self.path,
+            "headers": {name.lower(): value for name, value in self.headers.items()},
+            "sha256": hashlib.sha256(body).hexdigest(),
+            "job": os.environ["JOBD_JOB_ID"],
+            "version": os.environ.get("VERSION"),
+        }
+        self._send(200, json.dumps(about).encode())
+
+    def page(self):
+        headers = {
+            "Set-Cookie": "a=1",
+            "Content-Security-Policy": "script-src *",
+            "Clear-Site-Data": '"storage"',
+            "Location": "http://localhost/echo/",
+            "X-Model": "small",
+        }
+        self._send(307, b"<script></script>", headers)
+
+    def talk(self):
+        """Send each piece of the body back as soon as it arrives."""
+        self._head(200, {"Transfer-Encoding": "chunked"})
+        for piece in self._pieces():
+            self.wfile.write(b"%x\r\n%b\r\n" % (len(piece), piece))
+        self.wfile.write(b"0\r\n\r\n")
+
+    def hold(self):
+        """Begin a response, and wait for the connection to close."""
+        self._head(200, {"Transfer-Encoding": "chunked"})
+        self.wfile.write(b"1\r\n.\r\n")
+        try:
+            self.rfile.read()
+        finally:
+            print("hung up", flush=True)
+
+    def half(self):
+        self._head(200, {"Transfer-Encoding": "chunked"})
+        self.wfile.write(b"1\r\n.\r\n")
+        self.close_connection = True
+
+    def crash(self):
+        print("crashing", flush=True)
+        os._exit(3)
+
+    def garbage(self):
+        self.wfile.write(b"hello\r\n\r\n")
+        self.close_connection = True
+
+    def _pieces(self):
+        if self.headers["Transfer-Encoding"] is None:
+            yield self.rfile.read(int(self.headers["Content-Length"] or 0))
+            return
+        while size := int(self.rfile.readline(), 16):
+            yield self.rfile.read(size)
+            self.rfile.readline()
+        self.rfile.readline()
+
+    def _head(self, status, headers):
+        self.send_response(status)
+        for name, value in headers.items():
+            self.send_header(name, value)
+        self.end_headers()
+
+    def _send(self, status, body=b"", headers=None):
+        self._head(status, {"Content-Length": str(len(body)), **(headers or {})})
+        if self.command != "HEAD":
+            self.wfile.write(body)
+
+    def log_message(self, *_):
+        pass
+
+
+class Server(ThreadingTCPServer):
+    allow_reuse_address = daemon_threads = True
+    request_queue_size = 128
+
+    def handle_error(self, *_):
+        pass
+
+
+if __name__ == "__main__":
+    Server(("127.0.0.1", int(os.environ["JOBD_PORT"])), Handler).serve_forever()
