@@ -57,7 +57,7 @@ def listed_in_test_script(pattern: str) -> list[str]:
 def test_every_folder_of_tests_belongs_to_one_stage() -> None:
     with_tests = {path.relative_to(ROOT).parts[1] for path in (ROOT / "tests").rglob("test_*.py")}
     staged = listed_in_test_script(r"^folders=\(tests/(.+)\)$")
-    staged += ["ui", "upgrade", "kubernetes", "recipes", "systemd", "windows"]
+    staged += ["ui", "upgrade", "kubernetes", "reach", "recipes", "systemd", "windows"]
     assert len(staged) == len(set(staged))
     assert with_tests - {"bench"} <= set(staged), "a folder of tests that no stage runs"
 
@@ -72,7 +72,7 @@ def test_ci_gives_every_stage_the_share_that_docs_name() -> None:
     rows = re.findall(r"^\| (\w+) \| ([\d.]+) min \|", page, re.MULTILINE)
     assert shares == {name: int(float(minutes) * 60) for name, minutes in rows}
     assert shares.keys() == {"install", "static", *listed_in_test_script(r"^stages=\((.+)\)$")}
-    assert sum(shares.values()) <= 37 * 60
+    assert sum(shares.values()) <= 38 * 60
 
 
 RUNS_PYTEST = f'#!/bin/sh\nexec "{sys.executable}" -m pytest "$@"\n'
