@@ -14,6 +14,7 @@ from actors.backends.proc import mark_of_process, read_proc
 from actors.core.supervisor.attempt_mark import mark_of
 
 _LOCAL, _STATE, _USER, _INODE = 1, 3, 7, 9  # columns of /proc/net/tcp
+_TABLES: Final = ("tcp", "tcp6")
 _LISTENING: Final = "0A"
 _REMEMBERED: Final = 256
 
@@ -30,27 +31,37 @@ class ProcListeners:
     def __init__(self) -> None:
         self._likely: dict[str, int] = {}  # by attempt: the process to look at before all others
 
-    def on_node(self, attempt: str, port: int) -> list[tuple[str, bool]]:
+    def on_node(self, attempt: str, container: str, port: int) -> list[tuple[str, bool]]:
         """Return the address of each listener on a port, and whether the attempt holds it."""
-        return [
-            (each.address, any(_holds(pid, each) for pid in self._processes(attempt)))
-            for each in _listeners("self", port)
-        ]
+        found = []
+        for table in _TABLES:
+            for each in _listeners("self", table, port):
+                is_own = any(_holds(pid, each) for pid in self._processes(attempt, container))
+                found.append((each.address, is_own))
+            if found and all(is_own for _, is_own in found):
+                break  # Linux prefers the sockets of IPv4, and each table takes milliseconds
+        return found
 
-    def in_container(self, attempt: str, port: int) -> list[str] | None:
-        """Return the addresses of the listeners in an attempt's network, or None if unknown."""
-        pid = next(self._processes(attempt), None)
-        return None if pid is None else [each.address for each in _listeners(str(pid), port)]
+    def in_container(self, attempt: str, container: str, port: int) -> list[str] | None:
+        """Return the addresses of the listeners in a container's network, or None if unknown."""
+        pid = next(self._processes(attempt, container), None)
+        if pid is None:
+            return None
+        return [each.address for table in _TABLES for each in _listeners(str(pid), table, port)]
 
-    def _processes(self, attempt: str) -> Iterator[int]:
+    def _processes(self, attempt: str, container: str) -> Iterator[int]:
         """Yield an attempt's processes, beginning with the one at which the last search stopped."""
         mark = mark_of(attempt)
-        if (pid := self._likely.get(attempt)) and mark_of_process(pid) == mark:
+
+        def belongs(pid: int) -> bool:
+            return _is_in(pid, container) if container else mark_of_process(pid) == mark
+
+        if (pid := self._likely.get(attempt)) and belongs(pid):
             yield pid
         if len(self._likely) >= _REMEMBERED:
             self._likely.clear()
         for process in Path("/proc").glob("[0-9]*"):
-            if mark_of_process(pid := int(process.name)) == mark:
+            if belongs(pid := int(process.name)):
                 self._likely[attempt] = pid
                 yield pid
 
@@ -61,17 +72,22 @@ def network_id() -> str:
     return f"{boot}/{Path('/proc/self/ns/net').stat().st_ino}"
 
 
-def _listeners(process: str, port: int) -> Iterator[_Listener]:
+def _is_in(pid: int, container: str) -> bool:
+    """Engines name a control group after the container. Podman names its monitor's group so too."""
+    groups = read_proc(f"/proc/{pid}/cgroup")
+    return container.encode() in groups and b"conmon" not in groups
+
+
+def _listeners(process: str, table: str, port: int) -> Iterator[_Listener]:
     """Yield the listeners on a port in the network of a process."""
-    for name in ("tcp", "tcp6"):
-        with suppress(OSError), Path(f"/proc/{process}/net/{name}").open() as table:
-            next(table, "")
-            for row in map(str.split, table):
-                if row[_STATE] != _LISTENING:  # Linux lists the listeners first
-                    break
-                address, _, number = row[_LOCAL].partition(":")
-                if int(number, 16) == port:
-                    yield _Listener(_address(address), int(row[_USER]), row[_INODE])
+    with suppress(OSError), Path(f"/proc/{process}/net/{table}").open() as lines:
+        next(lines, "")
+        for row in map(str.split, lines):
+            if row[_STATE] != _LISTENING:  # Linux lists the listeners first
+                break
+            address, _, number = row[_LOCAL].partition(":")
+            if int(number, 16) == port:
+                yield _Listener(_address(address), int(row[_USER]), row[_INODE])
 
 
 def _address(words: str) -> str:

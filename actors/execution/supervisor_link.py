@@ -235,7 +235,7 @@ class SupervisorLink(LoopActor):
     @handles(Started)
     def started(self, message: Started, context: Context) -> Effects:
         """Note that an attempt is running. Its slot doesn't need to know."""
-        self._change(message.attempt, state="running")
+        self._change(message.attempt, state="running", container=message.container)
         return None
 
     @handles(Exited)

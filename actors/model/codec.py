@@ -70,7 +70,7 @@ _LATER_FIELDS: Final = [
 
 def _schema_of_spec(spec: JobSpec) -> int:
     is_of_5 = spec.type in TYPES_OF_SCHEMA_5 or spec.has_container_options
-    least = 5 if is_of_5 or spec.placement.pool is not None else 1
+    least = 6 if spec.has_free_ports else 5 if is_of_5 or spec.placement.pool is not None else 1
     for schema, read, defaults in _LATER_FIELDS:
         if read(spec) != defaults:
             return max(schema, least)

@@ -224,6 +224,12 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
         )
 
     @property
+    def has_free_ports(self) -> bool:
+        """Whether its container publishes on any free port, which needs schema 6."""
+        ports = self.backend.get("ports", ()) if self.type == "container" else ()
+        return any(":" not in port for port in ports)
+
+    @property
     def needed(self) -> int:
         """How many tasks must succeed."""
         return self.min_success or self.tasks

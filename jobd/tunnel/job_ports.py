@@ -9,14 +9,14 @@ from __future__ import annotations
 import asyncio
 import socket
 from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager
+from contextlib import ExitStack, asynccontextmanager
 from ipaddress import ip_address
 from typing import Final, Protocol
 
 from actors import limits
 from actors.core.store.view import View
 from actors.core.supervisor.published_port import published_port
-from actors.core.supervisor.supervisor_protocol import Held
+from actors.core.supervisor.supervisor_protocol import Held, RunningContainer
 from actors.core.tunnel import Port
 from actors.errors import Conflict, Forbidden, Unavailable
 from actors.model import keys
@@ -31,13 +31,13 @@ _LOOPBACKS: Final = {
 
 
 class Listeners(Protocol):
-    """Finds TCP listeners. Both methods block."""
+    """Finds TCP listeners. Both methods block. `container` is the attempt's container id, or ""."""
 
-    def on_node(self, attempt: str, port: int) -> list[tuple[str, bool]]:
+    def on_node(self, attempt: str, container: str, port: int) -> list[tuple[str, bool]]:
         """Return the address of each listener on a port, and whether the attempt holds it."""
 
-    def in_container(self, attempt: str, port: int) -> list[str] | None:
-        """Return the addresses of the listeners in an attempt's network, or None if unknown."""
+    def in_container(self, attempt: str, container: str, port: int) -> list[str] | None:
+        """Return the addresses of the listeners in a container's network, or None if unknown."""
 
 
 class JobPorts:
@@ -61,30 +61,36 @@ class JobPorts:
         if entry is None:
             raise Conflict("the job has been deleted")
         spec = entry.noun
-        if spec.type == "container" and spec.backend.get("network") != "host":
-            host, number = await self._published(attempt, spec, port.number)
+        if spec.type != "container":
+            addresses = await self._on_loopback(attempt, "", port.number)
+        elif spec.backend.get("network") == "host":
+            addresses = await self._on_loopback(attempt, self._running(attempt).id, port.number)
         else:
-            host, number = await self._on_loopback(attempt, port.number), port.number
-        connection = socket.socket(socket.AF_INET6 if ":" in host else socket.AF_INET)
-        with SocketEnd(connection) as end:
-            try:
-                connection.bind((host, 0))  # fails for the address of another host
-                async with asyncio.timeout(limits.TUNNEL_TICKET_S):
-                    await asyncio.get_running_loop().sock_connect(connection, (host, number))
-            except ConnectionRefusedError:
-                raise _nothing_listens(port.number) from None
-            except OSError as error:
-                why = error.strerror or "it accepts no connection"
-                raise Unavailable(f"the job's port {port.number} is unreachable: {why}") from None
+            addresses = [await self._published(attempt, spec, port.number)]
+        with SocketEnd(await _connected(addresses, port.number)) as end:
             yield end
 
-    async def _on_loopback(self, attempt: str, port: int) -> str:
-        """Return an address of loopback at which only the attempt listens on a port."""
-        found = await asyncio.to_thread(self._listeners.on_node, attempt, port)
-        for host, reached in _LOOPBACKS.items():
-            are_own = [is_own for address, is_own in found if address in reached]
-            if are_own and all(are_own):
-                return host
+    def _running(self, attempt: str) -> RunningContainer:
+        held = self._container(attempt)
+        if held is None or held.state != "running":  # its port may be anybody's
+            raise Unavailable("the job's container is not running", remedy="Wait for it to start.")
+        if held.container is None:
+            raise Conflict(
+                "this node's job supervisor is from an earlier release and doesn't report ports",
+                remedy="To replace it, restart the node while no containers are running.",
+            )
+        return held.container
+
+    async def _on_loopback(self, attempt: str, container: str, port: int) -> list[tuple[str, int]]:
+        """Return the addresses of loopback at which only the attempt listens on a port."""
+        found = await asyncio.to_thread(self._listeners.on_node, attempt, container, port)
+        addresses = [
+            (host, port)
+            for host, reached in _LOOPBACKS.items()
+            if {is_own for address, is_own in found if address in reached} == {True}
+        ]
+        if addresses:
+            return addresses
         if not found:
             raise _nothing_listens(port)
         if all(is_own for _, is_own in found):
@@ -99,18 +105,25 @@ class JobPorts:
 
     async def _published(self, attempt: str, spec: JobSpec, port: int) -> tuple[str, int]:
         """Return where the attempt's container publishes one of its ports."""
-        inside, held = f"{port}/tcp", self._container(attempt)
+        inside = f"{port}/tcp"
         if all(published_port(each).inside != inside for each in spec.backend.get("ports", ())):
             raise Conflict(
                 f"the job's container doesn't publish the port {port}",
                 remedy=f"Add `ports: [{port}]` to the job, or start it with --forward {port}.",
             )
-        if held is None or held.state != "running":  # its port may be anybody's
-            raise Unavailable("the job's container is not running yet", remedy="Try again soon.")
-        ports = map(published_port, spec.backend["ports"])
-        found = next(each for each in ports if each.inside == inside)
+        container = self._running(attempt)
+        found = next(
+            (each for each in map(published_port, container.ports) if each.inside == inside), None
+        )
+        if found is None:
+            raise Conflict(
+                f"the container engine has not published the port {port}",
+                remedy="Give the job a network that can publish ports, such as `bridge`.",
+            )
         # An engine's proxy accepts every connection, which would hide these two mistakes.
-        addresses = await asyncio.to_thread(self._listeners.in_container, attempt, port)
+        addresses = await asyncio.to_thread(
+            self._listeners.in_container, attempt, container.id, port
+        )
         if addresses == []:
             raise _nothing_listens(port)
         if addresses and all(ip_address(each).is_loopback for each in addresses):
@@ -120,6 +133,28 @@ class JobPorts:
             )
         is_anywhere = ip_address(found.address).is_unspecified
         return "127.0.0.1" if is_anywhere else found.address, int(found.port)
+
+
+async def _connected(addresses: list[tuple[str, int]], port: int) -> socket.socket:
+    """Return a socket that is connected to the first address that works. Raises Unavailable."""
+    trouble = _nothing_listens(port)
+    for host, number in addresses:
+        try:
+            with ExitStack() as unless_connected:
+                family = socket.AF_INET6 if ":" in host else socket.AF_INET
+                connection = unless_connected.enter_context(socket.socket(family))
+                connection.setblocking(False)
+                connection.bind((host, 0))  # fails for the address of another host
+                async with asyncio.timeout(limits.TUNNEL_TICKET_S):
+                    await asyncio.get_running_loop().sock_connect(connection, (host, number))
+                unless_connected.pop_all()
+                return connection
+        except ConnectionRefusedError:
+            continue
+        except OSError as error:
+            why = error.strerror or "it accepts no connection"
+            trouble = Unavailable(f"the job's port {port} is unreachable: {why}")
+    raise trouble
 
 
 def _nothing_listens(port: int) -> Unavailable:

@@ -32,6 +32,7 @@ from actors.core.supervisor.supervisor_protocol import (
     ExitReason,
     ExitRecord,
     Launch,
+    RunningContainer,
 )
 from actors.errors import Busy
 from actors.limits import ATTEMPT_CALL_BYTES, ATTEMPT_CALLS, OUTPUT_BYTES, POOL_TEXT_CHARS
@@ -95,6 +96,7 @@ class Attempt:
         self.is_ending = False  # it has a cause, or its first process has exited
         self.own_code: int | None = None  # of an interactive attempt's own command
         self.explanation = ""  # of its cause, where that alone says too little
+        self.container: RunningContainer | None = None  # its runner sets this before `started`
         self.started_at = self.timeout_at = NEVER
         self._counts_from = NEVER
         self._listener = listener

@@ -9,7 +9,13 @@ from actors.backends.job_supervisor.attempt import NEVER, Attempt
 from actors.backends.job_supervisor.runner import Runner
 from actors.backends.job_supervisor.shells.shells import Shells
 from actors.backends.job_supervisor.spool import Spawned, Spool
-from actors.core.supervisor.supervisor_protocol import Answer, Call, ExitRecord, Launch
+from actors.core.supervisor.supervisor_protocol import (
+    Answer,
+    Call,
+    ExitRecord,
+    Launch,
+    RunningContainer,
+)
 
 _TELL_S: Final = 0.02  # new output of an attempt is reported at most this often
 
@@ -23,7 +29,7 @@ class Attempts:
         runner: Runner,
         shells: Shells,
         *,
-        on_started: Callable[[str, int, int, int], None],
+        on_started: Callable[[str, int, int, int, RunningContainer | None], None],
         on_waiting: Callable[[str, str], None],
         on_called: Callable[[Call], None],
         on_wrote: Callable[[str, int], None],
@@ -141,7 +147,7 @@ class Attempts:
         """Record the attempt's process for a later instance, and report the start."""
         self._spool.spawned(attempt.key, spawned)
         self._due_at = min(self._due_at, attempt.due())
-        self._on_started(attempt.key, spawned.pid, spawned.start_ticks, now_ms)
+        self._on_started(attempt.key, spawned.pid, spawned.start_ticks, now_ms, attempt.container)
         self._shells.started(attempt)
 
     def called(self, call: Call) -> None:

@@ -173,6 +173,7 @@ def _check(spec: JobSpec, can: Collection[str]) -> None:
         "gpu": spec.gpu,
         "checkpoint": spec.checkpoint,
         "container_options": spec.has_container_options,
+        "ports": spec.has_free_ports,
         "files": JOB_TYPES[spec.type].files == "container" and bool(spec.files or spec.artifacts),
         "module_files": JOB_TYPES[spec.type].files == "modules" and bool(spec.files),
     }

@@ -49,6 +49,7 @@ from actors.core.supervisor.supervisor_protocol import (
     Output,
     PoolStatus,
     Refused,
+    RunningContainer,
     Signal,
     Start,
     Started,
@@ -213,7 +214,14 @@ class AttemptRegistry:
         return Listing(
             tuple(
                 Held(
-                    key, held.fence, held.state, held.exit, held.log_seq, held.is_left, held.waiting
+                    key,
+                    held.fence,
+                    held.state,
+                    held.exit,
+                    held.log_seq,
+                    held.is_left,
+                    held.waiting,
+                    held.started.container if held.started else None,
                 )
                 for key, held in self._held.items()
             )
@@ -322,12 +330,19 @@ class AttemptRegistry:
 
     # -- what the shell says
 
-    def spawned(self, attempt: str, pid: int, start_ticks: int, now_ms: int) -> list[Effect]:
+    def spawned(
+        self,
+        attempt: str,
+        pid: int,
+        start_ticks: int,
+        now_ms: int,
+        container: RunningContainer | None = None,
+    ) -> list[Effect]:
         """Note that an attempt's process is running."""
         held = self._held[attempt]
         assert held.state == "registered", "spawned twice"
         held.state, held.waiting = "running", ""
-        held.started = Started(attempt, pid, start_ticks, now_ms)
+        held.started = Started(attempt, pid, start_ticks, now_ms, container)
         return self._tell(held.started)
 
     def waits(self, attempt: str, text: str) -> list[Effect]:

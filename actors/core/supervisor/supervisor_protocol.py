@@ -45,6 +45,7 @@ CAPABILITIES: Final = (
     "files",
     "module_files",
     "live_lines",
+    "ports",
     "exec",
 )
 FRAME_BYTES: Final = ENVELOPE_BYTES
@@ -252,6 +253,13 @@ class ExitRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     artifacts_error: str = ""  # why the artifacts could not be copied out of a container
 
 
+class RunningContainer(msgspec.Struct, frozen=True, array_like=True):
+    """A container's id, and the `ports` that it publishes, each with the node's port."""
+
+    id: str
+    ports: tuple[str, ...]
+
+
 class Held(msgspec.Struct, frozen=True, array_like=True):
     """One attempt that the supervisor holds.
 
@@ -266,6 +274,7 @@ class Held(msgspec.Struct, frozen=True, array_like=True):
     log_seq: int = 0
     is_left: bool = False
     waiting: str = ""  # what it waits for in its pool, until it runs
+    container: RunningContainer | None = None  # as in `Started`
 
 
 # -- node to supervisor
@@ -393,12 +402,16 @@ class Listing(msgspec.Struct, frozen=True, array_like=True, tag=True):
 
 
 class Started(msgspec.Struct, frozen=True, array_like=True, tag=True):
-    """An attempt is running. (pid, start_ticks, boot) identifies its process uniquely."""
+    """An attempt is running. (pid, start_ticks, boot) identifies its process uniquely.
+
+    A supervisor without the capability `ports` doesn't report the attempt's `container`.
+    """
 
     attempt: str
     pid: int
     start_ticks: int
     started_ms: int
+    container: RunningContainer | None = None
 
 
 class Waiting(msgspec.Struct, frozen=True, array_like=True, tag=True):

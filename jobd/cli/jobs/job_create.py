@@ -99,8 +99,8 @@ def _only(_ctx: click.Context, _option: click.Parameter, files: tuple[str, ...])
     "--port",
     "ports",
     multiple=True,
-    metavar="PORT:PORT",
-    help="Publish a container port on the node, as NODE_PORT:CONTAINER_PORT. Repeatable.",
+    metavar="[NODE_PORT:]PORT",
+    help="Publish a container port on the node, by default on any free port. Repeatable.",
 )
 @spec_options
 @click.option(
@@ -228,6 +228,7 @@ def run(
         words if image is None else (image, *words),
         argv,
         module=None,
+        ports=sorted({str(each.port) for each in forwards}) if image is not None else (),
         **options,
     )
     if spec.get("trigger", {}).keys() & {"cron", "every", "event"}:

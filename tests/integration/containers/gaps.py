@@ -29,6 +29,7 @@ GAPS = {
         "test_a_container_that_its_engine_has_ended_is_lost_whatever_its_exit_code": _OUTLIVES,
         "test_limits_and_no_network_hold_inside": "has no ulimits, and no `network: none`",
         "test_ulimits_hold_inside": "has no ulimits",
+        "test_a_port_that_is_not_published_is_not_the_jobs": "has no `network: none`",
         "test_a_tmpfs_has_its_size_and_is_open_to_any_user": "has no tmpfs",
         "test_containers_of_a_network_find_each_other": "has no named networks",
         "test_an_absolute_target_is_open_to_any_user": "can't change a folder of the image",

@@ -62,6 +62,8 @@ def test_an_option_is_written_back(keys) -> None:
         ({"ulimits": {"stack": {"soft": -1, "hard": 9}}}, "above the hard limit"),
         ({"extra_hosts": ["db:example.com"]}, "a name and an IP address"),
         ({"network": "host", "ports": ["80:80"]}, "remove `ports`"),
+        ({"ports": [0]}, "from 1 to 65535"),
+        ({"ports": ["80/udp"]}, "such as 8080:80"),
         ({"volumes": ["/a:/b:z,Z"]}, "expected a volume"),
     ],
 )
@@ -70,6 +72,14 @@ def test_a_mistake_gets_a_remedy(keys, message) -> None:
         spec_of(keys)
     (problem,) = raised.value.problems
     assert message in problem.message
+
+
+def test_a_free_port_needs_newer_nodes_and_a_newer_job_supervisor() -> None:
+    spec = spec_of({"ports": [8888, "80:80"]})
+    assert spec == spec_of({"ports": ["8888", "80:80"]})
+    assert (_schema_of_spec(spec), _schema_of_spec(spec_of({"ports": ["80:80"]}))) == (6, 1)
+    assert "can't run jobs with ports" in launch_of({"ports": [8888]}, ()).refusal
+    assert not launch_of({"ports": ["80:80"]}, ()).refusal
 
 
 def test_memory_may_be_locked_without_a_limit() -> None:

@@ -81,8 +81,8 @@ class Listener(Protocol):
     def starting(self, container: Container) -> None:
         """Note that it may run from now on; `answer` once the journal says so."""
 
-    def started(self, container: Container, started_ms: int) -> None:
-        """Note that it runs, or has run."""
+    def started(self, container: Container, started_ms: int, ports: tuple[str, ...]) -> None:
+        """Note that it runs, or has run, and which ports it publishes."""
 
     def wrote(self, container: Container) -> None:
         """Log what is in its `output`."""
@@ -261,13 +261,16 @@ class Container:
         """Measure a container that runs and read its output, until it ends."""
         self.id = container
         self._meter.follow(container, self._handle.pid)
-        self._tell_start(started_ms)
+        self._tell_start(started_ms, self._handle.ports)
         self._handle.follow()
 
-    def _tell_start(self, started_ms: int) -> None:
+    def _tell_start(self, started_ms: int, ports: Callable[[], tuple[str, ...]] = tuple) -> None:
         if not self._is_told:
+            wanted = self.attempt.launch.container
+            self._tell(
+                self._listener.started, started_ms, ports() if wanted and wanted.ports else ()
+            )
             self._is_told = True
-            self._tell(self._listener.started, started_ms)
 
     def _collect(self, found: Found) -> Exit:
         """Return how it ended, with all of its output read. Raises _LostError, EngineAwayError."""

@@ -98,6 +98,9 @@ class Handle(Protocol):
     def pid(self) -> int:
         """Return the container's first process on this machine, or 0."""
 
+    def ports(self) -> tuple[str, ...]:
+        """Return the running container's `ports`, each with the port that it has on the node."""
+
     def follow(self) -> None:
         """Log the output that the log lacks, until the container that was started or found ends."""
 

@@ -26,7 +26,12 @@ from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.runner import Left
 from actors.backends.job_supervisor.shells.port import ShellListener
 from actors.backends.job_supervisor.spool import Spawned
-from actors.core.supervisor.supervisor_protocol import CgroupMode, Exec, ExitReason
+from actors.core.supervisor.supervisor_protocol import (
+    CgroupMode,
+    Exec,
+    ExitReason,
+    RunningContainer,
+)
 
 _SPAWNED: Final = Spawned(0, 0, None)
 _KILL_AGAIN_S: Final = 5.0  # the engine may not have answered
@@ -181,9 +186,10 @@ class Containers:
         container.attempt.starting(_SPAWNED)
         self._unwritten.append(container)
 
-    def started(self, container: Container, started_ms: int) -> None:
+    def started(self, container: Container, started_ms: int, ports: tuple[str, ...]) -> None:
         """Note that it runs, and ask it to end if that was wanted meanwhile."""
         container.stage = "running"
+        container.attempt.container = RunningContainer(container.id, ports)
         container.attempt.started(_SPAWNED, started_ms)
         if container.kill_at != NEVER:
             self._ask_to_end(container)

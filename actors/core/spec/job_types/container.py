@@ -19,6 +19,7 @@ from actors.core.spec.kinds import (
     Kind,
     choice,
     either,
+    integer,
     list_of,
     map_of,
     record,
@@ -62,6 +63,20 @@ def _volume() -> Kind:
 
 
 _PORT: Final = r"(6553[0-5]|655[0-2]\d|65[0-4]\d\d|6[0-4]\d{3}|[1-5]\d{4}|[1-9]\d{0,3})"
+
+
+def _port() -> Kind:
+    wanted = "a container port such as 8888, or a node port and a container port such as 8080:80"
+    number = integer(1, 65_535)
+    mapping = rf"((\d{{1,3}}\.){{3}}\d{{1,3}}:)?{_PORT}:{_PORT}(/(tcp|udp))?"
+
+    def read(value: Any, path: Path, problems: Problems) -> str | None:
+        given = number.read(value, path, problems)
+        return None if given is None else str(given)
+
+    return either(wanted, {int: Kind(number.schema, read), str: text(f"{mapping}|{_PORT}", wanted)})
+
+
 _FORM: Final = {
     "image": Field("image", text(r"[A-Za-z0-9][\w./:@-]*", "an image"), "an OCI image"),
     "command": Field(
@@ -81,13 +96,9 @@ _FORM: Final = {
     ),
     "ports": Field(
         "ports",
-        list_of(
-            text(
-                rf"((\d{{1,3}}\.){{3}}\d{{1,3}}:)?{_PORT}:{_PORT}(/(tcp|udp))?",
-                "a node port and a container port, such as 8080:80",
-            )
-        ),
-        "ports to publish on the node; they bind to loopback unless you prefix an address",
+        list_of(_port()),
+        "ports to publish: `8888` on any free port for `jobctl job forward`, or `8080:80` on a"
+        " given port of the node, which binds to loopback unless you prefix an address",
         "[]",
     ),
     "network": Field(

@@ -10,13 +10,19 @@ from contextlib import nullcontext
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from msgspec.structs import replace
+
 from actors.backends.cri import messages as cri
 from actors.backends.cri.client import Cri, info_of
 from actors.backends.cri.engine_setup import KUBELET, Setup, has_kubelet, setup_of
 from actors.backends.job_supervisor.containers.cri.directories import MEMORY, Directories, share
 from actors.backends.job_supervisor.containers.cri.files import file_mounts, own_mount
 from actors.backends.job_supervisor.containers.cri.log_file import create_log
-from actors.backends.job_supervisor.containers.cri.ports import PORTS_LABEL, check_ports
+from actors.backends.job_supervisor.containers.cri.ports import (
+    PORTS_LABEL,
+    check_ports,
+    with_free_ports,
+)
 from actors.backends.job_supervisor.containers.cri.request import (
     container_config,
     sandbox_config,
@@ -82,16 +88,7 @@ def create(
     ]
     if is_given_up():
         return ""
-    sandbox = sandbox_config(
-        container,
-        program,
-        setup,
-        # The engine may still reserve the name of an earlier try.
-        name=cri.SandboxName(name_of(key), os.urandom(6).hex(), "jobd"),
-        labels=site.labels(key) | {PORTS_LABEL: " ".join(container.ports)},
-        log_directory=str(memory),
-    )
-    sandbox_id = _run_sandbox(site.client, container, sandbox)
+    sandbox_id, sandbox = _run_sandbox(site, key, container, program, setup)
     (disk / "hosts").write_text(_hosts(site.client, container, sandbox_id, sandbox.hostname))
     (disk / "hosts").chmod(0o644)
     mounts.append(cri.Mount("/etc/hosts", str(disk / "hosts"), selinux_relabel=True))
@@ -149,13 +146,25 @@ def _volumes(directories: Directories, launch: Launch, container: Container) -> 
         yield cri.Mount(volume.target, source, volume.read_only, is_labelled)
 
 
-def _run_sandbox(client: Cri, container: Container, config: cri.SandboxConfig) -> str:
+def _run_sandbox(
+    site: Site, key: str, container: Container, program: Program, setup: Setup
+) -> tuple[str, cri.SandboxConfig]:
     with _PUBLISHING if container.ports else nullcontext():
-        sandboxes = client.sandboxes({})
+        sandboxes = site.client.sandboxes({})
         if has_kubelet(sandboxes):
             raise CannotStartError("; ".join(KUBELET))
-        check_ports(client, container.ports, sandboxes)
-        return client.run_sandbox(config)
+        ports = with_free_ports(container.ports, sandboxes)
+        check_ports(site.client, ports, sandboxes)
+        config = sandbox_config(
+            replace(container, ports=ports),
+            program,
+            setup,
+            # The engine may still reserve the name of an earlier try.
+            name=cri.SandboxName(name_of(key), os.urandom(6).hex(), "jobd"),
+            labels=site.labels(key) | {PORTS_LABEL: " ".join(ports)},
+            log_directory=str(site.directories.of(key).memory),
+        )
+        return site.client.run_sandbox(config), config
 
 
 def _hosts(client: Cri, container: Container, sandbox: str, hostname: str) -> str:

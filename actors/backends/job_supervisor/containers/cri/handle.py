@@ -20,6 +20,7 @@ from actors.backends.job_supervisor.containers.cri.files import (
     write_artifacts,
 )
 from actors.backends.job_supervisor.containers.cri.log_file import LogFile
+from actors.backends.job_supervisor.containers.cri.ports import published_by
 from actors.backends.job_supervisor.containers.engine import IMAGE_LABEL, Found, Image, Log
 from actors.backends.job_supervisor.containers.problems import (
     ENGINE_STOPPED,
@@ -100,6 +101,12 @@ class CriHandle:
         """Return the container's first process on this machine, or 0."""
         with responding():
             return self._client.pid(self._id)
+
+    def ports(self) -> tuple[str, ...]:
+        """Return the running container's `ports`, each with the port that it has on the node."""
+        with responding():
+            sandboxes = self._client.sandboxes(self._site.labels(self._attempt))
+        return tuple(port for each in sandboxes for port in published_by(each))
 
     def _output(self) -> LogFile | None:
         """Return the container's output, unless it has secrets that are no longer known."""

@@ -1,10 +1,11 @@
-"""Check that a job's `ports` are free. The CNI plugin that publishes them doesn't check that."""
+"""Choose and check the node's ports for a job. The CNI plugin that publishes them does neither."""
 
 from __future__ import annotations
 
 import errno
 import socket
 from collections.abc import Sequence
+from contextlib import ExitStack
 from ipaddress import ip_address
 from typing import Final
 
@@ -13,8 +14,33 @@ from actors.backends.cri.client import Cri
 from actors.backends.job_supervisor.containers.cri.request import port_mappings
 from actors.backends.job_supervisor.containers.engine import ATTEMPT_LABEL, OWNER_LABEL
 from actors.backends.job_supervisor.containers.problems import NOT_STARTED, cannot
+from actors.core.supervisor.published_port import published_port
 
 PORTS_LABEL: Final = "jobd.ports"  # of a sandbox: its job's `ports`, separated by spaces
+
+
+def published_by(sandbox: cri.Sandbox) -> list[str]:
+    """Return the ports that a sandbox publishes."""
+    return [] if sandbox.is_stopped else sandbox.labels.get(PORTS_LABEL, "").split()
+
+
+def with_free_ports(ports: Sequence[str], sandboxes: Sequence[cri.Sandbox]) -> tuple[str, ...]:
+    """Return a job's `ports`, with a free port of the node for each that names none."""
+    others = (port for each in sandboxes for port in published_by(each))
+    taken = {published_port(port).port for port in (*ports, *others)}
+    with ExitStack() as probes:  # they stay open, so that no port comes twice
+
+        def complete(port: str) -> str:
+            address, outside, _ = published_port(port)
+            while not outside:
+                free = str(
+                    probes.enter_context(socket.create_server((address, 0))).getsockname()[1]
+                )
+                if free not in taken:
+                    return f"{free}:{port}"
+            return port
+
+        return tuple(map(complete, ports))
 
 
 def check_ports(client: Cri, ports: Sequence[str], sandboxes: Sequence[cri.Sandbox]) -> None:
@@ -28,8 +54,7 @@ def check_ports(client: Cri, ports: Sequence[str], sandboxes: Sequence[cri.Sandb
 
 
 def _publishes(sandbox: cri.Sandbox, port: cri.PortMapping) -> bool:
-    published = port_mappings(sandbox.labels.get(PORTS_LABEL, "").split())
-    return not sandbox.is_stopped and any(_overlap(port, other) for other in published)
+    return any(_overlap(port, other) for other in port_mappings(published_by(sandbox)))
 
 
 def _overlap(one: cri.PortMapping, other: cri.PortMapping) -> bool:

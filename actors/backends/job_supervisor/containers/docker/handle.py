@@ -10,6 +10,7 @@ import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from datetime import datetime
+from ipaddress import IPv4Address
 from pathlib import Path
 from typing import Any, BinaryIO, Final
 
@@ -117,6 +118,17 @@ class DockerHandle:
         """Return the container's first process on this machine, or 0."""
         with self._client() as client:
             return int(client.inspect_container(self._id)["State"]["Pid"])
+
+    def ports(self) -> tuple[str, ...]:
+        """Return the running container's `ports`, each with the port that it has on the node."""
+        with self._client() as client:
+            bindings = client.inspect_container(self._id)["NetworkSettings"]["Ports"] or {}
+        return tuple(
+            f"{each['HostIp'] or IPv4Address(0)}:{each['HostPort']}:{inside}"
+            for inside, published in bindings.items()
+            for each in published or ()
+            if ":" not in each["HostIp"]
+        )
 
     # -- output
 

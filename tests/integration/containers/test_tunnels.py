@@ -1,0 +1,84 @@
+"""Tunnels to containers. The node and this thread are in the engine's network."""
+
+from __future__ import annotations
+
+import socket
+from urllib.parse import urlsplit
+
+import pytest
+
+from tests.integration.containers.test_containers import submit
+from tests.integration.containers.test_recovery import kill_supervisor
+from tests.integration.node_process import NodeProcess, until
+from tests.integration.tunnels.forwards import Listening, client_of, complaint, forwarded
+from tests.pools.engine import in_network
+
+pytestmark = pytest.mark.slow
+
+# Port 7 echoes after the line that `Forwarded.connect` sends. Port 81 is open only on loopback.
+SERVERS = """
+httpd -f -p 127.0.0.1:81 -h /tmp &
+until nc 127.0.0.1 81 </dev/null 2>/dev/null; do sleep 0.05; done
+echo up
+exec nc -ll -p 7 -e sh -c 'read line; exec cat'
+"""
+
+
+@pytest.fixture(scope="module")
+def node(engine, tmp_path_factory):
+    made = NodeProcess(tmp_path_factory.mktemp("node") / "data", "--slots=4", "--stop-jobs")
+    made.prefix = tuple(engine.inside())  # a forked node would be in the network of its parent
+    made.environment = engine.environment | {
+        "JOBD_CFG_EXECUTION__CONTAINER__HOST_NETWORK": "busybox"
+    }
+    with in_network(engine.pid):
+        try:
+            yield made.start()
+            made.stop()
+        finally:
+            made.end()
+
+
+def start(node, **spec):
+    job = submit(node, SERVERS, kill_grace="1ms", **spec)
+    until(lambda: node.logs(job))
+    return job
+
+
+def complaint_about(node, job, port, capfd):
+    with forwarded(client_of(node), Listening(job, port)) as local:
+        return complaint(capfd, local)
+
+
+def test_free_ports_lead_to_their_own_containers_even_after_a_crash(engine, node, capfd):
+    first, second = start(node, ports=[7, 80, 81]), start(node, ports=[7])
+    assert node.job(first)["addresses"] == []
+    with forwarded(client_of(node), Listening(second, 7)) as local:
+        until(local.works)
+    node.call("POST", f"/jobs/{second}/cancel")
+    node.ended(second)
+
+    with forwarded(client_of(node), Listening(first, 7)) as local:
+        until(local.works)
+        kill_supervisor(node)
+        node.kill()
+        node.start()
+    with forwarded(client_of(node), Listening(first, 7)) as local:
+        until(local.works)
+
+    assert "Add `ports: [82]` to the job" in complaint_about(node, first, 82, capfd)
+    assert "nothing listens on the job's port 80" in complaint_about(node, first, 80, capfd)
+    assert "listen on 0.0.0.0" in complaint_about(node, first, 81, capfd)
+
+
+def test_a_container_in_the_nodes_network_has_only_its_own_ports(node, capfd):
+    job = start(node, network="host")
+    with forwarded(client_of(node), Listening(job, 7)) as local:
+        until(local.works)
+    assert "another program" in complaint_about(node, job, urlsplit(node.url).port, capfd)
+
+
+def test_a_port_that_is_not_published_is_not_the_jobs(node, capfd):
+    with socket.create_server(("127.0.0.1", 0)) as foreign:
+        job = start(node, ports=[f"{foreign.getsockname()[1]}:7"], network="none")
+        assert "has not published the port 7" in complaint_about(node, job, 7, capfd)
