@@ -9,6 +9,7 @@ import os
 import signal
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 
 import pytest
@@ -16,6 +17,7 @@ import pytest
 from jobd.dev.free_port import free_port
 from tests.integration.access.conftest import public_node
 from tests.integration.node_process import NodeProcess, until
+from tests.integration.servers.servers import Server
 from tests.integration.tunnels import server
 from tests.integration.tunnels.forwards import (
     Forwarded,
@@ -80,6 +82,16 @@ def test_two_nodes_meet(nodes, jobs, entry, runner, capfd):
             connection.recv(1)
     with forwarded(client, jobs[runner]._replace(port=free_port())) as local:
         assert "nothing listens" in complaint(capfd, local)
+
+
+def test_fifty_first_requests_through_three_nodes_start_one_server(nodes):
+    model = Server(nodes["cloud"], "model").define(placement={"node": "pc"})
+    entries = [model._replace(node=nodes[name]) for name in ("cloud", "pc", "nas")]
+    with ThreadPoolExecutor(50) as pool:
+        served_by = set(pool.map(Server.warm, (entries[n % 3] for n in range(50))))
+    assert served_by == {job["id"] for job in model.jobs}
+    assert len(served_by) == 1
+    model.delete()
 
 
 def test_the_last_bytes_of_a_job_pass_three_nodes_to_a_slow_reader(nodes):
