@@ -3,8 +3,13 @@
 from __future__ import annotations
 
 import os
+import subprocess
+import venv
+from pathlib import Path
 
 import pytest
+
+_SCRIPTS = Path(__file__).parents[1] / "scripts"
 
 PARTS = frozenset(
     {"browser", "cgroup", "docker", "fish", "fuse", "gpu", "netns", "redis", "registry", "rocksdb"}
@@ -29,3 +34,12 @@ def need(part: str, available: bool, reason: str) -> None:
     if part in os.environ.get("JOBD_REQUIRE", "").split(","):
         pytest.fail(f"JOBD_REQUIRE names {part}: {reason}")
     pytest.skip(f"needs {part}: {reason}")
+
+
+def install_lock(name: str, place: Path, *, part: str) -> Path:
+    """Create an environment from `scripts/requirements-NAME.lock`, and return its Python."""
+    venv.create(place, symlinks=True)
+    command = [_SCRIPTS / "install-lock", place, _SCRIPTS / f"requirements-{name}.lock"]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    need(part, done.returncode == 0, done.stderr)
+    return place / "bin" / "python"

@@ -7,8 +7,6 @@ from __future__ import annotations
 
 import os
 import re
-import subprocess
-import sys
 from pathlib import Path
 from typing import Any
 
@@ -17,7 +15,7 @@ import yaml
 
 from tests.docs.pages import ROOT
 from tests.integration.node_process import NodeProcess, running
-from tests.parts import need
+from tests.parts import install_lock, need
 
 pytestmark = pytest.mark.slow
 
@@ -35,17 +33,6 @@ def block(first_line: str) -> str:
     return found[1]
 
 
-def install(directory: Path) -> None:
-    """Have there what the guide installs, with the versions of the lock file."""
-    place = str(directory / ".venv")
-    subprocess.run([sys.executable, "-m", "venv", "--without-pip", place], check=True)
-    lock = str(ROOT / "scripts" / "requirements-search.lock")
-    pip = [sys.executable, "-m", "pip", "--python", place, "install", "--quiet", "--no-compile"]
-    command = [*pip, "--no-deps", "--require-hashes", "--requirement", lock]
-    done = subprocess.run(command, capture_output=True, text=True, check=False)
-    need("models", done.returncode == 0, done.stderr)
-
-
 def said(node: NodeProcess, job_id: str) -> str:
     job = node.ended(job_id)
     text = "".join(record["text"] for record in node.logs(job_id))
@@ -56,7 +43,7 @@ def said(node: NodeProcess, job_id: str) -> str:
 
 @pytest.mark.timeout(300)
 def test_a_question_finds_what_a_nightly_job_has_read(tmp_path: Path) -> None:
-    install(tmp_path)
+    install_lock("search", tmp_path / ".venv", part="models")
     (tmp_path / "search.py").write_text(block("# search.py"))
     spec: dict[str, Any] = yaml.safe_load(block("# index.yaml"))
     del spec["resources"]
