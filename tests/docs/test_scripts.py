@@ -71,7 +71,8 @@ def test_ci_gives_every_stage_the_share_that_docs_name() -> None:
     page = (ROOT / "docs" / "internals" / "development.md").read_text("utf-8")
     rows = re.findall(r"^\| (\w+) \| ([\d.]+) min \|", page, re.MULTILINE)
     assert shares == {name: int(float(minutes) * 60) for name, minutes in rows}
-    assert shares.keys() == {"install", "static", *listed_in_test_script(r"^stages=\((.+)\)$")}
+    stages = listed_in_test_script(r"^stages=\((.+)\)$")
+    assert shares.keys() == {"install", "static", "reinstall", *stages}
     assert sum(shares.values()) <= 38 * 60
 
 
