@@ -25,6 +25,7 @@ def test_the_failed_item_of_a_map_is_found_from_the_overview(tab, monkeypatch):
     tab.main.get_by_role("table", name="Maps").get_by_role("link", name="invert.map").click()
     expect(tab.main.get_by_role("log")).to_contain_text("ValueError: no inverse")
     expect(tab.main.locator(".line[aria-current]")).to_contain_text("Item 13 failed:")
+    expect(tab.button("Go to the end")).to_have_count(0)  # it would cover the short log
     tab.row("Item 13").get_by_role("link", name="job").click()
     expect(tab.main.locator("header")).to_contain_text("succeeded with failed items")
 

@@ -54,12 +54,14 @@ function Lines({ excerpt, term, around }: { excerpt: Excerpt; term?: string; aro
   const [atEnd, setAtEnd] = useState(true);
   const { timestamps } = useParams();
   const lastTop = useRef(0);
+  const [overflows, setOverflows] = useState(false);
   const following = atEnd && around === undefined;
   const { lines, attempt, hasEarlier, hasLater } = excerpt;
   const [first, last] = [lines[0], lines.at(-1)];
 
   useLayoutEffect(() => {
     if (following) box.current?.scrollTo(0, box.current.scrollHeight);
+    setOverflows(box.current !== null && box.current.scrollHeight > box.current.clientHeight);
   }, [lines, following]);
   useLayoutEffect(() => {
     box.current?.querySelector("[aria-current]")?.scrollIntoView({ block: "center" });
@@ -98,7 +100,7 @@ function Lines({ excerpt, term, around }: { excerpt: Excerpt; term?: string; aro
           <button onClick={() => setParams(placeOf(last, attempt))}>Show later lines</button>
         )}
       </div>
-      {!following && (
+      {!following && (overflows || hasLater) && (
         <button
           onClick={() => {
             setParams({ line: null });
