@@ -62,10 +62,10 @@ export const Id = ({ id }: { id: string }) => (
   </Copy>
 );
 
-/** A text that is cut in the middle if it doesn't fit. */
-export function Cut({ text }: { text: string }) {
+/** A text that is cut if it doesn't fit: prose at its end, and other text in the middle. */
+export function Cut({ text, isProse }: { text: string; isProse?: boolean }) {
   const chars = [...text.replace(/\s+/g, " ")];
-  const split = chars.length > 20 ? -8 : chars.length;
+  const split = chars.length > 20 && !isProse ? -8 : chars.length;
   return (
     <span className="cut" title={text}>
       <span>{chars.slice(0, split).join("")}</span>
@@ -78,7 +78,7 @@ export function Cut({ text }: { text: string }) {
 export function Value({ text, mono }: { text?: string | null; mono?: boolean }) {
   return text?.trim() ? (
     <Copy text={text} className={mono ? "plain mono" : "plain"}>
-      <Cut text={text} />
+      <Cut text={text} isProse={!mono && text.includes(" ")} />
     </Copy>
   ) : (
     UNKNOWN

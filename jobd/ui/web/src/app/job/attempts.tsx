@@ -24,6 +24,8 @@ export function Attempts({ job }: { job: JobView }) {
   const nodeName = useNodeName();
   const name = ({ task, attempt }: AttemptView) =>
     job.tasks > 1 ? `Task ${task}, attempt ${attempt}` : `Attempt ${attempt}`;
+  const logOf = ({ task, attempt }: AttemptView) =>
+    pageOf("job", job.id, { attempt, task: job.tasks > 1 ? task : null });
   return (
     <ListTable<AttemptView>
       label="Attempts"
@@ -31,15 +33,13 @@ export function Attempts({ job }: { job: JobView }) {
       keyOf={name}
       empty={<Empty>No attempts have started.</Empty>}
       columns={[
-        linkColumn("Attempt", name, ({ task, attempt }) =>
-          pageOf("job", job.id, { attempt, task: job.tasks > 1 ? task : null }),
-        ),
-        { title: "State", width: 136, cell: (row) => <AttemptState job={job} attempt={row} /> },
+        { ...linkColumn("Attempt", name, logOf), width: job.tasks > 1 ? 176 : 96 },
+        { title: "State", width: 120, cell: (row) => <AttemptState job={job} attempt={row} /> },
         { title: "Reason", under: "Attempt", cell: (row) => <Value text={ending(row)} /> },
         {
           title: "Timeline",
           minor: true,
-          width: 136,
+          width: 96,
           cell: (row) => (
             <Timeline
               state={row.outcome}

@@ -63,9 +63,10 @@ export function useJobColumns(mapOf?: MapOf): Column<JobView>[] {
     {
       title: "Pipeline",
       minor: true,
+      width: 120,
       cell: ({ run, step }) => (run ? <Pipeline run={run} step={step} /> : UNKNOWN),
     },
-    { title: "Command", minor: true, width: 184, cell: (job) => <Value mono text={job.command} /> },
+    { title: "Command", minor: true, width: 160, cell: (job) => <Value mono text={job.command} /> },
     {
       title: "Node",
       minor: true,
