@@ -69,23 +69,26 @@ function MapsWithFailures({ filters }: { filters: Params }) {
   const maps = useRead(["maps with failures", filters], read, { live: false, everyMs: IDLE_MS });
   return (
     Boolean(maps.data?.length) && (
-      <Section title="Recent maps with failed items">
-        <ListTable<MapView>
-          label="Maps"
-          list={maps}
-          columns={[
-            linkColumn(
-              "Name",
-              (map) => `${map.name}.map`,
-              (map) => pageOf("map", map.id),
-            ),
-            { title: "State", cell: (map) => <MapState map={map} /> },
-            timeColumn("Submitted", (map) => map.submitted_at),
-          ]}
-          keyOf={(map) => map.id}
-          empty={null}
-        />
-      </Section>
+      <>
+        <Section title="Recent maps with failed items">
+          <ListTable<MapView>
+            label="Maps"
+            list={maps}
+            columns={[
+              linkColumn(
+                "Name",
+                (map) => `${map.name}.map`,
+                (map) => pageOf("map", map.id),
+              ),
+              { title: "State", cell: (map) => <MapState map={map} /> },
+              timeColumn("Submitted", (map) => map.submitted_at),
+            ]}
+            keyOf={(map) => map.id}
+            empty={null}
+          />
+        </Section>
+        <h2>Failed jobs</h2>
+      </>
     )
   );
 }
