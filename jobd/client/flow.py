@@ -7,10 +7,13 @@ call's result. A flow that lists things also yields its items, either in batches
 from __future__ import annotations
 
 import logging
+import math
 import secrets
 import time
 from collections.abc import Callable, Container, Generator, Mapping, Sequence
 from typing import Any, Final, NamedTuple, Protocol, TypeAlias, TypeVar
+
+from msgspec.structs import replace
 
 from actors.errors import AskTimeout, InvalidInput
 from actors.model.ids import make_id
@@ -94,13 +97,13 @@ def until(
 
     Raises AskTimeout when the time is over.
     """
-    deadline = None if timeout_s is None else time.monotonic() + timeout_s
+    deadline = math.inf if timeout_s is None else time.monotonic() + timeout_s
     while True:
-        left_s = _WAIT_S if deadline is None else max(0.0, deadline - time.monotonic())
-        found: S = yield ask(min(_WAIT_S, left_s))
+        left_s = max(0.0, deadline - time.monotonic())
+        found: S = yield replace(ask(min(_WAIT_S, left_s)), deadline=deadline)
         if found.state in states:
             return found
-        if deadline is not None and time.monotonic() >= deadline:
+        if time.monotonic() >= deadline:
             raise AskTimeout(
                 f"{noun} {found.id} is still {found.state} after {timeout_s:g} s", remedy=remedy
             )

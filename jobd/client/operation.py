@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import os
 from collections.abc import Callable, Mapping
 from functools import cache
@@ -46,6 +47,7 @@ class Operation(msgspec.Struct, Generic[T], frozen=True):
     to: str = addresses.API
     is_read: bool = False
     writer: Writer | None = None  # takes the pieces that come before the answer
+    deadline: float = math.inf  # the monotonic time at which the caller's own timeout ends
 
 
 def operation(

@@ -190,7 +190,8 @@ class Retry:
         pause_s = self._pause_s(moves)
         if not self._may_try(error):
             raise self._final(error)
-        if self._nodes.are_awaited and isinstance(error, ActorUnavailable | NoQuorum):
+        is_awaited = self._nodes.are_awaited and time.monotonic() < self._operation.deadline
+        if is_awaited and isinstance(error, ActorUnavailable | NoQuorum):
             self._deadline = time.monotonic() + pause_s + self._timeout_s
             if self._failures == self._nodes.count:
                 warn_of_absence(error)

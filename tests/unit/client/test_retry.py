@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from pathlib import Path
 from typing import Any
 
@@ -25,7 +25,7 @@ from actors.errors import (
 from jobd.api.routing.query import ReadQuery
 from jobd.api.table import operations
 from jobd.client.address import GIVEN, Target
-from jobd.client.flow import mint_key
+from jobd.client.flow import mint_key, until
 from jobd.client.operation import Operation, nothing, operation
 from jobd.client.retry import Nodes, Retry
 
@@ -129,6 +129,14 @@ def test_only_a_job_s_default_client_waits_for_its_node_without_a_deadline(monke
     assert not waits(PUT, LOST) and not waits(LOOK, Busy(""))
     for own in ({"timeout_s": 30}, {"address": "b:1"}, {"token": "jobd_a_secret"}):
         assert not waits(LOOK, REFUSED, **own)
+
+
+@pytest.mark.parametrize(("timeout_s", "waits"), [(None, True), (3600, True), (0, False)])
+def test_a_job_waits_for_its_node_only_until_the_timeout_of_a_wait(timeout_s, waits) -> None:
+    nodes = Nodes(lambda: Target(("a",), "jobd_job.a.0.1_secret", GIVEN), is_default=True)
+    retry = Retry(next(until((), lambda _: LOOK, "job", timeout_s)), nodes, 0)
+    with nullcontext() if waits else pytest.raises(ActorUnavailable):
+        retry.after(LOST, "a")
 
 
 def test_giving_up_in_doubt_tells_the_key() -> None:
