@@ -46,14 +46,17 @@ class Call(Generic[R]):
         Raises JobFailed, and AskTimeout on timeout. The job continues if you stop waiting. Without
         a timeout, this method also waits for as long as the cluster can't be reached.
         """
+        with cancelling_kept_calls():
+            return self._result(timeout_s)
+
+    def _result(self, timeout_s: float | None) -> R:
         deadline = math.inf if timeout_s is None else time.monotonic() + timeout_s
 
         def wait() -> JobDetail:
             left_s = None if timeout_s is None else round(max(0, deadline - time.monotonic()), 3)
             return self._client.wait(self.id, timeout_s=left_s)
 
-        with cancelling_kept_calls():
-            job = patiently(wait, deadline - 0.001)  # allows for the rounding
+        job = patiently(wait, deadline - 0.001)  # allows for the rounding
         kept.pop(job.id, None)
         if job.state != "succeeded":
             raise failure_of(self._client, job)

@@ -129,6 +129,10 @@ def spawn(children: list[dict], ending: str) -> None:
     sys.stdout.write(f"{os.getpid()}\n")
     if ending == "wait":
         calls[0].result()
+    if ending == "download":  # of a result that takes long to arrive
+        last = one.submit()
+        last._client.output = lambda *_, **__: os.write(1, b"downloading\n") + time.sleep(600)
+        last.result()
     time.sleep(600 if ending == "sleep" else 0)
 
 

@@ -84,6 +84,15 @@ def test_a_cancel_reaches_the_calls_that_a_waiting_job_has_kept(client):
     assert _cancelled(client, "dropped", "staying") == [False] * 4
 
 
+def test_a_job_that_downloads_a_result_is_still_waiting(client):
+    child = {"name": "later", "placement": {"labels": {"no": "node"}}}
+    parent = f.spawn.options(client=client).submit([child], "download")
+    until(lambda: "downloading" in _log(client, parent))
+    parent.cancel()
+    assert client.wait(parent).state == "cancelled"
+    assert _cancelled(client, "later") == [True]
+
+
 def test_a_job_that_is_not_waiting_takes_only_its_attached_calls_along(client):
     parent, _ = _parent(client, [{"name": "free"}, {"name": "tied", "detached": False}], "sleep")
     parent.cancel()
