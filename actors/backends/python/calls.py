@@ -99,10 +99,12 @@ def _call(function: Callable[..., Any], given: Any) -> Any:
 
 
 def _refuses_names(function: Any, given: dict[str, Any]) -> bool:
-    """Return whether a function is a wrapper whose own parameters lack one of the input's names."""
-    code = getattr(function, "__code__", None)
-    if code is None or code.co_flags & _VARKEYWORDS or not hasattr(function, "__wrapped__"):
+    """Return whether the parameters of a function's wrappers lack one of the input's names."""
+    if not hasattr(function, "__wrapped__"):
         return False
+    code = getattr(function, "__code__", None)
+    if code is None or code.co_flags & _VARKEYWORDS:
+        return _refuses_names(function.__wrapped__, given)
     last = code.co_argcount + code.co_kwonlyargcount
     return not given.keys() <= set(code.co_varnames[code.co_posonlyargcount : last])
 

@@ -124,11 +124,8 @@ def test_a_function_s_module_has_a_spec(node):
     assert _output(node, code, module="shop/own.py") == ["shop.own", "shop", "shop/own.py"]
 
 
-@pytest.mark.parametrize("parameters", ["*given", "x, y"])
-def test_a_decorator_that_takes_no_names_gets_the_arguments_in_order(node, parameters):
-    code = f"""
-        import functools
-        def run(a, b): return a - b
-        run = functools.wraps(run)(lambda {parameters}: run.__wrapped__({parameters}))
-    """
+@pytest.mark.parametrize("layers", [["*given"], ["x, y"], ["*given", "*given, **named"]])
+def test_a_decorator_that_takes_no_names_gets_the_arguments_in_order(node, layers):
+    wrap = "run = (lambda f: functools.wraps(f)(lambda {0}: f({0})))(run)\n".format
+    code = "import functools\ndef run(a, b): return a - b\n" + "".join(map(wrap, layers))
     assert _output(node, code, input={"b": 1, "a": 3}) == 2
