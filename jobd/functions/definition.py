@@ -15,6 +15,7 @@ from jobd.client import Client
 from jobd.files.large_module import without_large_code
 from jobd.files.sources import with_absolute_paths
 from jobd.functions.loaded import LoadedModule
+from jobd.functions.module_copy import file_with
 from jobd.functions.signature import Signature
 from jobd.functions.source import source_of
 
@@ -60,7 +61,8 @@ class Definition:
             "function": self.name,
             **with_absolute_paths(keys, source.root),
         }
-        self._keys = without_large_code(spec, source.root / source.path)
+        self._file = source.root / source.path
+        self._keys = without_large_code(spec, self._file)
         self._schemas = _given(
             input_schema=self.signature.input_schema(accepts_whole=False),
             output_schema=self.signature.output_schema(),
@@ -79,7 +81,11 @@ class Definition:
 
     def keys(self) -> dict[str, Any]:
         """Return the spec without an input and without the schemas of the annotations."""
-        return self._keys
+        if "code" in self._keys or not isinstance(self._keys["files"], list):
+            return self._keys
+        *files, module = self._keys["files"]
+        source = str(file_with(self.code, self._file))
+        return self._keys | {"files": [*files, module | {"source": source}]}
 
     def call_spec(self, named: dict[str, Any]) -> dict[str, Any]:
         """Return the spec of a call with these arguments."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import importlib
 import runpy
 import sys
+from pathlib import Path
 from textwrap import dedent
 
 import pytest
@@ -100,3 +101,22 @@ def test_all_ways_to_call_a_function_change_when_its_module_is_reloaded(write):
     with pytest.raises(KeyError):
         importlib.reload(helper)
     assert helper.g() == 2 and helper.g.spec()["code"] == code(2)
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "latin-1"])
+def test_a_large_module_is_sent_as_it_was_imported(write, encoding):
+    code = f"# coding: {encoding}\nimport jobd\n@jobd.job\ndef g(): return 'ö'\n{'#' * 50_000}\n"
+    (path := Path(write(""))).write_text(code, encoding)
+    g = importlib.import_module("helper").g
+
+    def sent(function):
+        (entry,) = function.spec()["files"]
+        assert entry["target"] == "helper.py"
+        return Path(entry["source"])
+
+    assert sent(g) == path
+    write("edited = True")
+    assert sent(g).read_text(encoding) == code
+    sent(g).unlink()
+    path.unlink()
+    assert sent(g.options(priority=1)).read_text(encoding) == code
