@@ -91,7 +91,9 @@ class _Forwarder:
 
 async def _copy(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
     """Copy until either side ends, and then close the writer, which ends the other direction."""
-    with closing(writer), suppress(OSError):
+    with suppress(OSError):
         while chunk := await reader.read(_CHUNK_BYTES):
             writer.write(chunk)
             await writer.drain()
+    if not writer.is_closing():  # Python 3.11 can't abort a TLS connection after a second close
+        writer.close()
