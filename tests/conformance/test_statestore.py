@@ -9,6 +9,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -165,6 +166,7 @@ def test_it_agrees_with_a_dict(engine: Engine, tmp_path: Path) -> None:
 
 _CHILD = """
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from actors.core.storage.ports import Row
 from tests.conformance.test_statestore import ENGINES
@@ -296,33 +298,32 @@ def test_an_export_cut_short_or_altered_is_refused() -> None:
 
 def test_writing_from_a_thread_does_not_stall_the_main_one(engine: Engine, tmp_path: Path) -> None:
     store = engine.open(tmp_path / "state")
-    done = threading.Event()
 
     def write() -> None:
         for b in range(1, 40):
             put(store, [Row(f"job/{i:04}", b, b"v" * 200) for i in range(256)], b)
-        done.set()
 
     interval = sys.getswitchinterval()
     sys.setswitchinterval(0.0005)
     try:
-        # Other processes can stall a thread too, so one undisturbed round is enough.
-        assert any(_longest_stall(write, done) < 0.020 for _ in range(30))
+        # Other processes can keep this thread from running, so one undisturbed round is enough.
+        assert any(_longest_stall(write) < 0.020 for _ in range(30))
     finally:
         sys.setswitchinterval(interval)
     store.close()
 
 
-def _longest_stall(write: Callable[[], None], done: threading.Event) -> float:
-    done.clear()
-    thread = threading.Thread(target=write)
-    thread.start()
-    longest, before = 0.0, time.perf_counter()
-    while not done.is_set():
-        time.sleep(0.0002)
-        now = time.perf_counter()
-        longest, before = max(longest, now - before), now
-    thread.join()
+def _longest_stall(write: Callable[[], None]) -> float:
+    """Return the most CPU time that a writing thread used while this thread didn't run."""
+    with ThreadPoolExecutor(1) as pool:
+        clock = time.pthread_getcpuclockid(pool.submit(threading.get_ident).result())
+        longest, before = 0.0, time.clock_gettime(clock)
+        writing = pool.submit(write)
+        while not writing.done():
+            time.sleep(0.0002)
+            now = time.clock_gettime(clock)
+            longest, before = max(longest, now - before), now
+        writing.result()
     return longest
 
 
