@@ -54,7 +54,7 @@ _TRIGGERS: Final[tuple[Column, ...]] = (
 
 @click.group()
 def trigger() -> None:
-    """Manage triggers for events, webhooks and stream records, and servers.
+    """Manage triggers for events, webhooks, streams and servers.
 
     `jobctl trigger put` creates a trigger that turns incoming webhooks into events. To create a
     trigger that starts a job, add a `trigger:` section to the job's spec.
