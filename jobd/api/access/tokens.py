@@ -47,7 +47,7 @@ class TokenPage(Page[TokenView], frozen=True):
     """All tokens."""
 
 
-class Minted(msgspec.Struct, frozen=True):
+class Minted(msgspec.Struct, frozen=True, omit_defaults=True):
     """A new API token. The token itself is included only in the first response, not in a replay.
 
     If you lose the first response, revoke the token by its id and create another. `warnings`

@@ -704,7 +704,8 @@ async def replace_ca(a: Node, b: Node) -> None:
 
 @case
 async def revoke_session(a: Node, b: Node) -> None:
-    owner = Principal((await a.ask("create_token", {"name": "t", "scopes": ["read"]})).value.id, ())
+    token = (await a.ask("create_token", {"name": "t", "scopes": ["read"]})).value
+    owner = Principal(token.id, ("read",))
     b.replica.catch_up()  # a node admits only tokens that it knows; it still lacks the link
     login_id = (await a.ask("create_login_link", principal=owner)).value.code.partition("_")[0]
     await refused(a.ask("revoke_session", id=login_id), NotFound)  # of another token
