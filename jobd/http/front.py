@@ -19,11 +19,13 @@ from urllib.parse import urlsplit
 
 from aiohttp import web
 from aiohttp.typedefs import Handler, Middleware
+from msgspec.structs import replace
 
 from actors.core.security.url_policy import Networks
 from actors.errors import Forbidden, InvalidInput, JobdError, NotFound
 from jobd.api.base.audit import Origin
 from jobd.api.base.problem import ProblemDetails, problem_of
+from jobd.api.table import PREFIX
 from jobd.http.callers import remote_of
 from jobd.http.connections import note_arrival
 from jobd.http.dispatch import respond_problem
@@ -96,7 +98,11 @@ async def add_security_headers(request: web.Request, response: web.StreamRespons
 
 def _answer(error: Exception, request: web.Request, request_id: str) -> web.StreamResponse:
     if isinstance(error, JobdError):
-        return respond_problem(problem_of(error, instance=request_id))
+        problem = problem_of(error, instance=request_id)
+        if request.path.startswith(f"{PREFIX}/servers/"):
+            message = ". ".join(filter(None, (problem.detail, problem.remedy)))
+            problem = replace(problem, message=message)
+        return respond_problem(problem)
     if isinstance(error, web.HTTPException):
         return error if error.status < 400 else _from_http(error, request_id)
     _log.error("request %s: %s %s", request_id, request.method, request.path, exc_info=error)

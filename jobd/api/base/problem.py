@@ -61,7 +61,10 @@ class Place(msgspec.Struct, frozen=True):
 
 
 class ProblemDetails(msgspec.Struct, frozen=True, omit_defaults=True, kw_only=True):
-    """An error, as defined by RFC 9457. `instance` is the request's id. `remedy` suggests a fix."""
+    """An error, as defined by RFC 9457. `instance` is the request's id. `remedy` suggests a fix.
+
+    Under `/servers/`, `message` joins `detail` and `remedy`, because OpenAI's SDK shows only that.
+    """
 
     type: str
     title: str
@@ -69,6 +72,7 @@ class ProblemDetails(msgspec.Struct, frozen=True, omit_defaults=True, kw_only=Tr
     detail: str = ""
     instance: str = ""
     remedy: str = ""
+    message: str = ""
     errors: list[Place] = []
     # `unknown`: a write may hold; false: it was not even submitted
     accepted: bool | Literal["unknown"] | None = None

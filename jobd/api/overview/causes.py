@@ -44,8 +44,9 @@ class CauseLink(msgspec.Struct, frozen=True, omit_defaults=True, kw_only=True):
     `id` is `<name>@<scheduled time>` for a schedule, `<path>/<delivery>` for a webhook, and
     `<run>/<step>` for a step. For a retry, it identifies the job or run that was repeated. `name`
     is the name of a job, pipeline or step, or the type of an event. `by` is the token that made the
-    request or is responsible for it. `through` is the trigger or hook that handled an event. `lost`
-    is true if this link and all earlier links are no longer stored.
+    request or is responsible for it. `through` is the trigger or hook that handled an event, or the
+    server that got a request. `lost` is true if this link and all earlier links are no longer
+    stored.
 
     For compatibility with older clients, stream records are reported as the kind `event` with a
     `topic`. Their `id` is `<topic>/<partition>/<first>-<last>`.
@@ -138,7 +139,8 @@ async def _behind(
     by_name = token.noun.name if token is not None else ""
     asked = CauseLink(kind="request", at=link.at, by=principal, by_name=by_name)
     if cause is None or cause.kind == "request":
-        return _Found([link, asked], "")
+        through = cause.id if cause is not None else ""  # the trigger of a server
+        return _Found([link, replace(asked, through=through)], "")
     if cause.kind == "retry":
         again = replace(asked, kind="retry", id=cause.id)
         return _Found([link, again], f"{link.kind}/{cause.id}")

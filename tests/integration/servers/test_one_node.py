@@ -11,6 +11,7 @@ import socket
 import subprocess
 import sys
 from contextlib import ExitStack, closing, suppress
+from urllib.parse import urlsplit
 
 import pytest
 
@@ -27,7 +28,7 @@ slow = pytest.mark.slow
 def node(tmp_path_factory):
     made = NodeProcess(tmp_path_factory.mktemp("servers") / "node", "--name=pc", "--slots=4")
     lowered = "SERVER_REQUESTS_WAITING=2, SERVER_BODY_BYTES=2**25, SERVER_PROBE_S=1"
-    patch(made, f"vars(limits).update({lowered}, HEAD_TIMEOUT_S=1)")
+    patch(made, f"vars(limits).update({lowered}, HEAD_TIMEOUT_S=1, STALLED_S=2)")
     try:
         yield made.start()
         assert "Traceback" not in made.log()
@@ -69,6 +70,7 @@ def test_the_first_request_starts_a_job_that_serves_the_next_requests_too(web):
     ]
     assert (listed["state"], listed["node"], listed["port"]) == ("ready", "pc", None)
     assert web.node.call("GET", "/triggers/web")["serve"] == listed
+    assert web.node.call("GET", f"/jobs/{job_id}/why")["chain"][0]["through"] == "trigger/web"
 
 
 @pytest.mark.parametrize("method", ["GET", "POST", "PUT", "PATCH", "DELETE"])
@@ -126,6 +128,34 @@ def test_requests_that_can_not_be_passed_on_are_explained(web):
     assert (large.status, "SERVER_BODY_BYTES" in large.json["detail"]) == (413, True)
 
 
+def test_an_error_has_the_message_that_openais_sdk_shows(web):
+    problem = Server(web.node, "nobody").request("POST", "/v1/chat/completions").json
+    assert problem["message"] == f"there is no server nobody. {problem['remedy']}"
+    assert "token" in web._replace(token="wrong").request("GET", "/").json["message"]
+
+
+def test_a_narrow_token_can_use_a_running_server_but_not_its_job(web):
+    job_id, (shop, _) = web.warm(), narrow(web)
+    assert shop.warm() == job_id
+    credential = {"Authorization": f"Bearer {shop.token}"}
+    upgrade = {"Upgrade": "websocket", "Connection": "Upgrade", "Sec-WebSocket-Version": "13"}
+    upgrade["Sec-WebSocket-Key"] = "A" * 22 + "=="
+    for method, path, headers in (
+        ("GET", f"/jobs/{job_id}", {}),
+        ("GET", f"/jobs/{job_id}/logs", {}),
+        ("GET", f"/jobs/{job_id}/ports/80", upgrade),
+        ("POST", f"/jobs/{job_id}/cancel", {}),
+        ("GET", "/servers", {}),
+        ("GET", "/triggers/web", {}),
+        ("POST", "/triggers/web/pause", {}),
+        ("DELETE", "/triggers/web", {}),
+    ):
+        with closing(http.client.HTTPConnection(urlsplit(web.node.url).netloc, timeout=60)) as to:
+            to.request(method, f"/api/v1{path}", headers=credential | headers)
+            assert to.getresponse().status in (403, 404), path
+    assert shop.warm() == job_id
+
+
 def test_the_server_learns_that_a_client_has_gone_or_lost_its_token(web):
     job_id, (shop, token_id) = web.warm(), narrow(web)
     with web.sending("GET", "/hold") as connection, connection.getresponse() as response:
@@ -138,6 +168,7 @@ def test_the_server_learns_that_a_client_has_gone_or_lost_its_token(web):
         with pytest.raises(http.client.IncompleteRead):
             response.read()
     until(lambda: len(web.node.logs(job_id)) == 2)
+    assert shop.refusal(401)
 
 
 # -- starts and stops
@@ -188,6 +219,26 @@ def test_a_job_that_still_waits_is_cancelled_with_its_trigger(server):
     server.define(resources={"gpu": 1}).refusal()
     server.node.call("DELETE", f"/triggers/{server.name}")
     assert [job["state"] for job in server.jobs] == ["cancelled"]
+
+
+@slow
+def test_a_client_that_stops_reading_does_not_keep_the_server(server, node):
+    server.define(serve={"idle": "1s"})
+    with server.sending("GET", "/flood"):
+        job_id = until(lambda: server.shown["job"])
+        assert node.ended(job_id)["reason"] == "idle"
+    assert [line["text"].strip() for line in node.logs(job_id)] == ["hung up"]
+
+
+@slow
+def test_a_token_that_is_revoked_during_the_start_never_reaches_the_server(server, node, tmp_path):
+    shop, token_id = narrow(server.define(tmp_path / "loaded"))
+    with shop.sending("GET", "/crash") as connection:
+        until(lambda: server.shown["state"] == "starting")
+        node.call("DELETE", f"/tokens/{token_id}")
+        assert connection.getresponse().status == 401
+    (tmp_path / "loaded").touch()
+    assert [server.warm()] == [job["id"] for job in server.jobs]
 
 
 @slow

@@ -63,6 +63,15 @@ class Handler(BaseHTTPRequestHandler):
         finally:
             print("hung up", flush=True)
 
+    def flood(self):
+        """Send a response without an end, until the connection closes."""
+        self._head(200, {"Connection": "close"})
+        try:
+            while True:
+                self.wfile.write(bytes(2**16))
+        finally:
+            print("hung up", flush=True)
+
     def half(self):
         self._head(200, {"Transfer-Encoding": "chunked"})
         self.wfile.write(b"1\r\n.\r\n")
