@@ -13,6 +13,7 @@ from actors.model import keys
 from actors.model.job import Job
 
 _NEEDS_A_PERSON: Final = frozenset(("executor", "no_node", "files"))
+_EXECUTOR_DUE_MS: Final = 15_000  # a node that has just started may not have reached its engine yet
 _NODES_TOLD: Final = 3
 
 Explanation = dict[str, Any]  # from `actors.core.scheduling.explain`
@@ -57,6 +58,9 @@ def hopeless(view: View, server: Server, why: Explanation, now_ms: int) -> Refus
     cannot = f"the server {server.name} is unavailable"
     if state_of(view, server) == "away":
         return Refusal(f"{cannot}: {_node_name(view, server)} is away", remedy=_ask(server))
+    is_new = now_ms - server.work.job.since_ms < _EXECUTOR_DUE_MS
+    if is_new and any(_lacks_only_the_executor(view, node) for node in why.get("nodes", ())):
+        return None
     for reason in why["reasons"]:
         is_away = reason["code"] == "node_away" and not any(
             _is_up(view, n) for n in reason["nodes"]
@@ -90,6 +94,11 @@ def too_late(view: View, server: Server, why: Explanation, problem: str) -> Refu
     message = f"the server {server.name} was not ready within {waited}"
     remedy = f"Try again, or raise `trigger.serve.wait`. {_ask(server)}"
     return Refusal(f"{message}: {cause}" if cause else message, _of_nodes(why), remedy)
+
+
+def _lacks_only_the_executor(view: View, node: Explanation) -> bool:
+    lasting = {reason["code"] for reason in node["reasons"] if reason["permanent"]}
+    return lasting == {"executor"} and _is_up(view, node["node"])
 
 
 def _is_up(view: View, node: str) -> bool:

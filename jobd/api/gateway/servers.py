@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import AsyncIterator, Callable
 from contextlib import AbstractAsyncContextManager, AsyncExitStack, asynccontextmanager, suppress
 from dataclasses import dataclass
-from typing import Any, Final, TypeVar
+from typing import Final, TypeVar
 
 from actors import limits
 from actors.core.cluster.node_names import with_node_names
 from actors.core.server.starting import Connect, Step, Wait, next_step
 from actors.core.server.status import Server, server_named
-from actors.core.server.waiting import Refusal, hopeless, too_late
-from actors.errors import Busy, Conflict, OutcomeUnknown, Unavailable
+from actors.core.server.waiting import Explanation, Refusal, hopeless, too_late
+from actors.errors import Busy, Conflict, Forbidden, OutcomeUnknown, Unavailable
 from actors.model import keys
 from jobd.api.gateway.reads import Reads
 from jobd.api.gateway.repeats import Repeats
@@ -30,13 +30,14 @@ class _Request:
     deadline_s: float
     awaited: str = ""  # the job for whose start it has waited
     problem: str = ""  # why its last connection failed
+    why: Explanation | None = None  # of the job for which it has waited
 
 
 class Servers:
     """Starts servers on demand. `explain` says why a job is in its state."""
 
     def __init__(
-        self, repeats: Repeats, reads: Reads, explain: Callable[[str], dict[str, Any]]
+        self, repeats: Repeats, reads: Reads, explain: Callable[[str], Explanation]
     ) -> None:
         self._view = repeats.state
         self._writer = repeats.writer
@@ -76,7 +77,8 @@ class Servers:
                         break
                     except Busy:
                         raise
-                    except (Unavailable, Conflict) as error:
+                    except (Unavailable, Conflict, Forbidden) as error:
+                        # The port of a server that is exiting can look like another program's.
                         request.problem = error.message
                         await self._pause(request, _RECONNECT_S)
                 else:
@@ -104,11 +106,12 @@ class Servers:
             if isinstance(step, Refusal) or (isinstance(step, Connect) and not request.problem):
                 return step
             if is_late:
-                return too_late(self._view, server, self._why(server), request.problem)
+                return too_late(self._view, server, self._why(server, request), request.problem)
             if isinstance(step, Connect):
                 return step
             if isinstance(step, Wait):
-                if refusal := hopeless(self._view, server, self._why(server), self._clock.now_ms()):
+                request.why = self._explain(step.job_id)
+                if refusal := hopeless(self._view, server, request.why, self._clock.now_ms()):
                     return refusal
                 request.awaited = step.job_id if step.is_starting else request.awaited
                 await self._pause(request, _LOOK_S)
@@ -129,8 +132,11 @@ class Servers:
             now_ms=self._clock.now_ms(),
         )
 
-    def _why(self, server: Server) -> dict[str, Any]:
-        return self._explain(server.work.job_id) if server.work is not None else {"reasons": []}
+    def _why(self, server: Server, request: _Request) -> Explanation:
+        """Explain the server's job. A job expires with its first request, and forgets the cause."""
+        if server.work is None or server.work.job.state == "expired":
+            return request.why or {"reasons": []}
+        return self._explain(server.work.job_id)
 
     async def _pause(self, request: _Request, at_most_s: float) -> None:
         """Wait until the server's trigger or its job changes."""

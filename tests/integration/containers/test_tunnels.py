@@ -7,9 +7,10 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from tests.integration.containers.test_containers import submit
+from tests.integration.containers.test_containers import IMAGE, submit
 from tests.integration.containers.test_recovery import kill_supervisor
 from tests.integration.node_process import NodeProcess, until
+from tests.integration.servers.servers import Server
 from tests.integration.tunnels.forwards import Listening, client_of, complaint, forwarded
 from tests.pools.engine import in_network
 
@@ -82,3 +83,15 @@ def test_a_port_that_is_not_published_is_not_the_jobs(node, capfd):
     with socket.create_server(("127.0.0.1", 0)) as foreign:
         job = start(node, ports=[f"{foreign.getsockname()[1]}:7"], network="none")
         assert "has not published the port 7" in complaint_about(node, job, 7, capfd)
+
+
+def test_a_container_is_a_server_on_demand(node):
+    script = 'echo "$JOBD_JOB_ID" > /tmp/id; exec httpd -f -p "$JOBD_PORT" -h /tmp'
+    wanted = {"name": "web", "type": "container", "image": IMAGE, "command": script}
+    trigger = {"serve": {"port": 80, "ready": "/id", "idle": "1s"}}
+    node.call("POST", "/jobs", wanted | {"kill_grace": "1ms", "trigger": trigger})
+    for _ in range(2):
+        response = Server(node, "web").request("GET", "/id")
+        assert response.status == 200, response.body
+        ended = node.ended(response.body.decode().strip())
+        assert (ended["state"], ended["reason"]) == ("succeeded", "idle")

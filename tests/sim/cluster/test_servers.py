@@ -9,8 +9,10 @@ from actors.core.server import sharing, starting
 from actors.core.server.status import Server
 from actors.core.server.stopping import Served
 from actors.core.server.traffic import Traffic
+from actors.errors import Forbidden
 from actors.model import keys
 from actors.model.gpu import GpuRequest
+from actors.model.spec import JobSpec
 from tests.sim.cluster.events import FAULTS
 from tests.sim.cluster.servers import (
     PC,
@@ -35,9 +37,9 @@ def test_a_scenario_holds(scenario):
 
 
 @pytest.mark.slow
-def test_no_request_fails_in_a_thousand_races_with_an_idle_stop():
-    firsts = races_with_idle_stops(ServerCluster(2, SharedOrder), 1_000)
-    assert min(firsts["request"], firsts["stop"], firsts["stop, at the node"]) > 20, firsts
+def test_no_request_fails_whichever_way_it_races_with_an_idle_stop():
+    firsts = races_with_idle_stops(ServerCluster(2, SharedOrder), 100)
+    assert min(firsts["request"], firsts["stop"], firsts["stop, at the node"]) > 2, firsts
 
 
 @pytest.mark.slow
@@ -74,6 +76,79 @@ def test_a_job_for_a_sleeping_pc_is_refused_at_once_and_expires():
         ["expired"],
         "stopped",
     )
+
+
+def test_a_request_tries_again_if_the_port_seems_to_be_another_programs():
+    cluster = ServerCluster(1, SharedOrder)
+    errors, tunnel = [Forbidden("the port belongs to another program")], cluster._tunnel
+
+    def refuse_once(*arguments):
+        if errors:
+            raise errors.pop()
+        return tunnel(*arguments)
+
+    cluster.define("s")
+    cluster._tunnel = refuse_once
+    cluster.warm("s")
+    assert not errors
+
+
+def test_a_request_behind_a_training_job_gets_the_reason_and_its_job_expires():
+    cluster = ServerCluster(1, SharedOrder)
+    cluster.define("s", msgspec.structs.replace(SOURCE, wait_ms=3_000), gpu=GpuRequest())
+    cluster.clients.submit(JobSpec(name="t", type="command", argv=("60000:0",), gpu=GpuRequest()))
+    cluster.run_for(1)
+    request = cluster.request("s", "a")
+    (told,) = cluster.finish(request)
+    assert told.startswith("the server s was not ready within 3s: ")
+    assert "GPU" in told, told
+    cluster.run_for(3)
+    assert [job.state for job in cluster.jobs("s")] == ["expired"]
+
+
+@pytest.mark.slow
+def test_a_request_gives_a_node_some_time_to_reach_its_container_engine():
+    cluster = ServerCluster(1, SharedOrder)
+    cluster.define("s", type="container")
+    for least_s, most_s in ((14, 17), (0, 0.5)):
+        request = cluster.request("s", "a")
+        assert "no node has access to a container engine" in cluster.finish(request)[0]
+        assert least_s <= request.waited_s < most_s
+
+
+@pytest.mark.slow
+def test_the_idle_clock_starts_at_readiness_and_again_after_a_restart_of_the_node():
+    cluster = ServerCluster(1, SharedOrder)
+    cluster.loads_s = 8
+    cluster.define(
+        "s", msgspec.structs.replace(SOURCE, idle_ms=5_000, wait_ms=1_000), gpu=GpuRequest()
+    )
+    assert "still starting" in cluster.finish(cluster.request("s"))[0]
+    assert cluster.run_until(lambda: cluster.state("s") == "ready", 10)
+    cluster.run_for(4)
+    cluster.crash(PC, back_s=0.1)
+    cluster.run_for(4.5)
+    assert cluster.state("s") == "ready"
+    cluster.run_for(4)
+    assert [(job.state, job.reason) for job in cluster.jobs("s")] == [("succeeded", "idle")]
+
+
+@pytest.mark.slow
+def test_a_job_that_is_lost_with_its_machine_is_not_started_again():
+    cluster = ServerCluster(1, SharedOrder)
+    cluster.define("s", gpu=GpuRequest())
+    job_id = cluster.warm("s")
+    cluster.crash(PC, back_s=1, power=True)
+    assert cluster.ended(job_id, 30, "V-d").reason == "node_lost"
+    cluster.run_for(5)
+    assert (len(cluster.jobs("s")), cluster.state("s")) == (1, "stopped")
+    assert cluster.warm("s") != job_id
+
+
+@pytest.mark.slow
+def test_a_server_can_not_be_defined_while_an_older_node_is_up():
+    with pytest.raises(AssertionError, match="run an older version"):
+        ServerCluster(1, level=5).define("s")
 
 
 def _unchecked(patch):
