@@ -1,0 +1,34 @@
+"""A server shares a GPU with a training job and with the machine's owner."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from tests.integration.node_process import running, until
+from tests.integration.servers.servers import Server
+from tests.nvml.machine import RTX_4090, Machine
+
+
+@pytest.mark.slow
+def test_an_idle_server_gives_way_to_a_training_job_and_to_a_pause(
+    machine: Machine, tmp_path: Path
+) -> None:
+    machine.set(RTX_4090)
+    with running(tmp_path / "node", "--name=pc", environment=machine.environment) as node:
+        (card,) = until(lambda: node.call("GET", "/gpus")["items"])
+        model = Server(node, "model").define(resources={"gpu": {"memory": "8GiB"}})
+        first = model.warm()
+        assert node.ended(node.submit(shell="true", resources={"gpu": 1}))["state"] == "succeeded"
+        ended = node.job(first)
+        assert (ended["state"], ended["detail"]) == ("succeeded", "it made room for a waiting job")
+
+        second = model.warm()
+        node.call("POST", f"/nodes/{card['node']}/gpus/pause", {})
+        ended = node.ended(second)
+        assert (ended["state"], ended["reason"]) == ("cancelled", "evicted")
+        assert model.refusal() == "the server model is unavailable: the GPUs of node pc are paused"
+        node.call("POST", f"/nodes/{card['node']}/gpus/resume")
+        assert model.warm()
+        model.delete()
