@@ -28,6 +28,7 @@ SCREENS = {
     "Pipelines": ("failed", "report", "Steps over time"),
     "Runs": ("failed", "report", MARKUP),
     "Broadcasts": ("failed", "everywhere", "node1"),
+    "Servers": ("There are no servers",),
     "Schedules": ("Calendar", "yearly", "has not run yet"),
     "Triggers": ("last input rejectedwebhook orders", "orders", "Last rejected"),
     "Hooks": ("starts pipeline report", "react", "no matching events"),

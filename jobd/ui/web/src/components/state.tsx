@@ -19,6 +19,7 @@ const LOOKS: [sign: string, tone: string, states: string[]][] = [
       "up",
       "ok",
       "active",
+      "ready",
       "allowed",
       "in_sync",
       "stable",
@@ -41,7 +42,7 @@ const LOOKS: [sign: string, tone: string, states: string[]][] = [
   ],
   ["●", "live", ["running", "reducing", "starting", "draining", "yielding", "rebalancing"]],
   ["◔", "ask", ["needs_approval", "degraded", "silent"]],
-  ["■", "mute", ["cancelled", "paused", "cordoned", "drained", "finished", "left"]],
+  ["■", "mute", ["cancelled", "paused", "cordoned", "drained", "finished", "left", "stopped"]],
   ["▷", "mute", ["skipped"]],
   ["·", "mute", ["omitted"]],
 ];

@@ -13,7 +13,9 @@ export function stimulus({
   event,
   webhook,
   stream,
-}: Partial<Pick<TriggerView, "event" | "webhook" | "stream">>) {
+  serve,
+}: Partial<Pick<TriggerView, "event" | "webhook" | "stream" | "serve">>) {
+  if (serve) return "requests";
   if (stream) return `records in ${stream.topic}`;
   const filter = pairs((event ?? webhook)?.filter ?? {});
   return (

@@ -7,6 +7,7 @@ import { useJobColumns } from "@/components/job/columns";
 import { Facts, ObjectPage, Page, Tabs } from "@/components/page";
 import { RunTable } from "@/components/pipeline/runs";
 import { reactionFacts, reactionSummary } from "@/components/reaction";
+import { PauseServer, serverFacts } from "@/components/server";
 import { ListTable } from "@/components/table";
 import { Json, Time, Value } from "@/components/text";
 import { DeadLetters, PauseOrResume, Standstill, streamFacts } from "@/components/topic/consumer";
@@ -31,8 +32,8 @@ function JobsNamed({ name }: { name?: string }) {
   );
 }
 
-function Traffic({ name, event, stream, emits, starts, spec }: TriggerDetail) {
-  const types = stream ? null : (event?.types ?? emits);
+function Traffic({ name, event, stream, serve, emits, starts, spec }: TriggerDetail) {
+  const types = stream || serve ? null : (event?.types ?? emits);
   const [kind, target] = starts?.split("/") ?? [];
   return (
     <Tabs
@@ -40,7 +41,7 @@ function Traffic({ name, event, stream, emits, starts, spec }: TriggerDetail) {
         Events: types && <EventFeed filters={{ types }} empty={NOTHING} />,
         Jobs: kind === "job" && <JobsNamed name={target} />,
         Runs: kind === "pipeline" && <RunTable filters={{ pipeline: target }} empty={NOTHING} />,
-        Rejections: event && !stream && (
+        Rejections: event && types && (
           <EventFeed
             filters={{ types: "jobd:trigger:*", subject: `trigger/${name}` }}
             empty={<Empty>This trigger has not rejected any events.</Empty>}
@@ -64,6 +65,7 @@ export default function Trigger() {
             <>
               <Delete noun="trigger" name={name} />
               {trigger.stream && <PauseOrResume name={name} stream={trigger.stream} main />}
+              {trigger.serve && <PauseServer {...trigger.serve} />}
             </>
           }
         >
@@ -74,6 +76,7 @@ export default function Trigger() {
               ),
               Authentication: trigger.webhook?.scheme,
               ...(trigger.stream && streamFacts(trigger.stream)),
+              ...(trigger.serve && serverFacts(trigger.serve)),
               ...reactionFacts(trigger),
             }}
           />

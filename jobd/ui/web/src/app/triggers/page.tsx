@@ -3,14 +3,16 @@
 import { Empty } from "@/components/feedback";
 import { ListPage } from "@/components/list-page";
 import { REACTION_COLUMNS } from "@/components/reaction";
+import { ServerState } from "@/components/server";
 import { State } from "@/components/state";
 import { isStopped, useDeadLetters } from "@/components/topic/consumer";
 import { count } from "@/lib/format";
 import { useList } from "@/lib/queries";
 import type { TriggerView } from "@/lib/schema";
 
-function TriggerState({ stream, refused_at, last_at }: TriggerView) {
+function TriggerState({ stream, serve, refused_at, last_at }: TriggerView) {
   const letters = useDeadLetters(stream);
+  if (serve) return <ServerState {...serve} />;
   if (stream?.paused) return <State state="paused" />;
   if (stream && isStopped(stream)) return <State state="degraded">partitions paused</State>;
   if (stream?.waits) return <State state="degraded">not reading</State>;

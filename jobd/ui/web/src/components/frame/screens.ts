@@ -6,6 +6,7 @@ export const SCREENS: Record<string, string>[] = [
     Pipelines: "/pipelines",
     Runs: "/runs",
     Broadcasts: "/broadcasts",
+    Servers: "/servers",
   },
   {
     Schedules: "/schedules",
