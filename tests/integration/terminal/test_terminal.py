@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 from pathlib import Path
 
@@ -101,6 +102,21 @@ def test_waiting_says_why_and_leaves_no_trace(terminal: Terminal, node: NodeProc
     terminal.until("job counted is running: ")
     page = terminal.until(lambda screen: screen.count("counted\n") == 4)
     assert "is running" not in page
+
+
+def test_run_redraws_a_progress_bar_that_never_pauses(terminal: Terminal) -> None:
+    terminal.type(r"""jobctl run 'while sleep 0.02; do printf "\rstep %d" $((n += 1)); done'""")
+    steps = set()
+
+    def has_moved_often(screen: str) -> bool:
+        shown = re.findall(r"step \d+", screen)
+        assert len(shown) <= 1, screen
+        steps.update(shown)
+        return len(steps) > 15  # on a busy machine, the job does pause now and then
+
+    terminal.until(has_moved_often)
+    terminal.press("C-c")
+    terminal.until(lambda screen: screen.rstrip().endswith("\n$"))
 
 
 def test_interrupted_run_cancels_the_job(terminal: Terminal, node: NodeProcess) -> None:
