@@ -18,12 +18,12 @@ def chunk_path(directory: Path, digest: str) -> Path:
 
 
 class ChunkReader:
-    """Reads the chunks of the store in `directory`."""
+    """Reads the chunks of the store in `directory`. It opens the `index` unless it is given one."""
 
-    def __init__(self, directory: Path) -> None:
+    def __init__(self, directory: Path, index: sqlite3.Connection | None = None) -> None:
         self._directory = directory
         self._lock = threading.Lock()
-        self._index: sqlite3.Connection | None = None
+        self._index = index
 
     def read(self, digest: str) -> bytes:
         """Return a chunk. Raises NotFound, Corrupt, StorageFailed."""
