@@ -45,6 +45,7 @@ class Holdings:
         self._in_use: Counter[str] = Counter()
         self._changing: dict[str, asyncio.Task[Any]] = {}  # the last change that waits for a set
         self._evicting = asyncio.Lock()
+        self._sweeping = asyncio.Lock()
         self._is_loaded = False
         self.marked: set[str] = set()
         self.evictions = 0
@@ -201,8 +202,9 @@ class Holdings:
 
     async def sweep(self, idle_s: float = limits.FILE_UPLOAD_KEEP_S) -> None:
         """Delete the chunks that no held set and no recently used pin reaches."""
-        before_ms = self._now_ms() - int(idle_s * 1000)
-        await self._threads.run(self._store.sweep, before_ms, set(self._in_use))
+        async with self._sweeping:  # else it returns while another sweep is still freeing the space
+            before_ms = self._now_ms() - int(idle_s * 1000)
+            await self._threads.run(self._store.sweep, before_ms, set(self._in_use))
 
     async def make_room(self, size_bytes: int) -> None:
         """Evict sets until this many more bytes fit. Raises TooLarge, ReadOnly."""

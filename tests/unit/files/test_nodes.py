@@ -6,6 +6,7 @@ import io
 import random
 import shutil
 import tarfile
+import threading
 from functools import wraps
 
 import pytest
@@ -148,6 +149,32 @@ async def test_an_archive_becomes_the_same_set_and_a_broken_one_leaves_nothing(m
         await node.files.holdings.sweep()
         assert node.used_bytes() == 0
         assert (await node.ask("upload_archive", archive)).value.set == packed.summary.digest
+
+
+@on_loop
+async def test_a_sweep_returns_only_when_an_earlier_one_has_freed_the_space(make, monkeypatch):
+    async with cluster(1) as (node,):
+        await node.upload(packed := make(), at_most=1)
+        store, has_begun, may_go_on = node.files.store, threading.Event(), threading.Event()
+        delete = store._delete_garbage
+
+        def delete_later():
+            has_begun.set()
+            may_go_on.wait(60)
+            delete()
+
+        async def sweep():
+            await node.files.holdings.sweep()
+            return node.used_bytes()
+
+        await sweep()
+        monkeypatch.setattr(store, "_delete_garbage", delete_later)
+        store.unpin(packed.summary.digest)
+        first = asyncio.ensure_future(sweep())
+        await eventually(has_begun.is_set)
+        await asyncio.wait([second := asyncio.ensure_future(sweep())], timeout=0.05)
+        may_go_on.set()
+        assert await asyncio.gather(first, second) == [0, 0]
 
 
 # -- several nodes
