@@ -32,8 +32,9 @@ IGNORED: Final = "ignored"
 CREDENTIALS: Final = "may contain credentials"
 ENVIRONMENT: Final = "installed packages"
 
+_HISTORY: Final = re.compile(r"\.git|\.hg|\.svn")
 _NEVER_NEEDED: Final = re.compile(
-    r"\.git|\.hg|\.svn|__pycache__|\.DS_Store|\.jobd-[0-9a-f]{16}\.part"
+    rf"{_HISTORY.pattern}|__pycache__|\.DS_Store|\.jobd-[0-9a-f]{{16}}\.part"
 )
 _CREDENTIALS: Final = re.compile(
     r"\.env(\.(?!(example|sample|template)$).+)?|\.envrc|\.netrc|\.npmrc|\.pypirc|\.git-credentials"
@@ -165,6 +166,15 @@ class IgnoreRules:
         ]
         of_jobd = read_ignore_file(place / JOBDIGNORE, start)
         return rules._replace(of_jobd=of_jobd + rules.of_jobd, of_git=of_git + rules.of_git)
+
+
+def private_part(path: str) -> str:
+    """Return the start of a path up to a name such as `.git` or `.env`, or an empty text."""
+    names = path.split("/")
+    for count, name in enumerate(names, 1):
+        if _HISTORY.fullmatch(name) or _CREDENTIALS.fullmatch(name):
+            return "/".join(names[:count])
+    return ""
 
 
 def _without_outer_patterns(rules: _Rules, folders: list[str], above: Above) -> _Rules:

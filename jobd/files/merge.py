@@ -8,6 +8,8 @@ M2  With a `Before`, as for `--get`, a local file is replaced unless it has chan
 M3  Without one, a local file is replaced only with `overwrite`, and only if the job is known to
     have changed it or if it holds no edit. If that is unknown, the job's version gets another name.
 M4  Nothing is written if a file is in the way and no rule resolves that.
+M5  With a `Before`, nothing is written over or into local credentials or a folder such as `.git`,
+    unless they were sent or downloaded. The job's version gets another name.
 """
 
 from __future__ import annotations
@@ -28,8 +30,10 @@ from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
 from actors.errors import Conflict, InvalidInput
 from actors.folders.collecting import matching_files
+from actors.folders.packing import is_folder
 from actors.folders.resuming import Present, Version, has_contents, status_of, version_of
 from actors.folders.unpacking import in_the_way
+from jobd.files.ignore import private_part
 from jobd.files.received import Received
 from jobd.files.sent_sets import Sent, Tree
 from jobd.files.sizes import some_of
@@ -45,11 +49,14 @@ class Before:
         self._folder = folder
         self._taken_ns = time.time_ns()
         self.versions: dict[str, Version] = {}
+        self.private: dict[str, list[str]] = {}  # files, by their `private_part`
         patterns = Patterns([*paths, *(f"[0-9]*/{path}" for path in paths)])  # a folder per task
         found = matching_files(folder, patterns, [])
         with suppress(InvalidInput):  # every file then counts as changed
             for each in itertools.islice(found, limits.FILE_SET_ENTRIES):
                 self.versions[each.path] = version_of(each.stat)
+                if not is_folder(each.stat) and (part := private_part(each.path)):
+                    self.private.setdefault(part, []).append(each.path)
 
     def is_unchanged(self, path: str, version: Version) -> bool:
         """Return whether a file with this version was already there."""
@@ -89,6 +96,7 @@ class Merge:
         self._moved: dict[str, str] = {}
         self._other_names: set[str] = set()
         self._refused: list[str] = []
+        self._private: dict[str, bool] = {}
         for entry in entries:
             self._add(entry)
         if self._refused:
@@ -107,6 +115,8 @@ class Merge:
         for path, other in self._moved.items():
             if self._before is None:
                 cause = f"JobD can't tell whether the job changed {path}, so yours stays and"
+            elif self._private.get(path):
+                cause = f"your {path} wasn't sent to the job, so it stays and"
             else:
                 cause = f"both you and the job changed {path}, so"
             yield f"{cause} the job's version is in {other}"
@@ -114,7 +124,9 @@ class Merge:
     def _add(self, entry: FileEntry) -> None:
         path, state = entry.path, self._present.look(entry)
         was_deleted = self._before is not None and path in self._before.versions
-        if state == "same":
+        if self._is_private(part := private_part(path)) and not self._stays(part, entry):
+            self._add_beside(entry, part)
+        elif state == "same":
             self.entries.append(entry)
         elif self._known.has(entry) and (state != "missing" or was_deleted):
             is_file = entry.kind != "directory" and state != "blocked"
@@ -130,6 +142,19 @@ class Merge:
             self._add_over_edit(entry)
         else:
             self._refused.append(str(self._present.directory / path))
+
+    def _is_private(self, part: str) -> bool:
+        """Return whether a `private_part` had a file that was neither sent nor downloaded."""
+        if self._before is None or part in self._originals.entries:
+            return False
+        if part not in self._private:
+            paths, versions = self._before.private.get(part, ()), self._before.versions
+            self._private[part] = not all(self._received.has(at, versions[at]) for at in paths)
+        return self._private[part]
+
+    def _stays(self, part: str, entry: FileEntry) -> bool:
+        """Return whether an entry in a private part is as it was sent, or is an identical file."""
+        return self._known.has(entry) or (part == entry.path and self._has(entry))
 
     def _add_over_edit(self, entry: FileEntry) -> None:
         in_job = replace(entry, path=entry.path.removeprefix(f"{self._inside}/"))

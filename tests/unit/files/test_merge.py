@@ -116,6 +116,28 @@ CASES = {  # the files at the start, the changes on each side, the result, and w
         MINE | {"a.from-job": "mine too", "a.from-job-2": "its own", "a.from-job-3": "the job's"},
         True,
     ),
+    "the job has its own credentials": (
+        {".env": "mine", "a.key": "same"},
+        {},
+        {".env": "example", "a.key": "same"},
+        {".env": "mine", ".env.from-job": "example", "a.key": "same"},
+        True,
+    ),
+    "the job has its own repository": (
+        {".hg/a": "mine", ".hg/b": "same"},
+        {},
+        {".hg/a": "1", ".hg/b": "same", ".hg/c": "2"},
+        {".hg/a": "mine", ".hg/b": "same"}
+        | {".hg.from-job/a": "1", ".hg.from-job/b": "same", ".hg.from-job/c": "2"},
+        True,
+    ),
+    "the job renews a key that was sent": (
+        {".jobdignore": "!a.key", "a.key": "1"},
+        {},
+        {"a.key": "2"},
+        {".jobdignore": "!a.key", "a.key": "2"},
+        False,
+    ),
     "I redirect a link": (
         OLD | {"l": Path("a")},
         {"l": Path("b")},
@@ -134,6 +156,16 @@ def test_get_loses_the_changes_of_neither_side(tmp_path, case):
     change(run.job, of_job | {"new": "result"})
     assert bool(run.get()) == is_reported
     assert contents(run.mine) == result | {"new": "result"}
+
+
+def test_get_renews_a_key_and_a_repository_that_it_downloaded(tmp_path):
+    for text in ("first", "the second"):
+        change(tmp_path, {"job": None})
+        run = Run(tmp_path, {})
+        change(run.job, results := {"a.key": text, "clone/.hg/a": text})
+        with Received(run.mine) as received:
+            run.download(before=run._before, received=received).write()
+    assert contents(run.mine) == results
 
 
 @pytest.mark.parametrize("send", ["d", "d/a"])
