@@ -20,12 +20,13 @@ import click
 
 from jobd.cli.base.client import Client, Refused
 from jobd.cli.base.failure import Failure
-from jobd.cli.base.output import print_lines
+from jobd.cli.base.output import missing_history, note, print_lines
 from jobd.cli.base.shown import draw, one_line, shown, unmarked
 
 TICK_S: Final = 1.0  # ages grow while nothing happens
 SETTLE_S: Final = 0.2  # what happens together is looked at once
 _JOBS: Final = "jobd:job:*"
+_PARTIAL: Final = f"jobctl: warning: {missing_history('job')}"
 
 watch_option = click.option(
     "-w", "--watch", "watching", is_flag=True, help="Keep the output up to date as things change."
@@ -84,11 +85,15 @@ def watch(
     if form in ("table", "wide") and sys.stdout.isatty():
         with Screen() as screen:
             for body in bodies:
-                screen.draw(lines(body))
+                screen.draw([*([_PARTIAL] if body.get("partial") else []), *lines(body)])
                 if over(body):
                     return
     told: dict[str, Any] = {}
+    was_partial = False
     for body in bodies:
+        if body.get("partial") and not was_partial:
+            note(_PARTIAL)
+        was_partial = bool(body.get("partial"))
         for item in body.get("items", [body]):
             key = item.get("id", "")
             if told.get(key) != item:
@@ -134,7 +139,7 @@ def changes(
     body = answer.json
     while True:
         yield body
-        if happened.wait(TICK_S):
+        if happened.wait(TICK_S) or body.get("partial"):  # no event announces the history's return
             time.sleep(SETTLE_S)
             happened.clear()
             if failures:

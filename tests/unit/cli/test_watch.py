@@ -11,7 +11,10 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
+import pytest
+
 from tests.unit.http.facade import Facade
+from tests.unit.http.test_why import forget
 
 
 @contextmanager
@@ -51,6 +54,21 @@ def test_a_list_tells_what_is_new_or_has_changed(served: Facade) -> None:
         watcher.send_signal(signal.SIGINT)
         _, err = watcher.communicate(timeout=60)
         assert (watcher.returncode, err.strip()) == (130, b"")
+
+
+@pytest.mark.slow
+def test_a_list_warns_that_it_lacks_the_history_and_catches_up(served: Facade) -> None:
+    kept, evicted = submit(served, "kept"), submit(served, "evicted")
+    served.do(served.node.run, evicted)
+    forget(served, evicted, kept=True)
+    served.node.past.is_down = True
+    with watching(served, "job", "list") as watcher:
+        assert line(watcher)["id"] == kept
+        served.node.past.is_down = False
+        assert line(watcher)["id"] == evicted
+        watcher.send_signal(signal.SIGINT)
+        _, err = watcher.communicate(timeout=60)
+        assert err.count(b"the history is not responding") == 1
 
 
 def test_an_object_is_told_until_it_is_over(served: Facade) -> None:
