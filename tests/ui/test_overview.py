@@ -21,11 +21,14 @@ def test_the_message_above_a_stack_trace_is_shown(tab):
     tab.node.call("PUT", "/pipelines/mirror", {"name": "mirror", "jobs": {"copy": script}})
     run = tab.node.call("POST", "/pipelines/mirror/trigger", {})["run_id"]
     assert tab.node.call("GET", f"/runs/{run}?wait=60s")["state"] == "failed"
+    shallow = "export function run() { throw new TypeError('the bucket has no owner') }"
+    tab.node.ended(tab.node.submit(name="prune", type="js", code=shallow))
     tab.node.ended(job)
     tab.log_in()
-    for name in ("sync", "mirror"):
+    for name in ("sync", "mirror", "prune"):
         lines = tab.main.get_by_role("listitem", name=name).locator("pre")
-        expect(lines).to_contain_text("TypeError: the bucket has no owner")
+        expect(lines).to_contain_text("at run")
+        assert lines.inner_text().count("TypeError: the bucket has no owner") == 1
     tab.link("sync").click()
     expect(tab.main.locator("header")).to_contain_text("the bucket has no owner")
 

@@ -23,7 +23,11 @@ const FAILED_JOBS = `/jobs?state=failed&since=${SINCE}`;
 function LastLines({ job, task, message }: { job: string; task?: number | null; message: string }) {
   const { data, error } = useApi("/jobs/{id}/logs", { id: job, task, tail: 3 }, STILL);
   const lines = data?.items.flatMap(linesOf) ?? [];
-  const isMissing = message && (data || error) && !lines.some(({ text }) => text.includes(message));
+  // The message of a JavaScript error is its first line, followed by its first stack frame.
+  const isShown = lines.some(
+    ({ text }) => text.includes(message) || message.startsWith(`${text} at `),
+  );
+  const isMissing = message && (data || error) && !isShown;
   return (
     (isMissing || error || lines.length > 0) && (
       <pre>
