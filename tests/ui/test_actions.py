@@ -186,7 +186,9 @@ def test_values_secrets_and_tokens_are_made_and_audited(tab: Tab) -> None:
     tab.act("Delete")
     tab.sees("There are no secrets")
 
+    tab.node.call("POST", "/tokens", {"name": "shop", "only": ["pipeline/embed", "trigger/llm"]})
     tab.go("Tokens")
+    expect(tab.row("shop")).to_contain_text("only pipeline/embed, trigger/llm")
     tab.button("New token").click()
     tab.confirm({"Name": "robot"})
     expect(tab.dialog).to_contain_text(re.compile("Copy the token now.*jobd_"))

@@ -81,7 +81,7 @@ function TokenTable() {
       }
       columns={[
         { title: "Name", cell: (row) => <Value text={row.name} /> },
-        { title: "Scopes", cell: (row) => <Value text={allowedBy(row)} /> },
+        { title: "Scopes", under: "Name", cell: (row) => <Value text={allowedBy(row)} /> },
         { title: "Id", width: 72, minor: true, cell: (row) => <Id id={row.id} /> },
         numberColumn("Expires", (row) => (row.expires_at ? <Time at={row.expires_at} /> : "never")),
         numberColumn("Created", (row) => <Time at={row.created_at} />),
