@@ -65,7 +65,13 @@ class DockerExecution:
 
     def _start(self, client: APIClient, request: Exec) -> None:
         terminal = request.terminal
-        size = {"ConsoleSize": (terminal.rows, terminal.columns)} if terminal else {}
+        size: dict[str, Any] = {}
+        if terminal is not None:  # as Docker and Podman name it
+            size = {
+                "ConsoleSize": (terminal.rows, terminal.columns),
+                "h": terminal.rows,
+                "w": terminal.columns,
+            }
         try:
             argv = request.argv or _own_command(client, self._container)
             body = {
@@ -85,7 +91,7 @@ class DockerExecution:
             raise _cannot(b"".join(data for _, data in self.output()).decode(errors="replace"))
         self._pid: int = state["Pid"]
         self._socket.settimeout(None)
-        if terminal is not None:  # older engines ignore `ConsoleSize`
+        if terminal is not None:  # Docker before version 23 starts without a size
             self.resize(terminal.rows, terminal.columns)
 
     def _attach(self, version: str, body: dict[str, Any]) -> None:
