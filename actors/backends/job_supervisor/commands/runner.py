@@ -88,7 +88,8 @@ class Commands:
     def _first_process(self, attempt: Attempt, plan: Plan) -> Child:
         """Spawn the command, or the placeholder of an interactive attempt. Raises SpawnError."""
         if attempt.launch.interactive:
-            plan = plan.running((find_program("sleep", self._environment["PATH"]), _FOREVER_S))
+            sleep = find_program("sleep", f"{os.defpath}:{self._environment['PATH']}")
+            plan = plan.running((sleep, _FOREVER_S))
         return spawn(plan)
 
     def _adopt(self, attempt: Attempt, plan: Plan, child: Child, group: Group | None) -> None:
