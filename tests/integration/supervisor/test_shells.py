@@ -7,6 +7,7 @@ import os
 import subprocess
 import sys
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -47,6 +48,9 @@ from actors.backends.job_supervisor.__main__ import serve
 limits.SHELL_WAIT_S, limits.SHELLS = 0.5, 2
 serve(Path(sys.argv[1]))
 """
+
+
+WRITERS = []  # of the current scenario
 
 
 class Client:
@@ -92,7 +96,19 @@ class Client:
 async def enter(node, script="", terminal=None, name="j", argv=None):
     argv = argv or (("sh", "-c", script) if script else ())
     connection = await connect_shell(node.data, Exec(attempt(name), argv, terminal))
-    return Client(*await asyncio.open_unix_connection(sock=connection))
+    client = Client(*await asyncio.open_unix_connection(sock=connection))
+    WRITERS.append(client.writer)
+    return client
+
+
+async def tidily(scenario, node):
+    """Run a scenario, and close its connections, even those with unsent data."""
+    try:
+        await scenario(node)
+    finally:
+        while WRITERS:
+            WRITERS.pop().transport.abort()
+        await asyncio.sleep(0)
 
 
 @pytest.fixture(scope="module")
@@ -107,7 +123,7 @@ def play(tmp_path_factory):
     with asyncio.Runner() as runner:
         node = runner.run(Node(tmp_path_factory.mktemp("shells")).connect())
         runner.run(node.start(SLEEP))
-        yield lambda scenario: runner.run(scenario(node))
+        yield lambda scenario: runner.run(tidily(scenario, node))
         runner.run(end())
 
 
@@ -292,7 +308,7 @@ def test_shells_are_counted_and_an_interactive_attempt_ends_without_any(tmp_path
 
     with subprocess.Popen([sys.executable, "-c", IMPATIENT, tmp_path]):
         until(lambda: serves(tmp_path))
-        run(scenario, tmp_path)
+        run(partial(tidily, scenario), tmp_path)
 
 
 def test_the_placeholder_of_containers_sleeps_until_it_gets_a_signal(tmp_path: Path):
