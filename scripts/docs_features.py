@@ -11,7 +11,7 @@ SOURCE = "tests/integration/job_types/features.yaml"
 HEAD = """# Job types and features
 
 This table shows which of the common features each job type supports. A test runs every cell on a
-node, with Docker for containers. Where it says "no", JobD rejects the job when you submit it.
+node, with Docker for containers. Where it says "no", JobD rejects the job or your command.
 
 """
 TAIL = """

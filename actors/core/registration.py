@@ -47,6 +47,7 @@ _HASHED_IF_SET: Final = (
     "pool",
     "serve",
     "server",
+    "interactive",
 )
 
 

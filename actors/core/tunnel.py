@@ -9,7 +9,9 @@ from typing import Final, TypeAlias
 
 import msgspec
 
+from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.view import View
+from actors.core.supervisor.supervisor_protocol import Terminal
 from actors.errors import Conflict, NotFound
 from actors.model import keys
 from actors.model.ids import is_id
@@ -30,7 +32,14 @@ class ServerPort(msgspec.Struct, frozen=True, tag=True):
     is_request: bool
 
 
-Target: TypeAlias = Port | ServerPort
+class Shell(msgspec.Struct, frozen=True, tag=True):
+    """A new command in the job. Without `argv`, it is an interactive job's own command."""
+
+    argv: tuple[str, ...]
+    terminal: Terminal | None
+
+
+Target: TypeAlias = Port | ServerPort | Shell
 
 
 class Place(msgspec.Struct, frozen=True):
@@ -89,3 +98,18 @@ def running_attempt(view: View, job_id: str, task: int) -> str:
         raise Conflict(f"job {job_id} has ended ({job.noun.state})")
     which = f"task {task} of job {job_id}" if job.noun.tasks > 1 else f"job {job_id}"
     raise Conflict(f"{which} is not running", remedy=f"`jobctl job why {job_id}` explains why.")
+
+
+def supervisor_for_shell(view: View, attempt: str) -> str:
+    """Return the directory of the supervisor that runs an attempt's shells. Raises Conflict."""
+    job_id = keys.attempt_parts(attempt)[0]
+    spec = view.get(keys.spec(job_id))
+    if spec is None:
+        raise Conflict(f"job {job_id} has been deleted")
+    job_type = JOB_TYPES[spec.noun.type]
+    if not job_type.has_shells:
+        raise Conflict(
+            f"a job of type {job_type.name} runs in a sandbox, where no other command can run",
+            remedy=f"`jobctl job logs -f {job_id}` shows its output.",
+        )
+    return job_type.directory

@@ -58,7 +58,7 @@ SPEC_FIELDS: Final = {
     3: "gpu checkpoint module_digest source",
     4: "batch",
     5: "files artifacts",
-    6: "server",
+    6: "server interactive",
 }
 TYPES_OF_SCHEMA_5: Final = ("python", "wasm")  # older nodes can't run or finish their jobs
 _PLAIN_SPEC: Final = JobSpec(name="", type="")

@@ -191,6 +191,7 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
     files: tuple[FileSource, ...] = ()
     artifacts: Artifacts | None = None
     server: ServerJob | None = None  # of a job that a request to a server has started
+    interactive: bool = False  # its command waits for a client, and runs as a shell
 
     @property
     def executor(self) -> str:

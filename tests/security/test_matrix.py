@@ -110,6 +110,7 @@ SCOPE_OF: Final = {
         "revoke_session",
     },
     "run": {
+        "exec_in_job",
         "forward_port",
         "forward_server",
         *(f"{method}_at_server" for method in ("get", "post", "put", "patch", "delete")),

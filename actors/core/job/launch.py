@@ -98,6 +98,7 @@ def launch(
             secrets=_opened(spec, open_secret),
             gpus=tuple(gpus),
             gpu_indexes=gpu_indexes,
+            interactive=spec.interactive,
         )
         own = job_type.keys_of(spec)
         context = LaunchContext(spec, own, job_type.rules, open_secret, job_id, n, node)
@@ -171,6 +172,7 @@ def _check(spec: JobSpec, can: Collection[str]) -> None:
     asked = {
         "secrets": spec.secrets,
         "gpu": spec.gpu,
+        "exec": spec.interactive,
         "checkpoint": spec.checkpoint,
         "container_options": spec.has_container_options,
         "ports": spec.has_free_ports,

@@ -9,7 +9,7 @@ Rules
 1. Every operation that changes something leaves one record with its outcome. So does every request
    that is rejected because of its credential, scope, host or origin.
 2. A record never holds a value. It has a digest of the arguments, and not even that if they are
-   confidential.
+   confidential. The exception is the command line of a shell, which nothing else records.
 3. Anyone can cause a rejection without a credential, so repeated rejections are counted instead of
    written. Each `WINDOW_MS` has at most `AUDIT_REFUSALS` records, and at its end one more for each
    kind that repeated.

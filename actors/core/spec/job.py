@@ -26,6 +26,7 @@ from actors.core.spec.document import read_document
 from actors.core.spec.files import check_files
 from actors.core.spec.form import ALSO, AS_WRITTEN, COMMON, REQUIRED, SecretName
 from actors.core.spec.gpu_warnings import gpu_variable_warnings
+from actors.core.spec.interactive import check_interactive
 from actors.core.spec.job_types import JOB_TYPES, JobType
 from actors.core.spec.job_types.job_type import Values
 from actors.core.spec.json_schema import schema_problems, value_problems
@@ -158,6 +159,7 @@ def read_job(
         check_files(values, JOB_TYPES[type_], problems)
         check_pool(obj, type_, problems)
         check_server(obj, values, JOB_TYPES[type_], problems)
+        check_interactive(obj, values, problems)
     if not is_stored:
         _check_delays(obj, values, problems)
         _check_schemas(values, problems)

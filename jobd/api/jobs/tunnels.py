@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 from functools import partial
-from typing import Final
+from typing import Annotated, Final
 
-from actors.core.tunnel import Port, running_attempt
+from msgspec import Meta
+
+from actors.core.supervisor.supervisor_protocol import Terminal
+from actors.core.tunnel import Port, Shell, running_attempt, supervisor_for_shell
 from actors.errors import InvalidInput
 from jobd.api.routing.call import Call, Tunnel
 from jobd.api.routing.query import NoQuery, ReadQuery, TaskIndex
@@ -14,12 +17,25 @@ from jobd.tunnel import MEETING_PATH, TICKET_HEADER
 from jobd.tunnel.legs import serve
 
 _PORTS: Final = range(1, 65_536)
+_Cells = Annotated[int, Meta(ge=1, le=65_535)]
 
 
 class TunnelQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
     """`task` is the member of a fan-out."""
 
     task: TaskIndex = 0
+
+
+class ExecQuery(TunnelQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """Repeat `command` for each argument. Without it, an interactive job's own command runs.
+
+    With `terminal`, which becomes $TERM, the command gets a terminal of `rows` and `columns`.
+    """
+
+    command: tuple[str, ...] = ()
+    terminal: Annotated[str, Meta(min_length=1, max_length=128)] | None = None
+    rows: _Cells = 24
+    columns: _Cells = 80
 
 
 async def forward_port(call: Call[TunnelQuery, None]) -> Tunnel:
@@ -33,6 +49,22 @@ async def forward_port(call: Call[TunnelQuery, None]) -> Tunnel:
         raise InvalidInput(f"the port must be a number from 1 to 65535, not {text[:16]!r}")
     attempt = running_attempt(call.gateway.view, call.path("id"), call.query.task)
     return Tunnel(partial(serve, opening=call.gateway.tunnels.open(attempt, Port(int(text)))))
+
+
+async def exec_in_job(call: Call[ExecQuery, None]) -> Tunnel:
+    """Open a WebSocket to a new command in a running job. Closing it hangs up on the command.
+
+    The text messages are those of a port's tunnel. The binary messages are a stream of frames with
+    the command's input and output, the window size and the exit code.
+    """
+    query = call.query
+    if any("\0" in text for text in (*query.command, query.terminal or "")):
+        raise InvalidInput("a command and the name of its terminal can't contain a null character")
+    attempt = running_attempt(call.gateway.view, call.path("id"), query.task)
+    supervisor_for_shell(call.gateway.view, attempt)
+    terminal = Terminal(query.terminal, query.rows, query.columns) if query.terminal else None
+    opening = call.gateway.tunnels.open(attempt, Shell(query.command, terminal))
+    return Tunnel(partial(serve, opening=opening))
 
 
 async def meet_tunnel(call: Call[NoQuery, None]) -> Tunnel:
@@ -54,6 +86,18 @@ ROUTES: Final = (
         status=101,
         produces=WEBSOCKET,
         counted=True,
+        errors=("conflict", "read_only"),
+    ),
+    Route(
+        "GET",
+        "/jobs/{id}/exec",
+        "run",
+        exec_in_job,
+        "Run a command in a job",
+        query=ExecQuery,
+        status=101,
+        produces=WEBSOCKET,
+        command="command",
         errors=("conflict", "read_only"),
     ),
     Route(

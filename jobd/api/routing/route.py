@@ -9,6 +9,7 @@ from __future__ import annotations
 import hashlib
 import inspect
 import re
+import shlex
 from codecs import BOM_UTF8
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Mapping
 from contextlib import aclosing, contextmanager, suppress
@@ -94,6 +95,7 @@ class Route:
     repeatable: bool = False  # a repeat under one Idempotency-Key replays the first response
     confidential: bool = False  # its body or its response holds a secret
     counted: bool = False  # it is so frequent that the audit trail only counts its repeats
+    command: str = ""  # a query parameter with a command line, which the audit trail records
     etag: bool = False  # its response has the object's revision
     conditional: bool = False  # takes If-Match
     headers: tuple[str, ...] = ()  # response headers, besides those of every response
@@ -279,19 +281,24 @@ async def _while_in_contact(items: Items, gateway: Gateway) -> Items:
 def audit_draft(route: Route, request: Request, now_ms: int) -> AuditDraft:
     """Return the audit record of a request.
 
-    It has no digest of the body if the route is `confidential` or `counted`.
+    It has no digest of the body if the route is `confidential` or `counted`. A `command` follows
+    the path in the subject, and the digest is that of the whole command.
     """
-    told = bool(request.body) and not (route.confidential or route.counted)
+    subject = route.path_with(request.params)
+    told = b"" if route.confidential or route.counted else request.body
+    if route.command and (words := [text for name, text in request.query if name == route.command]):
+        told = shlex.join(words).encode(errors="backslashreplace")
+        subject += f" {told.decode()}"
     return AuditDraft(
         time_ms=now_ms,
         operation=route.operation,
         decision="allowed",
         actor=request.principal.token_id,
-        subject=route.path_with(request.params),
+        subject=subject,
         door=request.origin.door,
         remote=request.origin.remote,
         request=request.origin.request,
-        args=hashlib.sha256(request.body).hexdigest() if told else "",
+        args=hashlib.sha256(told).hexdigest() if told else "",
     )
 
 

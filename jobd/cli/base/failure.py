@@ -6,7 +6,8 @@ own    the job's own exit code, with `run`, `wait`, `--wait` and `--follow`
 64     usage            66     not found          69     no node reachable
 70     server error     74     output lost        75     timed out waiting
 76     conflict         77     credential         78     invalid spec
-130    interrupted
+126    `job exec` can't start the command         130    interrupted
+255    the exit code of a shell is unknown
 """
 
 from __future__ import annotations
@@ -23,6 +24,7 @@ WAITED_OUT: Final = 75
 CONFLICT: Final = 76
 CREDENTIAL: Final = 77
 INVALID_SPEC: Final = 78
+CANNOT_RUN: Final = 126
 CANCELLED: Final = 130
 
 OUT_OF_TIME: Final = 124
@@ -57,6 +59,15 @@ class Failure(Exception):
         self.cause = cause
         self.remedy = remedy
         self.exit_code = exit_code
+
+
+def too_old(feature: str) -> Failure:
+    """Return the error for a node whose release lacks a feature."""
+    return Failure(
+        f"the node runs an earlier release of JobD, which has no {feature}",
+        remedy="Upgrade the node; `jobctl node list` shows the version of each node.",
+        exit_code=CONFLICT,
+    )
 
 
 def of_problem(status: int, code: str) -> int:

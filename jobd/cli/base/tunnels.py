@@ -19,7 +19,7 @@ from actors.errors import JobdError
 from jobd.api.base.problem import problem_of
 from jobd.cli.base import transport
 from jobd.cli.base.client import HURRY_S, Client, Refused, Unreachable, refusal_of, target_of
-from jobd.cli.base.failure import Failure
+from jobd.cli.base.failure import Failure, too_old
 from jobd.cli.base.output import note
 from jobd.tls.pinned import pinned_context
 from jobd.tunnel.ends import End, ResetError, SocketEnd, splice
@@ -65,6 +65,8 @@ async def _leg(client: Client, target: str) -> AsyncIterator[Leg]:
                 failures.append(Unreachable(url, transport.why(error), remedy=remedy))
             except RejectedError as rejected:
                 failures.append(refusal_of(rejected.status, rejected.body))
+                if failures[-1].cause == "no such route":
+                    raise too_old("tunnels") from None
                 if rejected.status != Unreachable.status:
                     raise failures[-1] from None
             else:

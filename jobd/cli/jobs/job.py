@@ -29,6 +29,7 @@ from jobd.cli.base.stdio import outlive_output
 from jobd.cli.base.watch import watch, watch_option
 from jobd.cli.jobs.follow import ENDED, exit_as, wait_for
 from jobd.cli.jobs.job_create import batch, create
+from jobd.cli.jobs.job_exec import exec_
 from jobd.cli.jobs.job_files import download, files
 from jobd.cli.jobs.job_forward import forward
 from jobd.cli.jobs.job_results import artifacts, attempts, events, logs, output, shown_output
@@ -90,6 +91,7 @@ for _command in (
     create,
     download,
     events,
+    exec_,
     files,
     forward,
     logs,

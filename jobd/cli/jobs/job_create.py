@@ -12,7 +12,7 @@ from click.core import ParameterSource
 
 from actors.errors import InvalidSpec, TooLarge
 from jobd.cli.base.client import YAML, Refused
-from jobd.cli.base.failure import INVALID_SPEC, SERVER_ERROR, USAGE, Failure
+from jobd.cli.base.failure import INVALID_SPEC, SERVER_ERROR, USAGE, Failure, too_old
 from jobd.cli.base.output import note, note_warnings, output_option, print_items, print_one
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.stdio import outlive_output
@@ -23,6 +23,7 @@ from jobd.cli.jobs.follow import (
     leaving_on_interrupt,
     wait_for,
 )
+from jobd.cli.jobs.job_exec import ShellCommand, interact
 from jobd.cli.jobs.job_files import before_get, get_after_end
 from jobd.cli.jobs.job_forward import FORWARD, Forward, check_forwards, forwarding_to, listening
 from jobd.cli.specs.documents import (
@@ -163,7 +164,7 @@ def create(
         print_one(form, made, name=f"job/{made['id']}")
 
 
-@click.command(cls=SpecCommand, context_settings={"allow_interspersed_args": False})
+@click.command(cls=ShellCommand, context_settings={"allow_interspersed_args": False})
 @click.argument("words", nargs=-1, metavar="[--] CMD…")
 @click.option("--name", help="The job's name.  [default: the program's name]")
 @click.option("--image", help="Run the command in a container from this image.")
@@ -176,6 +177,11 @@ def create(
     show_default=True,
     help="With `python` or `wasm`, CMD is a script or a module on this machine, which is sent "
     "along with the job.",
+)
+@click.option(
+    "--interactive",
+    is_flag=True,
+    help="Connect your terminal or piped input to the command. Its output isn't logged.",
 )
 @click.option(
     "--forward",
@@ -199,6 +205,7 @@ def run(
     name: str | None,
     image: str | None,
     type_: str,
+    interactive: bool,
     forwards: tuple[Forward, ...],
     idempotency_key: str | None,
     **options: Any,
@@ -237,13 +244,17 @@ def run(
             remedy="Use `jobctl job create` instead.",
             exit_code=USAGE,
         )
+    if interactive:
+        spec["interactive"] = True
     check_forwards(spec, forwards)
     outlive_output()
     client, before = session.client, before_get(options["get"])
     with listening(client, spec, forwards) as listeners:
         job_id = _submit(session, settle(session, spec, Path.cwd()), idempotency_key)["id"]
         with cancelling_on_interrupt(client, job_id), forwarding_to(client, job_id, listeners):
-            ended = follow_log(client, job_id, attempt=1)
+            ended = (
+                interact(client, job_id) if interactive else follow_log(client, job_id, attempt=1)
+            )
     get_after_end(client, ended, before)
     exit_as(ended, was_followed=True)
 
@@ -347,5 +358,10 @@ def _print_defined(form: str, made: dict[str, Any]) -> None:
 
 def _submit(session: Session, body: Any, key: str | None) -> dict[str, Any]:
     headers = YAML if isinstance(body, bytes) else {}
-    made: dict[str, Any] = session.client.submit("/jobs", body=body, headers=headers, key=key).json
-    return made
+    try:
+        return dict(session.client.submit("/jobs", body=body, headers=headers, key=key).json)
+    except Refused as refusal:
+        said = [each["message"] for each in refusal.problems if each["path"] == "$.interactive"]
+        if any(message.startswith("unknown") for message in said):
+            raise too_old("interactive jobs") from None
+        raise

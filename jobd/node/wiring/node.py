@@ -416,6 +416,7 @@ class Node:
             self.addresses,
             lambda: self.gateway,
             self._served,
+            self._directory.path,
         )
         return Gateway(
             self.host,

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from pathlib import Path
 
 from actors import addresses
+from actors.backends.job_supervisor.client import connect_shell
 from actors.backends.listeners import ProcListeners, network_id
 from actors.core.cluster.peers import Peers
 from actors.core.server.stopping import Served
 from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import Held
-from actors.core.tunnel import Port, ServerPort, Target
+from actors.core.tunnel import Port, ServerPort, Shell, Target
 from actors.execution.supervisor_link import SupervisorLink
 from actors.runtime import LoopHost
 from jobd.api.gateway.gateway import Gateway
@@ -18,6 +20,7 @@ from jobd.config_sections.cluster import from_this_machine
 from jobd.node.wiring.actors import PinnedActors
 from jobd.tunnel.crossings import Crossings
 from jobd.tunnel.job_ports import JobPorts
+from jobd.tunnel.job_shells import JobShells
 from jobd.tunnel.server_ports import ServerPorts
 from jobd.tunnel.tunnels import FarEnd, Tunnels
 
@@ -30,6 +33,7 @@ def open_tunnels(
     bound: Mapping[str, str],
     gateway: Callable[[], Gateway],
     served: Mapping[str, Served],
+    data: Path,
 ) -> Tunnels:
     """Return the tunnels of a node. `bound` will have the addresses of its listeners."""
 
@@ -38,7 +42,12 @@ def open_tunnels(
 
     ports = job_ports(actors, view)
     servers = ServerPorts(ports, served, lambda: int(host.clock.monotonic_s() * 1000))
-    far_ends: dict[type[Target], FarEnd] = {Port: ports.connect, ServerPort: servers.connect}
+    shells = JobShells(view, lambda directory, request: connect_shell(data / directory, request))
+    far_ends: dict[type[Target], FarEnd] = {
+        Port: ports.connect,
+        ServerPort: servers.connect,
+        Shell: shells.connect,
+    }
     crossings = Crossings(host, view, peers, network_id(), lambda: from_this_machine(bound["http"]))
     return Tunnels(view, peers, crossings, far_ends, wait_revision)
 

@@ -23,6 +23,7 @@ GAPS = {
     },
     "containerd": {
         "test_gpus.py": _DOCKER_HOOK,
+        "test_shells.py": "has no shells",
         "test_an_output_that_is_not_a_file_fails_the_job[loop]": "mounts /jobd, which so stays",
         "test_a_container_builds_an_image_where_its_operator_lets_it": "lacks Docker's API",
         "test_exit_code_255_counts_if_the_engine_saw_the_end": _SEES_ENDS,

@@ -20,6 +20,7 @@ from tests.integration.containers.test_containers import ended, lines, submit
 from tests.integration.containers.test_recovery import is_gone, kill_supervisor, running_job
 from tests.integration.job_files.conftest import artifacts, succeeded, upload
 from tests.integration.node_process import until
+from tests.integration.tunnels.shells import piped
 
 pytestmark = pytest.mark.slow
 
@@ -129,6 +130,15 @@ def test_settings_that_cri_lacks_are_refused_by_name(node):
 def test_a_port_that_a_program_of_the_machine_has_is_not_taken_over(node):
     with socket.create_server(("127.0.0.1", 0)) as server:
         assert ended(node, "true", ports=[f"{server.getsockname()[1]}:80"])["reason"] == "port"
+
+
+def test_shells_are_rejected(node, jobctl):
+    job_id = running_job(node, "echo up; exec sleep 600")
+    code, _, err = piped(jobctl, "job", "exec", job_id, "--", "true")
+    node.call("POST", f"/jobs/{job_id}/cancel")
+    assert (code, "use a node with Docker or Podman" in err) == (126, True)
+    job = ended(node, "true", interactive=True)
+    assert (job["reason"], "Docker or Podman" in job["detail"]) == ("spawn", True)
 
 
 def test_an_engine_with_pods_of_kubernetes_is_refused(engine, node):

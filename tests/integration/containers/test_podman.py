@@ -9,11 +9,12 @@ from pathlib import Path
 
 import pytest
 
-from tests.integration.containers.engines import Engine, running_engine
+from tests.integration.containers.engines import IMAGE, Engine, running_engine
 from tests.integration.containers.test_containers import ended
 from tests.integration.containers.test_habits import TRAINER, build, cancelled
 from tests.integration.containers.test_recovery import is_gone, kill_supervisor, running_job
 from tests.integration.node_process import NodeProcess, running, until
+from tests.integration.tunnels.shells import check_terminal
 from tests.nvml.machine import RTX_4090, Machine
 
 pytestmark = pytest.mark.slow
@@ -78,6 +79,10 @@ def test_a_container_that_ends_while_the_service_is_down_keeps_its_result(
         each["text"].encode() if "text" in each else b64decode(each["base64"]) for each in records
     ]
     assert b"".join(wrote) == b"up\n\xff\n1\n2\n3\n"
+
+
+def test_a_shell_has_a_terminal_of_the_right_size(jobctl) -> None:
+    check_terminal(jobctl, "run", "--interactive", f"--image={IMAGE}")
 
 
 def test_volumes_of_others_stay(engine: Engine, node: NodeProcess) -> None:

@@ -1,7 +1,7 @@
 # The features that all job types have in common. test_features.py checks each one with each type,
 # and scripts/docs turns this file into docs/reference/job-types.md.
 #
-# `refused` has the error with which a type rejects the job, and `notes` says how a type differs.
+# `refused` has the error with which a type rejects the job or the command, and `notes` says how a type differs.
 types:
   command: "[Command](../guides/jobs.md)"
   container: "[Container](../guides/containers.md)"
@@ -42,5 +42,20 @@ features:
     title: "[Pipeline steps](../guides/pipelines.md) that pass on their output"
   fan_out:
     title: Fan-out with `tasks`
+  forward:
+    title: "[Forwarded ports](../guides/reach.md#forward-a-port)"
+    refused:
+      js: a js job can't listen on a port
+      wasm: a wasm job can't listen on a port
+  exec:
+    title: "[A shell or a command](../guides/reach.md#open-a-shell) in the running job"
+    refused:
+      js: a job of type js runs in a sandbox, where no other command can run
+      wasm: a job of type wasm runs in a sandbox, where no other command can run
+  interactive:
+    title: "[Interactive jobs](../guides/reach.md#run-an-interactive-job)"
+    refused:
+      js: interactive belongs to type command, python and container, not js
+      wasm: interactive belongs to type command, python and container, not wasm
   node_restart:
     title: Continues while its node restarts

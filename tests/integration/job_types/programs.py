@@ -10,9 +10,13 @@ nap       writes `up`, and returns its input a second later
 index     returns the index of its task
 read      returns the contents of in/data.json
 write     creates out.txt
+listen    sends `hi` to a connection at the port $PORT
 """
 
 from __future__ import annotations
+
+import shlex
+import sys
 
 from wasmtime import wat2wasm
 
@@ -21,6 +25,10 @@ from tests.integration.job_files.conftest import upload
 from tests.integration.wasm import guests
 from tests.integration.wasm.guests import JOBD, STDOUT, WORK, reading, writing
 
+_LISTEN = (
+    "import os, socket; server = socket.create_server(('', int(os.environ['PORT'])));"
+    "print('up', flush=True); server.accept()[0].send(b'hi'); server.accept()"
+)
 SHELL = {
     "progress": r"while :; do printf '\r50%%'; sleep 0.02; done",
     "leak": 'echo "denied: $PASSWORD" >&2; exit 1',
@@ -32,7 +40,9 @@ SHELL = {
     "index": "echo $JOBD_TASK_INDEX > $JOBD_OUTPUT",
     "read": "cat in/data.json > $JOBD_OUTPUT",
     "write": "printf made > out.txt",
+    "listen": shlex.join((sys.executable, "-ISc", _LISTEN)),
 }
+BUSYBOX = SHELL | {"listen": "echo up; printf hi | nc -l -p $PORT; sleep 600"}
 PYTHON = {
     "progress": r"while True: print('\r50%', end=''); time.sleep(0.02)",
     "leak": "raise PermissionError(os.environ['PASSWORD'])",
@@ -46,6 +56,7 @@ PYTHON = {
     "index": "return int(os.environ['JOBD_TASK_INDEX'])",
     "read": "return json.load(open('in/data.json'))",
     "write": "with open('out.txt', 'w') as file: file.write('made')",
+    "listen": _LISTEN,
 }
 JAVASCRIPT = {
     "progress": r"for (;;) { console.log('\r50%'); await sleep(20) }",
@@ -60,6 +71,7 @@ JAVASCRIPT = {
     "index": "return Number(ctx.env.JOBD_TASK_INDEX)",
     "read": "return (await import('./in/data.json', { with: { type: 'json' } })).default",
     "write": "",
+    "listen": "",
 }
 
 # `$variable` returns the address of the value that follows a text of at least 8 bytes in the
@@ -105,6 +117,7 @@ WASM = {  # the body, and its texts
     ),
     "read": (f"(call $copy_all {reading(WORK)} {writing(JOBD, 1)})", "in/data.json", "output"),
     "write": (f"(call $write {writing(WORK)} {{1}})", "out.txt", "made"),
+    "listen": _SLEEP,
 }
 
 
@@ -114,7 +127,7 @@ def spec_of(node, type_: str, program: str, files: dict[str, bytes]) -> dict:
         case "command":
             keys = {"shell": SHELL[program]}
         case "container":
-            keys = {"image": IMAGE, "command": ["sh", "-c", SHELL[program]]}
+            keys = {"image": IMAGE, "command": ["sh", "-c", BUSYBOX[program]]}
         case "python":
             code = f"import json, os, signal, time\ndef run(**given):\n    {PYTHON[program]}"
             keys = {"code": code, "function": "run"}

@@ -6,9 +6,12 @@ same time on one node.
 
 from __future__ import annotations
 
+import asyncio
 import json
+import socket
 import threading
 from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import suppress
 from functools import cache, partial
 from pathlib import Path
 
@@ -17,10 +20,16 @@ import yaml
 
 from actors import limits
 from actors.core.spec.job_types import JOB_TYPES
+from actors.core.supervisor import shell_frames as frames
+from jobd.cli.base.failure import Failure
+from jobd.cli.base.tunnels import open_tunnel
+from jobd.cli.jobs.job_forward import Forward, check_forwards
+from jobd.dev.free_port import free_port
 from tests.integration.containers.engines import running_engine
 from tests.integration.job_files.conftest import artifacts, succeeded
 from tests.integration.job_types.programs import spec_of
 from tests.integration.node_process import NodeProcess, Refused, running, until
+from tests.integration.tunnels.forwards import Listening, client_of, forwarded
 
 TABLE = yaml.safe_load(Path(__file__).with_name("features.yaml").read_text())
 SECRET = "sesame-sesame-sesame"
@@ -100,6 +109,31 @@ class Cell:
         job_id = self.submit("index", tasks=3)
         assert [self.output(job_id, f"?task={task}") for task in range(3)] == [0, 1, 2]
 
+    def forward(self):
+        port = free_port()
+        check_forwards({"type": self.type}, [Forward(port)])
+        published = {"ports": [port]} if self.type == "container" else {}
+        job_id = self.started("listen", environment={"PORT": str(port)}, **published)
+
+        def greeting():
+            address = ("127.0.0.1", local.port)
+            with suppress(ConnectionError), socket.create_connection(address, 60) as connection:
+                return connection.recv(2)
+
+        with forwarded(client_of(self.node), Listening(job_id, port)) as local:
+            assert until(greeting) == b"hi"
+            self.cancelled(job_id)
+
+    def exec(self):
+        job_id = self.started("sleep")
+        assert self.shell(job_id, "sh", "-c", "echo $JOBD_JOB_ID") == f"{job_id}\n"
+        self.cancelled(job_id)
+
+    def interactive(self):
+        job_id = self.submit("echo", input={"a": 1}, interactive=True)
+        self.node.call("GET", f"/jobs/{job_id}?wait=60s&until=running")
+        assert (self.shell(job_id), self.output(job_id)) == ("", {"a": 1})
+
     def node_restart(self):
         endless, short = self.started("progress"), self.started("nap", input={"a": 1})
         self.restart.wait()
@@ -116,6 +150,21 @@ class Cell:
         job_id = self.submit(program, **keys)
         until(partial(self.log, job_id))
         return job_id
+
+    def shell(self, job_id, *command):
+        """Return the standard output of a command that succeeds."""
+
+        async def run():
+            reader, got = frames.ShellReader(), {frames.STDOUT: b""}
+            async with open_tunnel(client, f"/jobs/{job_id}/exec", {"command": command}) as end:
+                while frames.EXITED not in got:
+                    for kind, payload in reader.feed(await asyncio.wait_for(end.receive(), 60)):
+                        got[kind] = got.get(kind, b"") + payload
+            assert got[frames.EXITED] == bytes(1), got
+            return got[frames.STDOUT].decode()
+
+        client = client_of(self.node)
+        return asyncio.run(run())
 
     def cancelled(self, job_id):
         self.node.call("POST", f"/jobs/{job_id}/cancel")
@@ -178,8 +227,11 @@ def test_a_job_type_has_a_feature_or_refuses_it(request, feature, type_):
     if refusal is None:
         result.result()
         return
-    with pytest.raises(Refused) as raised:
+    with pytest.raises((Refused, Failure)) as raised:
         result.result()
+    if isinstance(raised.value, Failure):
+        assert raised.value.cause == refusal
+        return
     assert raised.value.body["type"].endswith("invalid_spec")
     assert [each["message"] for each in raised.value.body["errors"]] == [refusal]
 

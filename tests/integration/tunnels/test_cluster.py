@@ -16,6 +16,7 @@ import pytest
 
 from jobd.dev.free_port import free_port
 from tests.integration.access.conftest import public_node
+from tests.integration.doors.conftest import Jobctl
 from tests.integration.node_process import NodeProcess, until
 from tests.integration.servers.servers import Server
 from tests.integration.tunnels import server
@@ -29,6 +30,7 @@ from tests.integration.tunnels.forwards import (
     read_all,
     start_server,
 )
+from tests.integration.tunnels.shells import check_hang_up, check_pipes
 
 pytestmark = pytest.mark.slow
 
@@ -92,6 +94,11 @@ def test_fifty_first_requests_through_three_nodes_start_one_server(nodes):
     assert served_by == {job["id"] for job in model.jobs}
     assert len(served_by) == 1
     model.delete()
+
+
+def test_a_shell_reaches_a_worker_without_a_public_listener(nodes, jobs):
+    check_hang_up(Jobctl(nodes["cloud"].data), jobs["pc"].job)
+    check_pipes(Jobctl(nodes["nas"].data), "run", "--interactive", "--node=pc")
 
 
 def test_the_last_bytes_of_a_job_pass_three_nodes_to_a_slow_reader(nodes):

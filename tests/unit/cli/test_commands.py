@@ -50,6 +50,7 @@ COMMANDS = {
     "drain_node": "node drain",
     "draw_run": "runs graph",
     "emit_event": "event emit",
+    "exec_in_job": "job exec",
     "explain_job": "job why",
     "fire_schedule": "schedule fire",
     "forward_port": "job forward",

@@ -45,7 +45,7 @@ SPECS = [
     node_lost: {then: fail}, trigger: {every: 1h, anchor: "2027-01-01T00:00:00Z", paused: false,
     starting_deadline: 2d, catchup: {window: 1d}}}""",
     f"""{{name: d, type: command, cmd: ls, artifacts: {{paths: [out/], keep: 1d}},
-    files: [{{set: {"a" * 64}, source: src, target: in}}]}}""",
+    files: [{{set: {"a" * 64}, source: src, target: in}}], interactive: true}}""",
 ]
 
 

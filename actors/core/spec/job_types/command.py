@@ -94,6 +94,7 @@ COMMAND: Final = JobType(
     summary=_summary,
     files="directory",
     listens=True,
+    has_shells=True,
     frees_room_early=True,
     rules=None,
     launch=_launch,

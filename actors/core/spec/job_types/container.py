@@ -271,6 +271,7 @@ CONTAINER: Final = JobType(
     summary=_summary,
     files="container",
     listens=True,
+    has_shells=True,
     rules=ContainerRules(),
     launch=_launch,
     directory="containers",

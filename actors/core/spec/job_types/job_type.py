@@ -64,6 +64,7 @@ class JobType(msgspec.Struct, Generic[Keys, Rules], frozen=True, kw_only=True):
     # from that directory as code, and there are no artifacts. Empty: the type has neither key.
     files: Literal["", "directory", "container", "modules"] = ""
     listens: bool = False  # its jobs can listen on a port, so they can be servers
+    has_shells: bool = False  # a client may run any other command in its jobs
     # The slots and the default limits
     slots: int | None = None  # its own, 0 for one per core; None shares the slots of the node
     frees_room_early: bool = False  # see C6 in `job/claim.py`

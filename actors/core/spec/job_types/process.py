@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from actors.core.spec.kinds import SIZE, Field, choice, durations, integer, record, text
+from actors.core.spec.kinds import BOOLEAN, SIZE, Field, choice, durations, integer, record, text
 from actors.model.spec import Limits
 
 _SIGNALS: Final = (
@@ -43,6 +43,12 @@ PROCESS: Final[dict[str, Field]] = {
         choice("null", "input"),
         "`input` passes the job's input as JSON on standard input",
         "null",
+    ),
+    "interactive": Field(
+        "interactive",
+        BOOLEAN,
+        "the command waits for `jobctl job exec JOB`, and uses that client's input and output",
+        "false",
     ),
     "kill_signal": Field(
         "kill_signal",

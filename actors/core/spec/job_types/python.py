@@ -117,6 +117,7 @@ PYTHON: Final = JobType(
     summary=_summary,
     files="directory",
     listens=True,
+    has_shells=True,
     frees_room_early=True,
     rules=None,
     launch=_launch,

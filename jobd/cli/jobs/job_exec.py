@@ -1,0 +1,129 @@
+"""`jobctl job exec` and `run --interactive`: use a shell or another command in a running job."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import Any, Final
+from urllib.parse import urlencode
+
+import click
+
+from actors import limits
+from jobd.cli.base.client import Client
+from jobd.cli.base.complete import JOB
+from jobd.cli.base.failure import USAGE, Failure
+from jobd.cli.base.output import note
+from jobd.cli.base.progress import telling_why
+from jobd.cli.base.session import Session, pass_session
+from jobd.cli.jobs.follow import ENDED, wait_for
+from jobd.cli.specs.job_spec import ARGV, SpecCommand, what_runs
+
+_TERMINAL_FLAGS: Final = ("-i", "-t", "--interactive", "--stdin", "--tty")
+_SETTLE: Final = "3s"  # for the end of an attempt to reach the job's record
+
+
+class ShellCommand(SpecCommand):
+    """A command to which users of Docker and kubectl would give `-it`."""
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        """Raise Failure with a hint for `-it`, in any of its spellings."""
+        own = args[: args.index("--")] if "--" in args else list(args)
+        try:
+            return super().parse_args(ctx, args)
+        except click.NoSuchOption as error:
+            if error.option_name not in _TERMINAL_FLAGS:
+                raise
+        except click.BadParameter as error:
+            is_type = error.param is not None and "-t" in error.param.opts
+            if not is_type or {"-ti", "-i", "--interactive"}.isdisjoint(own):
+                raise
+        if self.name == "run":
+            cause, remedy = "-t means --type in jobctl", "Use `jobctl run --interactive` instead."
+        else:
+            cause, remedy = "the command always gets your input", "Leave it out."
+        raise Failure(
+            f"there is no -it, because {cause}",
+            remedy=f"{remedy} You get a terminal whenever standard input is a terminal.",
+            exit_code=USAGE,
+        )
+
+
+@click.command("exec", cls=ShellCommand)
+@click.argument("reference", metavar="JOB", type=JOB)
+@click.argument("words", nargs=-1, metavar="[--] CMD…")
+@click.option("--task", type=click.IntRange(min=0), help="The task of a fan-out.  [default: 0]")
+@pass_session
+def exec_(session: Session, reference: str, words: tuple[str, ...], task: int | None) -> None:
+    """Run a shell or another command in a running job, on whichever node it runs.
+
+    The command has the job's user, variables, directory and limits, and ends with the job. It reads
+    your standard input, and gets a terminal if that is a terminal. Without CMD, this starts the
+    command of a job with `interactive: true`.
+
+    jobctl exits with the command's exit code, or with 255 if that code is unknown.
+    """
+    from jobd.cli.base.shell import run_shell
+
+    argv = _argv(words, click.get_current_context().meta[ARGV])
+    ended = run_shell(session.client, session.one_job(reference, ended=False), argv, task=task)
+    if ended.why:
+        note(f"jobctl: {ended.why}")
+    raise SystemExit(ended.code)
+
+
+def _argv(words: tuple[str, ...], after_dashes: tuple[str, ...] | None) -> list[str]:
+    """Return the command line, which is written as for `jobctl run`. Raises Failure."""
+    if not words and not after_dashes:
+        return []
+    keys = what_runs("command", words, after_dashes, None)
+    argv = ["sh", "-c", keys["shell"]] if "shell" in keys else [keys["cmd"], *keys["args"]]
+    try:
+        size = len(urlencode({"command": argv}, doseq=True))
+    except UnicodeEncodeError:
+        raise Failure("the command is not valid UTF-8", exit_code=USAGE) from None
+    if size > limits.SHELL_COMMAND_BYTES:
+        raise Failure(
+            f"the command takes {size} bytes in a URL; the limit is {limits.SHELL_COMMAND_BYTES} "
+            "(SHELL_COMMAND_BYTES)",
+            remedy="Pipe it to a shell instead: `jobctl job exec JOB -- sh < script.sh`.",
+            exit_code=USAGE,
+        )
+    return argv
+
+
+def interact(client: Client, job_id: str) -> dict[str, Any]:
+    """Run the command of a new interactive job, and return the job as it ended. Raises Failure."""
+    from jobd.cli.base.shell import Disconnected, run_shell
+
+    job = wait_for(client, job_id, until="running")
+    if job["state"] in ENDED:
+        return job
+    try:
+        with telling_why(client, job_id) as line:
+            run_shell(client, job_id, (), on_started=line.close)
+    except Disconnected as failure:
+        failure.remedy = (
+            f"If job {job_id} is still running, you have {limits.SHELL_WAIT_S} s to open another "
+            "shell with `jobctl job exec` before it is cancelled."
+        )
+        raise
+    except Failure:
+        with suppress(Failure):  # the job's own end explains more
+            if (job := _soon(client, job_id))["state"] in ENDED:
+                return job
+        raise
+    return _end_of(client, job)
+
+
+def _soon(client: Client, job_id: str) -> dict[str, Any]:
+    return dict(client.wait(f"/jobs/{job_id}", wait=_SETTLE, until="terminal"))
+
+
+def _end_of(client: Client, began: dict[str, Any]) -> dict[str, Any]:
+    """Wait for a job whose command has ended. Cancel it if it is requeued, as after an eviction."""
+    while (job := _soon(client, began["id"]))["state"] not in ENDED:
+        if (job["state"], job["attempt"]) != ("running", began["attempt"]):
+            reason = "its shell was interrupted"
+            client.request("POST", f"/jobs/{job['id']}/cancel", body={"reason": reason})
+            return wait_for(client, job["id"])
+    return job

@@ -1,0 +1,59 @@
+"""Shells in containers, through the exec API of the engine."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.integration.containers.engines import IMAGE
+from tests.integration.containers.test_recovery import running_job
+from tests.integration.node_process import until
+from tests.integration.tunnels.shells import (
+    WAIT_S,
+    check_hang_up,
+    check_pipes,
+    check_terminal,
+    piped,
+    started,
+)
+
+pytestmark = pytest.mark.slow
+RUN = ("run", "--interactive", f"--image={IMAGE}")
+
+
+@pytest.fixture(scope="module")
+def job(node):
+    keys = {"user": "1234", "cwd": "/tmp", "environment": {"A": "b"}}
+    job = running_job(node, "echo up; exec sleep 600", **keys)
+    yield job
+    node.call("POST", f"/jobs/{job}/cancel")
+    node.ended(job)
+
+
+def test_a_command_has_pipes_and_the_surroundings_of_its_container(jobctl, job):
+    check_pipes(jobctl, "job", "exec", job)
+    ran = piped(jobctl, "job", "exec", job, "echo $(id -u) $(pwd) $A $JOBD_JOB_ID")
+    assert ran == (0, f"1234 /tmp b {job}\n".encode(), "")
+
+
+def test_a_killed_client_hangs_up(jobctl, job):
+    check_hang_up(jobctl, job)
+
+
+def test_a_missing_program_is_named(jobctl, job):
+    ran = piped(jobctl, "job", "exec", job, "--", "nosuch")
+    assert (ran.code in (126, 127), "nosuch" in ran.err, ran.out) == (True, True, b""), ran
+
+
+def test_an_interactive_container_ends_with_its_shell(engine, node, jobctl):
+    before = set(engine.containers())
+    check_terminal(jobctl, *RUN)
+    assert piped(jobctl, *RUN, "--", "tr", "a", "b", data=b"a") == (0, b"b", "")
+    until(lambda: set(engine.containers()) <= before)
+
+
+def test_a_command_ends_with_its_container(node, jobctl):
+    job = running_job(node, "echo up; exec sleep 600")
+    with started(jobctl, "job", "exec", job, "echo up; exec sleep 600") as process:
+        node.call("POST", f"/jobs/{job}/cancel")
+        assert process.wait(WAIT_S) in (137, 255)
+        assert b"has ended" in process.stderr.read()

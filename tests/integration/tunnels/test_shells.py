@@ -1,0 +1,237 @@
+"""`jobctl job exec` and `run --interactive`, as processes against a real node."""
+
+from __future__ import annotations
+
+import asyncio
+import hashlib
+import os
+import signal
+from pathlib import Path
+
+import pytest
+
+from actors import limits
+from jobd.cli.base.client import Refused
+from jobd.cli.base.tunnels import open_tunnel
+from tests.integration.doors.conftest import Jobctl, Laptop
+from tests.integration.node_process import running, until
+from tests.integration.supervisor.node import wait_gone
+from tests.integration.tunnels.forwards import client_of
+from tests.integration.tunnels.shells import (
+    WAIT_S,
+    check_hang_up,
+    check_pipes,
+    check_terminal,
+    piped,
+    screen,
+    started,
+)
+
+pytestmark = pytest.mark.slow
+SLEEP = "echo $$; exec sleep 600"
+RUN = ("run", "--interactive")
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    with running(tmp_path_factory.mktemp("shells") / "data", "--slots=8") as made:
+        yield made
+        for job in made.call("GET", "/jobs?state=running")["items"]:
+            made.call("POST", f"/jobs/{job['id']}/cancel")
+            made.ended(job["id"])
+        assert "Traceback" not in made.log()
+
+
+@pytest.fixture(scope="module")
+def jobctl(node):
+    return Jobctl(node.data)
+
+
+def sleeping(node, **spec):
+    job = node.submit(**(spec or {"shell": SLEEP}))
+    until(lambda: node.logs(job))
+    return job
+
+
+@pytest.fixture(scope="module")
+def job(node):
+    return sleeping(node)
+
+
+def newest(node):
+    return node.call("GET", "/jobs?limit=1")["items"][0]["id"]
+
+
+def test_pipes_carry_any_bytes_and_only_the_command_is_recorded(node, jobctl, job):
+    check_pipes(jobctl, "job", "exec", job)
+    assert len(node.logs(job)) == 1
+    line = "sh -c 'test -t 0 || cat; echo oops >&2; exit 3'"
+
+    def records():
+        audit = node.call("GET", "/audit")["items"]
+        return [each for each in audit if each["subject"] == f"/jobs/{job}/exec {line}"]
+
+    (record,) = until(records)
+    assert (record["operation"], record["outcome"]) == ("exec_in_job", "ok")
+    assert record["args"] == hashlib.sha256(line.encode()).hexdigest()
+
+
+def test_a_terminal_is_passed_through(jobctl, job):
+    check_terminal(jobctl, "job", "exec", job)
+
+
+def test_a_killed_client_hangs_up(jobctl, job):
+    check_hang_up(jobctl, job)
+
+
+def test_a_signal_to_jobctl_restores_the_terminal(jobctl, job):
+    with screen(jobctl, "job", "exec", job, "echo up; sleep 600") as shown:
+        shown.expect("up")
+        shown.process.terminate()
+        assert shown.exit_code() == -signal.SIGTERM
+
+
+def test_ctrl_c_without_a_terminal_ends_the_command_even_if_its_output_is_stuck(node, jobctl, job):
+    with started(jobctl, "job", "exec", job, "echo $$; exec yes") as process:
+        process.send_signal(signal.SIGINT)
+        assert process.wait(WAIT_S) == 130
+        wait_gone(int(process.line))
+    assert node.job(job)["state"] == "running"
+
+
+def test_a_closed_output_ends_the_command(jobctl, job):
+    with started(jobctl, "job", "exec", job, "echo $$; exec yes") as process:
+        process.stdout.close()
+        assert process.wait(WAIT_S) == 255
+        wait_gone(int(process.line))
+
+
+def test_arguments_arrive_unchanged_in_the_chosen_task(node, jobctl):
+    job = node.submit(shell=SLEEP, tasks=2)
+    until(lambda: node.job(job)["task_states"] == {"running": 2})
+    words = ("", "a b&c=%41+", "ü\n", "--", "-it")
+    script = 'printf "%s|" $JOBD_TASK_INDEX "$@"'
+    ran = piped(jobctl, "job", "exec", job, "--task=1", "--", "sh", "-c", script, "sh", *words)
+    assert ran == (0, "|".join(("1", *words, "")).encode(), "")
+    node.call("POST", f"/jobs/{job}/cancel")
+
+
+def test_a_python_job_shares_its_surroundings(node, jobctl):
+    look = "id; pwd; echo $A $JOBD_JOB_ID; cat /proc/self/cgroup; grep locks /proc/self/limits"
+    code = f"import os, time\nos.system('{{ {look}; }} > seen; echo up')\ntime.sleep(600)"
+    job = sleeping(node, type="python", code=code, environment={"A": "b"})
+    script = f"{{ {look}; }} | diff seen - && {SLEEP}"
+    with started(jobctl, "job", "exec", job, script) as process:
+        pid = int(process.line)
+        node.call("POST", f"/jobs/{job}/cancel")
+        assert process.wait(WAIT_S) == 128 + signal.SIGTERM
+        assert process.stderr.read() == b"jobctl: the job has ended\n"
+        wait_gone(pid)
+
+
+def test_a_revoked_token_loses_its_shell(node, job, tmp_path):
+    token = node.call("POST", "/tokens", {"name": "brief", "scopes": ["read", "run"]})
+    with started(
+        Laptop(node, tmp_path), f"--token={token['token']}", "job", "exec", job, SLEEP
+    ) as process:
+        node.call("DELETE", f"/tokens/{token['id']}")
+        assert process.wait(WAIT_S) == 255
+        assert b"no longer valid" in process.stderr.read()
+        wait_gone(int(process.line))
+
+
+@pytest.mark.parametrize("grant", [{"scopes": ["read"]}, {"only": ["trigger/mine"]}])
+def test_a_shell_needs_the_scope_run(node, job, grant, tmp_path):
+    server = {"name": "mine", "type": "command", "cmd": "true", "trigger": {"serve": {}}}
+    node.call("POST", "/jobs", server)
+    token = node.call("POST", "/tokens", {"name": next(iter(grant)), **grant})["token"]
+    ran = piped(Laptop(node, tmp_path), f"--token={token}", "job", "exec", job, "--", "true")
+    assert (ran.code, ran.out) == (77, b"")
+    assert "run" in ran.err
+
+
+def test_a_command_that_cannot_start_is_explained(jobctl, job):
+    code, _, err = piped(jobctl, "job", "exec", job, "--", "nosuch")
+    assert (code, "'nosuch' was not found" in err) == (126, True)
+
+
+@pytest.mark.limits("SHELL_COMMAND_BYTES")
+def test_the_longest_command_fits_into_a_request(jobctl, job):
+    size = limits.SHELL_COMMAND_BYTES - len("command=true&command=")
+    assert piped(jobctl, "job", "exec", job, "--", "true", "x" * size) == (0, b"", "")
+    code, _, err = piped(jobctl, "job", "exec", job, "--", "true", "x" * (size + 1))
+    assert (code, "(SHELL_COMMAND_BYTES)" in err, "sh < script.sh" in err) == (64, True, True)
+
+
+@pytest.mark.parametrize(
+    "query", [{"command": "a\0"}, {"terminal": "\0"}, {"terminal": ""}, {"rows": 2**16}]
+)
+def test_the_route_rejects_bad_parameters(node, job, query):
+    with pytest.raises(Refused, match=next(iter(query))) as raised:
+        asyncio.run(open_tunnel(client_of(node), f"/jobs/{job}/exec", query).__aenter__())
+    assert raised.value.status == 400
+
+
+def test_an_interactive_job_reads_piped_input_and_ends_with_its_command(node, jobctl):
+    check_pipes(jobctl, *RUN)
+    job = node.job(newest(node))
+    assert (job["state"], job["reason"], job["exit_code"]) == ("failed", "exit", 3)
+    assert node.logs(job["id"]) == []
+
+
+def test_an_interactive_job_gets_a_terminal(jobctl):
+    check_terminal(jobctl, *RUN)
+
+
+def test_an_interactive_script_has_its_arguments_and_leaves_its_files(node, tmp_path: Path):
+    (tmp_path / "ask.py").write_text("import sys\nopen('out', 'w').write(input() + sys.argv[1])")
+    command = (*RUN, "--get=out", "-t", "python", "ask.py", "b")
+    ran = piped(Laptop(node, tmp_path), *command, data=b"a\n")
+    assert ran.code == 0, ran
+    assert (tmp_path / "out").read_text() == "ab"
+
+
+@pytest.mark.parametrize(
+    ("args", "code", "says"),
+    [
+        (("--", "nosuch"), 1, "'nosuch' was not found"),
+        (("--user=nosuch", "--", "sh"), 1, "nosuch"),
+        (("--timeout=1s", "--", "sleep", "600"), 124, "timeout"),
+    ],
+)
+def test_an_interactive_job_that_fails_is_reported_like_any_other(jobctl, args, code, says):
+    ran = piped(jobctl, *RUN, *args)
+    assert (ran.code, says in ran.err) == (code, True), ran
+
+
+def test_ctrl_c_without_a_terminal_cancels_an_interactive_job(node, jobctl):
+    with started(jobctl, *RUN, SLEEP) as process:
+        process.send_signal(signal.SIGINT)
+        assert process.wait(WAIT_S) == 130
+    assert node.job(newest(node))["state"] == "cancelled"
+
+
+def test_an_interactive_job_is_not_requeued_when_its_node_is_drained(node, jobctl):
+    with started(jobctl, *RUN, SLEEP) as process:
+        path = f"/nodes/{node.job(newest(node))['node']}"
+        node.call("POST", f"{path}/drain", {"deadline": "1ms"})
+        try:
+            assert process.wait(WAIT_S) == 130
+        finally:
+            node.call("POST", f"{path}/uncordon")
+        assert b"its shell was interrupted" in process.stderr.read()
+
+
+def test_a_lost_node_or_supervisor_means_exit_code_255(node, jobctl):
+    with started(jobctl, *RUN, SLEEP) as process:
+        job = newest(node)
+        node.kill()
+        assert process.wait(WAIT_S) == 255
+        assert f"If job {job} is still running, you have 60 s".encode() in process.stderr.read()
+        wait_gone(int(process.line))
+    node.start()
+    with started(jobctl, "job", "exec", job, SLEEP) as process:
+        os.kill(node.supervisor_pid(), signal.SIGKILL)
+        assert process.wait(WAIT_S) == 255
+        assert b"exit code is unknown" in process.stderr.read()
+        wait_gone(int(process.line))

@@ -1,0 +1,72 @@
+"""The shells that are rejected before any tunnel opens, and the spec of an interactive job."""
+
+from __future__ import annotations
+
+import pytest
+
+from actors.core.spec import job_from_mapping
+from actors.errors import InvalidSpec
+from actors.model.codec import _schema_of_spec
+from jobd.api.jobs.written_job import written_job
+from tests.unit.cli.test_pool import BIG, lease
+from tests.unit.spec.test_container_options import launch_of, spec_of
+
+COMMAND = {"name": "a", "type": "command", "cmd": "true"}
+
+
+@pytest.mark.parametrize("flags", ["-it", "-ti", "-i -t", "-t -i", "--tty", "--interactive -t"])
+@pytest.mark.parametrize(
+    ("command", "hint"), [("run {} --image b", "run --interactive"), ("job exec {} a", "Leave it")]
+)
+def test_the_flags_of_docker_get_a_hint(jobctl, flags, command, hint):
+    code, _, err = jobctl(*command.format(flags).split(), "--", "bash")
+    assert (code, "there is no -it" in err, hint in err) == (64, True, True), err
+
+
+def test_other_mistakes_and_the_commands_own_flags_get_no_such_hint(jobctl):
+    for line in ("run --nosuch grep -i a", "run -t nosuch -- grep -i a", "job exec a ls -l"):
+        code, _, err = jobctl(*line.split())
+        assert (code, "-it" in err) == (64, False), err
+
+
+def test_a_job_that_is_not_running_is_explained(served, jobctl):
+    job = served.api("POST", "/jobs", COMMAND).json["id"]
+    code, _, err = jobctl("job", "exec", "a", "--", "sh")
+    assert (code, f"jobctl job why {job}" in err) == (76, True)
+    served.api("POST", f"/jobs/{job}/cancel")
+    assert "has ended (cancelled)" in jobctl("job", "exec", "a", "--", "sh").err
+
+
+def test_a_job_in_a_pool_is_out_of_reach(served, jobctl):
+    served.node.pools["big"] = BIG
+    lease(served, served.node.name)
+    job = served.api("POST", "/jobs", COMMAND | {"placement": {"pool": "big"}}).json["id"]
+    served.do(served.node.start, job)
+    code, _, err = jobctl("job", "exec", "a", "--", "sh")
+    assert (code, "runs in the pool big" in err) == (76, True)
+
+
+@pytest.mark.parametrize(
+    ("keys", "path"),
+    [
+        ({"placement": {"pool": "big"}}, "placement.pool"),
+        ({"trigger": {"every": "1m"}}, "trigger"),
+        ({"retry": {"max_attempts": 2}}, "retry.max_attempts"),
+        ({"tasks": 2}, "tasks"),
+        ({"stdin": "input", "input": 1}, "stdin"),
+        ({"idle_timeout": "1m"}, "idle_timeout"),
+    ],
+)
+def test_an_interactive_job_rejects_the_settings_that_cannot_work(keys, path):
+    with pytest.raises(InvalidSpec) as raised:
+        job_from_mapping(COMMAND | {"interactive": True} | keys, now_ms=0)
+    (problem,) = raised.value.problems
+    assert problem.path == f"$.{path}"
+    assert "interactive job does not support" in problem.message
+
+
+def test_an_interactive_job_is_kept_from_earlier_releases_and_is_written_back():
+    keys = {"interactive": True}
+    assert (_schema_of_spec(spec_of(keys)), _schema_of_spec(spec_of({}))) == (6, 1)
+    assert "earlier release" in launch_of(keys, can=()).refusal
+    assert job_from_mapping(written_job(spec_of(keys)), now_ms=0) == spec_of(keys)
