@@ -5,6 +5,7 @@ from __future__ import annotations
 import shutil
 import subprocess
 import sysconfig
+import tarfile
 import venv
 from pathlib import Path
 
@@ -53,3 +54,10 @@ class Installation:
         fresh = self._link.with_suffix(".new")
         fresh.symlink_to(checkout)
         fresh.replace(self._link)
+
+
+def unpack(archive: Path, place: Path) -> None:
+    """Extract one of the repository's archives exactly, whichever Python this is."""
+    with tarfile.open(archive) as opened:
+        opened.extraction_filter = lambda member, _: member
+        opened.extractall(place)

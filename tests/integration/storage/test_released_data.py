@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import ssl
-import tarfile
 import time
 from collections.abc import Iterator
 from contextlib import suppress
@@ -19,6 +18,7 @@ from tests.integration.access.test_login import fetch
 from tests.integration.job_files.conftest import artifacts, succeeded
 from tests.integration.node_process import NodeProcess, until
 from tests.integration.storage.released_data import RELEASED, WEIGHTS
+from tests.upgrade.releases import unpack
 
 pytestmark = pytest.mark.slow
 
@@ -38,8 +38,7 @@ def opened(
     request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[Opened]:
     place = tmp_path_factory.mktemp(request.param)
-    with tarfile.open(RELEASED / f"{request.param}.tar.xz") as archive:
-        archive.extractall(place)
+    unpack(RELEASED / f"{request.param}.tar.xz", place)
     noted = json.loads((place / "noted.json").read_text())
     clock = place / "clock"  # it is opened five minutes after it was made: nothing is too old
     clock.write_text(str(noted["made_ms"] + 300_000 - time.time_ns() // 1_000_000))

@@ -10,7 +10,6 @@ import asyncio
 import signal
 import subprocess
 import sys
-import tarfile
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -35,6 +34,7 @@ from actors.core.supervisor.supervisor_protocol import (
 from actors.errors import Conflict
 from tests.integration.node_process import until
 from tests.integration.supervisor.node import WAIT_S, Node, attempt, is_alive, run, shell, text_of
+from tests.upgrade.releases import unpack
 
 RELEASED = Path(__file__).with_name("released")
 SERVE = """
@@ -67,8 +67,7 @@ def serves(data: Path) -> bool:
 def released(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[subprocess.Popen[bytes]]:
     """The released job supervisor, serving `data`."""
     code, data = tmp_path / "code", tmp_path / "data"
-    with tarfile.open(RELEASED / f"{request.param}.tar.xz") as archive:
-        archive.extractall(code)
+    unpack(RELEASED / f"{request.param}.tar.xz", code)
     process = subprocess.Popen([sys.executable, "-I", "-c", SERVE, str(code), str(data)])
     until(lambda: serves(data), WAIT_S)
     yield process
