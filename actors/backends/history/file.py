@@ -24,6 +24,7 @@ from actors.errors import JobdError, ReadOnly, StorageFailed, Unavailable
 
 _log: Final = logging.getLogger(__name__)
 _NAME: Final = "jobd.duckdb"
+_SPILL: Final = "spill"
 _LOCKED_S: Final = 10.0  # as long as an earlier process may take to end
 # The oldest DuckDB that JobD runs with: every one of those opens the file, also after a downgrade.
 _STORAGE: Final = "v1.2.0"
@@ -84,6 +85,14 @@ class HistoryFile:
     def parquet(self) -> Path:
         """Where the days are that have left the file."""
         return self.directory / "parquet"
+
+    def spilled_bytes(self) -> int:
+        """Return the size of DuckDB's temporary files. Any thread may call this."""
+        size_bytes = 0
+        for path in self.directory.glob(f"{_SPILL}/*"):
+            with suppress(FileNotFoundError):
+                size_bytes += path.stat().st_size
+        return size_bytes
 
     def cursor(self) -> duckdb.DuckDBPyConnection:
         """Return another connection to the file, for one thread."""
@@ -162,8 +171,7 @@ class HistoryFile:
     def _settings(self) -> dict[str, str | bool | int | float | list[str]]:
         return SETTINGS | {
             "storage_compatibility_version": _STORAGE,
-            "temp_directory": str(self.directory / "spill"),
-            "max_temp_directory_size": f"{limits.HISTORY_SPILL_BYTES}B",
+            "temp_directory": str(self.directory / _SPILL),
         }
 
     def _checked(self, connection: duckdb.DuckDBPyConnection) -> duckdb.DuckDBPyConnection:

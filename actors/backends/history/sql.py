@@ -10,7 +10,8 @@ Several layers confine the query, and each alone stops most attempts to escape:
 5. The query is interrupted at its timeout. Its result's rows and bytes, its memory and the data it
    spills to disk are limited. A function that spends minutes on one value ignores the interrupt, so
    `hung` is called to end the process. DuckDB doesn't count memory that functions allocate, so the
-   process has a memory limit too (`jobd/node/wiring/history.py`).
+   process has a memory limit too (`jobd/node/wiring/history.py`). DuckDB's own limit on spilling
+   isn't used, because it would also stop the export of a large day.
 """
 
 from __future__ import annotations
@@ -22,6 +23,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from datetime import date, datetime, time, timedelta
 from decimal import Decimal
+from time import monotonic
 from typing import Any, Final
 from uuid import UUID
 
@@ -32,7 +34,7 @@ from actors import limits
 from actors.backends.history.file import HistoryFile
 from actors.backends.history.results import load_results, open_empty, rows_as_json
 from actors.core.history.history_port import QueryResult, ReduceQuery, RunQuery
-from actors.errors import InvalidInput, TooLarge, Unavailable
+from actors.errors import InvalidInput, JobdError, TooLarge, Unavailable
 
 _TABLE_FUNCTIONS: Final = frozenset(
     [
@@ -68,6 +70,8 @@ _SCALARS_REFUSED: Final = frozenset(
 )
 _ZONED: Final = "WITH TIME ZONE"  # needs pytz to become a value of Python
 _CHUNK: Final = 500
+_LOOK_S: Final = 0.1  # between two checks of a running query
+_FEWER: Final = "select fewer days, rows or columns"
 _HEED_S: Final = 3.0  # within which an interrupted query has to end
 
 
@@ -100,43 +104,54 @@ class HistorySql:
 
     @contextmanager
     def _bounded(self, connection: duckdb.DuckDBPyConnection, query: RunQuery) -> Iterator[None]:
-        """Hold what runs within to the query's timeout, and translate DuckDB's errors."""
-        with self._timed(connection, query) as expired:
+        """Hold the block to the query's limits, and translate DuckDB's errors."""
+        with self._watched(connection, query) as causes:
             try:
                 yield
             except (duckdb.OutOfMemoryException, MemoryError) as error:
-                raise TooLarge(
-                    f"the query exceeded its memory limit: {error}",
-                    remedy="select fewer days, rows or columns",
-                ) from None
+                message = f"the query exceeded its memory limit: {error}"
+                raise TooLarge(message, remedy=_FEWER) from None
             except RecursionError:
                 raise InvalidInput("a value is nested too deeply") from None
             except duckdb.Error as error:
-                if expired.is_set() or isinstance(error, duckdb.InterruptException):
-                    raise Unavailable(f"the query took longer than {query.timeout_s:g} s") from None
-                raise InvalidInput(f"the query failed: {error}") from None
+                raise causes[0] if causes else InvalidInput(f"the query failed: {error}") from None
 
     @contextmanager
-    def _timed(
+    def _watched(
         self, connection: duckdb.DuckDBPyConnection, query: RunQuery
-    ) -> Iterator[threading.Event]:
-        """Interrupt at the timeout what is run within; give an event that is set then."""
-        expired, ended = threading.Event(), threading.Event()
+    ) -> Iterator[list[JobdError]]:
+        """Interrupt the block when it exceeds a limit. The list then has the error to raise."""
+        causes: list[JobdError] = []
+        ended = threading.Event()
 
         def watch() -> None:
-            if ended.wait(query.timeout_s):
+            if (cause := self._wait_for_excess(query, ended)) is None:
                 return
-            expired.set()
+            causes.append(cause)
             with suppress(duckdb.Error):  # it has just ended, and is closed
                 connection.interrupt()
             if not ended.wait(_HEED_S):
                 self._hung()
 
-        threading.Thread(target=watch, name="query timeout", daemon=True).start()
+        threading.Thread(target=watch, name="query limits", daemon=True).start()
         try:
-            yield expired
+            yield causes
         finally:
             ended.set()
+
+    def _wait_for_excess(self, query: RunQuery, ended: threading.Event) -> JobdError | None:
+        """Return the error for the first limit that a query exceeds, or None once it has ended."""
+        deadline_s, spilled_before = monotonic() + query.timeout_s, self._file.spilled_bytes()
+        while not ended.wait(min(_LOOK_S, deadline_s - monotonic())):
+            if monotonic() >= deadline_s:
+                return Unavailable(f"the query took longer than {query.timeout_s:g} s")
+            if self._file.spilled_bytes() - spilled_before > limits.HISTORY_SPILL_BYTES:
+                return TooLarge(
+                    f"the query needs more than {limits.HISTORY_SPILL_BYTES} bytes of temporary "
+                    "files (HISTORY_SPILL_BYTES)",
+                    remedy=_FEWER,
+                )
+        return None
 
     def _run(self, connection: duckdb.DuckDBPyConnection, query: RunQuery) -> QueryResult:
         sql = _checked(connection, query.sql)

@@ -170,15 +170,18 @@ def test_sql_sees_the_tables(past: Past) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.limits("HISTORY_PROCESS_MIB")
 def test_sql_that_takes_all_memory_or_never_ends_stops_no_other(past: Past) -> None:
-    def refused(sql: str) -> int:
+    def refused(sql: str, timeout_s: float) -> Refused:
         with pytest.raises(Refused) as refusal:
-            past.node.call("POST", "/query", {"sql": sql, "timeout_s": 1.0})
-        return refusal.value.status
+            past.node.call("POST", "/query", {"sql": sql, "timeout_s": timeout_s})
+        return refusal.value
 
-    assert refused("select repeat('x', 10000000) from range(1000)") == 413
+    hungry = refused("select repeat('x', 10000000) from range(1000)", 20)
+    assert (hungry.status, "exceeded its memory limit" in hungry.body["detail"]) == (413, True)
+    assert "select fewer" in hungry.body["remedy"]
     endless = "levenshtein(repeat('a', 20000 + r::int), repeat('b', 20000))"
-    assert refused(f"select max({endless}) from range(2048) t(r)") == 503
+    assert refused(f"select max({endless}) from range(2048) t(r)", 1).status == 503
     assert past.node.call("POST", "/query", {"sql": "select 1"})["rows"] == [[1]]
     assert past.node.job(past.plain)["name"] == "plain"
 

@@ -18,6 +18,8 @@ from actors.core.broadcast.strategies import Combined, combine
 from actors.core.history.history_port import ReduceQuery
 from actors.errors import InvalidInput, TooLarge
 from actors.model.broadcast import Member
+from tests.unit.limits.lowering import lowered
+from tests.unit.limits.reaching import refused
 
 
 def combined(strategy: str, values: list[Any]) -> Combined:
@@ -103,9 +105,14 @@ def test_sql_sees_only_the_outputs(sql: HistorySql, tmp_path: Path) -> None:
             select(sql, query, 1)
 
 
-def test_sql_is_bounded(sql: HistorySql, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_rows_of_sql_are_bounded(sql: HistorySql) -> None:
     with pytest.raises(TooLarge):
         select(sql, f"from range({limits.QUERY_ROWS + 1})", 1)
-    monkeypatch.setattr(limits, "BROADCAST_QUERY_S", 1)
-    with pytest.raises(InvalidInput, match="longer than"):
-        select(sql, "select sum(hash(range)) from range(10000000000)", 1)
+
+
+@pytest.mark.limits("BROADCAST_QUERY_S")
+def test_the_time_of_sql_is_bounded(sql: HistorySql) -> None:
+    endless = "select sum(hash(range)) from range(10000000000)"
+    with lowered(BROADCAST_QUERY_S=0.05):
+        refused("BROADCAST_QUERY_S", lambda: select(sql, endless, 1))
+    assert select(sql, "select count(*) from results", 1)

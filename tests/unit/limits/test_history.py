@@ -58,7 +58,7 @@ def test_the_length_of_a_query(history) -> None:
     assert history.rows("select 1".ljust(100)) == [[1]]
 
 
-@pytest.mark.limits(HISTORY_MEMORY_MIB=32)
+@pytest.mark.limits("HISTORY_MEMORY_MIB")
 def test_the_memory_of_a_query(history) -> None:
     sql = "select len(list(range)) from range({})"
     with pytest.raises(TooLarge, match="exceeded its memory limit") as raised:
@@ -81,3 +81,12 @@ def test_waiting_queries(node, history, monkeypatch) -> None:
         go.set()
     refused("QUERIES_WAITING", first.result).advises("try again")
     query()
+
+
+@pytest.mark.slow
+@pytest.mark.limits(HISTORY_SPILL_BYTES=2**20)
+def test_the_temporary_files_of_a_query(history) -> None:
+    sql = "select count(*) from (select distinct hash(range) from range({}))"
+    refused("HISTORY_SPILL_BYTES", lambda: history.rows(sql.format(10**8))).advises("select fewer")
+    assert history.rows(sql.format(1000)) == [[1000]]
+    assert history.file.spilled_bytes() == 0
