@@ -48,7 +48,8 @@ def encode_value(value: Any, parts: Sequence[Any] | None = None) -> tuple[bytes,
     if len(body) > limits.ENVELOPE_BYTES // 2:
         raise TooLarge(
             f"the value has {len(body)} bytes without its blobs;"
-            f" the limit is {limits.ENVELOPE_BYTES // 2}"
+            f" the limit is {limits.ENVELOPE_BYTES // 2}",
+            remedy="send large data as bytes, which travel separately, or in several calls",
         )
     return body, tuple(blobs)
 

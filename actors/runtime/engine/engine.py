@@ -254,7 +254,8 @@ class Engine(ABC):
             if not cell.queued:
                 self.wake(cell)
         else:
-            self.refuse(address, letter, MailboxFull(f"the mailbox of {address} is full"))
+            full = f"the mailbox of {address} is full; its limit is {cell.mailbox.limit} messages"
+            self.refuse(address, letter, MailboxFull(full, remedy="try again in a moment"))
 
     def route_of(self, address: str) -> Route | None:
         """Return the route to an address's process, or None if it is local or unknown."""

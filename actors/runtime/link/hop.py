@@ -21,7 +21,7 @@ from actors import limits
 from actors.errors import ActorUnavailable, Busy
 from actors.runtime.codec.envelope import Envelope, Kind
 from actors.runtime.codec.values import Blob
-from actors.runtime.link.outbound import Outbound
+from actors.runtime.link.outbound import Outbound, too_many_streams
 from actors.runtime.link.peers import Peer
 from actors.runtime.messages.address import node_of
 
@@ -46,7 +46,7 @@ def forward(outbound: Outbound, source: Peer, asked: Envelope, blobs: tuple[Blob
 def _make_room(outbound: Outbound, source: Peer, target: Peer, *, is_stream: bool) -> None:
     """Raise Busy if another request would exceed a limit of either link."""
     if is_stream and len(source.outlets) >= limits.STREAMS_PER_PEER:
-        raise Busy(f"the limit of {limits.STREAMS_PER_PEER} streams to {source.node} is reached")
+        raise too_many_streams(f"to {source.node}")
     if len(target.forwarded) >= limits.ASKS_PER_PEER:
         for hop in list(target.forwarded.values()):
             hop.drop_if_abandoned()

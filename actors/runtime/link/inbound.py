@@ -27,7 +27,7 @@ from actors.runtime.engine.outlet import Outlet
 from actors.runtime.link.handshake import Admission, Introduction
 from actors.runtime.link.hop import forward
 from actors.runtime.link.losses import Losses, tell_watcher
-from actors.runtime.link.outbound import Outbound, RemoteReply, RemoteSink
+from actors.runtime.link.outbound import Outbound, RemoteReply, RemoteSink, too_many_streams
 from actors.runtime.link.peers import Peer
 from actors.runtime.link.relay import Relay
 from actors.runtime.messages.effects import ReplyTo
@@ -239,7 +239,7 @@ class Inbound:
         if envelope.items <= 0:
             return RemoteReply(self._outbound, peer, envelope)
         if len(peer.outlets) >= limits.STREAMS_PER_PEER:
-            raise Busy(f"the limit of {limits.STREAMS_PER_PEER} streams to {peer.node} is reached")
+            raise too_many_streams(f"to {peer.node}")
         sink = RemoteSink(self._outbound, peer, envelope)
         outlet = Outlet(self._engine, sink, envelope.items, envelope.size)
         peer.outlets[envelope.corr] = outlet

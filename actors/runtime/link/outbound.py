@@ -177,9 +177,8 @@ class Outbound:
             return
         number = items = size = 0
         if reply is not None:
-            full = _full(peer)
-            if full:
-                engine.refuse(address, letter, Busy(full))
+            if full := _full(peer, is_stream=isinstance(reply, Outlet)):
+                engine.refuse(address, letter, full)
                 return
             number = next(self._numbers)
             if isinstance(reply, Outlet):
@@ -233,15 +232,26 @@ class _Way:
         self.watch = partial(outbound.watch, peer)
 
 
-def _full(peer: Peer) -> str:
-    """Return why there is no room for another question, or nothing."""
-    if len(peer.streams) >= limits.STREAMS_PER_PEER:
-        return f"the limit of {limits.STREAMS_PER_PEER} streams from {peer.node} is reached"
+def too_many_streams(where: str) -> Busy:
+    """Return the error for a stream beyond the limit. `where` is "to" or "from" a process."""
+    return Busy(
+        f"the limit of {limits.STREAMS_PER_PEER} streams {where} is reached",
+        remedy="close streams that you no longer read, or use a second client",
+    )
+
+
+def _full(peer: Peer, *, is_stream: bool) -> Busy | None:
+    """Return an error if there is no room for another request."""
+    if is_stream and len(peer.streams) >= limits.STREAMS_PER_PEER:
+        return too_many_streams(f"from {peer.node}")
     if len(peer.asked) >= limits.ASKS_PER_PEER:
         _forget_expired(peer)
         if len(peer.asked) >= limits.ASKS_PER_PEER:
-            return f"the limit of {limits.ASKS_PER_PEER} pending requests to {peer.node} is reached"
-    return ""
+            return Busy(
+                f"the limit of {limits.ASKS_PER_PEER} pending requests to {peer.node} is reached",
+                remedy="try again when some of them have finished",
+            )
+    return None
 
 
 def _forget_expired(peer: Peer) -> None:

@@ -383,19 +383,6 @@ def test_watches_of_what_has_ended_take_no_room() -> None:
     run(scenario)
 
 
-def test_a_refused_watch_is_answered(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(limits, "WATCHES_PER_PEER", 0)
-
-    async def scenario(cluster: Cluster) -> None:
-        host, _ = await cluster.linked("a")
-        watcher = Watcher()
-        host.spawn(lambda: watcher, "jobd://a/watcher")
-        host.tell("jobd://a/watcher", Invoke("jobd://n1/porter"))
-        await eventually(lambda: watcher.ended)
-
-    run(scenario)
-
-
 def test_a_connection_lost_with_its_second_lane_holds_up_nobody(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -262,6 +262,7 @@ def test_without_keys_a_connection_is_vouched_for_by_its_ends() -> None:
     run(scenario)
 
 
+@pytest.mark.limits("HELLO_S")
 def test_who_says_no_hello_is_cut_off(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(limits, "HELLO_S", 0.5)
 
@@ -293,6 +294,7 @@ def test_who_says_no_hello_is_cut_off(monkeypatch: pytest.MonkeyPatch) -> None:
     run(scenario)
 
 
+@pytest.mark.limits("UNGREETED_PER_ADDRESS")
 def test_connections_of_an_address_are_bounded_until_they_say_hello(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

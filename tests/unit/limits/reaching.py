@@ -9,8 +9,9 @@ def test_secrets(node):
 
 from __future__ import annotations
 
+import asyncio
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
 from functools import cache
 from pathlib import Path
@@ -77,6 +78,13 @@ def refused(name: str, request: Callable[[], Any], made: list[Any] | None = None
     statuses = re.findall(r"\b[45]\d\d\b", comment)
     assert not statuses or str(STATUS[refusal.code][0]) in statuses, (refusal.code, comment)
     return refusal
+
+
+async def refused_later(name: str, request: Awaitable[Any]) -> Refusal:
+    """Like `refused`, for a request in asyncio. It can't be sent again."""
+    done = asyncio.ensure_future(request)
+    await asyncio.wait([done], timeout=60)
+    return refused(name, done.result)
 
 
 def states(name: str, message: str) -> bool:
