@@ -6,6 +6,7 @@ import json
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from pathlib import Path
+from time import monotonic
 from typing import Any, Final
 
 import grpc
@@ -95,12 +96,15 @@ class Cri:
 
     def pull(self, request: cri.PullRequest, goes_on: Callable[[], bool], timeout_s: float) -> None:
         """Pull an image, unless `goes_on` returns False before the pull has finished."""
+        deadline_s = monotonic() + timeout_s - _PROGRESS_S  # containerd has timeouts of its own
         pull = self._method("PullImage").future(encode(request), timeout=timeout_s)
         while goes_on():
             with suppress(grpc.FutureTimeoutError):
-                if (error := pull.exception(_PROGRESS_S)) is not None:
-                    raise _error_of(error)
-                return
+                if (error := pull.exception(_PROGRESS_S)) is None:
+                    return
+                if error.code() == grpc.StatusCode.DEADLINE_EXCEEDED and monotonic() >= deadline_s:
+                    raise CriError(f"timeout: it did not finish within {timeout_s} s")
+                raise _error_of(error)
         pull.cancel()
 
     def remove_image(self, name: str) -> None:

@@ -207,13 +207,15 @@ def test_a_pull_tells_how_far_it_is() -> None:
     assert str(progress) == "5 MB so far, 1 of 2 layers done"
 
 
-def test_a_pull_that_gets_nothing_fails(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(images, "PULL_SILENT_S", 0.1)
+@pytest.mark.limits(PULL_SILENT_S=0.06)
+def test_a_pull_that_gets_nothing_fails(tmp_path: Path) -> None:
     with socket.socket(socket.AF_UNIX) as engine:
         engine.bind(str(tmp_path / "engine"))
         engine.listen()  # it takes the request, and never answers
         client = APIClient(f"unix://{tmp_path}/engine", version="1.41")
-        with pytest.raises(CannotStartError, match="no data arrived"):
+        with pytest.raises(
+            CannotStartError, match=r"for 0\.001 min; check that the node can reach"
+        ):
             images.pull(client, Container(image="a"), lambda _: True)
 
 

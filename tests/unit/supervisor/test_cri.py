@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import random
+import socket
 import sys
 from contextlib import suppress
 from types import SimpleNamespace
@@ -14,6 +15,7 @@ from actors.backends.cri import messages as cri
 from actors.backends.cri.engine_setup import Setup, setup_of
 from actors.backends.cri.protobuf import decode, encode
 from actors.backends.job_supervisor.containers.cri import log_file
+from actors.backends.job_supervisor.containers.cri.engine import CriEngine
 from actors.backends.job_supervisor.containers.cri.files import mounted_paths
 from actors.backends.job_supervisor.containers.cri.log_file import LogFile, output_in
 from actors.backends.job_supervisor.containers.cri.request import unsupported
@@ -22,10 +24,10 @@ from actors.core.files.listing import FileEntry
 from actors.core.supervisor.log_record import STDERR, STDOUT
 from actors.core.supervisor.supervisor_protocol import Container, Launch
 from actors.errors import ConfigError
-from actors.limits import CRI_FILE_MOUNTS
 from jobd import config
 from jobd.doctor.containers import containers
 from jobd.doctor.subject import Subject
+from tests.unit.limits.reaching import states
 
 STATE = cri.ContainerState(2, 2**62, exit_code=-1, reason="né", labels={"a": "", "b": "c" * 200})
 
@@ -101,12 +103,32 @@ def test_files_hide_as_little_of_an_image_as_possible():
     [
         (["etc/", "etc/l@"], "the link /etc/l"),
         (["data/", "data/a"], "/data/a, which is inside a volume"),
-        (["etc/", *(f"etc/{i}" for i in range(CRI_FILE_MOUNTS + 1))], "more than"),
     ],
 )
 def test_files_that_cannot_be_mounted_are_refused(paths, why):
     with pytest.raises(CannotStartError, match=why):
         mounted_paths(entries(*paths), ["/data"])
+
+
+@pytest.mark.limits(CRI_FILE_MOUNTS=2)
+def test_a_relative_target_needs_only_one_mount():
+    def mounts(folder):
+        return mounted_paths(entries(*(f"{folder}/{name}" for name in ("", "a", "b", "c"))), [])
+
+    with pytest.raises(CannotStartError, match=r"more than 2 entries .* use a relative `target`"):
+        mounts("etc")
+    assert mounts("jobd/work") == ["jobd/work"]
+
+
+@pytest.mark.limits(CRI_PULL_S=0.05)
+def test_a_pull_that_never_finishes_fails(tmp_path):
+    with socket.socket(socket.AF_UNIX) as silent:
+        silent.bind(str(tmp_path / "s"))
+        silent.listen()
+        engine = CriEngine(str(tmp_path / "s"), "owner", tmp_path)
+        with pytest.raises(CannotStartError, match="can reach the registry") as raised:
+            engine.pull(Container(image="a"), lambda _: True)
+    assert states("CRI_PULL_S", str(raised.value))
 
 
 @pytest.mark.parametrize(

@@ -229,6 +229,11 @@ class Process:
         """Whether the leader has exited with a code other than 0."""
         return os.WIFEXITED(self._status) and self._status != 0
 
+    @property
+    def has_aborted(self) -> bool:
+        """Whether SIGABRT has ended the leader."""
+        return os.waitstatus_to_exitcode(self._status) == -signal.SIGABRT
+
     def complete(self, failure: Failure) -> None:
         """Nothing of it is left: report how it ended."""
         assert self._usage is not None, "still running"

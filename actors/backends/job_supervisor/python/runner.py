@@ -175,7 +175,10 @@ class Pythons(Forked):
         for installation in self._installations.values():
             if now >= installation.deadline:
                 limit = f"{PYTHON_INSTALL_S} s (PYTHON_INSTALL_S)"
-                _abort(installation, f"installing the dependencies took more than {limit}")
+                remedy = "check that the node can reach the package index, and prefer wheels"
+                _abort(
+                    installation, f"installing the dependencies took more than {limit}; {remedy}"
+                )
         super().on_time(now)
 
 

@@ -13,13 +13,14 @@ from typing import Final, get_args
 
 from actors.backends.job_supervisor.attempt import Attempt
 from actors.backends.job_supervisor.commands.cgroup import Group
+from actors.backends.job_supervisor.commands.process import Process
 from actors.backends.job_supervisor.commands.process_tree import ATTEMPT_VARIABLE
 from actors.backends.job_supervisor.commands.spawn import Plan
 from actors.backends.job_supervisor.forked.runner import Forked, Program
 from actors.backends.job_supervisor.forked.server import Waiting
 from actors.backends.wasm.call import Call, Reason, beginning_in
 from actors.core.supervisor.supervisor_protocol import ExitReason
-from actors.limits import WASM_COMPILE_S
+from actors.limits import WASM_COMPILE_S, WASM_COMPILER_BYTES
 
 _SERVER: Final = (sys.executable, "-P", "-m", "actors.backends.wasm")
 _OWN_VARIABLES: Final = ("JOBD_INPUT", "JOBD_OUTPUT", ATTEMPT_VARIABLE)
@@ -50,6 +51,15 @@ class Guests(Forked):
             cache=str(Path(directory).parents[1] / "compiled"),
         )
         self._fork(waiting, Program(_SERVER, None, call))
+
+    def _complete(self, process: Process) -> None:
+        # Wasmtime aborts its process when an allocation fails.
+        if process.has_aborted and beginning_in(process.attempt.directory) is None:
+            limit = f"{WASM_COMPILER_BYTES} bytes of memory (WASM_COMPILER_BYTES)"
+            process.attempt.note(
+                f"compiling the module probably needs more than {limit}; build a smaller module"
+            )
+        super()._complete(process)
 
     def terminate(self, attempt: Attempt, cause: ExitReason, reason: str, grace_s: float) -> None:
         """End an attempt, unless it has reached a timeout only because of its compilation."""
