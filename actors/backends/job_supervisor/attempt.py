@@ -34,7 +34,7 @@ from actors.core.supervisor.supervisor_protocol import (
     Launch,
     RunningContainer,
 )
-from actors.errors import Busy
+from actors.errors import Busy, TooLarge
 from actors.limits import ATTEMPT_CALL_BYTES, ATTEMPT_CALLS, OUTPUT_BYTES, POOL_TEXT_CHARS
 
 NEVER: Final = float("inf")
@@ -178,8 +178,14 @@ class Attempt:
     def call(self, operation: str, arguments: bytes, answered: Answered) -> None:
         """Ask the node for an operation of the API; `answered` gets what that came to.
 
-        Raises Busy while too much is open: all of it is kept, and sent again to the next node.
+        Raises TooLarge, and Busy while too many calls are pending: they are all kept, to be sent
+        again to the next node.
         """
+        if len(arguments) > ATTEMPT_CALL_BYTES:
+            raise TooLarge(
+                f"the call has {len(arguments)} bytes; the limit is {ATTEMPT_CALL_BYTES} "
+                "(ATTEMPT_CALL_BYTES), so split its data over several calls"
+            )
         size = sum(each.size for each in self._open_calls.values()) + len(arguments)
         if len(self._open_calls) >= ATTEMPT_CALLS or size > ATTEMPT_CALL_BYTES:
             raise Busy(

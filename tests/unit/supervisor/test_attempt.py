@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from contextlib import suppress
 from pathlib import Path
+from types import SimpleNamespace
 from unittest import mock
 
 import pytest
@@ -19,6 +20,7 @@ from actors.core.supervisor.supervisor_protocol import (
     Launch,
     SecretValues,
 )
+from tests.unit.limits.reaching import refused
 
 
 @pytest.mark.parametrize(("ran_s", "left_s"), [(0, 60), (50, 10), (90, -30)])
@@ -102,3 +104,12 @@ def test_an_endless_compilation_ends_at_the_timeout(tmp_path):
     assert not restart_timeouts(attempt)
     attempt.ended("timeout")
     assert "compiling the module took more than 0 s" in listener.ended.call_args.args[1].detail
+
+
+@pytest.mark.limits(ATTEMPT_CALL_BYTES=10)
+def test_a_single_call_that_is_too_large_does_not_blame_other_calls(tmp_path):
+    attempt = Attempt("a", Launch(argv=()), str(tmp_path), SimpleNamespace(called=print))
+    large = refused("ATTEMPT_CALL_BYTES", lambda: attempt.call("emit_event", bytes(11), print))
+    assert "several calls" in large.message
+    attempt.call("emit_event", bytes(10), print)
+    attempt.log.close(0)

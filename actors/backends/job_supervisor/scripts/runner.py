@@ -247,7 +247,7 @@ class Scripts:
             return
         try:
             attempt.call(call.operation, call.arguments, answer)
-        except Busy as error:
+        except (Busy, TooLarge) as error:
             answer(*_failure(error.message))
 
     def _end(self, worker: Worker, attempt: Attempt, end: Ended) -> None:
