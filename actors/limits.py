@@ -24,7 +24,8 @@ RESTARTS_IN_WINDOW: Final = 5
 RESTART_WINDOW_S: Final = 30
 # Requests of each process that are remembered. A repeat of an older request is rejected.
 DEDUP_IDS_PER_PEER: Final = 10_000
-# The size of a frame between processes. A larger frame closes the link.
+# The size of a frame between processes. A call or a response may take half of it, not counting its
+# large byte strings. A larger one is rejected with TooLarge.
 ENVELOPE_BYTES: Final = 4 * 1024 * 1024
 # The nesting depth of a value in a message. A deeper value is rejected.
 ENVELOPE_DEPTH: Final = 32
@@ -238,6 +239,9 @@ CONCURRENCY_KEYS: Final = 8
 # Idempotency keys of one token, of one webhook, or of all specs together. More get Busy (429).
 # Keys that a node or a client has generated may exceed this by half.
 IDEMPOTENCY_KEYS_PER_TOKEN: Final = 200_000
+# Idempotency keys of all specs, for a job that a trigger or a schedule starts. Beyond that, events
+# wait, webhooks get Busy (429), and scheduled runs are skipped.
+TRIGGERED_IDEMPOTENCY_KEYS: Final = 1_000_000
 # The size of a secret. A larger secret is rejected with TooLarge (413).
 SECRET_BYTES: Final = 16 * 1024
 # Unused join tokens. A further token is rejected with Busy (429).

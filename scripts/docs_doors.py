@@ -126,7 +126,8 @@ valid for as long as the job is kept. Other generated keys are valid for a minut
 a write is unknown, you get 503 with `accepted: unknown`, `idempotency_key` and `job_id`: repeat the
 request with that key. You can also generate such a key yourself, as a lowercase ULID of the current
 time, as JobD's clients do. Unless it becomes a job's id, it is stored for 24 hours, or for ten
-minutes once its token has half of [`IDEMPOTENCY_KEYS_PER_TOKEN`](limits.md).
+minutes once its token has half of [`IDEMPOTENCY_KEYS_PER_TOKEN`](limits.md). A key that you make
+from the id of an existing job or run is always stored for 24 hours.
 
 ## Rate limits
 

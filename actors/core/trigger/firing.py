@@ -12,8 +12,8 @@ E4  Events about triggers start nothing. A chain of causes may pass one trigger 
     times, and `start` limits its depth, so a user's event storm ends and is reported. The depth
     limit alone is not enough: each job emits three events, and 3 to the 16th jobs never finish.
 E5  Events that no node has any more are a gap, which `jobd:trigger:gap` reports.
-E6  If the store has no space for an event's data, that event and all later ones wait, because the
-    event was already accepted.
+E6  If the store has no space for an event's data or its job's idempotency key, that event and all
+    later ones wait, because the event was already accepted.
 E7  A registered trigger starts nothing beyond its limit or its time to live.
 """
 

@@ -6,7 +6,7 @@ S1  The caller merges the transaction with its own checks and ops, so the job or
 S2  The transaction checks `at(template)`, so it starts the template in the caller's view, never
     part of a later definition.
 S3  If the target can't start, the result is `Refused` with a reason. The caller records it and
-    continues, so it never hangs. Only a lack of space for the input raises `Busy` instead.
+    continues, so it never hangs. Only a lack of space for the input or the key raises `Busy`.
 S4  A chain of causes is at most `CAUSE_DEPTH` long, which ends any loop that a user creates.
 """
 
@@ -25,7 +25,7 @@ from actors.core.spec.problems import Problems, TooManyProblemsError
 from actors.core.spec.template import fill
 from actors.core.store.txn import Txn, at
 from actors.core.store.view import View
-from actors.errors import InvalidSpec, TooLarge
+from actors.errors import Busy, InvalidSpec, TooLarge
 from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.idempotency import hash_key
@@ -63,7 +63,7 @@ def start(
 
     `given_input` is its input; None leaves the template's own. `new_id` is the id of the job or run
     to be, `principal` the token that answers for it, `trace` the traceparent that it goes on.
-    `adapt` changes a job's spec at the end. Raises Busy while there is no room for its input.
+    `adapt` changes a job's spec at the end. Raises Busy while the store has no room for it.
     """
     if refused := too_deep(cause):
         return refused
@@ -89,6 +89,7 @@ def start(
     uses = _own_key(spec)
     if known := _made_before(view, uses, now_ms):
         return Refused("duplicate", f"the idempotency key was already used by {known}")
+    _check_room(view, uses)
     try:
         txn = accept(
             view,
@@ -182,3 +183,13 @@ def _made_before(view: View, uses: list[KeyUse], now_ms: int) -> str:
         if held is not None and held.noun.expires_ms > now_ms:
             return held.noun.made
     return ""
+
+
+def _check_room(view: View, uses: list[KeyUse]) -> None:
+    """Raise Busy if the store has no room for a job's key."""
+    if uses and view.count("idempotency/spec/") >= limits.TRIGGERED_IDEMPOTENCY_KEYS:
+        raise Busy(
+            f"specs have {limits.TRIGGERED_IDEMPOTENCY_KEYS} idempotency keys in use "
+            "(TRIGGERED_IDEMPOTENCY_KEYS)",
+            remedy="wait for older keys to expire, and give keys a shorter `ttl`",
+        )

@@ -21,7 +21,7 @@ from actors.model.job import TERMINAL, Job
 from actors.model.spec import JobSpec
 from actors.runtime.messages.trace import CURRENT
 from jobd.api.gateway import Submitted
-from jobd.api.gateway.repeats import Repeats, check_body, check_room, is_generated, ttl_s_of
+from jobd.api.gateway.repeats import Repeats, check_body, check_room, is_recent_id, ttl_s_of
 from jobd.api.gateway.secrets import SpecCheck
 from jobd.api.gateway.writer import check_match
 from jobd.api.views.job_views import revision_of
@@ -168,7 +168,7 @@ class Jobs:
             minted = self._new_id()
             return _Identity(minted, minted, [])
         if is_id(key):
-            young = is_generated(key, now_ms)
+            young = is_recent_id(key, now_ms)
             if not young and self._state.get(keys.job(key)) is None:
                 await self._writer.catch_up()
             if self._state.get(keys.job(key)) is not None:

@@ -86,16 +86,26 @@ class Repeats:
         return Written(done, False, key), made
 
 
-def is_generated(key: str, now_ms: int) -> bool:
-    """Return whether a key is a recent id, or the key of one job in a batch that has such a key."""
-    id_ = key.partition(".")[0]
-    return is_id(id_) and abs(id_time_ms(id_) - now_ms) <= _GENERATED_WITHIN_MS
+def is_recent_id(key: str, now_ms: int) -> bool:
+    """Return whether a key is an id that was generated within ten minutes of now."""
+    return is_id(key) and abs(id_time_ms(key) - now_ms) <= _GENERATED_WITHIN_MS
+
+
+def _is_generated(state: State, key: str, now_ms: int) -> bool:
+    """Return whether a key has the form of those that clients generate: `ID`, or `ID.N` in a batch.
+
+    A program that uses the id of a job or a run has chosen its key, and may repeat it hours later.
+    """
+    id_, dot, index = key.partition(".")
+    if not is_recent_id(id_, now_ms) or (dot and not index.isdigit()):
+        return False
+    return state.get(keys.job(id_)) is None and state.get(keys.run(id_)) is None
 
 
 def ttl_s_of(state: State, owner: str, key: str, now_ms: int) -> int:
     """Return how long to remember a key that a request has brought."""
     is_crowded = _count(state, owner) >= limits.IDEMPOTENCY_KEYS_PER_TOKEN // 2
-    if is_crowded and is_generated(key, now_ms):
+    if is_crowded and _is_generated(state, key, now_ms):
         return limits.CROWDED_KEY_TTL_S
     return limits.IDEMPOTENCY_TTL_S
 
@@ -110,7 +120,7 @@ def check_room(state: State, owner: str, key: str, now_ms: int) -> None:
     else:
         whose = "this token has"
         remedy = "wait for older keys to expire, use another token, or leave the key out"
-    spare = most // 2 if owner != "spec" and is_generated(key, now_ms) else 0
+    spare = most // 2 if owner != "spec" and _is_generated(state, key, now_ms) else 0
     if (count := _count(state, owner)) >= most + spare:
         raise Busy(
             f"{whose} {count} idempotency keys in use; the limit is {most} "

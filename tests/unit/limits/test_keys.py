@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from actors import limits
+from tests.integration.node_process import until
 from tests.unit.limits.node import JOB
 from tests.unit.limits.reaching import reach
 
@@ -97,3 +98,27 @@ def test_deliveries_of_a_webhook(node) -> None:
     assert "this webhook" in full.message
     with full.remedy("wait"):
         node.pass_time(limits.IDEMPOTENCY_TTL_S)
+
+
+@pytest.mark.parametrize("suffix", ["", ".0", ".invoice"])
+def test_a_key_that_is_made_from_a_job_s_id_is_kept_for_a_day(node, suffix) -> None:
+    emit(node, "k0")
+    emit(node, "k1")
+    emit(node, key := node.submit() + suffix)
+    node.pass_time(limits.IDEMPOTENCY_TTL_S - 1)
+    assert emit(node, key)
+
+
+@pytest.mark.limits(TRIGGERED_IDEMPOTENCY_KEYS=2)
+def test_a_trigger_waits_for_older_keys_to_expire(node) -> None:
+    def jobs_after(seconds: float) -> int:
+        node.pass_time(seconds)
+        return len(node.stored("job"))
+
+    own_key = {"idempotency": {"key": "${input.event.data.n}", "ttl": "10m"}}
+    node.call("POST", "/jobs", JOB | own_key | {"trigger": {"event": "a:b"}})
+    for number in range(3):
+        node.call("POST", "/events", {"type": "a:b", "data": {"n": number}})
+        node.pass_time(0)
+    assert jobs_after(60) == 2
+    until(lambda: jobs_after(60) == 3)
