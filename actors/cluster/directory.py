@@ -141,11 +141,13 @@ class Directory(LoopActor):
             raise InvalidInput(f"{message.address[:64]!r} is not an address")
         if not _is_of_sender(message.address, context):
             raise Forbidden("a process can register only its own actors")
+        remedy = "stop named actors that you no longer need"
         if len(self._entries) >= limits.NAMES:
-            raise Busy(f"the limit of {limits.NAMES} named actors is reached")
+            raise Busy(f"the limit of {limits.NAMES} named actors is reached", remedy=remedy)
         if self._of_process[process] >= limits.NAMES_PER_PROCESS:
             raise Busy(
-                f"{process} has reached the limit of {limits.NAMES_PER_PROCESS} named actors"
+                f"{process} has reached the limit of {limits.NAMES_PER_PROCESS} named actors",
+                remedy=remedy,
             )
 
     def _forget(self, key: tuple[str, str]) -> None:

@@ -163,7 +163,8 @@ class ConsensusReplica(LoopActor):
             if len(self._early) < limits.PENDING_TXNS:
                 self._early.append((message, context))
             else:
-                yield Fail(context.reply, Busy("the node's session is not open yet"))
+                early = f"{limits.PENDING_TXNS} writes are already waiting for the node to start"
+                yield Fail(context.reply, Busy(early, remedy="try again in a moment"))
             return
         full = self._full(grows=message.grows)
         if error := full or not_yet(self._state, message.txn):

@@ -14,23 +14,17 @@ from typing import Final
 from aiohttp import web
 
 from actors import limits
-from actors.errors import Busy, InvalidInput, TooLarge
+from actors.errors import Busy, InvalidInput
+from jobd.api.base.body_limits import body_too_large
 from jobd.api.routing.route import Route
 from jobd.http.refusals import REFUSED
 
 _CONTINUE: Final = b"HTTP/1.1 100 Continue\r\n\r\n"
+_AGAIN: Final = "check the connection, and send the request again"
 
 
 async def expect_later(request: web.Request) -> None:
     """Ask for a body that waits to be asked for only once it is wanted (RFC 9110 10.1.1)."""
-
-
-_REMEDIES: Final = {
-    "BODY_BYTES": "Split the data over several requests, or put a job's large input in a file.",
-    "FILE_SET_BYTES": "Leave some files out.",
-    "TOPIC_BATCH_BYTES": "Send the records in smaller batches.",
-    "WEBHOOK_BYTES": "Configure the sender to send less data, or a link to the data.",
-}
 
 
 class Bodies:
@@ -73,13 +67,14 @@ class Bodies:
                     pieces.append(piece)
         except TimeoutError:
             raise Busy(
-                f"the request body took longer than {limits.BODY_TIMEOUT_S} s to arrive"
+                f"the request body took longer than {limits.BODY_TIMEOUT_S} s to arrive",
+                remedy=_AGAIN,
             ) from None
 
     def _take(self, size_bytes: int) -> None:
         if self._size_bytes + size_bytes > limits.BODIES_BYTES:
             raise Busy(
-                f"the bodies of other requests are already using {self._size_bytes} bytes "
+                f"the bodies of the requests in progress would exceed {limits.BODIES_BYTES} bytes "
                 "(BODIES_BYTES)",
                 remedy="try again in a moment",
             )
@@ -100,7 +95,8 @@ async def stream_body(request: web.Request, route: Route) -> AsyncGenerator[byte
             REFUSED["hang_up"] += 1
             raise InvalidInput("the request body is incomplete") from None
         except TimeoutError:
-            raise Busy(f"the request body stalled for {limits.BODY_TIMEOUT_S} s") from None
+            stalled = f"the request body stalled for {limits.BODY_TIMEOUT_S} s"
+            raise Busy(stalled, remedy=_AGAIN) from None
         if not piece:
             return
         size_bytes += len(piece)
@@ -113,7 +109,4 @@ def _check_size(size_bytes: int, route: Route) -> None:
         return
     if route.body is None:
         raise InvalidInput("this route takes no body")
-    raise TooLarge(
-        f"the body is larger than {route.body_bytes} bytes ({route.body_limit})",
-        remedy=_REMEDIES.get(route.body_limit, ""),
-    )
+    raise body_too_large(route.body_limit)

@@ -104,9 +104,12 @@ def launch(
         context = LaunchContext(spec, own, job_type.rules, open_secret, job_id, n, node)
         return job_type.launch(common, context)
     except JobdError as error:
-        if may_wait and isinstance(error, Unavailable):
+        if not isinstance(error, Unavailable):
+            return Launch(argv=("",), refusal=error.message)
+        if may_wait:
             raise
-        return Launch(argv=("",), refusal=error.message)
+        waited = f"{error.message} after {limits.SECRETS_WAIT_S:g} s (SECRETS_WAIT_S)"
+        return Launch(argv=("",), refusal="; ".join(filter(None, (waited, error.remedy))))
 
 
 def _limits(spec: JobSpec, usual: JobType[Any, Any]) -> dict[str, Any]:

@@ -52,10 +52,13 @@ def not_yet(view: View, txn: Txn) -> Conflict | None:
     if level >= SCHEMA or _needed(txn) <= level:
         return None
     older = _older(view, txn)
+    too_old = "run an older version that doesn't support this feature"
+    upgrade = "upgrade every node; `jobctl cluster` shows the cluster schema version as `level`"
+    if older:
+        return Conflict(f"some nodes in the cluster {too_old}: {', '.join(older)}", remedy=upgrade)
     return Conflict(
-        "some nodes in the cluster run an older version that doesn't support this feature"
-        + (f": {', '.join(older)}" if older else ""),
-        remedy="upgrade every node; `jobctl cluster` shows the cluster schema version as `level`",
+        f"the cluster has not yet confirmed that none of its nodes {too_old}",
+        remedy=f"try again in a moment, or {upgrade}",
     )
 
 

@@ -35,7 +35,7 @@ def outgoing(
     if len(written.body) > limits.HOOK_BODY_BYTES:
         raise TooLarge(
             f"the body is {len(written.body)} bytes; the limit is {limits.HOOK_BODY_BYTES} "
-            "(HOOK_BODY_BYTES)"
+            "(HOOK_BODY_BYTES), so put less of the event into the hook's `body`"
         )
     secrets = [open_secret(name) for name in sending.secrets]
     given = dict(sending.headers)

@@ -141,7 +141,8 @@ class Writer:
             if isinstance(result, Stale):
                 await asyncio.sleep(_PAUSE_S)  # the node is opening a new session
         raise Busy(
-            "the write conflicted with other writes too many times", remedy="try again in a moment"
+            f"the write conflicted with other writes {limits.RULES_RETRIES} times in a row",
+            remedy="try again in a moment",
         )
 
     def _submit(self, txn: Txn | ChangeEpoch, frees: bool, may_start: bool) -> LoopFuture[Result]:

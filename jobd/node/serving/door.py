@@ -27,7 +27,6 @@ from actors.errors import (
     InvalidInput,
     JobdError,
     NotFound,
-    TooLarge,
     Unauthenticated,
 )
 from actors.model.trace import is_traceparent
@@ -38,6 +37,7 @@ from actors.runtime.messages.effects import ReplyTo
 from actors.runtime.messages.signals import StreamClosed
 from actors.runtime.messages.trace import CURRENT
 from jobd.api.base.audit import SUBJECT_CHARS, Origin
+from jobd.api.base.body_limits import body_too_large
 from jobd.api.base.message import ApiItem, ApiReply, ApiRequest
 from jobd.api.base.problem import problem_of
 from jobd.api.gateway.gateway import Gateway
@@ -90,7 +90,7 @@ class ApiDoor(LoopActor):
             return None
         if len(self._tasks) >= limits.DOOR_REQUESTS:
             busy = f"{limits.DOOR_REQUESTS} requests are already in progress (DOOR_REQUESTS)"
-            return [Fail(reply, Busy(busy))]
+            return [Fail(reply, Busy(busy, remedy="try again in a moment, or use another node"))]
         task = asyncio.ensure_future(self._serve(asked, reply))
         self._tasks[task] = reply
         task.add_done_callback(self._tasks.pop)
@@ -175,7 +175,7 @@ class ApiDoor(LoopActor):
             )
             raise forbidden(self._gateway.view, caller, f"the scope {route.scope}")
         if len(message.body) > limits.BODY_BYTES:
-            raise TooLarge(f"the body is larger than {limits.BODY_BYTES} bytes (BODY_BYTES)")
+            raise body_too_large("BODY_BYTES")
         for name in route.parameters:
             if not message.params.get(name):
                 raise InvalidInput(f"{route.operation} needs the parameter {name!r}")

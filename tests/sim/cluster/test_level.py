@@ -71,6 +71,7 @@ def test_a_write_waits_for_the_level_of_a_new_cluster(monkeypatch: pytest.Monkey
     assert sim.monitor.truth.count("login") == 1, answers
 
 
+@pytest.mark.limits("LEVEL_WAIT_S")
 @pytest.mark.parametrize(("reads", "waits_s"), [(1, 0), (SCHEMA, limits.LEVEL_WAIT_S)])
 def test_it_is_refused_at_once_for_an_older_node_and_else_when_the_wait_is_over(
     monkeypatch: pytest.MonkeyPatch, reads: int, waits_s: float
@@ -81,3 +82,4 @@ def test_it_is_refused_at_once_for_an_older_node_and_else_when_the_wait_is_over(
     answers = _write_what_is_new(sim)
     sim.wait(lambda: bool(answers), waits_s + 0.5)
     assert isinstance(answers[0], Conflict)
+    assert ("try again" if waits_s else "upgrade every node") in answers[0].remedy

@@ -215,6 +215,11 @@ class SimSupervisor:
         """Spawn what `argv` says: for the n-th attempt `milliseconds:exit code[:big output]`."""
         assert self.registry is not None
         self._spawned(attempt)
+        if launch.refusal:
+            refused = ExitRecord(reason="spawn", detail=launch.refusal)
+            timer = self.host.call_later(0, self._exit, attempt, refused)
+            self._processes[attempt] = _Process(launch, self._now_ms(), timer)
+            return
         n = int(launch.environment["JOBD_ATTEMPT"])
         took_ms, code, *big = launch.argv[min(n, len(launch.argv)) - 1].split(":")
         at_ms, logged = self._now_ms(), self.rng.choice((0, 3))

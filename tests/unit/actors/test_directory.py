@@ -7,12 +7,12 @@ from typing import Any
 
 import pytest
 
-from actors import limits
 from actors.cluster.directory import Directory
-from actors.errors import Busy, Conflict, Forbidden, InvalidInput, JobdError, NotFound
+from actors.errors import Conflict, Forbidden, InvalidInput, JobdError, NotFound
 from actors.runtime import LoopFuture, Principal, SimHost
 from actors.runtime.engine.letter import RemoteLetter
 from actors.runtime.messages.registry import Entry, ListActors, Register, Resolve, Unregister
+from tests.unit.limits.reaching import reach
 from tests.unit.runtime.messages import Counter
 
 CLIENT = Principal("token", frozenset({"read", "run"}))
@@ -111,20 +111,12 @@ def test_lists_are_in_order_and_bounded() -> None:
     assert world.says("a", ListActors(limit=-1)).entries == ()
 
 
-@pytest.mark.limits("NAMES", "NAMES_PER_PROCESS")
-def test_it_is_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.limits(NAMES=3, NAMES_PER_PROCESS=2)
+def test_it_is_bounded() -> None:
     world = World()
-    monkeypatch.setattr(limits, "NAMES_PER_PROCESS", 2)
-    monkeypatch.setattr(limits, "NAMES", 3)
-    world.register("a", "one")
-    world.register("a", "two")
-    with pytest.raises(Busy, match="a has reached the limit"):
-        world.register("a", "three")
-    world.register("b", "three")
-    with pytest.raises(Busy, match="3 named actors"):
-        world.register("b", "four")
-    world.says("a", Unregister("one"))
-    world.register("b", "four")
+    reach("NAMES_PER_PROCESS", lambda n: world.register("a", f"a{n}")).advises("stop")
+    with reach("NAMES", lambda n: world.register("b", f"b{n}"), after=1).remedy("stop"):
+        world.says("a", Unregister("a0"))
 
 
 def test_what_is_kept_and_listed_of_an_actor_is_bounded() -> None:

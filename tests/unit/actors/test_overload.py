@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from actors import addresses, limits
+from actors import addresses
 from actors.backends.event_segments import EventSegments
 from actors.backends.segment_log import SegmentLog
 from actors.backends.state_memory import MemoryStateStore
@@ -15,12 +15,13 @@ from actors.core.cluster import session
 from actors.core.consensus.chain import alone
 from actors.core.store.state import State
 from actors.core.store.txn import Committed, Txn
-from actors.errors import Busy, MailboxFull
+from actors.errors import MailboxFull
 from actors.runtime import SimHost
 from actors.store.image_backlog import ImageBacklog
 from actors.store.image_writer import ImageWriter, ReadEvents
 from actors.store.log_writer import LogWriter
 from actors.store.replica import ConsensusReplica, Settle, SubmitTxn
+from tests.unit.limits.reaching import refused
 
 SMALL = 64
 
@@ -60,8 +61,8 @@ def host(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[SimHost]:
     events.close()
 
 
-def test_what_comes_before_there_is_a_session_is_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(limits, "PENDING_TXNS", 3)
+@pytest.mark.limits(PENDING_TXNS=3)
+def test_what_comes_before_there_is_a_session_is_bounded() -> None:
     host = SimHost(1)
     host.spawn(
         lambda: ConsensusReplica(alone("n"), State(), node="n", backlog=ImageBacklog({}, [])),
@@ -70,8 +71,15 @@ def test_what_comes_before_there_is_a_session_is_bounded(monkeypatch: pytest.Mon
     asked = [host.ask(addresses.REPLICA, put(n)) for n in range(4)]
     host.run_for(1.0)
     assert [answer.done for answer in asked] == [False, False, False, True]
-    with pytest.raises(Busy):
-        asked[-1].get(timeout=0)
+    refused("PENDING_TXNS", asked[-1].get).advises("try again")
+
+
+@pytest.mark.limits(PENDING_TXNS=3)
+def test_the_write_queue_is_bounded(host: SimHost) -> None:
+    asked = [host.ask(addresses.REPLICA, put(n)) for n in range(10)]
+    host.run_for(1.0)
+    refused("PENDING_TXNS", lambda: [answer.get() for answer in asked]).advises("try again")
+    assert isinstance(host.call(addresses.REPLICA, put(10)), Committed)
 
 
 def put(n: int) -> SubmitTxn:
@@ -87,13 +95,13 @@ def test_a_flood_of_submits_does_not_stop_the_log(host: SimHost) -> None:
     last = host.ask(addresses.REPLICA, put(-1))
     host.run_for(1.0)
     assert isinstance(last.get(timeout=1), Committed)
-    refused = 0
+    full = 0
     for answer in answers:
         try:
             assert isinstance(answer.get(timeout=1), Committed)
         except MailboxFull:
-            refused += 1
-    assert 0 < refused < len(answers)
+            full += 1
+    assert 0 < full < len(answers)
     assert lost(host) == []
 
 

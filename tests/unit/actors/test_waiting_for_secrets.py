@@ -16,6 +16,7 @@ from actors.model.secret import Secret
 from actors.model.trace import SpanContext
 from tests.sim.node.machine import SLOTS
 from tests.sim.node.test_scenarios import ask, started, state_of, submit, with_
+from tests.unit.limits.reaching import states
 
 SPEC = with_(secrets={"DB": "db"})
 OF: dict[str, Any] = {
@@ -29,13 +30,15 @@ OF: dict[str, Any] = {
 
 
 def not_yet(name: str) -> str:
-    raise Unavailable("the sealing key is not wrapped for this node yet")
+    raise Unavailable("the sealing key is not wrapped for this node yet", remedy="start b")
 
 
-def test_it_starts_once_the_key_is_there(monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.limits(SECRETS_WAIT_S=4)
+@pytest.mark.parametrize("is_late", [False, True])
+def test_it_starts_once_the_key_is_there(monkeypatch: pytest.MonkeyPatch, is_late: bool) -> None:
     sim = started()
     clock = sim.machine.host.clock
-    there_s = clock.monotonic_s() + limits.SECRETS_WAIT_S / 2
+    there_s = clock.monotonic_s() + limits.SECRETS_WAIT_S * (3 if is_late else 0.5)
 
     def opened(name: str) -> str:
         return "swordfish" if clock.monotonic_s() >= there_s else not_yet(name)
@@ -46,7 +49,14 @@ def test_it_starts_once_the_key_is_there(monkeypatch: pytest.MonkeyPatch) -> Non
         monkeypatch.setattr(sim.node.actor(addresses.slot(index)), "_open_secret", opened)
     job_id = submit(sim, SPEC).job_id
     assert sim.run_until(lambda: sim.node.state.count("attempt") == 1, 10.0)
-    sim.run_until(lambda: not sim.node.state.count("attempt"), limits.SECRETS_WAIT_S)
+    sim.run_until(lambda: not sim.node.state.count("attempt"), 2 * limits.SECRETS_WAIT_S)
+    if is_late:
+        job = sim.node.state.get(keys.job(job_id)).noun
+        assert (job.state, job.reason) == ("failed", "spawn")
+        assert states("SECRETS_WAIT_S", job.detail) and "start b" in job.detail
+        sim.run_until(lambda: clock.monotonic_s() >= there_s, 60.0)
+        job_id = submit(sim, SPEC).job_id
+        sim.run_until(lambda: state_of(sim, keys.job(job_id)) == "succeeded", 60.0)
     assert state_of(sim, keys.job(job_id)) == "succeeded"
     assert clock.monotonic_s() >= there_s
 

@@ -8,9 +8,10 @@ from typing import Any
 import pytest
 
 from actors import addresses, limits
-from actors.errors import ActorUnavailable, Busy
+from actors.errors import ActorUnavailable
 from jobd.api.base.message import ApiReply, ApiRequest
 from jobd.node.serving.door import ApiDoor
+from tests.unit.limits.reaching import refused_later
 from tests.unit.memory.node import LoneNode
 from tests.waiting import eventually
 
@@ -73,9 +74,8 @@ def test_a_bug_of_a_handler_is_an_answer(caplog: pytest.LogCaptureFixture) -> No
     assert "secret" in caplog.text
 
 
-def test_too_many_at_once_are_refused(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(limits, "DOOR_REQUESTS", 2)
-
+@pytest.mark.limits(DOOR_REQUESTS=2)
+def test_too_many_at_once_are_refused() -> None:
     async def ask() -> None:
         house = House()
         made = await house.ask("submit_job", body=SPEC)
@@ -86,10 +86,10 @@ def test_too_many_at_once_are_refused(monkeypatch: pytest.MonkeyPatch) -> None:
             for _ in range(2)
         ]
         await eventually(lambda: house.open_requests() == 2)
-        with pytest.raises(Busy, match="DOOR_REQUESTS"):
-            await house.ask("get_status")
+        (await refused_later("DOOR_REQUESTS", house.ask("get_status"))).advises("try again")
         house.node.run(params["id"])
         assert [reply.status for reply in await asyncio.gather(*waiting)] == [200, 200]
+        assert (await house.ask("get_status")).status == 200
         await house.host.shutdown()
 
     asyncio.run(ask())

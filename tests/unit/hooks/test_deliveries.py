@@ -27,7 +27,7 @@ from actors.core.trigger import (
 from actors.core.trigger.deliveries import PER_TXN, RETRIES_MS, webhook_id
 from actors.core.trigger.outgoing import outgoing
 from actors.core.webhook.body import fill_event, holes_problem, write_body
-from actors.errors import InvalidInput, TooLarge
+from actors.errors import InvalidInput
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.event import Event, EventDraft
@@ -35,6 +35,7 @@ from actors.model.hook import Delivery, HookRecord, Sending
 from actors.model.level import Level
 from actors.model.trigger import EventSource
 from tests.unit.jobs.given import Given
+from tests.unit.limits.reaching import refused
 
 HOOK = keys.hook("h")
 LAST = 1 << 30
@@ -365,12 +366,18 @@ def sent_to(value: str) -> Outgoing:
     )
 
 
+@pytest.mark.limits(HOOK_BODY_BYTES=1000)
 def test_a_template_that_repeats_a_large_event_is_not_sent() -> None:
-    event = Event(1, 0, 0, "order:made", "", {"items": "x" * 900_000})
-    sending = Sending(url="https://example.com/", format="template", body=["${event.data}"] * 5)
+    def send(times: int) -> None:
+        sending = Sending(
+            url="https://example.com/", format="template", body=["${event.data}"] * times
+        )
+        outgoing(keys.delivery("h", 1, 0), sending, delivery, open_secret=str, source="", now_s=1)
+
+    event = Event(1, 0, 0, "order:made", "", {"items": "x" * 900})
     delivery = Delivery(event=event, state="pending", created_ms=1, due_ms=1)
-    with pytest.raises(TooLarge, match=r"the limit is 4194304 \(HOOK_BODY_BYTES\)"):
-        outgoing(HOOK, sending, delivery, open_secret=str, source="", now_s=1)
+    assert "less of the event" in refused("HOOK_BODY_BYTES", lambda: send(2)).message
+    send(1)
 
 
 def test_a_url_that_is_a_secret_is_told_to_nobody_else() -> None:

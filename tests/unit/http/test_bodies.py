@@ -17,6 +17,7 @@ from jobd.api.table import operations
 from jobd.http.bodies import Bodies
 from jobd.http.refusals import REFUSED
 from tests.unit.http.facade import Facade
+from tests.unit.limits.reaching import states
 
 
 def begin(served: Facade, start: str, body: bytes = b"") -> socket.socket:
@@ -56,6 +57,7 @@ def test_the_bodies_of_all_requests_are_bounded(
         assert served.api("POST", "/events", {"type": "x", "data": {"a": "b" * 900}}).status == 201
         refused = served.api("POST", "/events", {"type": "x", "data": {"a": "b" * 1_000}})
         assert (refused.status, refused.json["type"]) == (429, "urn:jobd:problem:busy")
+        assert states("BODIES_BYTES", refused.json["detail"])
 
 
 def test_a_client_that_hangs_up_is_counted(

@@ -8,6 +8,10 @@ from http.client import HTTPConnection
 import pytest
 
 from actors import limits
+from actors.core.store.txn import Txn
+from actors.model import keys
+from actors.model.codec import encode
+from actors.model.secret import Secret
 from jobd.http import guard
 from jobd.http.rates import Rates
 from tests.integration.node_process import until
@@ -75,3 +79,17 @@ def test_a_login_link(node) -> None:
 
     assert is_refused(lambda: redeem(limits.LOGIN_LINK_S))
     redeem(limits.LOGIN_LINK_S - 1)
+
+
+@pytest.mark.limits(RULES_RETRIES=2)
+def test_a_write_that_keeps_losing_to_others(node, monkeypatch) -> None:
+    def others_are_faster(txn: Txn) -> None:
+        add(Txn((), ((keys.secret("s"), encode(Secret(1, b"", b"", 0))),)))
+        add(txn)
+
+    order = node.node.replica._order
+    add = order.add
+    monkeypatch.setattr(order, "add", others_are_faster)
+    full = refused("RULES_RETRIES", lambda: node.call("PUT", "/secrets/s", b"a long value"))
+    with full.remedy("try again"):
+        monkeypatch.undo()
