@@ -9,7 +9,6 @@ from http.client import HTTPSConnection
 
 import pytest
 
-from actors import limits
 from actors.core.security.invite_text import NodeInvite, parse_node_invite
 from actors.errors import Unavailable
 from jobd.config import Config
@@ -138,8 +137,9 @@ def test_own_certificate_is_served_and_tokens_are_always_needed(nodes, jobctl, t
     assert jobctl("run", "--node", "pc", "--", "echo", "joined")[:2] == (0, "joined\n")
 
 
+@pytest.mark.limits(INVITE_JOIN_S=0.5)
 @pytest.mark.parametrize("was_admitted", [False, True])
-def test_a_node_gives_up_on_a_closed_port(tmp_path, monkeypatch, was_admitted):
+def test_a_node_gives_up_on_a_closed_port(tmp_path, was_admitted):
     async def join():
         directory = NodeDirectory.open(tmp_path / "data", new_id=new_node_id())
         if was_admitted:  # and the cluster went away before it had sent its state
@@ -153,7 +153,6 @@ def test_a_node_gives_up_on_a_closed_port(tmp_path, monkeypatch, was_admitted):
             directory.close()
 
     address = f"127.0.0.1:{free_port()}"
-    monkeypatch.setattr(limits, "INVITE_JOIN_S", 0.5)
     with pytest.raises(Unavailable, match=f"can be reached \\({address}: ") as raised:
         asyncio.run(join())
     assert "firewall or router" in raised.value.remedy

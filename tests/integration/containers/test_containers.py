@@ -421,6 +421,7 @@ def test_an_image_is_pulled_with_a_login(engine: Engine, node: NodeProcess, push
     assert "check the image's name and tag" in missing["detail"]
 
 
+@pytest.mark.limits("IMAGE_KEEP_S")
 def test_only_images_that_jobd_has_pulled_are_removed_when_no_job_uses_them(
     engine: Engine, node: NodeProcess, pushed: str, tmp_path: Path
 ) -> None:

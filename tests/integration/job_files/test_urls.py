@@ -12,13 +12,13 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 
-from actors import limits
 from actors.backends.fetch.downloads import download
 from actors.backends.fetch.session import Allowed
 from actors.core.security.url_policy import parse_networks
-from actors.errors import InvalidInput
 from tests.integration.job_files.conftest import artifacts, succeeded, work_directories
 from tests.integration.node_process import until
+from tests.unit.limits.lowering import lowered
+from tests.unit.limits.reaching import refused
 
 CATS = b"meow" * 400_000
 
@@ -91,14 +91,16 @@ def test_a_redirect_cannot_lead_to_a_network_that_is_not_allowed(node, server):
     assert "execution.download_networks" in job["detail"]
 
 
-def test_a_download_that_stalls_is_given_up(server, monkeypatch):
+@pytest.mark.limits("FILE_SILENT_S")
+def test_a_download_that_stalls_is_given_up(server):
     async def read():
         allowed = Allowed(parse_networks(["127.0.0.1/32"]), "")
         return [piece async for piece in download(allowed, source(server, "/slow")["url"])]
 
-    monkeypatch.setattr(limits, "FILE_SILENT_S", 0.1)
-    with pytest.raises(InvalidInput, match="the server sent nothing"):
-        asyncio.run(read())
+    with lowered(FILE_SILENT_S=0.1):
+        refused("FILE_SILENT_S", lambda: asyncio.run(read()))
+    server.may_answer.set()
+    assert b"".join(asyncio.run(read())) == CATS
 
 
 def test_the_timeout_starts_with_the_process_and_a_cancel_ends_the_fetch(node, server):

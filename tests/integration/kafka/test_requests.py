@@ -52,6 +52,7 @@ def test_a_client_that_has_not_logged_in_is_cut_short(broker, sent):
     assert len(frames) <= (limits.KAFKA_LOGIN_REQUESTS if framed(18, 0, b"") in sent else 0)
 
 
+@pytest.mark.limits("KAFKA_STRANGERS")
 def test_a_crowd_of_strangers_displaces_only_strangers(broker, wire):
     wire.call(METADATA)
     with ExitStack() as stack:

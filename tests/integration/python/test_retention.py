@@ -95,3 +95,10 @@ def test_environments_in_use_stay_beyond_the_limit(tmp_path, environment):
         assert left_after_cleaning(tmp_path) == ["about-to-start", "held", older.name]
         job.communicate(b"\n")
     assert left_after_cleaning(tmp_path) == ["about-to-start"]
+
+
+@pytest.mark.limits(PYTHON_ENVIRONMENT_KEEP_S=2 * DAY_S)
+def test_an_environment_that_has_long_been_unused_is_deleted(tmp_path, environment):
+    environment("recent", DAY_S)
+    environment("old", 3 * DAY_S)
+    assert left_after_cleaning(tmp_path) == ["recent"]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import io
 import itertools
+import json
 import os
 import subprocess
 import sys
@@ -34,12 +35,12 @@ _NUMBERS = itertools.count(1)
 
 
 class Gateway:
-    def __init__(self, directory: Path, idle_s: float = 600, python: str = sys.executable) -> None:
+    def __init__(self, directory: Path, python: str = sys.executable, **times: float) -> None:
         identity = new_identity("cluster", "salt")
         zipfile.ZipFile(io.BytesIO(packed(identity))).extractall(directory / "upload")
         self.directory = directory
         self.process = subprocess.Popen(
-            [python, "-S", Path(__file__).with_name("on_loopback.py"), str(idle_s)],
+            [python, "-S", Path(__file__).with_name("on_loopback.py"), json.dumps(times)],
             cwd=directory / "upload",
             env={"PATH": os.environ["PATH"], "TMPDIR": directory, "PYTHONPATH": ".", "TOKEN": "x"},
             stdout=subprocess.PIPE,

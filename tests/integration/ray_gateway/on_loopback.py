@@ -1,11 +1,13 @@
-"""`python -S on_loopback.py IDLE_S`, in an unpacked upload: a gateway whose tasks are threads.
+"""`python -S on_loopback.py TIMES`, in an unpacked upload: a gateway whose tasks are threads.
 
-It prints its port. Without site-packages, it also shows that the upload is complete.
+TIMES is a JSON object that replaces constants of the gateway. The program prints its port. Without
+site-packages, it also shows that the upload is complete.
 """
 
 from __future__ import annotations
 
 import asyncio
+import json
 import os
 import sys
 
@@ -33,7 +35,7 @@ class Threads:
 
 async def main():
     attempts._SETTLE_S = storage.RAY_GATEWAY_FREE_BYTES = 0
-    gateway.RAY_GATEWAY_IDLE_S = float(sys.argv[1])
+    vars(gateway).update(json.loads(sys.argv[1]))
     cluster = Threads()
     serving = gateway.Gateway(cluster, ROOT)
     server = await asyncio.start_server(serving.serve, "127.0.0.1", 0, ssl=serving.tls)

@@ -278,5 +278,19 @@ def test_a_gateway_of_another_release_is_replaced_once_it_is_empty(tmp_path):
 @pytest.mark.slow
 @pytest.mark.limits("RAY_GATEWAY_IDLE_S")
 def test_an_unused_gateway_exits(tmp_path):
-    gateway = Gateway(tmp_path, idle_s=0.05)
+    gateway = Gateway(tmp_path, RAY_GATEWAY_IDLE_S=0.05)
     assert b"no JobD node has used it" in gateway.process.communicate(timeout=60)[0]
+
+
+@pytest.mark.slow
+@pytest.mark.limits("RAY_GATEWAY_KEEP_S")
+def test_a_gateway_finishes_its_attempts_before_it_gives_up_their_results(tmp_path):
+    gateway = Gateway(tmp_path, RAY_GATEWAY_KEEP_S=0, _LOOK_S=0.05)
+    try:
+        holder = gateway.hold()
+        holder.line_of(holder.attach(shell(f"echo; sleep 0.5; touch {tmp_path}/done")))
+        gateway.close_holders()
+        assert b"no JobD node has used it" in gateway.process.communicate(timeout=60)[0]
+        assert (tmp_path / "done").exists()
+    finally:
+        gateway.end()

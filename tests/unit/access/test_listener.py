@@ -92,6 +92,7 @@ def test_own_files_that_do_not_load_are_a_configuration_error(ca, content, why):
         ServerContexts(ca.files, lambda: None, ca.files)
 
 
+@pytest.mark.limits("TLS_HANDSHAKE_S")
 def test_a_handshake_that_trickles_is_ended(run, ca, monkeypatch):
     async def scenario():
         async with listening(ca) as port:
@@ -107,6 +108,7 @@ def test_a_handshake_that_trickles_is_ended(run, ca, monkeypatch):
     run(scenario())
 
 
+@pytest.mark.limits("TLS_HANDSHAKES")
 def test_stalled_handshakes_end_each_other_and_lock_nobody_out(run, ca, monkeypatch):
     async def scenario():
         async with listening(ca) as port:

@@ -14,11 +14,12 @@ from actors import addresses, limits
 from actors.backends.audit_log import AuditSegments
 from actors.core.security.audit import AuditDraft
 from actors.core.store.state import State
-from actors.errors import Busy, ReadOnly
+from actors.errors import ReadOnly
 from actors.history.audit_trail import AuditTrail
 from actors.runtime import LoopHost
 from jobd.api.base.audit import recorded
 from jobd.node.serving.audit import NodeAudit
+from tests.unit.limits.reaching import refused
 
 Scenario = Callable[[NodeAudit, AuditSegments], Awaitable[None]]
 
@@ -111,8 +112,7 @@ def test_the_queue_is_bounded(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -
     async def scenario(audit: NodeAudit, log: AuditSegments) -> None:
         for _ in range(3):
             audit.note(draft())
-        with pytest.raises(Busy, match="AUDIT_QUEUE"):
-            audit.admit()
+        refused("AUDIT_QUEUE", audit.admit)
         audit.deny(draft("get_job", outcome="credential"))
         await written(log, 3)
         audit.admit()

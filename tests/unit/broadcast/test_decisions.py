@@ -26,6 +26,7 @@ from actors.model.level import Level
 from actors.model.node import NodeRecord
 from jobd.api.broadcasts.broadcast_views import broadcast_detail
 from tests.unit.jobs.given import NODE, Given
+from tests.unit.limits.reaching import refused, states
 
 COMMAND = {"name": "b", "type": "command", "cmd": "true"}
 
@@ -315,6 +316,7 @@ def test_too_many_broadcasts_and_too_long_a_query(
         w.begin()
 
 
+@pytest.mark.limits("BROADCAST_NODES")
 def test_the_largest_broadcast_starts_and_is_cancelled_within_the_bounds_of_the_store(
     w: World,
 ) -> None:
@@ -327,8 +329,8 @@ def test_the_largest_broadcast_starts_and_is_cancelled_within_the_bounds_of_the_
     w.advance()
     assert {w.job(id_).state for id_ in w.jobs.values()} == {"cancelled"}
     w.join("more")
-    with pytest.raises(Conflict, match="BROADCAST_NODES"):
-        w.begin()
+    refused("BROADCAST_NODES", w.begin).advises("narrow broadcast.targets")
+    w.begin(targets={"count": 2})
 
 
 def test_outputs_beyond_the_limit_fail_it_and_stay_readable(w: World) -> None:
@@ -340,12 +342,14 @@ def test_outputs_beyond_the_limit_fail_it_and_stay_readable(w: World) -> None:
     assert job.output_of(w.state, w.jobs["c"], 0) is not None
 
 
+@pytest.mark.limits("BROADCAST_REDUCE_S")
 def test_a_reducer_that_does_not_answer_is_cancelled(w: World) -> None:
     w.begin({"reduce": {"strategy": "js", "code": "1"}}, targets={"labels": {"role": "db"}})
     w.succeed("c")
     assert w.shown["state"] == "reducing"
     w.advance(limits.BROADCAST_REDUCE_S * 1000)
     assert w.outcome == ("failed", "timeout")
+    assert states("BROADCAST_REDUCE_S", w.shown["detail"])
     assert w.job(w.shown["reducer_job"]).state == "cancelled"
 
 

@@ -9,10 +9,11 @@ import pytest
 from actors import limits
 from actors.backends.chunk_store import DiskChunks, store
 from actors.core.files.listing import FileEntry, build_listing, digest_of, read_listing
-from actors.errors import Busy, Corrupt, InvalidInput, NotFound, TooLarge
+from actors.errors import Corrupt, InvalidInput, NotFound, TooLarge
 from actors.folders.packing import Packed
 from tests.security.fuzz_files import fuzz, page_of, root_of
 from tests.unit.files.nodes import cluster
+from tests.unit.limits.reaching import refused
 
 
 @pytest.fixture
@@ -60,8 +61,7 @@ def test_a_page_that_another_set_has_brought_may_not_have_a_wrong_size_either(ch
 def test_parsing_stops_at_the_limit_of_entries(chunks, parsed):
     pages = [empty_files(f"{number:03}a", f"{number:03}b") for number in range(100)]
     digest = put(chunks, root_of(1, 0, [(page, len(page)) for page in pages]), *pages)
-    with pytest.raises(TooLarge, match="FILE_SET_ENTRIES"):
-        chunks.missing(digest, 1)
+    refused("FILE_SET_ENTRIES", lambda: chunks.missing(digest, 1))
     assert len(parsed) < 10
 
 
@@ -118,8 +118,8 @@ def test_released_sets_are_not_counted_as_unfinished_transfers(chunks):
     chunks.pin(digest_of(b"new"), 0)
     chunks.unpin(digest_of(b"new"))
     chunks.pin(digest, 0)  # an upload of the released set is a transfer again
-    with pytest.raises(Busy, match="FILE_PINS"):
-        chunks.pin(digest_of(b"new"), 0)
+    with refused("FILE_PINS", lambda: chunks.pin(digest_of(b"new"), 0)).remedy(""):
+        chunks.unpin(digest)
 
 
 def test_implied_folders_count_once_each(monkeypatch):

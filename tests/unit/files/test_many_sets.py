@@ -29,7 +29,7 @@ def record(node, count):
     return digests
 
 
-@pytest.mark.limits(FILE_SETS=20)
+@pytest.mark.limits("FILE_SETS_CROWDED_PERCENT", FILE_SETS=20)
 @on_loop
 async def test_only_the_longest_idle_sets_expire_early():
     async with cluster() as nodes:

@@ -17,6 +17,7 @@ from actors.errors import InvalidInput, TooLarge
 from actors.folders.archives import pack_tar
 from actors.folders.packing import pack, walk
 from tests.security.fuzz_files import END, capped, extended, header, record
+from tests.unit.limits.reaching import refused
 
 MIB = 1 << 20
 
@@ -133,8 +134,10 @@ def test_the_archives_of_a_pod_are_joined_only_if_they_are_complete(folder):
 @pytest.mark.parametrize("kind", [b"L", b"K", b"x", b"g"])
 @pytest.mark.limits("TAR_HEADER_BYTES")
 def test_a_header_is_refused_by_its_declared_size_whatever_came_before(kind):
-    with pytest.raises(InvalidInput, match="TAR_HEADER_BYTES"):
-        from_tar(header("d/", tarfile.DIRTYPE, 7 << 30) + header("n", kind, 300 << 20))
+    refused(
+        "TAR_HEADER_BYTES",
+        lambda: from_tar(header("d/", tarfile.DIRTYPE, 7 << 30) + header("n", kind, 300 << 20)),
+    )
 
 
 @pytest.mark.parametrize(
@@ -147,8 +150,7 @@ def test_a_header_is_refused_by_its_declared_size_whatever_came_before(kind):
     ids=["global", "pax", "long name"],
 )
 def test_the_headers_of_one_member_and_the_global_headers_are_bounded_together(repeated):
-    with pytest.raises(InvalidInput, match="TAR_HEADER_BYTES"):
-        from_tar(repeated * 2000 + END)
+    refused("TAR_HEADER_BYTES", lambda: from_tar(repeated * 2000 + END))
 
 
 @pytest.mark.parametrize(
@@ -159,21 +161,21 @@ def test_the_headers_of_one_member_and_the_global_headers_are_bounded_together(r
 @pytest.mark.limits(TAR_RECORDS=200)
 def test_members_that_add_nothing_to_the_set_are_bounded(repeated):
     assert paths_in(repeated + END) == ["a"]
-    with pytest.raises(TooLarge, match="TAR_RECORDS"):
-        from_tar(repeated * 200 + END)
+    refused("TAR_RECORDS", lambda: from_tar(repeated * 200 + END))
 
 
 @pytest.mark.parametrize(("name", "kind"), [(".", tarfile.REGTYPE), ("a", b"Z")])
 @pytest.mark.limits("FILE_SET_BYTES")
 def test_data_that_is_left_out_counts_towards_the_size(name, kind):
-    with pytest.raises(TooLarge, match="FILE_SET_BYTES"):
-        from_tar(header(name, kind, 1 << 50))
+    refused("FILE_SET_BYTES", lambda: from_tar(header(name, kind, 1 << 50)))
 
 
 @pytest.mark.limits(FILE_LISTING_BYTES=10_000)
 def test_long_paths_are_refused_before_they_fill_the_memory():
-    with pytest.raises(TooLarge, match="FILE_LISTING_BYTES"):
-        from_tar(b"".join(header(f"{number:0200}") for number in range(100)))
+    refused(
+        "FILE_LISTING_BYTES",
+        lambda: from_tar(b"".join(header(f"{number:0200}") for number in range(100))),
+    )
 
 
 @pytest.mark.parametrize("regions", [b"0,5,3,5", b"20,10", b"0,5", b"0,20", b"0,10,10", b"-1,10"])
@@ -201,6 +203,5 @@ def test_endless_data_after_the_end_is_refused():
 def test_a_name_that_no_file_system_accepts_is_refused_or_skipped():
     assert paths_in(header("n" * 255) + END) == ["a", "n" * 255]
     archive = header("é" * 128 + "/b") + END
-    with pytest.raises(InvalidInput, match="FILE_NAME_BYTES"):
-        from_tar(archive)
+    refused("FILE_NAME_BYTES", lambda: from_tar(archive))
     assert len(from_tar(archive, strict=False).skipped) == 1

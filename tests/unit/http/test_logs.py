@@ -21,6 +21,7 @@ from actors.model import keys
 from jobd.http.sse import EventStream
 from tests.unit.http.facade import Facade
 from tests.unit.http.test_jobs import submit
+from tests.unit.limits.reaching import states
 
 FAILED = Ending("failed", "exit", exit_code=1)
 
@@ -244,7 +245,8 @@ def test_streams_are_bounded_and_ended_ones_are_free_again(
     job_id = submit(served)
     path = f"/jobs/{job_id}/logs/stream"
     with served.stream(path) as frames:
-        assert served.api("GET", "/events/stream").status == 429
+        further = served.api("GET", "/events/stream")
+        assert (further.status, states("SSE_STREAMS", further.json["detail"])) == (429, True)
         served.api("POST", f"/jobs/{job_id}/cancel")
         assert next(frames)[0] == "end"
     deadline = time.monotonic() + 60

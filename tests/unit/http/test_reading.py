@@ -12,8 +12,9 @@ import pytest
 from actors import limits
 from actors.core.spec import parse_job
 from actors.core.spec.effort import take
-from actors.errors import Busy, InvalidSpec
+from actors.errors import InvalidSpec
 from jobd.api.base.reading import read_text
+from tests.unit.limits.reaching import refused_later
 
 # Some 7,000 steps: few for a job, many in a hundred of them.
 SLOW: Final[dict[str, Any]] = {"items": {"allOf": [{}] * 100}}
@@ -52,16 +53,17 @@ def test_the_checks_of_a_request_share_its_steps() -> None:
         asyncio.run(read_text(lambda: [parse_job(body, now_ms=0) for body in bodies], 100))
 
 
-def test_few_wait_to_be_read(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(limits, "CHECKS_WAITING", 2)
+@pytest.mark.limits(CHECKS_WAITING=2)
+def test_few_wait_to_be_read() -> None:
     go = threading.Event()
 
     async def main() -> list[bool]:
         waiting = [asyncio.ensure_future(read_text(go.wait, 100_000)) for _ in range(2)]
         await asyncio.sleep(0)
-        with pytest.raises(Busy, match="CHECKS_WAITING"):
-            await read_text(go.wait, 100_000)
-        go.set()
-        return await asyncio.gather(*waiting)
+        try:
+            (await refused_later("CHECKS_WAITING", read_text(go.wait, 100_000))).advises("Retry")
+        finally:
+            go.set()
+        return [*await asyncio.gather(*waiting), await read_text(go.wait, 100_000)]
 
-    assert asyncio.run(main()) == [True, True]
+    assert asyncio.run(main()) == [True] * 3

@@ -15,6 +15,7 @@ from actors import limits
 from jobd.api.views.node_views import ActorView
 from jobd.http.compression import choose_coding
 from jobd.http.rates import Rates
+from tests.integration.node_process import until
 from tests.unit.http.facade import Facade, facade
 from tests.unit.http.test_jobs import submit
 
@@ -174,18 +175,11 @@ def test_wrong_credentials_are_limited_and_shut_out_nobody_else(strict: Facade) 
     assert strict.api("GET", "/status").status == 200
 
 
-def test_slow_heads_are_cut_off_and_slow_bodies_told(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(limits, "HEAD_TIMEOUT_S", 0.2)
-    monkeypatch.setattr(limits, "BODY_TIMEOUT_S", 0.2)
-    with facade() as one:
-        with socket.create_connection(("127.0.0.1", one.port), timeout=5) as link:
-            link.sendall(b"GET /healthz HTTP/1.1\r\n")
-            assert link.recv(100) == b""
-        head = f"Host: localhost\r\nAuthorization: Bearer {one.token}\r\n"
-        head += "Content-Type: application/json\r\nContent-Length: 10\r\n\r\n{"
-        with socket.create_connection(("127.0.0.1", one.port), timeout=5) as link:
-            link.sendall(f"POST /api/v1/jobs HTTP/1.1\r\n{head}".encode())
-            assert link.recv(100).startswith(b"HTTP/1.1 429")
+@pytest.mark.limits(HEAD_TIMEOUT_S=0.2)
+def test_slow_heads_are_cut_off(served: Facade) -> None:
+    with socket.create_connection(("127.0.0.1", served.port), timeout=60) as link:
+        link.sendall(b"GET /healthz HTTP/1.1\r\n")
+        assert link.recv(100) == b""
 
 
 def test_a_head_in_time_is_no_longer_awaited(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -215,8 +209,8 @@ def test_connections_above_the_bound_get_503(monkeypatch: pytest.MonkeyPatch) ->
                 assert time.monotonic() < deadline
 
 
-def test_a_listener_that_takes_nothing_is_cut_off(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(limits, "STALLED_S", 0.2)
+@pytest.mark.limits(STALLED_S=0.2)
+def test_a_listener_that_takes_nothing_is_cut_off() -> None:
     with facade() as one, socket.socket() as link:
         link.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
         link.settimeout(10)
@@ -226,7 +220,8 @@ def test_a_listener_that_takes_nothing_is_cut_off(monkeypatch: pytest.MonkeyPatc
         link.recv(100)
         for _ in range(400):
             one.api("POST", "/events", {"type": "big", "data": {"text": "x" * 30_000}})
-        time.sleep(1.5)
+        until(lambda: not one.do(one.node.has_event_listeners))
+        assert one.api("GET", "/events?limit=1").status == 200
         with pytest.raises(ConnectionResetError):  # a socket that was aborted
             while True:
                 if not link.recv(1 << 20):

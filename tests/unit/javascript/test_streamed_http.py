@@ -10,10 +10,10 @@ from itertools import chain, repeat
 import pytest
 
 from actors.backends.fetch.codings import Decoder
-from actors.backends.job_supervisor.scripts import requests
 from actors.limits import SCRIPT_REQUESTS
 from tests.unit.javascript.scripts import ran, ran_online
 from tests.unit.javascript.server import WAIT_S, redirect, response, serving
+from tests.unit.limits.reaching import states
 
 MIB = 1024 * 1024
 HEAD = b"HTTP/1.1 200 OK\r\n\r\n"
@@ -89,11 +89,22 @@ def test_responses_that_nobody_reads_hold_up_neither_other_requests_nor_the_job(
     assert server.events["/left"].wait(WAIT_S)
 
 
-def test_the_number_of_large_responses_is_limited(server, monkeypatch):
-    monkeypatch.setattr(requests, "SCRIPT_LARGE_ANSWERS", 0)
+@pytest.mark.limits(SCRIPT_LARGE_ANSWERS=1, SCRIPT_ANSWER_BYTES=1000)
+def test_the_number_of_large_responses_is_limited(server):
     server.answers["/"] = endless
-    code = "return (await fetch(url)).bytes().catch(String)"
-    assert "call response.body.cancel()" in output(server, code)
+    code = """const open = async () => {
+            const reader = (await fetch(url)).body.getReader();
+            for (let size = 0; size <= 1000; ) size += (await reader.read()).value.length;
+            return reader;
+        };
+        const first = await open();
+        const refused = await open().catch(String);
+        await first.cancel();
+        await (await fetch(url + '/left')).text();
+        await open();
+        return refused"""
+    refused = output(server, code)
+    assert states("SCRIPT_LARGE_ANSWERS", refused) and "call response.body.cancel()" in refused
 
 
 def test_a_body_that_breaks_off_is_an_error(server):

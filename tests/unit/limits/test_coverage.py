@@ -28,28 +28,15 @@ OUT_OF_REACH = {
     "JobD's own code stays within it, so only a foreign or faulty program exceeds it": """
         ENVELOPES_PER_FRAME HELLO_BYTES KEY_BYTES TXN_OPS RECORD_BYTES LOGIN_BODY_BYTES
         KAFKA_LOGIN_REQUESTS KAFKA_LOGIN_BYTES""",
-    "real clients finish a handshake at once, so it only stops scans and floods": """
-        HELLO_S UNGREETED_PER_ADDRESS TLS_HANDSHAKES TLS_HANDSHAKE_S HEAD_TIMEOUT_S KAFKA_LOGIN_S
-        KAFKA_STRANGERS""",
-    "CLIENTS, ASKS_PER_PEER or PEER_TIMEOUT_S applies first": """
-        CONNECTIONS OUTBOX_ENVELOPES DEDUP_IDS_PER_PEER""",
-    "the `jobd` object of a script queues its calls": "ATTEMPT_CALLS ATTEMPT_CALL_BYTES",
+    "real clients log in as soon as they have connected": "KAFKA_LOGIN_S",
+    "CLIENTS, ASKS_PER_PEER or PEER_TIMEOUT_S applies first": "CONNECTIONS OUTBOX_ENVELOPES",
+    "the `jobd` object of a script queues its calls": "ATTEMPT_CALLS",
     "a batch of CONSUMER_BATCH_BYTES fits even as Base64": "CONSUMER_INPUT_BYTES",
     "it is far above what real programs need": """
         WASM_RUNTIME_BYTES WASM_TABLE_ELEMENTS KAFKA_REQUEST_ITEMS""",
     "it only shortens a report, and loses no work": """
         ENDED_ACTORS_KEPT INVITE_ADDRESSES BROADCAST_CONFLICTS POOL_TEXT_CHARS AUDIT_FREQUENT""",
 }
-# Ordinary use can reach these. Most have a test of the refusal, but none of the remedy.
-LACK_A_TEST = """
-    MAILBOX_MESSAGES ENVELOPE_BYTES ENVELOPE_DEPTH DEDUP_ANSWER_BYTES WATCHES_PER_PEER
-    STREAMS_PER_PEER CONTENTS_RESERVE_BYTES PENDING_TXNS LEVEL_WAIT_S RULES_RETRIES PULL_SILENT_S
-    CRI_PULL_S CRI_FILE_MOUNTS CHECKS_WAITING INVITE_JOIN_S SECRETS_WAIT_S PYTHON_INSTALL_S
-    PYTHON_ENVIRONMENT_KEEP_S WASM_COMPILER_BYTES BROADCAST_NODES BROADCAST_QUERY_S
-    BROADCAST_REDUCE_S HOOK_BODY_BYTES SCRIPT_LARGE_ANSWERS TOPIC_REQUEST_S FILE_SILENT_S
-    IMAGE_KEEP_S RAY_GATEWAY_FREE_BYTES RAY_GATEWAY_KEEP_S RAY_SILENT_S HISTORY_PROCESS_MIB
-    HISTORY_SPILL_BYTES TLS_CONNECTIONS DOCTOR_S BODY_TIMEOUT_S STALLED_S DOOR_REQUESTS
-    FILE_SETS_CROWDED_PERCENT"""
 
 
 def marks_of(holder: object) -> Iterator[pytest.Mark]:
@@ -77,7 +64,7 @@ def reached() -> set[str]:
 
 
 def listed() -> set[str]:
-    return {name for names in (*OUT_OF_REACH.values(), LACK_A_TEST) for name in names.split()}
+    return {name for names in OUT_OF_REACH.values() for name in names.split()}
 
 
 def test_each_limit_is_reached_or_listed(reached) -> None:

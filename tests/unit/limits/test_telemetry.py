@@ -2,14 +2,21 @@
 
 from __future__ import annotations
 
+import asyncio
 import threading
+from types import SimpleNamespace
 
 import pytest
 from opentelemetry.sdk.trace.export import SpanExportResult
 
+from actors import addresses
 from actors.core.topic.requests import Lag
+from jobd.config import Config
 from jobd.node.telemetry.group_metrics import GroupMetrics
 from jobd.node.telemetry.otlp import SpanExport
+from jobd.node.wiring import diagnostics
+from tests.unit.limits.lowering import lowered
+from tests.unit.limits.reaching import refused_later
 
 
 @pytest.mark.limits(GROUPS_IN_METRICS=2)
@@ -36,3 +43,18 @@ def test_spans_are_dropped_and_counted_while_the_endpoint_hangs() -> None:
     responds.set()
     export.close(60)
     assert [metric.samples[0].value for metric in export.collect()] == [3, 1]
+
+
+@pytest.mark.limits("DOCTOR_S")
+def test_checks_that_hang(tmp_path, monkeypatch) -> None:
+    async def scenario() -> None:
+        with lowered(DOCTOR_S=0.01):
+            (await refused_later("DOCTOR_S", doctor.diagnose(None, None))).advises("disk")
+        responds.set()
+        assert await doctor.diagnose(None, None)
+
+    responds = threading.Event()
+    monkeypatch.setattr(diagnostics, "examine", lambda _: responds.wait(60))
+    links = {addresses.supervisor("command"): SimpleNamespace(cgroups=None)}
+    doctor = diagnostics.NodeDiagnostics(Config(), tmp_path, links, list)
+    asyncio.run(scenario())

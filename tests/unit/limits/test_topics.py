@@ -10,11 +10,11 @@ from contextlib import ExitStack
 
 import pytest
 
-from actors import limits
+from actors import addresses, limits
 from actors.backends.topic_log import TopicFiles
 from actors.core.topic import batch
 from actors.core.topic.batch import Record
-from tests.integration.node_process import until
+from tests.integration.node_process import Refused, until
 from tests.unit.limits.lowering import lowered
 from tests.unit.limits.node import ControlledNode
 from tests.unit.limits.reaching import is_refused, reach, refused
@@ -208,3 +208,22 @@ def test_tails(node) -> None:
     refused("TAILED_PARTITIONS", lambda: node.call("GET", "/streams/u/tail")).advises("fewer")
     with node.stream("/streams/u/tail?partition=0"):
         pass
+
+
+@pytest.mark.limits("TOPIC_REQUEST_S")
+def test_an_owner_that_does_not_respond(node, monkeypatch) -> None:
+    def deliver(address, letter) -> None:
+        if not address.startswith(addresses.partition("")):
+            really_deliver(address, letter)
+
+    def produce_once() -> None:
+        body, key = {"records": [{"data": 1}]}, {"Idempotency-Key": "k"}
+        node.call("POST", "/streams/t/records", body, headers=key)
+
+    really_deliver = node.node.host.deliver
+    with monkeypatch.context() as silent, lowered(TOPIC_REQUEST_S=0.05):
+        silent.setattr(node.node.host, "deliver", deliver)
+        with pytest.raises(Refused, match="partition 0 of t is not responding") as raised:
+            produce_once()
+    assert (raised.value.status, raised.value.body["idempotency_key"]) == (503, "k")
+    produce_once()

@@ -76,6 +76,7 @@ def test_they_are_handed_from_step_to_step() -> None:
     assert [run.state.count(kind) for kind in ("run", "job", "content", "reference")] == [0] * 4
 
 
+@pytest.mark.limits("CONTENTS_RESERVE_BYTES")
 def test_a_run_under_way_has_a_reserve(monkeypatch: pytest.MonkeyPatch) -> None:
     steps = {"a": JOB, "b": {**JOB, "input_from": {"job": "a"}}}
     run = world(steps, {}, outputs={"of_a": "${steps.a.output}"})

@@ -54,6 +54,7 @@ def test_a_long_log_keeps_its_start_and_its_end():
     assert pieces[0].position == 0
 
 
+@pytest.mark.limits("RAY_GATEWAY_FREE_BYTES")
 def test_a_full_disk_leaves_a_gap_in_a_log_and_fails_a_file(monkeypatch):
     log, blob = KeptLog(MIB), Blob()
     blob.append(b"a" * 300_000)
@@ -65,3 +66,6 @@ def test_a_full_disk_leaves_a_gap_in_a_log_and_fails_a_file(monkeypatch):
     (piece,) = read_all(log)
     assert (piece.position + len(piece.data), piece.data[-3:]) == (200_003, b"end")
     assert (list(blob.pieces()), "nearly full" in blob.error) == ([], True)
+    monkeypatch.setattr(storage, "RAY_GATEWAY_FREE_BYTES", 0)
+    log.append(1, b"b" * 200_000)
+    assert b"".join(piece.data for piece in read_all(log)).endswith(b"b" * 200_000)
