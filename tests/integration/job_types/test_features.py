@@ -11,7 +11,7 @@ import json
 import socket
 import threading
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from functools import cache, partial
 from pathlib import Path
 
@@ -25,11 +25,12 @@ from jobd.cli.base.failure import Failure
 from jobd.cli.base.tunnels import open_tunnel
 from jobd.cli.jobs.job_forward import Forward, check_forwards
 from jobd.dev.free_port import free_port
-from tests.integration.containers.engines import running_engine
+from tests.integration.containers.engines import Engine, running_engine
 from tests.integration.job_files.conftest import artifacts, succeeded
 from tests.integration.job_types.programs import spec_of
-from tests.integration.node_process import NodeProcess, Refused, running, until
+from tests.integration.node_process import NodeProcess, Refused, until
 from tests.integration.tunnels.forwards import Listening, client_of, forwarded
+from tests.pools.engine import in_network
 
 TABLE = yaml.safe_load(Path(__file__).with_name("features.yaml").read_text())
 SECRET = "sesame-sesame-sesame"
@@ -178,8 +179,12 @@ class Cell:
         return self.node.call("GET", f"/jobs/{succeeded(self.node, job_id)}/output{query}")
 
 
-def rows(directory: Path, types: list[str], environment: dict[str, str]):
-    """Start a node, and yield a function that returns the results of a feature by type."""
+def rows(directory: Path, types: list[str], engine: Engine | None = None):
+    """Start a node, and yield a function that returns the results of a feature by type.
+
+    With an engine, the node and the cells are in its network, where it publishes ports.
+    """
+    network = partial(in_network, engine.pid) if engine else nullcontext
 
     def restart() -> None:
         node.kill()
@@ -188,27 +193,34 @@ def rows(directory: Path, types: list[str], environment: dict[str, str]):
     @cache
     def row(feature: str) -> dict[str, Future]:
         barrier = threading.Barrier(len(types), restart, timeout=120)
-        with ThreadPoolExecutor(len(types)) as pool:
+        with network(), ThreadPoolExecutor(len(types)) as pool:
             return {each: pool.submit(Cell(node, each, barrier).check, feature) for each in types}
 
-    environment = environment | {"JOBD_CFG_EXECUTION__JS__WORKERS": "3"}
-    with running(directory / "data", "--slots=9", environment=environment) as node:
-        binary = {"Content-Type": "application/octet-stream"}
-        node.call("PUT", "/secrets/password", SECRET.encode(), binary)
+    node = NodeProcess(directory / "data", "--slots=9")
+    node.environment["JOBD_CFG_EXECUTION__JS__WORKERS"] = "3"
+    if engine:
+        node.prefix = tuple(engine.inside())
+        node.environment |= engine.environment
+    try:
+        with network():
+            binary = {"Content-Type": "application/octet-stream"}
+            node.start().call("PUT", "/secrets/password", SECRET.encode(), binary)
         yield row
+    finally:
+        node.end()
 
 
 @pytest.fixture(scope="module")
 def without_engine(tmp_path_factory):
     types = [each for each in TABLE["types"] if not JOB_TYPES[each].needs_engine]
-    yield from rows(tmp_path_factory.mktemp("features"), types, {})
+    yield from rows(tmp_path_factory.mktemp("features"), types)
 
 
 @pytest.fixture(scope="module")
 def with_engine(tmp_path_factory):
     types = [each for each in TABLE["types"] if JOB_TYPES[each].needs_engine]
     with running_engine("docker") as engine:
-        yield from rows(tmp_path_factory.mktemp("features"), types, engine.environment)
+        yield from rows(tmp_path_factory.mktemp("features"), types, engine)
 
 
 @pytest.mark.parametrize(
