@@ -6,6 +6,7 @@ to those that apply to it.
 
 from __future__ import annotations
 
+import inspect
 import re
 from collections.abc import Iterable, Iterator
 from typing import Any, Final
@@ -173,6 +174,9 @@ def _schemas(table: list[tuple[str, Route]]) -> tuple[list[tuple[str, Any]], dic
     schemas, structs = msgspec.json.schema_components(
         types, ref_template="#/components/schemas/{name}"
     )
+    for struct in structs.values():
+        if "description" in struct:  # before Python 3.13, docstrings keep their indentation
+            struct["description"] = inspect.cleandoc(struct["description"])
     refs = dict(zip(types, schemas, strict=True))
     written = [("PartitionOffsets", OFFSETS_SCHEMA)]
     for content in dict.fromkeys(route.content for _, route in table if route.content):
