@@ -134,7 +134,7 @@ def test_a_command_has_the_surroundings_of_its_attempt(play, is_confined):
     confined = {"memory_bytes": 2**28, "user": "nobody" if os.geteuid() == 0 else None}
 
     async def scenario(node):
-        for folder in (node.data, *node.data.parents[:2]) if os.geteuid() == 0 else ():
+        for folder in (node.data, *node.data.parents) if os.geteuid() == 0 else ():
             folder.chmod(folder.stat().st_mode | 0o011)
         fields = {"environment": {"A": "b"}, "nofile": 99, **(confined if is_confined else {})}
         launch = shell(f"until [ -e .seen ]; do sleep 0.01; done; {look}", umask=0o027, **fields)
