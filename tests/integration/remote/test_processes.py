@@ -277,5 +277,6 @@ assert c.f.remote().get() == 1
 
 
 def test_a_forked_child_is_refused() -> None:
-    done = subprocess.run([sys.executable, "-c", FORKS], capture_output=True, text=True, timeout=30)
+    command = [sys.executable, "-Wignore:This process", "-c", FORKS]  # Python 3.12 warns of threads
+    done = subprocess.run(command, capture_output=True, text=True, timeout=30)
     assert (done.returncode, done.stderr) == (0, "")
