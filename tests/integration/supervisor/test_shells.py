@@ -107,7 +107,9 @@ async def tidily(scenario, node):
         await scenario(node)
     finally:
         while WRITERS:
-            WRITERS.pop().transport.abort()
+            transport = WRITERS.pop().transport
+            if transport.get_write_buffer_size() or not transport.is_closing():
+                transport.abort()  # Python 3.11 can't abort one that has closed after draining
         await asyncio.sleep(0)
 
 
