@@ -14,7 +14,7 @@ import click
 from actors.model.ids import NAME_RE, is_id
 from jobd.cli.base.client import Client, path_of
 from jobd.cli.base.complete import JOB
-from jobd.cli.base.failure import CONFLICT, USAGE, Failure
+from jobd.cli.base.failure import CONFLICT, NOT_FOUND, USAGE, Failure
 from jobd.cli.base.output import note
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.follow import ENDED, WAIT_S
@@ -77,6 +77,11 @@ def forward(
     job = client.get(f"/jobs/{job_id}")
     if job["state"] in ENDED:
         raise Failure(f"job {job_id} has ended ({job['state']})", exit_code=CONFLICT)
+    if task is not None and task >= job["tasks"]:
+        raise Failure(
+            f"job {job_id} has no task {task}: it has {job['tasks']}, numbered from 0",
+            exit_code=NOT_FOUND,
+        )
     check_forwards(job["spec"], forwards)
     with (
         suppress(KeyboardInterrupt),

@@ -1,0 +1,80 @@
+"""`jobctl job forward`, `run --forward` and their route reject a job that no tunnel can reach."""
+
+from __future__ import annotations
+
+from actors.core.job.task_set import advance
+from actors.core.tunnel import running_attempt
+from jobd.cli.base.failure import NOT_FOUND, USAGE
+from tests.unit.cli.test_job import newest, spec_of
+from tests.unit.cli.test_pool import BIG, lease
+from tests.unit.memory.node import NOW_MS
+
+UPGRADE = {
+    "Connection": "Upgrade",
+    "Upgrade": "websocket",
+    "Sec-WebSocket-Version": "13",
+    "Sec-WebSocket-Key": "A" * 22 + "==",
+}
+
+
+def submit(served, **spec):
+    return served.api(
+        "POST", "/jobs", {"name": "train", "type": "command", "cmd": "true", **spec}
+    ).json["id"]
+
+
+def refusal(served, job, query=""):
+    response = served.api("GET", f"/jobs/{job}/ports/80{query}", headers=UPGRADE)
+    return response.status, response.json["detail"]
+
+
+def test_a_port_is_never_a_host(jobctl):
+    for port in ("0", "65536", "65536:80", "db:80", "80:db:80", ""):
+        ran = jobctl("job", "forward", "train", port)
+        assert ran.code == USAGE
+        assert "is not a port such as 8888" in ran.err
+
+
+def test_a_job_in_a_pool_is_rejected(served, jobctl):
+    served.node.pools["big"] = BIG
+    lease(served, served.node.name)
+    assert "job in a pool" in jobctl("run", "--pool=big", "--forward=0:80", "true").err
+    assert served.api("GET", "/jobs").json["items"] == []
+
+    job = submit(served, placement={"pool": "big"})
+    served.do(served.node.start, job)
+    assert "job in a pool" in jobctl("job", "forward", job, "0:80").err
+    assert refusal(served, job) == (
+        409,
+        f"job {job} runs in the pool big, which tunnels can't reach",
+    )
+
+
+def test_only_a_running_task_is_reached(served, jobctl):
+    job = submit(served, tasks=2)
+    served.do(served.node.commit, advance(served.node.state, job, NOW_MS))
+    attempt = served.do(served.node.start, job, task=1)
+    assert running_attempt(served.node.state, job, 1) == attempt
+    assert refusal(served, job) == (409, f"task 0 of job {job} is not running")
+    assert refusal(served, job, "?task=2")[0] == refusal(served, "nothing")[0] == 404
+
+    ended = submit(served)
+    served.do(served.node.run, ended)
+    assert refusal(served, ended) == (409, f"job {ended} has ended (succeeded)")
+    assert "has ended (succeeded)" in jobctl("job", "forward", ended, "0:80").err
+
+
+def test_a_task_that_does_not_exist_is_rejected_at_once(served, jobctl, monkeypatch):
+    monkeypatch.setattr("jobd.cli.jobs.job_forward._wait_for_end", lambda *_: "cancelled")
+    ran = jobctl("job", "forward", submit(served, tasks=2), "0:80", "--task=2")
+    assert (ran.code, ran.out) == (NOT_FOUND, b"")
+    assert "has no task 2" in ran.err
+
+
+def test_run_publishes_the_forwarded_ports_of_a_container(served, jobctl, monkeypatch):
+    monkeypatch.setattr(
+        "jobd.cli.jobs.job_create.follow_log", lambda *_, **__: {"state": "succeeded"}
+    )
+    ran = jobctl("run", "--image=jupyter/base", "--forward=0:8888", "--forward=0:8888")
+    assert ran.err.count("Forwarding 127.0.0.1:") == 2
+    assert spec_of(served, newest(served))["backend"]["ports"] == ["8888"]
