@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 import ssl
 from collections.abc import AsyncIterator, Callable, Mapping
-from contextlib import asynccontextmanager, suppress
+from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import aiohttp
@@ -60,6 +60,10 @@ class WebSocketLeg:
                 with suppress(TimeoutError):
                     await asyncio.wait_for(self._websocket.close(), _CLOSE_S)
         finally:
+            self._abort()
+
+    def _abort(self) -> None:
+        with suppress(AttributeError):  # Python 3.11.2 raises it for a TLS connection that is gone
             self._transport.abort()
 
     async def receive(self) -> Message | None:
@@ -147,7 +151,7 @@ class WebSocketLeg:
                 await asyncio.sleep(0)
         finally:
             if not self._is_in_order:
-                self._transport.abort()
+                self._abort()
 
 
 class Address(NamedTuple):
@@ -189,6 +193,7 @@ async def dial(
         request: aiohttp.ClientRequest, send: aiohttp.ClientHandlerType
     ) -> aiohttp.ClientResponse:
         response = await send(request)  # aiohttp itself would follow it, or drop its body
+        stack.callback(response.close)  # nor does it close the response of a broken WebSocket
         if response.status != 101:
             raise RejectedError(response.status, await response.content.read(_PROBLEM_BYTES))
         if response.connection is None or response.connection.transport is None:
@@ -202,7 +207,10 @@ async def dial(
     if address.pinned is not None:
         options |= {"ssl": address.pinned, "server_hostname": FIXED_NAME}
         headers = {**headers, "Host": FIXED_NAME}
-    async with aiohttp.ClientSession(middlewares=[look], trace_configs=[tracing]) as session:
+    async with (
+        aiohttp.ClientSession(middlewares=[look], trace_configs=[tracing]) as session,
+        AsyncExitStack() as stack,
+    ):
         try:
             async with asyncio.timeout(timeout_s):
                 url = address.origin + path
