@@ -212,19 +212,23 @@ async def follow_task(gateway: Gateway, job_id: str, start: Place, reader: Princ
 async def _follow(
     gateway: Gateway, view: View, job_id: str, tail: LogTail, reader: Principal
 ) -> Items:
+    loop = asyncio.get_running_loop()
+    due_s = loop.time() + HEARTBEAT_S  # many wake-ups bring no line, and must not postpone this
     async with gateway.reads.wakeups(job_id) as wakeup:
         while True:
             wakeup.clear()
             async for items in tail.advance():
                 yield items
+                due_s = loop.time() + HEARTBEAT_S
             if tail.over:
                 yield [_end(view, job_id, reader)]
                 return
-            try:
-                async with asyncio.timeout(HEARTBEAT_S):
+            with suppress(TimeoutError):
+                async with asyncio.timeout_at(due_s):
                     await wakeup.wait()
-            except TimeoutError:
+            if loop.time() >= due_s:
                 yield []
+                due_s = loop.time() + HEARTBEAT_S
 
 
 class LogTail:

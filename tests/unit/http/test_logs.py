@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import base64
 import threading
 import time
@@ -11,13 +12,14 @@ from typing import Any
 import pytest
 from aiohttp import web
 
-from actors import limits
+from actors import addresses, limits
 from actors.core.job import Ending, due
 from actors.core.job.task_set import advance
 from actors.core.store.txn import Txn
 from actors.core.supervisor.log_record import PARTIAL, STDERR, TRUNCATED
 from actors.errors import Unavailable
 from actors.model import keys
+from actors.store.wakeups import Grown
 from jobd.http.sse import EventStream
 from tests.unit.http.facade import Facade
 from tests.unit.http.test_jobs import submit
@@ -295,3 +297,19 @@ def make_members(served: Facade, job_id: str, tasks: int) -> None:
 def _end_fan_out(served: Facade, job_id: str) -> None:
     while (txn := advance(served.node.state, job_id, served.node.clock.time_ms)) is not None:
         served.do(served.node.commit, txn)
+
+
+def test_wake_ups_without_output_do_not_hold_back_heartbeats(
+    served: Facade, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("jobd.api.jobs.job_logs.HEARTBEAT_S", 0.2)
+    job = served.api("POST", "/jobs", {"name": "j", "type": "command", "cmd": "x"}).json["id"]
+    attempt = served.do(served.node.start, job)
+
+    def wake() -> None:
+        served.node.host.tell(addresses.WAKEUPS, Grown(attempt))
+        asyncio.get_running_loop().call_later(0.01, wake)
+
+    served.do(wake)
+    with served.stream(f"/jobs/{job}/logs/stream") as frames:
+        assert [next(frames) for _ in range(2)] == [("heartbeat", "", {})] * 2
