@@ -52,7 +52,7 @@ def round_trips():
     return [echo_ms(connection) for _ in range(500)][1:]
 
 
-def connections():
+def new_connections():
     def first_echo_ms():
         began = time.perf_counter()
         with connect("echo") as connection:

@@ -74,12 +74,12 @@ def set_up(inside, folder, **pc_environment):
 
 
 @contextmanager
-def slow_uplink(inside):
-    """Limit what the PC sends to 10 Mbit/s, with the queue of a home router."""
-    qdisc = (*inside["router"], "tc", "qdisc")
-    shape = ("tbf", "rate", "10mbit", "burst", "32kbit", "latency", "50ms")
-    subprocess.run([*qdisc, "add", "dev", "wan", "root", *shape], check=True)
+def throttled(prefix, device, rate):
+    """Limit what a machine sends through a device, with the queue of a home router."""
+    qdisc = (*prefix, "tc", "qdisc")
+    shape = ("tbf", "rate", rate, "burst", "32kbit", "latency", "50ms")
+    subprocess.run([*qdisc, "add", "dev", device, "root", *shape], check=True)
     try:
         yield
     finally:
-        subprocess.run([*qdisc, "delete", "dev", "wan", "root"], check=True)
+        subprocess.run([*qdisc, "delete", "dev", device, "root"], check=True)
