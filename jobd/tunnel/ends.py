@@ -10,10 +10,11 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager, suppress
 from typing import Final, Protocol, Self
 
-from actors import limits
 from actors.errors import JobdError, Unavailable
 from jobd.tunnel.messages import Eof, Message
 
+# Only a whole message ends a silence. One of this size arrives in time even at 12 kbit/s.
+_READ_BYTES: Final = 64 * 1024
 _RESET_AT_CLOSE: Final = struct.pack("HH" if sys.platform == "win32" else "ii", 1, 0)
 
 
@@ -64,7 +65,7 @@ class SocketEnd:
             await self._has_written_all.wait()
             return None
         try:
-            data = await self._loop.sock_recv(self._socket, limits.TUNNEL_PIECE_BYTES)
+            data = await self._loop.sock_recv(self._socket, _READ_BYTES)
         except OSError:
             data, self._was_reset = b"", True
         if not data and self._was_reset:

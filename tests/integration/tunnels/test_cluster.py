@@ -140,3 +140,14 @@ def test_the_command_outlasts_the_restart_of_a_node(nodes, jobs, restarted):
         finally:
             jobctl.send_signal(signal.SIGINT)
     assert jobctl.returncode == 0
+
+
+def test_a_token_that_another_node_revokes_loses_its_tunnels(nodes, jobs):
+    token = nodes["cloud"].call("POST", "/tokens", {"name": "guest", "scopes": ["run"]})
+    with forwarded(client_of(nodes["nas"], token["token"]), jobs["pc"]) as local:
+        until(local.works)
+        with local.connect() as connection:
+            assert echoes(connection)
+            nodes["cloud"].call("DELETE", f"/tokens/{token['id']}")
+            with pytest.raises(ConnectionResetError):
+                connection.recv(1)

@@ -14,6 +14,7 @@ import aiohttp
 import pytest
 
 from jobd.dev.free_port import free_port
+from tests.bench.processes import rss_mib
 from tests.integration.node_process import NodeProcess, Refused, until
 from tests.integration.tunnels import server
 from tests.integration.tunnels.forwards import (
@@ -151,9 +152,15 @@ def test_one_tunnel_too_many_is_refused_until_another_closes(local, capfd):
 
 
 def test_a_reader_that_stalls_and_one_that_idles_keep_their_tunnels(node, local):
-    with local.connect("download 30") as stalled, local.connect() as idle:
+    before = rss_mib(node.pid)[0]
+    with (
+        local.connect("download 30") as stalled,
+        local.connect("download 100000"),
+        local.connect() as idle,
+    ):
         assert echoes(idle)
         time.sleep(SILENCE_S + 0.5)
+        assert rss_mib(node.pid)[0] < before + 20
         assert echoes(idle)
         assert read_all(stalled) == server.BLOCK * 30
 
