@@ -22,7 +22,7 @@ from actors.core.trigger.definition import (
     remove_trigger,
 )
 from actors.core.trigger.start import Refused
-from actors.errors import Busy, Conflict, NotFound
+from actors.errors import Busy, Conflict, Forbidden, NotFound
 from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.codec import encode
@@ -273,13 +273,24 @@ class Pipelines:
 
         return await self._repeats.write(decide, request, made=new_id)
 
-    async def stop(self, run_id: str, reason: str, *, if_match: int | None = None) -> int:
-        """Ask a run to end; a second call also ends its `finally`. Raises NotFound."""
+    async def stop(
+        self, run_id: str, reason: str, *, if_match: int | None = None, is_narrow: bool = False
+    ) -> int:
+        """Ask a run to end; a second call also ends its `finally`. Raises NotFound, Forbidden.
+
+        A narrow token must not be able to skip a pipeline's checks or its cleanup. It therefore
+        can't end `finally`, and can't stop a sub-run by itself.
+        """
 
         def decide() -> Txn | int:
             entry = self._run(run_id)
+            if is_narrow and entry.noun.of_run:
+                raise Forbidden(
+                    f"run {run_id} is a step of another run, so a narrow token can't cancel it",
+                    remedy="Cancel the run that you started.",
+                )
             check_match(entry.revision, if_match)
-            txn = dag.stop(self._state, run_id, reason, self._clock.now_ms(), again=True)
+            txn = dag.stop(self._state, run_id, reason, self._clock.now_ms(), again=not is_narrow)
             return txn if txn is not None else entry.revision
 
         return await self._writer.write(decide, frees=True)

@@ -119,7 +119,9 @@ async def cancel_run(call: Call[ChangeQuery, StopBody]) -> Reply:
     """Cancel a run. Its `finally` steps still run, unless you cancel it a second time."""
     run_id = call.path("id")
     if call.gateway.view.get(keys.run(run_id)) is not None:  # else it ended long ago, and stays so
-        await call.gateway.pipelines.stop(run_id, call.body.reason, if_match=call.if_match)
+        await call.gateway.pipelines.stop(
+            run_id, call.body.reason, if_match=call.if_match, is_narrow=call.principal.is_narrow
+        )
     run = await summary_of(call.gateway, run_id)
     return Reply(run_detail(call.gateway.view, run), etag=run.revision)
 
