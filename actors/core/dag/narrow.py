@@ -19,7 +19,7 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.dag.definition import plan_of
-from actors.core.dag.template import Ref, refs_in
+from actors.core.dag.template import CODE, Ref, refs_in
 from actors.core.dag.trigger import NotBegun, is_open, trigger
 from actors.core.store.txn import Txn, absent, at
 from actors.core.store.view import View
@@ -29,18 +29,15 @@ from actors.model.codec import encode
 from actors.model.keys import Key
 from actors.model.pipeline import PipelineSpec
 
-_SETTINGS: Final = (
-    "image",
-    "module",
-    "function",
-    "dependencies",
-    "files",
-    "user",
-    "volumes",
-    "cwd",
-)
+# A template in any other key of a job gets a warning, so a new key counts as risky.
+_HARMLESS: Final = CODE | {
+    *("input", "name", "labels", "priority", "resources", "concurrency", "retry", "on_failure"),
+    *("tasks", "parallelism", "min_success", "fail_fast"),
+    *("timeout", "total_timeout", "idle_timeout", "schedule_timeout", "expires", "kill_grace"),
+}
 _COMMAND_LINE: Final = ("cmd", "args", "entrypoint", "command")
-_INTERPRETER: Final = re.compile(r"(\S*/)?([a-z]{0,2}sh|python[0-9.]*) -[a-z]*c")  # as in `sh -c`
+_INTERPRETER: Final = re.compile(r"(\S*/)?((a|ba|da|k|z)?sh|python[0-9.]*|node|perl|ruby)")
+_OPTION: Final = re.compile(r"-.*|pipefail", re.DOTALL)
 
 
 def trigger_for(
@@ -109,30 +106,38 @@ def risky_templates(spec: PipelineSpec) -> Iterator[tuple[str, str]]:
     Outputs and items count too, because they may be derived from the inputs.
     """
     for step in spec.steps:
-        for key, value in _deciding(step.job):
-            if any(isinstance(ref, Ref) and _is_data(ref) for _, ref in refs_in(value)):
-                yield (
-                    f"$.{'finally' if step.is_final else 'jobs'}.{step.name}.{key}",
-                    f"step {step.name} of the pipeline {spec.name} has a template in `{key}`, so "
-                    "the inputs of a narrow token may decide what the step runs or can reach",
-                )
+        for key in dict.fromkeys(key for key, value in _deciding(step.job) if _has_data(value)):
+            yield (
+                f"$.{'finally' if step.is_final else 'jobs'}.{step.name}.{key}",
+                f"step {step.name} of the pipeline {spec.name} has a template in `{key}`, so "
+                "the inputs of a narrow token may decide what the step runs or can reach",
+            )
 
 
 def _deciding(job: dict[str, Any]) -> Iterator[tuple[str, Any]]:
     """Yield the parts of a job that decide which code runs or what it can reach, by their keys."""
-    yield from ((key, job.get(key)) for key in _SETTINGS)
-    if isinstance(job.get("environment"), str):  # it can set any variable, such as LD_PRELOAD
-        yield "environment", job["environment"]
-    words: list[tuple[str, Any]] = []
+    for key, value in job.items():
+        if key == "environment" and isinstance(value, dict):  # only the names of secrets
+            yield key, [item for item in value.values() if isinstance(item, dict)]
+        elif key not in _HARMLESS and key not in _COMMAND_LINE:
+            yield key, value
+    yield from _programs(job)
+
+
+def _programs(job: dict[str, Any]) -> Iterator[tuple[str, Any]]:
+    """Yield the program of a job's command line, and the script that follows an interpreter."""
+    is_program = bool(job.keys() & {"cmd", "entrypoint", "command"})
     for key in _COMMAND_LINE:
         value = job.get(key, [])
-        words += [(key, word) for word in (value if isinstance(value, list) else [value])]
-    if job.keys() & {"cmd", "entrypoint", "command"} and words:
-        yield words[0]
-    for (_, program), (_, flag), script in zip(words, words[1:], words[2:], strict=False):
-        if _INTERPRETER.fullmatch(f"{program} {flag}"):
-            yield script
+        is_shell_line = key == "command" and isinstance(value, str)
+        for word in map(str, value if isinstance(value, list) else [value]):
+            if is_program or is_shell_line:
+                yield key, word
+            is_program = bool(
+                _INTERPRETER.fullmatch(word) or (is_program and _OPTION.fullmatch(word))
+            )
 
 
-def _is_data(ref: Ref) -> bool:
-    return ref.root in ("inputs", "item") or ref.part == "output"
+def _has_data(value: Any) -> bool:
+    refs = (ref for _, ref in refs_in(value) if isinstance(ref, Ref))
+    return any(ref.root in ("inputs", "item") or ref.part == "output" for ref in refs)
