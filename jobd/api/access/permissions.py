@@ -9,6 +9,7 @@ from msgspec import Meta
 from actors import limits
 from actors.core.dag import narrow
 from actors.core.records.names import unknown
+from actors.core.server.status import find_server
 from actors.core.store.view import View
 from actors.errors import InvalidInput
 from actors.model.token import GRANT_RE, granted
@@ -45,7 +46,16 @@ def grant_warnings(view: View, grants: tuple[str, ...]) -> list[str]:
     """Return warnings about granted names that don't exist, and about risky templates."""
     pipelines = granted(grants, "pipeline")
     missing = [unknown(view, "pipeline", name) for name in pipelines]
-    missing += [unknown(view, "trigger", name) for name in granted(grants, "trigger")]
+    missing += [
+        unknown(view, "trigger", name) or _not_a_server(view, name)
+        for name in granted(grants, "trigger")
+    ]
     specs = filter(None, narrow.reached_from(view, pipelines).values())
     risks = [warning for spec in specs for _, warning in narrow.risky_templates(spec)]
     return [*filter(None, missing), *risks]
+
+
+def _not_a_server(view: View, name: str) -> str:
+    if find_server(view, name) is not None:
+        return ""
+    return f"the trigger {name} is not a server, so its grant allows nothing"
