@@ -15,11 +15,12 @@ from urllib.parse import urlsplit
 
 import pytest
 
+from jobd.cli.base.tunnels import forwarding
 from jobd.dev.free_port import free_port
 from tests.integration.node_process import NodeProcess, Refused, until
 from tests.integration.servers import web as web_program
 from tests.integration.servers.servers import Server
-from tests.integration.tunnels.forwards import patch
+from tests.integration.tunnels.forwards import client_of, patch
 
 slow = pytest.mark.slow
 
@@ -169,6 +170,20 @@ def test_the_server_learns_that_a_client_has_gone_or_lost_its_token(web):
             response.read()
     until(lambda: len(web.node.logs(job_id)) == 2)
     assert shop.refusal(401)
+
+
+def test_revoking_a_narrow_token_closes_its_tunnels(web):
+    shop, token_id = narrow(web)
+    listener = socket.create_server(("127.0.0.1", 0))
+    with (
+        forwarding(client_of(web.node, shop.token), listener, "/triggers/web/tunnel", {}),
+        closing(http.client.HTTPConnection(*listener.getsockname(), timeout=60)) as pooled,
+    ):
+        pooled.request("GET", "/echo")
+        assert json.load(pooled.getresponse())["path"] == "/echo"
+        web.node.call("DELETE", f"/tokens/{token_id}")
+        with pytest.raises(ConnectionResetError):
+            pooled.sock.recv(1)
 
 
 # -- starts and stops

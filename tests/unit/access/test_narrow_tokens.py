@@ -95,6 +95,30 @@ def test_reruns_and_retries_by_others_are_not_its_own(shop):
         assert shop.api("GET", path, token=shop.narrow).status == 404
 
 
+def test_it_cannot_skip_the_cleanup_of_its_run(shop):
+    steps = {"jobs": {"a": STEP}, "finally": {"clean": STEP, "bill": {"pipeline": "payroll"}}}
+    shop.call("PUT", "/pipelines/embed", {"name": "embed", **steps})
+    path = f"/runs/{shop.trigger(shop.narrow)}"
+    for _ in range(2):
+        shop.pass_time(0)
+        shop.call("POST", f"{path}/cancel", token=shop.narrow)
+    shop.pass_time(0)
+    graph = shop.call("GET", path)["graph"]
+    assert [step["state"] for step in graph] == ["cancelled", "running", "running"]
+
+
+def test_it_cannot_skip_a_step_by_cancelling_its_sub_run(shop):
+    check = {"pipeline": "payroll", "continue_on_failure": True}
+    shop.define("embed", check=check, publish=STEP | {"needs": "check"})
+    run_id = shop.trigger(shop.narrow)
+    shop.pass_time(0)
+    sub_run = f"/runs/{shop.call('GET', f'/runs/{run_id}')['graph'][0]['run']}"
+    assert shop.api("POST", f"{sub_run}/cancel", token=shop.narrow).status == 403
+    shop.call("POST", f"/runs/{run_id}/cancel", token=shop.narrow)
+    shop.pass_time(0)
+    assert shop.call("GET", sub_run, token=shop.narrow)["state"] == "cancelled"
+
+
 def test_it_lists_only_the_jobs_of_one_of_its_runs(shop):
     shop.define("embed", each=STEP | {"map": {"over": [1, 2]}})
     run, other = shop.finished_run(shop.narrow), shop.finished_run(shop.token)
@@ -200,6 +224,13 @@ def test_templates_that_choose_code_are_warned_about(shop):
     ]
 
 
+def test_a_grant_for_a_trigger_that_is_not_a_server_is_warned_about(shop):
+    for name, trigger in (("ollama", {"serve": {}}), ("orders", {"event": "order:*"})):
+        shop.call("POST", "/jobs", STEP | {"name": name, "trigger": trigger})
+    made = shop.call("POST", "/tokens", {"name": "t", "only": ["trigger/ollama", "trigger/orders"]})
+    assert made["warnings"] == ["the trigger orders is not a server, so its grant allows nothing"]
+
+
 @pytest.mark.parametrize(
     ("job", "key"),
     [
@@ -209,6 +240,17 @@ def test_templates_that_choose_code_are_warned_about(shop):
         ({"command": "${inputs.words}"}, "command"),
         ({"environment": "${inputs.all}"}, "environment"),
         ({"volumes": ["${inputs.folder}:/data"]}, "volumes"),
+        ({"environment": {"KEY": {"secret": "${inputs.name}"}}}, "environment"),
+        ({"registry_auth": "${inputs.name}"}, "registry_auth"),
+        ({"network": "${inputs.name}"}, "network"),
+        ({"placement": {"node": "${inputs.name}"}}, "placement"),
+        ({"artifacts": [{"path": "a", "to": "s3://${inputs.name}/"}]}, "artifacts"),
+        ({"cmd": "python3", "args": ["-u", "-c", "${inputs.text}"]}, "args"),
+        ({"cmd": "env", "args": ["node", "-e", "f(${inputs.text})"]}, "args"),
+        ({"cmd": "bash", "args": ["-o", "pipefail", "${inputs.script}"]}, "args"),
+        ({"entrypoint": ["tini"], "command": "echo ${inputs.text}"}, "command"),
+        ({"cmd": "python", "args": ["train.py", "-c", "${inputs.config}"]}, None),
+        ({"code": "f(`${item}`)", "timeout": "${inputs.time}", "input": "${inputs}"}, None),
         ({"cmd": "sh", "args": ["-c", 'echo "$0"', "${inputs.text}"]}, None),
         ({"cmd": "head", "args": ["-c", "${inputs.size}"]}, None),
         ({"module": "m", "args": ["${inputs.text}"], "environment": {"A": "${item}"}}, None),
