@@ -17,7 +17,7 @@ from tests.cluster.trace import Trace
 from tests.docs.pages import ROOT
 from tests.integration.hooks.receiver import receiving
 from tests.integration.job_files.conftest import artifacts, succeeded, upload
-from tests.integration.node_process import until
+from tests.integration.node_process import Refused, until
 from tests.upgrade.releases import COMMITS, Installation, checkout_of
 
 # Each job prints a line, waits for the gate, prints another line, and has the output 7.
@@ -49,6 +49,7 @@ with Client(sys.argv[1], token=sys.argv[2]) as client:
     job = client.submit({"name": "old", "type": "command", "cmd": "true"})
     print(client.wait(job).state)
 """
+NARROW = {"name": "shop", "only": ["pipeline/p"]}
 SETTINGS = DEFAULTS | {
     "JOBD_CFG_EXECUTION__JS__EGRESS": "127.0.0.1/32",
     "JOBD_CFG_CLUSTER__FAILURE_TIMEOUT_MS": "60000",  # a restart on a busy machine is no loss
@@ -126,6 +127,14 @@ class Upgrade:
         ):
             assert subprocess.check_output(command, env=environment, text=True) == expected
 
+    def use_a_narrow_token(self):
+        """Start a pipeline that the old release has stored, with the old `jobctl`."""
+        first, last = self.nodes[0], self.nodes[-1]
+        token = first.call("POST", "/tokens", NARROW)["token"]
+        environment = os.environ | {"JOBD_URL": last.url, "JOBD_TOKEN": token}
+        jobctl = self.release / ".venv" / "bin" / "jobctl"
+        subprocess.run([jobctl, "pipeline", "trigger", "p", "--wait"], env=environment, check=True)
+
 
 @pytest.fixture(params=COMMITS)
 def upgrade(request, tmp_path):
@@ -150,6 +159,8 @@ def test_a_cluster_keeps_working_and_loses_nothing(upgrade, tmp_path):
     first, last = nodes[0], nodes[-1]
     until(lambda: upgrade.versions() == [old] * 3)
     first.call("PUT", "/streams/steps", {"partitions": 1})
+    step = {"type": "command", "cmd": "true"}
+    first.call("PUT", "/pipelines/p", {"name": "p", "jobs": {"a": step}})
     trace, ledger = Trace(), tmp_path / "ledger"
     clients = Clients(cluster, trace, ledger, pace=0.3).start()
     waiting = upgrade.start_jobs(first, waiting=True)
@@ -161,10 +172,14 @@ def test_a_cluster_keeps_working_and_loses_nothing(upgrade, tmp_path):
         until(lambda expected=expected: upgrade.versions() == expected)
         upgrade.check_jobs(node, upgrade.start_jobs(node, waiting=False))
         last.call("POST", "/streams/steps/records", {"records": [{"data": count}]})
+        if node is not last:
+            with pytest.raises(Refused, match=r"409 .* older version .*n3"):
+                node.call("POST", "/tokens", NARROW)
         if old != "0.1.0":
             upgrade.pass_files_around()
     until(lambda: {node.call("GET", "/cluster")["level"] for node in nodes} == {SCHEMA})
     upgrade.use_old_clients(last)
+    upgrade.use_a_narrow_token()
 
     upgrade.gate.touch()
     upgrade.check_jobs(last, waiting)
