@@ -322,6 +322,7 @@ def test_what_a_crash_left_in_the_parquet_directory_goes(tmp_path: Path) -> None
     again.store.close()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("damage", ["garbage", "truncated", "newer"])
 def test_a_file_that_can_not_be_used_is_moved_aside(
     tmp_path: Path, damage: str, caplog: pytest.LogCaptureFixture

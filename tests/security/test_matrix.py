@@ -306,6 +306,7 @@ def test_who_only_writes_defines_nothing_that_runs_or_tells_secrets(
         assert shared.api("PUT", path, body, token=token).status == status
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("path", "method"), CASES)
 def test_who_may(shared, tokens, invalid, path: str, method: str) -> None:
     """401 without a valid token, and 403 without the scope."""
@@ -323,6 +324,7 @@ def test_who_may(shared, tokens, invalid, path: str, method: str) -> None:
             assert shared.ask(method, concrete, token=token).status == 403, role
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", PATHS)
 def test_only_a_valid_token_learns_that_a_path_lacks_a_method(shared, path: str) -> None:
     concrete = _some(path)

@@ -30,6 +30,8 @@ from jobd.node.wiring.snapshots import IncomingFolder
 from tests.integration.cluster.three import SLOW_S, Three, put, read
 from tests.integration.node_process import NodeProcess, until
 
+pytestmark = pytest.mark.slow
+
 
 def keys(*args: str) -> str:
     """Run `jobd keys`."""
@@ -164,7 +166,6 @@ def test_a_program_links_its_actors_with_a_key(locked: NodeProcess) -> None:
     assert told.stdout == "hello\n", told.stderr
 
 
-@pytest.mark.slow
 def test_a_join_that_was_cut_short_goes_on_by_the_same_command(
     locked: NodeProcess, tmp_path: Path
 ) -> None:
@@ -188,7 +189,6 @@ def test_a_join_that_was_cut_short_goes_on_by_the_same_command(
         node.end()
 
 
-@pytest.mark.slow
 def test_a_snapshot_that_takes_longer_than_a_heartbeat_is_not_cut_off(
     locked: NodeProcess,
     tmp_path: Path,
@@ -220,7 +220,6 @@ def test_a_snapshot_that_takes_longer_than_a_heartbeat_is_not_cut_off(
     assert not refused
 
 
-@pytest.mark.slow
 def test_a_node_without_keys_refuses_to_listen_elsewhere(tmp_path: Path) -> None:
     node = NodeProcess(tmp_path / "data", "--cluster=0.0.0.0:0")
     node.launch()
@@ -236,7 +235,6 @@ def test_a_node_without_keys_refuses_to_listen_elsewhere(tmp_path: Path) -> None
         node.end()
 
 
-@pytest.mark.slow
 def test_nodes_with_keys_form_a_cluster_and_one_joins(tmp_path: Path) -> None:
     nodes = Three(tmp_path)
     try:
@@ -260,7 +258,6 @@ def test_nodes_with_keys_form_a_cluster_and_one_joins(tmp_path: Path) -> None:
         nodes.end()
 
 
-@pytest.mark.slow
 def test_a_node_with_keys_joins_one_that_says_nothing_of_where_it_is(tmp_path: Path) -> None:
     nodes = Three(tmp_path)
     try:

@@ -341,6 +341,7 @@ def test_a_group_has_one_trigger(node: NodeProcess) -> None:
         consume(node, "four", {"topic": "one", "group": "outside"}, cmd="true")
 
 
+@pytest.mark.slow
 def test_the_same_file_again_changes_nothing(node: NodeProcess, tmp_path: Path) -> None:
     file, jobctl = tmp_path / "job.yaml", Jobctl(node.data)
     file.write_text("{name: file, type: command, cmd: x, trigger: {stream: {topic: t}}}")

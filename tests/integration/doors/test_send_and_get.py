@@ -71,6 +71,7 @@ def test_get_keeps_an_edit_that_was_made_while_the_job_ran(laptop, tmp_path):
     assert (tmp_path / "other/model/net.py").read_text() == "layers = 2"
 
 
+@pytest.mark.slow
 def test_force_keeps_edits_on_a_machine_that_does_not_know_the_upload(laptop, node, tmp_path):
     (tmp_path / "net.py").write_text("sent")
     arguments = ("--name", "forgotten", "--tasks", "2", "--send", ".", "--get", ".")
@@ -84,6 +85,7 @@ def test_force_keeps_edits_on_a_machine_that_does_not_know_the_upload(laptop, no
         assert (ran.code, "didn't change" in ran.err) == (0, True), ran.err
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("command", "result"),
     [(["run"], "r"), (["job", "create", "both", "--wait", "--tasks", "2"], "1/r")],

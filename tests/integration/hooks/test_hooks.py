@@ -191,6 +191,7 @@ def test_by_default_nothing_private_is_reached(tmp_path: Path, receiver: Receive
     assert not [each for each in receiver.came if each.path == "/closed"]
 
 
+@pytest.mark.slow
 def test_a_node_killed_between_the_send_and_its_record_sends_the_same_id_again(
     tmp_path: Path, receiver: Receiver
 ) -> None:

@@ -223,6 +223,7 @@ def with_engine(tmp_path_factory):
         yield from rows(tmp_path_factory.mktemp("features"), types, engine)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "type_",
     [

@@ -67,6 +67,7 @@ def test_a_relative_pythonpath_begins_at_the_job_s_directory(node, tmp_path):
     assert _output(node, code, **keys) == 22
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("module", "method", "has_cwd"),
     [

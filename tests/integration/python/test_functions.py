@@ -235,6 +235,7 @@ def test_retry_counts_the_attempts_of_each_item(on, client, tmp_path, attempts, 
     assert (progress.succeeded, progress.failed) == ((14, 0) if succeeds else (0, 14))
 
 
+@pytest.mark.slow
 def test_a_script_without_a_main_guard_is_not_submitted_again_by_its_job(client, tmp_path):
     code = """
         import jobd
@@ -250,6 +251,7 @@ def test_a_script_without_a_main_guard_is_not_submitted_again_by_its_job(client,
     assert len(list(client.list_jobs(name="unguarded"))) == 2
 
 
+@pytest.mark.slow
 def test_a_map_shows_progress_on_a_terminal_and_ctrl_c_cancels_it(client, tmp_path):
     code = """
         import signal, time, jobd

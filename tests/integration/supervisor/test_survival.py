@@ -106,6 +106,7 @@ def test_an_end_while_no_node_runs_is_held(tmp_path: Path) -> None:
     asyncio.run(play())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("memory_bytes", [0, 512 << 20])
 def test_kill_nine_the_supervisor(tmp_path: Path, memory_bytes: int) -> None:
     """Its jobs are ended, daemons too, and reported lost; an exit that was recorded stands."""
@@ -166,6 +167,7 @@ def test_a_copy_of_the_directory_ends_no_job(tmp_path: Path) -> None:
     run(scenario, data)
 
 
+@pytest.mark.slow
 def test_one_supervisor_per_directory(tmp_path: Path) -> None:
     async def scenario(node: Node) -> None:
         await node.start(shell("sleep 60"))

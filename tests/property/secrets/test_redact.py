@@ -72,6 +72,7 @@ def test_no_more_is_held_back_than_a_pattern_begins_with(
         assert redactor.has_held <= bool(begun)
 
 
+@pytest.mark.slow
 @given(st.integers(SHORTEST, 200), st.lists(st.integers(1, 40), min_size=1), st.data())
 def test_what_a_flush_showed_is_all_that_is_ever_seen(
     size: int, cuts: list[int], data: st.DataObject

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -52,6 +53,7 @@ def test_acknowledged_groups_stand_and_the_last_one_is_whole_or_cut(
     assert [r.payload for r in read] == [b"payload %d" % r.number for r in read]
 
 
+@pytest.mark.slow
 @settings(max_examples=300, deadline=None)
 @given(
     groups=st.lists(st.integers(1, 40), min_size=1, max_size=5),

@@ -207,6 +207,7 @@ def test_faults_one_after_the_other_also_during_recovery(tmp_path: Path, seed: i
     run.log.close()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(2))
 def test_a_full_disk_refuses_whole_writes_and_they_resume(tmp_path: Path, seed: int) -> None:
     run, refused = Run(tmp_path, seed), 0

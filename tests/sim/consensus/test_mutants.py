@@ -24,6 +24,7 @@ def test_it_is_seen(name: str) -> None:
     assert hunt(name, SEEDS) is not None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", PROFILES)
 def test_without_a_bug_nothing_is_seen(name: str) -> None:
     outcomes = (Simulation(seed, PROFILES[name]).run() for seed in range(5))

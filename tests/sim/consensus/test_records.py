@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import msgspec
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -46,6 +47,7 @@ logged: st.SearchStrategy[tuple[int, Any]] = st.one_of(
 )
 
 
+@pytest.mark.slow
 @given(st.lists(logged, min_size=1, max_size=12), numbers)
 def test_a_record_survives_the_log(written: list[tuple[int, Any]], salt: int) -> None:
     entries = [

@@ -48,6 +48,7 @@ def test_a_kill_that_was_lost_with_the_link_is_sent_again(seed: int) -> None:
     assert sim.run_until(lambda: not sim.node.actor(addresses.slot(0)).attempt, 5.0)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("harm", ["a crash", "a lost link"])
 def test_the_log_of_an_attempt_is_kept_whenever_its_end_is_disturbed(harm: str) -> None:
     for steps in range(0, 120, 3):

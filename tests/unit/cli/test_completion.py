@@ -108,6 +108,7 @@ def test_a_node_that_does_not_answer_has_nothing_to_complete(shell: dict[str, st
         assert run(["jobctl"], env) == ([""], "")
 
 
+@pytest.mark.slow
 def test_fish_completes_live_names(served: Facade, shell: dict[str, str]) -> None:
     need("fish", shutil.which("fish") is not None, "fish is not installed")
     submit(served, "pack")

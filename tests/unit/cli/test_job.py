@@ -274,6 +274,7 @@ def test_logs_of_attempts_and_tasks(served: Facade, jobctl: Jobctl) -> None:
     assert jobctl("job", "logs", "j", "--since", "whenever").code == 64
 
 
+@pytest.mark.slow
 def test_a_long_log_is_whole_and_has_an_end_of_its_own(served: Facade, jobctl: Jobctl) -> None:
     retry = ("--retry", "1")
     job_id = jobctl("job", "create", "j", *retry, "--", "true").out.decode().strip()

@@ -308,6 +308,7 @@ def test_whoever_is_killed_says_that_the_job_goes_on(served: Facade, sent: signa
     assert not served.api("GET", f"/jobs/{job_id}").json["cancel_requested"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("sent", [signal.SIGTERM, signal.SIGINT])
 def test_whoever_leaves_a_run_says_that_it_goes_on(served: Facade, sent: signal.Signals) -> None:
     served.api("PUT", "/pipelines/demo", DEMO, headers=YAML)
@@ -327,6 +328,7 @@ def test_whoever_leaves_a_run_says_that_it_goes_on(served: Facade, sent: signal.
     assert ctl.returncode == (130 if sent == signal.SIGINT else -sent)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", [["run"], ["job", "create", "j", "--wait"]])
 def test_that_no_node_can_run_a_job_is_said_without_a_terminal(
     served: Facade, command: list[str]

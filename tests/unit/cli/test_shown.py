@@ -22,6 +22,7 @@ def test_control_characters_are_written_out_and_colours_are_not() -> None:
     assert unmarked(marked("x", "red")) == "x"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("form", ["table", "wide", "json", "yaml", "name"])
 @pytest.mark.parametrize(
     "command",

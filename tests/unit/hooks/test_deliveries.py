@@ -261,6 +261,7 @@ def test_large_data_goes_with_its_delivery(world: World, monkeypatch: pytest.Mon
     assert world.state.count("delivery") == world.state.count("payload") == 0
 
 
+@pytest.mark.slow
 def test_a_hook_with_the_largest_data_is_deleted_at_once(world: World) -> None:
     raise_level(world)
     event = world.emit(x=large(1))

@@ -94,6 +94,7 @@ def test_the_newest_record_comes_first_although_it_was_evicted_first(records):
         assert records.rest(f"limit={limit}") == records.ids
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("sort", get_args(Sort))
 def test_evictions_between_pages_neither_drop_nor_repeat_a_record(records, sort):
     expected = records.rest(f"sort={sort}")

@@ -209,6 +209,7 @@ def test_connections_above_the_bound_get_503(monkeypatch: pytest.MonkeyPatch) ->
                 assert time.monotonic() < deadline
 
 
+@pytest.mark.slow
 @pytest.mark.limits(STALLED_S=0.2)
 def test_a_listener_that_takes_nothing_is_cut_off() -> None:
     with facade() as one, socket.socket() as link:

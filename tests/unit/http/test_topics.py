@@ -396,6 +396,7 @@ def test_a_tail_says_what_retention_has_taken(
     assert (kind, gap, record["offset"]) == ("gap", {"partition": 0, "from": 0, "to": 1}, 1)
 
 
+@pytest.mark.slow
 def test_the_last_records_are_found_among_compacted_ones(
     served: Facade, monkeypatch: pytest.MonkeyPatch
 ) -> None:

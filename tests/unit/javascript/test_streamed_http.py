@@ -54,6 +54,7 @@ def test_a_piece_can_be_read_before_the_server_has_sent_the_next(server):
     assert output(server, code) == ["caf", "é"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("coding", [b"identity", b"gzip"])
 def test_a_response_can_be_larger_than_the_memory_of_the_job(server, coding):
     piece = gzip.compress(bytes(MIB)) if coding == b"gzip" else bytes(MIB)

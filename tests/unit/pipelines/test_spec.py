@@ -509,6 +509,7 @@ jobs: {a: {type: command, cmd: x}}
     assert inputs["properties"]["any"]["enum"] == [3.9, "3.10"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "step",
     [
