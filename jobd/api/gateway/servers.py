@@ -60,31 +60,21 @@ class Servers:
         `open_` is tried again if it fails, so it must have passed nothing on to the server by then.
         Raises NotFound, Busy at SERVER_REQUESTS_WAITING, and Unavailable with the cause.
         """
-        if self._waiting >= limits.SERVER_REQUESTS_WAITING:
-            raise Busy(
-                f"{self._waiting} requests are already waiting for servers at this node "
-                "(SERVER_REQUESTS_WAITING)",
-                remedy="Try again once the server has started.",
-            )
         wait_s = server_named(self._view, name).source.wait_ms / 1000
         request = _Request(name, self._clock.monotonic_s() + wait_s)
         async with AsyncExitStack() as stack:
-            self._waiting += 1
-            try:
-                while isinstance(step := await self._until_ready(request), Connect):
-                    try:
-                        opened = await stack.enter_async_context(open_(step.attempt))
-                        break
-                    except Busy:
-                        raise
-                    except (Unavailable, Conflict, Forbidden) as error:
-                        # The port of a server that is exiting can look like another program's.
-                        request.problem = error.message
-                        await self._pause(request, _RECONNECT_S)
-                else:
-                    raise self._error(step, tells_details=tells_details)
-            finally:
-                self._waiting -= 1
+            while isinstance(step := await self._until_ready(request), Connect):
+                try:
+                    opened = await stack.enter_async_context(open_(step.attempt))
+                    break
+                except Busy:
+                    raise
+                except (Unavailable, Conflict, Forbidden) as error:
+                    # The port of a server that is exiting can look like another program's.
+                    request.problem = error.message
+                    await self._pause(request, _RECONNECT_S)
+            else:
+                raise self._error(step, tells_details=tells_details)
             yield opened
 
     async def _until_ready(self, request: _Request) -> Connect | Refusal:
@@ -139,11 +129,21 @@ class Servers:
         return self._explain(server.work.job_id)
 
     async def _pause(self, request: _Request, at_most_s: float) -> None:
-        """Wait until the server's trigger or its job changes."""
+        """Wait until the server's trigger or its job changes. Raises Busy."""
+        if self._waiting >= limits.SERVER_REQUESTS_WAITING:
+            raise Busy(
+                f"{self._waiting} requests are already waiting for servers at this node "
+                "(SERVER_REQUESTS_WAITING)",
+                remedy="Try again once the server has started.",
+            )
         job_id = server_named(self._view, request.name).record.last
         watched = (keys.trigger(request.name), keys.job(job_id))
         left_s = request.deadline_s - self._clock.monotonic_s()
-        await self._reads.wait_for_change(watched, min(at_most_s, left_s))
+        self._waiting += 1
+        try:
+            await self._reads.wait_for_change(watched, min(at_most_s, left_s))
+        finally:
+            self._waiting -= 1
 
     def _error(self, refusal: Refusal, *, tells_details: bool) -> Unavailable:
         message = refusal.message

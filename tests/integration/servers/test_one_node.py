@@ -6,6 +6,7 @@ import hashlib
 import http.client
 import json
 import os
+import select
 import signal
 import socket
 import subprocess
@@ -276,10 +277,13 @@ def test_a_request_that_crashes_the_server_is_sent_once(server, node):
 
 @slow
 @pytest.mark.limits("SERVER_REQUESTS_WAITING")
-def test_loading_outlasts_a_request_and_only_so_many_requests_wait(server, tmp_path):
+def test_loading_outlasts_a_request_and_only_so_many_requests_wait(server, web, tmp_path):
     server.define(tmp_path / "loaded", serve={"wait": "2s"})
+    web.warm()
     with ExitStack() as stack:
         sent = [stack.enter_context(server.sending("GET", "/echo")) for _ in range(3)]
+        select.select([each.sock for each in sent], (), (), 60)
+        web.warm()  # a server that is ready needs no place among the waiting
         told = sorted(json.load(each.getresponse())["detail"] for each in sent)
     assert "SERVER_REQUESTS_WAITING" in told[0]
     assert told[1] == told[2]
