@@ -14,7 +14,7 @@ from __future__ import annotations
 import asyncio
 import socket
 from collections.abc import AsyncIterator, Iterator
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager
 from functools import partial
 from typing import Final
 
@@ -33,6 +33,7 @@ from jobd.tunnel.ends import End, SocketEnd, splice, unless
 _HOST: Final = "localhost"  # Jupyter and Ollama reject other names
 _PREFIX_SEGMENTS: Final = len(("", "api", "v1", "servers", "NAME"))
 _LOOK_S: Final = 0.25
+_FRAMING: Final = ("Content-Length", "Transfer-Encoding")
 _HOP_BY_HOP: Final = ("connection", "keep-alive", "proxy-", "te", "trailer", "transfer-", "upgrade")
 # A name that ends in a hyphen stands for all names that begin with it.
 _KEPT_FROM_SERVER: Final = ("authorization", "cookie", "expect", "host", "origin", "x-jobd-")
@@ -53,6 +54,7 @@ _KEPT_FROM_CLIENT: Final = (
     "x-content-type-options",
     "x-jobd-",
 )
+_GARBLED: Final = "its response is not HTTP, or has a header of more than 8 KB"
 _SANDBOX: Final = "sandbox; default-src 'none'; frame-ancestors 'none'"
 
 
@@ -84,7 +86,7 @@ async def _exchange(request: web.Request, proxied: Proxied, response: web.Stream
     *prefix, rest = request.rel_url.raw_path.split("/", _PREFIX_SEGMENTS)
     query = request.rel_url.raw_query_string
     url = URL.build(scheme="http", host=_HOST, path=f"/{rest}", query_string=query, encoded=True)
-    async with proxied.opening as far, _session_over(far) as session:
+    async with proxied.opening as far, _session_over(far) as (session, broken):
         try:
             async with session.request(
                 request.method,
@@ -94,13 +96,17 @@ async def _exchange(request: web.Request, proxied: Proxied, response: web.Stream
                 allow_redirects=False,
             ) as answer:
                 await _pass_back(request, answer, response, "/".join(prefix))
+                is_framed = any(name in answer.headers for name in _FRAMING)
+                if broken.is_set() and not is_framed:  # aiohttp took the break for the body's end
+                    raise aiohttp.ServerDisconnectedError
+                await response.write_eof()
         except aiohttp.ClientError as error:
             if isinstance(error.__cause__, JobdError):  # from the request's body
                 raise error.__cause__ from None
             is_garbled = isinstance(error, aiohttp.ClientResponseError)
+            cause = _GARBLED if is_garbled else "the connection broke"
             raise ServerFailed(
-                f"the server {prefix[-1]} got the request, but "
-                + ("its response is not HTTP" if is_garbled else "the connection broke"),
+                f"the server {prefix[-1]} got the request, but {cause}",
                 remedy=f"Read its log with `jobctl job logs {prefix[-1]}`.",
             ) from None
 
@@ -120,7 +126,6 @@ async def _pass_back(
     try:
         async for piece in answer.content.iter_any():
             await response.write(piece)
-        await response.write_eof()
     finally:
         answered()
 
@@ -136,13 +141,20 @@ def _without(headers: CIMultiDictProxy[str], kept: tuple[str, ...]) -> Iterator[
 
 
 @asynccontextmanager
-async def _session_over(far: End) -> AsyncIterator[aiohttp.ClientSession]:
-    """Give an HTTP client whose only connection leads into a tunnel."""
+async def _session_over(far: End) -> AsyncIterator[tuple[aiohttp.ClientSession, asyncio.Event]]:
+    """Give an HTTP client whose only connection leads into a tunnel, and whether that has broken.
+
+    A Unix socket can't be reset, so the client itself sees a break as an orderly end.
+    """
     ours, theirs = socket.socketpair()
+    broken = asyncio.Event()
 
     async def carry() -> None:
-        with suppress(JobdError), SocketEnd(ours) as near:
-            await splice(near, far)
+        try:
+            with SocketEnd(ours) as near:
+                await splice(near, far)
+        except JobdError:
+            broken.set()
 
     carrying = asyncio.create_task(carry())
     try:
@@ -153,7 +165,7 @@ async def _session_over(far: End) -> AsyncIterator[aiohttp.ClientSession]:
             skip_auto_headers=("Accept", "Accept-Encoding", "Content-Type", "User-Agent"),
             auto_decompress=False,
         ) as session:
-            yield session
+            yield session, broken
     finally:
         carrying.cancel()
         await asyncio.wait([carrying])

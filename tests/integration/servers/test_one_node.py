@@ -121,6 +121,16 @@ def test_a_broken_response_is_not_taken_for_a_whole_one(web):
     assert "its response is not HTTP" in web.refusal(502, "/garbage")
 
 
+def test_a_response_without_a_length_is_whole_only_if_its_connection_ends_in_order(web):
+    assert web.request("GET", "/plain").body == b"."
+    with web.sending("POST", "/plain?reset", b"a", **{"Content-Length": "2"}) as connection:
+        response = connection.getresponse()
+        assert response.read(1) == b"."
+        connection.send(b"b")
+        with response, pytest.raises(http.client.IncompleteRead):
+            response.read()
+
+
 @pytest.mark.limits("SERVER_BODY_BYTES")
 def test_requests_that_can_not_be_passed_on_are_explained(web):
     assert Server(web.node, "nobody").refusal(404) == "there is no server nobody"

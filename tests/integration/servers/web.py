@@ -7,6 +7,8 @@ With an argument, it responds to its readiness probe with 503 until that file ex
 import hashlib
 import json
 import os
+import socket
+import struct
 import sys
 from http.server import BaseHTTPRequestHandler
 from pathlib import Path
@@ -76,6 +78,16 @@ class Handler(BaseHTTPRequestHandler):
         self._head(200, {"Transfer-Encoding": "chunked"})
         self.wfile.write(b"1\r\n.\r\n")
         self.close_connection = True
+
+    def plain(self):
+        """Send a response that ends with its connection, which `?reset` breaks after the body."""
+        self._head(200, {"Connection": "close"})
+        self.wfile.write(b".")
+        if self.path.endswith("?reset"):
+            self.rfile.read(int(self.headers["Content-Length"]))
+            self.connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            self.rfile.close()
+            self.connection.close()
 
     def crash(self):
         print("crashing", flush=True)
