@@ -14,7 +14,12 @@ const nameOf = (server: ServerView) => server.name;
 
 const COLUMNS: Column<ServerView>[] = [
   linkColumn("Name", nameOf, (server) => pageOf("trigger", server.name)),
-  { title: "State", sortBy: (server) => server.state, cell: (row) => <ServerState {...row} /> },
+  {
+    title: "State",
+    width: "clamp(136px, 18vw, 280px)", // on a phone, the command needs the rest
+    sortBy: (server) => server.state,
+    cell: (row) => <ServerState {...row} />,
+  },
   { title: "Forward", under: "Name", cell: (row) => <ForwardCommand {...row} /> },
   { title: "Last job", minor: true, cell: (row) => <LastJob {...row} /> },
 ];
