@@ -272,6 +272,14 @@ def test_what_cannot_run_is_refused(play):
     play(scenario)
 
 
+def test_a_refusal_may_be_cut_within_a_character(play):
+    async def scenario(node):
+        for name in ("ü" * 3_000, "a" + "ü" * 3_000):
+            assert "üü" in await (await enter(node, terminal=TERMINAL, argv=(name,))).refusal()
+
+    play(scenario)
+
+
 def test_an_interactive_attempt_runs_its_command_once_and_ends_with_it(play):
     async def scenario(node):
         client = await enter(node, name="own")

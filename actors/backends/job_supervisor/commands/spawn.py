@@ -206,7 +206,7 @@ def _fork(plan: Plan, fds: tuple[int, int, int]) -> int:
     if not told:
         return pid
     os.waitpid(pid, 0)
-    step, number, message = told.decode().split("\0", 2)
+    step, number, message = told.decode(errors="replace").split("\0", 2)
     if step == "program":
         raise SpawnError(message)
     raise SpawnError(explain(step, OSError(int(number), message), plan))
