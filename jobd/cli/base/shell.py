@@ -26,6 +26,7 @@ from actors.core.supervisor.shell_frames import NO_EXIT_CODE, Receipts, ShellRea
 from actors.errors import JobdError
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import CANNOT_RUN, Failure
+from jobd.cli.base.stdio import OutputLost
 from jobd.cli.base.terminal import has_terminal, raw_terminal, terminal_size
 from jobd.cli.base.tunnels import open_tunnel
 from jobd.tunnel.ends import End
@@ -34,6 +35,7 @@ _T = TypeVar("_T")
 _DESCRIPTORS: Final = {frames.STDOUT: 1, frames.STDERR: 2}
 _LOOK_S: Final = 0.1  # for a new window size, for which Windows has no signal
 _AGAIN_S: Final = 0.01  # if another program has made a stream non-blocking
+_BROKEN_PIPE: Final = 141  # as for a local command that SIGPIPE has ended
 
 
 class Exit(NamedTuple):
@@ -41,6 +43,7 @@ class Exit(NamedTuple):
 
     code: int
     why: str = ""
+    is_unread: bool = False  # jobctl has hung up, because a reader such as `head` has left
 
 
 class Disconnected(Failure):
@@ -70,7 +73,12 @@ def run_shell(
             if "terminal" in query:
                 stack.enter_context(raw_terminal())
 
-        return asyncio.run(_Shell(query, started).run(client, f"/jobs/{job_id}/exec"))
+        try:
+            return asyncio.run(_Shell(query, started).run(client, f"/jobs/{job_id}/exec"))
+        except OutputLost as lost:
+            if lost.is_unread:
+                return Exit(_BROKEN_PIPE, is_unread=True)
+            raise Disconnected(str(lost)) from None
 
 
 class _Shell:
@@ -85,7 +93,7 @@ class _Shell:
         self._exit: Exit | None = None
 
     async def run(self, client: Client, path: str) -> Exit:
-        """Return once all output is written. Raises Failure."""
+        """Return once all output is written. Raises Failure, OutputLost."""
         talking = asyncio.create_task(self._talk(client, path))
         steps = (self._write_output(), self._pass_input(), self._pass_sizes())
         tasks = [asyncio.create_task(step) for step in steps]
@@ -149,7 +157,7 @@ class _Shell:
             try:
                 await _in_thread(partial(_write, *piece))
             except OSError as error:
-                raise Disconnected(f"the output can't be written: {error.strerror}") from None
+                raise OutputLost(error) from None
             receipts.add(len(piece[1]))
             if taken := receipts.frame():
                 self._unsent.put_nowait(taken)

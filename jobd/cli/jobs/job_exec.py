@@ -9,7 +9,7 @@ from urllib.parse import urlencode
 import click
 
 from actors import limits
-from jobd.cli.base.client import Client
+from jobd.cli.base.client import Client, Refused
 from jobd.cli.base.complete import JOB
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.output import note
@@ -100,7 +100,7 @@ def interact(client: Client, job_id: str) -> dict[str, Any]:
         return job
     try:
         with telling_why(client, job_id) as line:
-            run_shell(client, job_id, (), on_started=line.close)
+            ended = run_shell(client, job_id, (), on_started=line.close)
     except Disconnected as failure:
         failure.remedy = (
             f"If job {job_id} is still running, you have {limits.SHELL_WAIT_S} s to open another "
@@ -112,6 +112,8 @@ def interact(client: Client, job_id: str) -> dict[str, Any]:
             if (job := _soon(client, job_id))["state"] in ENDED:
                 return job
         raise
+    if ended.is_unread:
+        return _cancelled(client, job_id, "nothing reads its output")
     return _end_of(client, job)
 
 
@@ -123,7 +125,14 @@ def _end_of(client: Client, began: dict[str, Any]) -> dict[str, Any]:
     """Wait for a job whose command has ended. Cancel it if it is requeued, as after an eviction."""
     while (job := _soon(client, began["id"]))["state"] not in ENDED:
         if (job["state"], job["attempt"]) != ("running", began["attempt"]):
-            reason = "its shell was interrupted"
-            client.request("POST", f"/jobs/{job['id']}/cancel", body={"reason": reason})
-            return wait_for(client, job["id"])
+            return _cancelled(client, job["id"], "its shell was interrupted")
     return job
+
+
+def _cancelled(client: Client, job_id: str, reason: str) -> dict[str, Any]:
+    try:
+        client.request("POST", f"/jobs/{job_id}/cancel", body={"reason": reason})
+    except Refused as refusal:
+        if refusal.code != "conflict":  # the job may have ended by itself
+            raise
+    return wait_for(client, job_id)
