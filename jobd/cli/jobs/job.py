@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import re
 import time
+from contextlib import suppress
 from typing import Any, Final
 
 import click
 
 from jobd.cli.base.complete import JOB, RUN
+from jobd.cli.base.failure import Failure
 from jobd.cli.base.options import cursor_option, limit_option
 from jobd.cli.base.output import (
     UNIT_MS,
@@ -29,7 +31,7 @@ from jobd.cli.base.stdio import outlive_output
 from jobd.cli.base.watch import watch, watch_option
 from jobd.cli.jobs.follow import ENDED, exit_as, wait_for
 from jobd.cli.jobs.job_create import batch, create
-from jobd.cli.jobs.job_exec import exec_
+from jobd.cli.jobs.job_exec import exec_, is_interactive
 from jobd.cli.jobs.job_files import download, files
 from jobd.cli.jobs.job_forward import forward
 from jobd.cli.jobs.job_results import artifacts, attempts, events, logs, output, shown_output
@@ -254,6 +256,9 @@ def retry(session: Session, reference: str, form: str) -> None:
     listed and nothing is submitted.
     """
     made = session.client.submit(f"/jobs/{session.one_job(reference, ended=True)}/retry").json
+    with suppress(Failure):  # the job has been accepted, so its id must be printed
+        if is_interactive(session.client, made["id"]):
+            note(f"jobctl: the job is interactive; connect with `jobctl job exec {made['id']}`")
     if form == "table":
         click.echo(made["id"])
     else:

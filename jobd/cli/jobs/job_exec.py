@@ -65,7 +65,10 @@ def exec_(session: Session, reference: str, words: tuple[str, ...], task: int | 
     from jobd.cli.base.shell import run_shell
 
     argv = _argv(words, click.get_current_context().meta[ARGV])
-    ended = run_shell(session.client, session.one_job(reference, ended=False), argv, task=task)
+    client, job_id = session.client, session.one_job(reference, ended=False)
+    if not argv and is_interactive(client, job_id):
+        wait_for(client, job_id, until="running")
+    ended = run_shell(client, job_id, argv, task=task)
     if ended.why:
         note(f"jobctl: {ended.why}")
     raise SystemExit(ended.code)
@@ -89,6 +92,11 @@ def _argv(words: tuple[str, ...], after_dashes: tuple[str, ...] | None) -> list[
             exit_code=USAGE,
         )
     return argv
+
+
+def is_interactive(client: Client, job_id: str) -> bool:
+    """Return whether a job's command waits for a client. Raises Failure."""
+    return bool(client.get(f"/jobs/{job_id}")["spec"].get("interactive"))
 
 
 def interact(client: Client, job_id: str) -> dict[str, Any]:

@@ -37,6 +37,14 @@ def test_a_job_that_is_not_running_is_explained(served, jobctl):
     assert "has ended (cancelled)" in jobctl("job", "exec", "a", "--", "sh").err
 
 
+@pytest.mark.parametrize("is_interactive", [False, True])
+def test_retrying_an_interactive_job_says_how_to_connect(served, jobctl, is_interactive):
+    job = served.api("POST", "/jobs", COMMAND | {"interactive": is_interactive}).json["id"]
+    served.api("POST", f"/jobs/{job}/cancel")
+    code, out, err = jobctl("job", "retry", job)
+    assert (code, f"`jobctl job exec {out.decode().strip()}`" in err) == (0, is_interactive)
+
+
 def test_a_job_in_a_pool_is_out_of_reach(served, jobctl):
     served.node.pools["big"] = BIG
     lease(served, served.node.name)
