@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import hashlib
 import socket
 import subprocess
 import sys
@@ -15,6 +16,7 @@ import pytest
 
 from jobd.dev.free_port import free_port
 from tests.bench.processes import rss_mib
+from tests.integration.doors.conftest import Jobctl
 from tests.integration.node_process import NodeProcess, Refused, until
 from tests.integration.tunnels import server
 from tests.integration.tunnels.forwards import (
@@ -28,6 +30,7 @@ from tests.integration.tunnels.forwards import (
     read_all,
     start_server,
 )
+from tests.integration.tunnels.shells import check_pipes
 
 SILENCE_S = 2
 pytestmark = pytest.mark.limits(TUNNEL_PING_S=0.1)
@@ -88,6 +91,21 @@ def test_bytes_and_half_closes_travel_both_ways_and_are_audited(node, job, local
     local.check_transfers()
     path = f"/jobs/{job.job}/ports/{job.port}"
     until(lambda: any(each["subject"] == path for each in node.call("GET", "/audit")["items"]))
+
+
+def test_a_shell_carries_any_bytes_and_only_its_command_is_recorded(node, job):
+    logged = node.logs(job.job)
+    check_pipes(Jobctl(node.data), "job", "exec", job.job)
+    assert node.logs(job.job) == logged
+    line = "sh -c 'test -t 0 || cat; echo oops >&2; exit 3'"
+
+    def records():
+        audit = node.call("GET", "/audit")["items"]
+        return [each for each in audit if each["subject"] == f"/jobs/{job.job}/exec {line}"]
+
+    (record,) = until(records)
+    assert (record["operation"], record["outcome"]) == ("exec_in_job", "ok")
+    assert record["args"] == hashlib.sha256(line.encode()).hexdigest()
 
 
 def test_a_reset_by_the_job_does_not_look_like_the_end_of_its_data(local):

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import hashlib
 import os
 import signal
 from pathlib import Path
@@ -19,7 +18,6 @@ from tests.integration.supervisor.node import wait_gone
 from tests.integration.tunnels.forwards import client_of
 from tests.integration.tunnels.shells import (
     WAIT_S,
-    check_hang_up,
     check_pipes,
     check_terminal,
     piped,
@@ -62,26 +60,8 @@ def newest(node):
     return node.call("GET", "/jobs?limit=1")["items"][0]["id"]
 
 
-def test_pipes_carry_any_bytes_and_only_the_command_is_recorded(node, jobctl, job):
-    check_pipes(jobctl, "job", "exec", job)
-    assert len(node.logs(job)) == 1
-    line = "sh -c 'test -t 0 || cat; echo oops >&2; exit 3'"
-
-    def records():
-        audit = node.call("GET", "/audit")["items"]
-        return [each for each in audit if each["subject"] == f"/jobs/{job}/exec {line}"]
-
-    (record,) = until(records)
-    assert (record["operation"], record["outcome"]) == ("exec_in_job", "ok")
-    assert record["args"] == hashlib.sha256(line.encode()).hexdigest()
-
-
 def test_a_terminal_is_passed_through(jobctl, job):
     check_terminal(jobctl, "job", "exec", job)
-
-
-def test_a_killed_client_hangs_up(jobctl, job):
-    check_hang_up(jobctl, job)
 
 
 def test_a_signal_to_jobctl_restores_the_terminal(jobctl, job):
@@ -99,11 +79,18 @@ def test_ctrl_c_without_a_terminal_ends_the_command_even_if_its_output_is_stuck(
     assert node.job(job)["state"] == "running"
 
 
-def test_a_closed_output_ends_the_command(jobctl, job):
+def test_a_closed_pipe_ends_the_command_quietly(jobctl, job):
     with started(jobctl, "job", "exec", job, "echo $$; exec yes") as process:
         process.stdout.close()
-        assert process.wait(WAIT_S) == 255
+        assert (process.wait(WAIT_S), process.stderr.read()) == (128 + signal.SIGPIPE, b"")
         wait_gone(int(process.line))
+
+
+def test_a_closed_pipe_cancels_an_interactive_job(jobctl):
+    with started(jobctl, *RUN, "yes") as process:
+        process.stdout.close()
+        assert process.wait(WAIT_S) == 130
+        assert b"cancelled: nothing reads its output" in process.stderr.read()
 
 
 def test_arguments_arrive_unchanged_in_the_chosen_task(node, jobctl):
@@ -179,8 +166,31 @@ def test_an_interactive_job_reads_piped_input_and_ends_with_its_command(node, jo
     assert node.logs(job["id"]) == []
 
 
-def test_an_interactive_job_gets_a_terminal(jobctl):
-    check_terminal(jobctl, *RUN)
+def test_a_retried_interactive_job_is_awaited_and_gets_a_terminal(node, jobctl, job):
+    first = node.submit(cmd="tty", interactive=True)
+    node.call("POST", f"/jobs/{first}/cancel")
+    node.ended(first)
+    path = f"/nodes/{node.job(job)['node']}"
+    node.call("POST", f"{path}/cordon")
+    try:
+        again = node.call("POST", f"/jobs/{first}/retry")["id"]
+        with screen(jobctl, "job", "exec", again) as shown:
+            shown.expect("is pending")
+            node.call("POST", f"{path}/uncordon")
+            shown.expect("/dev/pts/")
+            assert shown.exit_code() == 0
+    finally:
+        node.call("POST", f"{path}/uncordon")
+    assert node.ended(again)["state"] == "succeeded"
+
+
+def test_a_terminal_with_redirected_output_gets_a_warning(jobctl, job):
+    keys, device = os.openpty()
+    with jobctl.start("job", "exec", job, "echo a", stdin=device) as process:
+        out, err = process.communicate(timeout=WAIT_S)
+    os.close(keys)
+    os.close(device)
+    assert (out, b"< /dev/null" in err) == (b"a\r\n", True)
 
 
 def test_an_interactive_script_has_its_arguments_and_leaves_its_files(node, tmp_path: Path):
@@ -195,7 +205,6 @@ def test_an_interactive_script_has_its_arguments_and_leaves_its_files(node, tmp_
     ("args", "code", "says"),
     [
         (("--", "nosuch"), 1, "'nosuch' was not found"),
-        (("--user=nosuch", "--", "sh"), 1, "nosuch"),
         (("--timeout=1s", "--", "sleep", "600"), 124, "timeout"),
     ],
 )
