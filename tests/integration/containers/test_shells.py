@@ -57,3 +57,13 @@ def test_a_command_ends_with_its_container(node, jobctl):
         node.call("POST", f"/jobs/{job}/cancel")
         assert process.wait(WAIT_S) in (137, 255)
         assert b"has ended" in process.stderr.read()
+
+
+def test_output_that_waits_for_a_slow_reader_outlasts_its_command(jobctl, job):
+    fill = "while printf %4096s; do echo >>/dev/shm/blocks; done"
+    script = f"echo up; {fill} & sleep 3; kill $!; wait; touch /dev/shm/over"
+    with started(jobctl, "job", "exec", job, script) as process:
+        count = "until [ -e /dev/shm/over ]; do sleep 0.1; done; sleep 3; wc -l </dev/shm/blocks"
+        blocks = int(piped(jobctl, "job", "exec", job, count).out)
+        assert len(process.stdout.read()) >= 4096 * blocks
+        assert process.wait(WAIT_S) == 0

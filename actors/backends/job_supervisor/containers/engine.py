@@ -177,6 +177,9 @@ class Execution(Protocol):
     def output(self) -> Iterator[tuple[int, bytes]]:
         """Yield the command's output with its stream, until it ends. Raises OSError."""
 
+    def has_exited(self) -> bool:
+        """Return whether the command's process is known to be gone. This never blocks."""
+
     def write(self, data: bytes) -> None:
         """Send input. Raises OSError."""
 

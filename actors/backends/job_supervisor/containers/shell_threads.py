@@ -3,19 +3,22 @@
 from __future__ import annotations
 
 import os
+import select
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, suppress
 from functools import partial
+from itertools import chain
 from typing import Final
 
 from actors.backends.job_supervisor.containers.engine import EngineAwayError, Execution
 from actors.backends.job_supervisor.containers.problems import NO_ANSWER, CannotStartError
 from actors.backends.job_supervisor.shells.port import ShellListener, ShellProcess
-from actors.backends.job_supervisor.spool import write_whole
 from actors.core.supervisor.log_record import STDERR
 
 _READ_BYTES: Final = 64 * 1024
+_REST_BYTES: Final = 8 * 1024 * 1024  # Docker buffers up to 2 MB of each stream
+_LOOK_MS: Final = 100  # whether a command has exited while its output is stuck
 
 
 def run_shell(
@@ -38,8 +41,7 @@ def run_shell(
     on_loop(partial(listener.started, process))
     threading.Thread(target=_feed, args=(stdin[0], execution, controls), daemon=True).start()
     with suppress(OSError):  # the shell or the engine has closed its end
-        for stream, data in execution.output():
-            write_whole(stderr[1] if stream == STDERR else stdout[1], data)
+        _copy_output(execution, stdout[1], stderr[1])
     os.close(stdout[1])
     os.close(stderr[1])
     code = None
@@ -55,6 +57,35 @@ def _pipe(undo: ExitStack) -> tuple[int, int]:
     for end in ends:
         undo.callback(os.close, end)
     return ends
+
+
+def _copy_output(execution: Execution, stdout: int, stderr: int) -> None:
+    """Copy the output. Once the command has exited, take the rest at once. Raises OSError.
+
+    Two seconds after the exit, Docker drops the output that it has no room for. It also reports no
+    other exit in the container, not even that of the job, until we have made room.
+    """
+    os.set_blocking(stdout, False)
+    os.set_blocking(stderr, False)
+    output, has_exited = execution.output(), False
+    while piece := next(output, None):
+        stream, data = piece
+        pipe, room = stderr if stream == STDERR else stdout, select.poll()
+        room.register(pipe, select.POLLOUT)
+        while data:
+            if room.poll(None if has_exited else _LOOK_MS):
+                data = data[os.write(pipe, data) :]
+            elif has_exited := execution.has_exited():
+                output = chain(_rest_of(output), output)
+
+
+def _rest_of(output: Iterator[tuple[int, bytes]]) -> list[tuple[int, bytes]]:
+    pieces, size = [], 0
+    with suppress(OSError):  # an engine that hasn't read all input resets the connection at the end
+        while size < _REST_BYTES and (piece := next(output, None)):
+            pieces.append(piece)
+            size += len(piece[1])
+    return pieces
 
 
 def _feed(pipe: int, execution: Execution, controls: _Controls) -> None:

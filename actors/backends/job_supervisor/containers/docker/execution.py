@@ -20,7 +20,7 @@ from actors.backends.job_supervisor.containers.docker.daemon import ANSWER_S, Da
 from actors.backends.job_supervisor.containers.docker.kept_output import pieces
 from actors.backends.job_supervisor.containers.placeholder import COMMAND_LABEL
 from actors.backends.job_supervisor.containers.problems import CannotStartError
-from actors.backends.proc import read_proc
+from actors.backends.proc import name_of, read_proc
 from actors.core.supervisor.log_record import STDOUT
 from actors.core.supervisor.supervisor_protocol import Exec
 
@@ -90,6 +90,7 @@ class DockerExecution:
         if not state["Pid"] and state["ExitCode"] and not self._daemon.traits(client).podman:
             raise _cannot(b"".join(data for _, data in self.output()).decode(errors="replace"))
         self._pid: int = state["Pid"]
+        self._is_visible = bool(name_of(self._pid))
         self._socket.settimeout(None)
         if terminal is not None:  # Docker before version 23 starts without a size
             self.resize(terminal.rows, terminal.columns)
@@ -123,6 +124,10 @@ class DockerExecution:
         if self._terminal is None:
             return pieces(self._stream)
         return ((STDOUT, data) for data in iter(lambda: self._stream.read1(_READ_BYTES), b""))
+
+    def has_exited(self) -> bool:
+        """Look for the process, because Docker may not respond while the output is stuck."""
+        return self._is_visible and not name_of(self._pid)
 
     def write(self, data: bytes) -> None:
         """Send input. Raises OSError."""
