@@ -245,7 +245,7 @@ def test_a_repeated_question_is_asked_once_and_answered_again(tmp_path: Path) ->
 
 
 def test_hostile_frames_are_counted_and_answered_and_nothing_breaks(tmp_path: Path) -> None:
-    deep = b"\x91" * 100_000 + b"\xc0"
+    deep = b"\x91" * 1_000_000 + b"\xc0"  # Python 3.14 recurses until its stack is full
 
     async def scenario(host: LoopHost, link: Link, endpoint: str) -> None:
         host.spawn(Counter, "jobd://n1/counter")

@@ -7,6 +7,7 @@ release had them.
 from __future__ import annotations
 
 import asyncio
+import os
 import signal
 import subprocess
 import sys
@@ -66,6 +67,10 @@ def serves(data: Path) -> bool:
 @pytest.fixture(params=["job_supervisor_1"])
 def released(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[subprocess.Popen[bytes]]:
     """The released job supervisor, serving `data`."""
+    try:
+        os.waitpid(os.posix_spawnp("true", ["true"], {}, setsid=True), 0)
+    except NotImplementedError:
+        pytest.skip("that release needs posix_spawn with setsid, which this Python lacks")
     code, data = tmp_path / "code", tmp_path / "data"
     unpack(RELEASED / f"{request.param}.tar.xz", code)
     process = subprocess.Popen([sys.executable, "-I", "-c", SERVE, str(code), str(data)])
@@ -83,7 +88,9 @@ def start_before_the_upgrade(data: Path, launch: Launch) -> None:
         node.sendall(encode_frame(Start(attempt("j"), 1, launch)))
         reader, frames = FrameReader(SupervisorFrame), list[SupervisorFrame]()
         while not any(isinstance(frame, Started) for frame in frames):
-            frames += reader.feed(node.recv(4096))
+            received = node.recv(4096)
+            assert received, (data / "run" / "jobs.err").read_text()
+            frames += reader.feed(received)
 
 
 def test_it_goes_on_and_takes_new_attempts(

@@ -61,14 +61,13 @@ def test_a_waiting_job_is_cancelled_with_a_long_word() -> None:
     assert given.job(job_id).state == "cancelled"
 
 
-def _deep(levels: int) -> list[Any]:
+def _endless() -> list[Any]:
     value: list[Any] = []
-    for _ in range(levels):
-        value = [value]
+    value.append(value)
     return value
 
 
-@pytest.mark.parametrize("value", [1 << 64, -(1 << 63) - 1, object(), "\ud800", _deep(10_000)])
+@pytest.mark.parametrize("value", [1 << 64, -(1 << 63) - 1, object(), "\ud800", _endless()])
 def test_what_can_not_be_encoded_is_refused(value: Any) -> None:
     with pytest.raises(InvalidInput):
         check_bounds(Txn((), (), (EventDraft("x", "", {"v": value}),)))

@@ -163,7 +163,7 @@ def test_scripts_submit_no_more_than_can_wait(monkeypatch: pytest.MonkeyPatch) -
 
 @pytest.mark.parametrize(
     "arguments",
-    [b'[{"body":' + b"[" * 100_000 + b"]" * 100_000 + b"}]", b'[{"params":{"key":"\xff"}}]'],
+    [b'[{"body":' + b"[" * 500_000 + b"]" * 500_000 + b"}]", b'[{"params":{"key":"\xff"}}]'],
     ids=["nested too deeply", "not UTF-8"],
 )
 def test_arguments_that_cannot_be_read_are_invalid_input(arguments):
