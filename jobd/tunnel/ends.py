@@ -15,7 +15,7 @@ from jobd.tunnel.messages import Eof, Message
 
 # Only a whole message ends a silence. One of this size arrives in time even at 12 kbit/s.
 _READ_BYTES: Final = 64 * 1024
-_RESET_AT_CLOSE: Final = struct.pack("HH" if sys.platform == "win32" else "ii", 1, 0)
+_LINGER: Final = struct.Struct("HH" if sys.platform == "win32" else "ii")
 
 
 class End(Protocol):
@@ -35,8 +35,8 @@ class ResetError(Unavailable):
 class SocketEnd:
     """An end at a connected stream socket. `with` closes the socket.
 
-    An error in that block resets the connection, so that the program at the socket doesn't take a
-    part of the data for all of it. `who` names that program in errors.
+    An error in that block resets the connection, and so does the death of this process. The program
+    at the socket thus can't take a part of the data for all of it. `who` names it in errors.
     """
 
     def __init__(self, connection: socket.socket, who: str = "the job") -> None:
@@ -49,15 +49,19 @@ class SocketEnd:
         self._has_read_all = False
         self._has_written_all = asyncio.Event()
         self._was_reset = False
+        self._reset_at_close(wanted=True)
 
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, _: object, error: BaseException | None, __: object) -> None:
-        if error is not None and not self._has_written_all.is_set():
-            with suppress(OSError):
-                self._socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, _RESET_AT_CLOSE)
+        if error is None:
+            self._reset_at_close(wanted=False)
         self._socket.close()
+
+    def _reset_at_close(self, *, wanted: bool) -> None:
+        with suppress(OSError):
+            self._socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, _LINGER.pack(wanted, 0))
 
     async def receive(self) -> Message | None:
         """Return bytes until `Eof`, and then None once the other direction has ended too."""
@@ -82,6 +86,7 @@ class SocketEnd:
                 await self._loop.sock_sendall(self._socket, message)
             elif isinstance(message, Eof):
                 self._has_written_all.set()
+                self._reset_at_close(wanted=False)
                 self._socket.shutdown(socket.SHUT_WR)
         except OSError as error:
             self._was_reset = isinstance(error, ConnectionResetError)  # only one call learns that
