@@ -129,10 +129,13 @@ class WebSocketLeg:
         loop = asyncio.get_running_loop()
         try:
             while True:
+                due_s = loop.time() + limits.TUNNEL_PING_S
                 with suppress(TimeoutError):
-                    async with asyncio.timeout_at(loop.time() + limits.TUNNEL_PING_S):
-                        while True:
-                            await self._send_frame(await self._pings.get(), WSMsgType.PONG)
+                    while True:
+                        async with asyncio.timeout_at(due_s):
+                            ping = await self._pings.get()
+                        # Cancelling one send that waits for room would cancel all others.
+                        await self._send_frame(ping, WSMsgType.PONG)
                 await self._send_frame(b"", WSMsgType.PING)
         except JobdError as error:
             return error
