@@ -106,9 +106,13 @@ def _forward_server(client: Client, server: dict[str, Any], forwards: Sequence[F
     name, wanted = server["name"], forwards[0] if forwards else Forward(server["port"] or 0)
     if server["port"] is None and wanted.local is None:  # the port of its job varies
         wanted = wanted._replace(local=wanted.port)
+    spec = server
+    if server["type"] == "container":
+        with suppress(Failure):  # a narrow token can't read the spec
+            spec = client.get(path_of("trigger", name))["spec"]
     with (
         suppress(KeyboardInterrupt),
-        listening(client, server, [wanted]) as ((listener, _),),
+        listening(client, spec, [wanted]) as ((listener, _),),
         forwarding(client, listener, f"{path_of('trigger', name)}/tunnel", {}),
     ):
         local = listener.getsockname()[1]
@@ -137,14 +141,27 @@ def listening(
 ) -> Iterator[list[tuple[socket.socket, int]]]:
     """Give a local listener for each port of a job. Raises Failure if a chosen port is taken."""
     # A job on this machine needs its port for itself, even if it has not opened that port yet.
-    is_isolated = spec.get("type") == "container"
-    may_run_here = not is_isolated and is_loopback(client.nodes[0].hostname or "")
+    may_run_here = is_loopback(client.nodes[0].hostname or "")
     with ExitStack() as stack:
-        yield [(stack.enter_context(_listen(each, may_run_here)), each.port) for each in forwards]
+        listeners = []
+        for each in forwards:
+            is_reserved = may_run_here and _uses_port_of_node(spec, each.port)
+            listeners.append((stack.enter_context(_listen(each, is_reserved)), each.port))
+        yield listeners
 
 
-def _listen(wanted: Forward, may_run_here: bool) -> socket.socket:
-    if wanted.local is None and not may_run_here:
+def _uses_port_of_node(spec: dict[str, Any], port: int) -> bool:
+    """Return whether a job that listens on a port also occupies that port of its node."""
+    from actors.core.supervisor.published_port import published_port
+
+    own = spec.get("backend", spec)
+    if spec.get("type") != "container" or own.get("network") == "host":
+        return True
+    return any(published_port(each).port == str(port) for each in own.get("ports", ()))
+
+
+def _listen(wanted: Forward, is_reserved: bool) -> socket.socket:
+    if wanted.local is None and not is_reserved:
         with suppress(OSError):
             return socket.create_server((_HOST, wanted.port))
     try:

@@ -2,9 +2,14 @@
 
 from __future__ import annotations
 
+from types import SimpleNamespace
+
+import pytest
+
 from actors.core.job.task_set import advance
 from actors.core.tunnel import running_attempt
 from jobd.cli.base.failure import NOT_FOUND, USAGE
+from jobd.dev.free_port import free_port
 from tests.unit.cli.test_job import newest, spec_of
 from tests.unit.cli.test_pool import BIG, lease
 from tests.unit.memory.node import NOW_MS
@@ -78,3 +83,27 @@ def test_run_publishes_the_forwarded_ports_of_a_container(served, jobctl, monkey
     ran = jobctl("run", "--image=jupyter/base", "--forward=0:8888", "--forward=0:8888")
     assert ran.err.count("Forwarding 127.0.0.1:") == 2
     assert spec_of(served, newest(served))["backend"]["ports"] == ["8888"]
+
+
+@pytest.mark.parametrize("is_server", [False, True], ids=["job", "server"])
+@pytest.mark.parametrize("network", ["host", "same port", "free port"])
+def test_a_container_on_this_machine_keeps_the_port_that_it_needs(
+    served, jobctl, monkeypatch, network, is_server
+):
+    def interrupt(*_):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr("jobd.cli.jobs.job_forward._wait_for_end", interrupt)
+    monkeypatch.setattr("jobd.cli.jobs.job_forward.time", SimpleNamespace(sleep=interrupt))
+    port = free_port()
+    spec = {"name": "web", "type": "container", "image": "nginx"} | {
+        "host": {"network": "host"},
+        "same port": {"ports": [f"{port}:{port}"]},
+        "free port": {"ports": [port]},
+    }[network]
+    if is_server:
+        spec["trigger"] = {"serve": {"port": port}}
+    served.api("POST", "/jobs", spec)
+    ran = jobctl("job", "forward", "web", str(port))
+    assert ran.code == 0, ran.err
+    assert (f"127.0.0.1:{port} ".encode() in ran.out) == (network == "free port")
