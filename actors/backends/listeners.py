@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from actors.backends.proc import mark_of_process, read_proc
+from actors.backends.socket_groups import group_of_listener, group_of_process
 from actors.core.supervisor.attempt_mark import mark_of
 
 _LOCAL, _STATE, _USER, _INODE = 1, 3, 7, 9  # columns of /proc/net/tcp
@@ -21,6 +22,7 @@ _REMEMBERED: Final = 256
 
 class _Listener(NamedTuple):
     address: str
+    port: int
     user: int
     inode: str
 
@@ -87,7 +89,7 @@ def _listeners(process: str, table: str, port: int) -> Iterator[_Listener]:
                 break
             address, _, number = row[_LOCAL].partition(":")
             if int(number, 16) == port:
-                yield _Listener(_address(address), int(row[_USER]), row[_INODE])
+                yield _Listener(_address(address), port, int(row[_USER]), row[_INODE])
 
 
 def _address(words: str) -> str:
@@ -99,7 +101,8 @@ def _address(words: str) -> str:
 def _holds(pid: int, listener: _Listener) -> bool:
     """Return whether a process has a socket open.
 
-    The files of another user's process may be hidden. Then the socket's owner has to be that user.
+    The files of another user's process may be hidden. Then the socket has to belong to that user,
+    and to the process's control group if the kernel tells.
     """
     try:
         for fd in Path(f"/proc/{pid}/fd").iterdir():
@@ -108,7 +111,10 @@ def _holds(pid: int, listener: _Listener) -> bool:
                     return True
     except PermissionError:
         users = read_proc(f"/proc/{pid}/status").partition(b"\nUid:")[2].split()[:4]
-        return listener.user != os.geteuid() and b"%d" % listener.user in users
+        if listener.user == os.geteuid() or b"%d" % listener.user not in users:
+            return False
+        groups = {group_of_process(pid), group_of_listener(listener.port, int(listener.inode))}
+        return None in groups or len(groups) == 1
     except OSError:  # it has exited
         pass
     return False

@@ -1,0 +1,46 @@
+"""A node without root can't see which sockets the processes of a container hold."""
+
+from __future__ import annotations
+
+import os
+import socket
+import subprocess
+import sys
+import uuid
+from contextlib import ExitStack
+from pathlib import Path
+
+import pytest
+
+from tests.integration.tunnels import server
+from tests.parts import need
+
+AS_NOBODY = """
+import os, sys
+from actors.backends.listeners import ProcListeners
+os.setuid(65534)
+for port in sys.argv[2:]:
+    print(*ProcListeners().on_node("attempt", sys.argv[1], int(port))[0])
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can become another user")
+def test_a_container_that_runs_as_root_does_not_get_the_other_ports_of_root():
+    roots = map(Path, ("/sys/fs/cgroup", "/sys/fs/cgroup/unified"))
+    root = next((each for each in roots if os.access(each / "cgroup.controllers", os.F_OK)), None)
+    is_possible = root is not None and os.access(root, os.W_OK)
+    need("cgroup", is_possible, "no cgroup v2 is writable here")
+    container = root / uuid.uuid4().hex
+    inside = ("sh", "-c", f'echo 0 > {container}/cgroup.procs && exec "$@"', "sh")
+    serve = (sys.executable, "-IS", server.__file__, "0", "127.0.0.1")
+    with ExitStack() as stack:
+        container.mkdir()
+        stack.callback(container.rmdir)
+        job = stack.enter_context(subprocess.Popen([*inside, *serve], stdout=subprocess.PIPE))
+        stack.callback(job.kill)
+        other = stack.enter_context(socket.create_server(("127.0.0.1", 0)))
+        ports = (int(job.stdout.readline()), other.getsockname()[1])
+        command = [sys.executable, "-c", AS_NOBODY, container.name, *map(str, ports)]
+        found = subprocess.check_output(command, text=True)
+    assert found.splitlines() == ["127.0.0.1 True", "127.0.0.1 False"]
