@@ -43,6 +43,12 @@ def name_of(pid: int) -> str:
     return name.partition(b"(")[2].decode(errors="replace")
 
 
+def parent_of(pid: int) -> int:
+    """Return the id of a process's parent; 0 when it is gone or has none."""
+    fields = read_proc(f"/proc/{pid}/stat").rpartition(b")")[2].split()
+    return int(fields[1]) if fields else 0
+
+
 def mark_of_process(pid: int) -> int | None:
     """Return the mark that a process carries."""
     line = read_proc(f"/proc/{pid}/limits").partition(_LIMIT_LINE)[2].partition(b"\n")[0]

@@ -1,4 +1,4 @@
-"""A node without root can't see which sockets the processes of a container hold."""
+"""Whose listener it is, where the process that holds it is hard to recognize."""
 
 from __future__ import annotations
 
@@ -12,9 +12,15 @@ from pathlib import Path
 
 import pytest
 
+from actors.backends.listeners import ProcListeners
+from actors.core.supervisor.attempt_mark import mark_of
 from tests.integration.tunnels import server
+from tests.integration.tunnels.forwards import Forwarded
 from tests.parts import need
 
+pytestmark = pytest.mark.slow
+
+SERVE = (sys.executable, "-IS", server.__file__, "0", "127.0.0.1")
 AS_NOBODY = """
 import os, sys
 from actors.backends.listeners import ProcListeners
@@ -24,7 +30,6 @@ for port in sys.argv[2:]:
 """
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can become another user")
 def test_a_container_that_runs_as_root_does_not_get_the_other_ports_of_root():
     roots = map(Path, ("/sys/fs/cgroup", "/sys/fs/cgroup/unified"))
@@ -33,14 +38,25 @@ def test_a_container_that_runs_as_root_does_not_get_the_other_ports_of_root():
     need("cgroup", is_possible, "no cgroup v2 is writable here")
     container = root / uuid.uuid4().hex
     inside = ("sh", "-c", f'echo 0 > {container}/cgroup.procs && exec "$@"', "sh")
-    serve = (sys.executable, "-IS", server.__file__, "0", "127.0.0.1")
     with ExitStack() as stack:
         container.mkdir()
         stack.callback(container.rmdir)
-        job = stack.enter_context(subprocess.Popen([*inside, *serve], stdout=subprocess.PIPE))
+        job = stack.enter_context(subprocess.Popen([*inside, *SERVE], stdout=subprocess.PIPE))
         stack.callback(job.kill)
         other = stack.enter_context(socket.create_server(("127.0.0.1", 0)))
         ports = (int(job.stdout.readline()), other.getsockname()[1])
         command = [sys.executable, "-c", AS_NOBODY, container.name, *map(str, ports)]
         found = subprocess.check_output(command, text=True)
     assert found.splitlines() == ["127.0.0.1 True", "127.0.0.1 False"]
+
+
+def test_a_server_below_sudo_belongs_to_its_job():
+    marked = ("prlimit", f"--rttime={mark_of('attempt')}:")
+    like_sudo = ("sh", "-c", 'prlimit --rttime=unlimited: "$@"; exit', "sh")
+    with subprocess.Popen([*marked, *like_sudo, *SERVE], stdout=subprocess.PIPE) as job:
+        port = int(job.stdout.readline())
+        try:
+            assert ProcListeners().on_node("attempt", "", port) == [("127.0.0.1", True)]
+            assert ProcListeners().on_node("another", "", port) == [("127.0.0.1", False)]
+        finally:
+            Forwarded(port).connect("last_words 0").close()
