@@ -1,4 +1,4 @@
-"""A node sends no ticket that a node of an earlier release couldn't read."""
+"""When a node sends tickets to another node."""
 
 from __future__ import annotations
 
@@ -8,8 +8,8 @@ import pytest
 
 from actors.core.cluster.peers import Peers
 from actors.core.store.state import State
-from actors.core.tunnel import Port
-from actors.errors import Conflict
+from actors.core.tunnel import TUNNEL_LEVEL, Port
+from actors.errors import AskTimeout, Conflict, JobdError
 from jobd.tunnel.crossings import Crossings
 
 
@@ -21,3 +21,32 @@ def test_tunnels_between_nodes_wait_for_the_upgrade_of_all_nodes():
 
     with pytest.raises(Conflict, match="an older version without tunnels"):
         asyncio.run(run())
+
+
+@pytest.mark.parametrize(("is_asleep", "tickets"), [(False, 100), (True, 16)])
+def test_a_burst_of_tunnels_gets_its_tickets_a_few_at_a_time(monkeypatch, is_asleep, tickets):
+    monkeypatch.setattr("jobd.tunnel.crossings.level_of", lambda _: TUNNEL_LEVEL)
+    waiting, counts = set(), []
+
+    class Host:
+        async def ask(self, _, ticket, timeout_s):
+            waiting.add(ticket)
+            await asyncio.sleep(0)
+            counts.append(len(waiting))
+            waiting.remove(ticket)
+            if is_asleep:
+                raise AskTimeout("no response")
+            return "it can't connect"
+
+    crossings = Crossings(Host(), State(), Peers("cloud"), "machine", str)
+
+    async def open_one():
+        with pytest.raises(JobdError, match="asleep" if is_asleep else "no place to meet"):
+            async with crossings.leg_to("pc", "attempt", 1, Port(80)):
+                pass
+
+    async def run():
+        await asyncio.gather(*(open_one() for _ in range(100)))
+
+    asyncio.run(run())
+    assert (len(counts), max(counts)) == (tickets, 16)
