@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import re
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import msgspec
@@ -213,31 +214,27 @@ async def _follow(
 
     The tail is open before the first read, so what is published meanwhile comes twice, not never.
     """
+    loop, behind = asyncio.get_running_loop(), True
+    due_s = loop.time() + HEARTBEAT_S  # events that `where` drops must not postpone this
     with gateway.event_tail(types, subject) as tail:
         while True:
-            behind = True
-            while behind:
+            items: list[Item] = []
+            events: Sequence[Event] = ()
+            if behind:
                 page = await events_of(gateway, after, PAGE_EVENTS, types, subject)
                 items = [Item("gap", {"after": event_id(*after)})] if page.gap else []
-                items += _items(page.events, where)
-                if page.events:
-                    after = _place(page.events[-1])
-                if items:
-                    yield items
-                behind = page.more
-            while not behind:
-                try:
-                    async with asyncio.timeout(HEARTBEAT_S):
-                        events, behind = await tail.take()
-                except TimeoutError:
-                    yield []
-                    continue
-                fresh = [event for event in events if _place(event) > after]
-                if fresh:
-                    after = _place(fresh[-1])
-                    items = _items(fresh, where)
-                    if items:
-                        yield items
+                events, behind = page.events, page.more
+            else:
+                with suppress(TimeoutError):
+                    async with asyncio.timeout_at(due_s):
+                        taken, behind = await tail.take()
+                    events = [event for event in taken if _place(event) > after]
+            if events:
+                after = _place(events[-1])
+            items += _items(events, where)
+            if items or loop.time() >= due_s:
+                yield items
+                due_s = loop.time() + HEARTBEAT_S
 
 
 def _items(events: Iterable[Event], where: Where) -> list[Item]:

@@ -76,3 +76,17 @@ def test_silence_is_filled_with_named_heartbeats(
     monkeypatch.setattr("jobd.api.triggers.events.HEARTBEAT_S", 0.05)
     with served.stream("/events/stream?types=never") as frames:
         assert [next(frames) for _ in range(2)] == [("heartbeat", "", {})] * 2
+
+
+def test_events_that_a_filter_drops_do_not_hold_back_heartbeats(
+    served: Facade, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("jobd.api.triggers.events.HEARTBEAT_S", 0.2)
+
+    def emit_often() -> None:
+        served.node.commit(Txn((), (), (EventDraft("n", "s", {"n": 1}),)))
+        asyncio.get_running_loop().call_later(0.01, emit_often)
+
+    served.do(emit_often)
+    with served.stream("/events/stream?filter=n=2") as frames:
+        assert next(frames) == ("heartbeat", "", {})
