@@ -1,6 +1,6 @@
 """Tunnels between real nodes, each of which believes that it has a machine to itself.
 
-Only `cloud` has a public listener. `twin` shares the machine of `pc`.
+Only `cloud` has a public listener. `twin` shares the machine of `pc`, and allows four tunnels.
 """
 
 from __future__ import annotations
@@ -36,9 +36,10 @@ pytestmark = pytest.mark.slow
 
 
 def on_machine(node, machine):
+    lowered = {"cloud": {"TUNNEL_TICKET_S": 4}, "twin": {"TUNNELS": 4}}.get(node.data.name, {})
     return patch(
         node,
-        "import actors.backends.listeners as found; limits.TUNNEL_TICKET_S = 4; "
+        f"import actors.backends.listeners as found; vars(limits).update({lowered}); "
         f"found.network_id = lambda: {machine!r}",
     )
 
@@ -84,6 +85,19 @@ def test_two_nodes_meet(nodes, jobs, entry, runner, capfd):
             connection.recv(1)
     with forwarded(client, jobs[runner]._replace(port=free_port())) as local:
         assert "nothing listens" in complaint(capfd, local)
+
+
+def test_the_jobs_node_has_its_own_limit(nodes, capfd):
+    job = start_server(nodes["cloud"], placement={"node": "twin"})
+    with forwarded(client_of(nodes["cloud"]), job) as local, ExitStack() as stack:
+        for _ in range(4):
+            last = stack.enter_context(local.connect())
+            assert echoes(last)
+        assert "node twin already has 4 tunnels (TUNNELS)" in complaint(capfd, local)
+        last.close()
+        until(local.works)
+    nodes["cloud"].call("POST", f"/jobs/{job.job}/cancel")
+    nodes["cloud"].ended(job.job)
 
 
 def test_fifty_first_requests_through_three_nodes_start_one_server(nodes):
