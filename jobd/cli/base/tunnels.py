@@ -9,7 +9,7 @@ import asyncio
 import socket
 import threading
 from collections.abc import AsyncIterator, Iterator
-from contextlib import AsyncExitStack, asynccontextmanager, contextmanager
+from contextlib import AsyncExitStack, asynccontextmanager, contextmanager, suppress
 from functools import partial
 from typing import Any, Final
 
@@ -127,18 +127,20 @@ class _Forwarder:
         await asyncio.gather(*self._connections)
 
     async def _carry(self, connection: socket.socket) -> None:
-        try:
-            with SocketEnd(connection, "the local program") as near:
+        with (
+            suppress(Failure, ConnectionResetError),  # browsers reset connections all the time
+            SocketEnd(connection, "the local program") as near,
+        ):
+            try:
                 async with self._open() as far:
                     self._trouble = ""
                     try:
                         await splice(near, far)
                     except ResetError:
                         raise ConnectionResetError from None
-        except Failure as failure:
-            self._report(failure)
-        except ConnectionResetError:  # browsers do that all the time
-            pass
+            except Failure as failure:
+                self._report(failure)  # before the program sees the reset
+                raise
 
     def _report(self, failure: Failure) -> None:
         """Tell the user, unless the previous connection failed in the same way."""
