@@ -33,11 +33,12 @@ async def run_tunnel(
 ) -> web.StreamResponse:
     """Accept the WebSocket, and return when its tunnel has ended."""
     websocket = web.WebSocketResponse(writer_limit=limits.TUNNEL_PIECE_BYTES, **socket_options())
-    await websocket.prepare(request)
+    with suppress(ConnectionResetError):
+        await websocket.prepare(request)
     transport, task = request.transport, asyncio.current_task()
     assert task is not None, "a handler runs in a task"
-    if transport is None:
-        raise ConnectionResetError("the client has hung up")
+    if transport is None or transport.is_closing():  # the client has given up
+        return web.Response()
     exempt(request)
     request.app[_OPEN].add(task)
     try:

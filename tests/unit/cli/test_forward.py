@@ -107,3 +107,14 @@ def test_a_container_on_this_machine_keeps_the_port_that_it_needs(
     ran = jobctl("job", "forward", "web", str(port))
     assert ran.code == 0, ran.err
     assert (f"127.0.0.1:{port} ".encode() in ran.out) == (network == "free port")
+
+
+def test_a_client_that_leaves_during_the_handshake_is_no_error(served, monkeypatch, caplog):
+    job = submit(served)
+    served.do(served.node.start, job)
+    served.node.gateway.tunnels.open = lambda *_: None
+    monkeypatch.setattr("jobd.http.dispatch.check_upgrade", lambda each: each.transport.close())
+    with pytest.raises(ConnectionError):
+        refusal(served, job)
+    assert served.api("GET", f"/jobs/{job}").status == 200
+    assert "Traceback" not in caplog.text
