@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import subprocess
 from pathlib import Path
 
@@ -43,8 +44,9 @@ def test_a_generated_client_runs_a_job(tmp_path: Path) -> None:
             tmp_path, generator, "generate", "--path", document, "--output-path", "made",
             "--meta", "none",
         )  # fmt: skip
-        # What it leaves out takes bytes of any type.
-        assert told.count("Endpoint will not be generated") == 1, told
+        # It leaves out the routes that take bytes of any type.
+        left_out = re.findall(r"(\S+) within \w+\. Endpoint will not be generated", told)
+        assert set(left_out) == {"/api/v1/servers/{name}/{rest}", "/api/v1/webhooks/{path}"}, told
         assert "Unable to process" not in told
         said = run(tmp_path, TOOLS / "python", "-c", PROGRAM, node.url, node.token)
         assert said.split() == ["succeeded", "hello"]
