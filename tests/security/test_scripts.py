@@ -15,6 +15,7 @@ from actors.backends.job_supervisor.attempts import Attempts
 from actors.backends.job_supervisor.children import Children
 from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.scripts.runner import Scripts
+from actors.backends.job_supervisor.shells.shells import Shells
 from actors.backends.job_supervisor.spool import Spool
 from actors.core.supervisor.supervisor_protocol import ExitRecord, Launch, Script
 
@@ -53,9 +54,11 @@ class Ground:
         self._poller, self._children = Poller(), Children()
         self._spool = Spool(data)
         self._ended: dict[str, ExitRecord] = {}
+        runner = Scripts(self._poller, self._children)
         self._attempts = Attempts(
             self._spool,
-            Scripts(self._poller, self._children),
+            runner,
+            Shells(runner, self._poller),
             on_started=lambda *_: None,
             on_called=lambda _: None,
             on_waiting=lambda *_: None,
