@@ -126,8 +126,9 @@ class Outbound:
         self.sockets.of(lane).send_message(lane, [peer.header, frame_of([part]), *blobs])
 
     def say_hello(self, lane: Lane, hello: Hello) -> None:
-        """Send this process's hello."""
+        """Send this process's hello. The other side would drop a blob that came before it."""
         self.sockets.send(lane, self.encode(Kind.HELLO, body=encode_hello(hello)))
+        self.sockets.of(lane).end_batches(lane)
 
     def say_refused(self, lane: Lane, error: JobdError) -> None:
         """Tell the process on a lane why it is refused."""

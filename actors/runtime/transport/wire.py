@@ -66,6 +66,16 @@ class _Outbox:
         self.count = 0
         self.size = 0
 
+    def end_batches(self) -> None:
+        for header, parts in self.parts.items():
+            while parts:
+                count, size = _fitting(parts)
+                self.messages.append(frames := [header, frame_of(parts[:count])])
+                del parts[:count]
+                self.count += 1 - count
+                self.size += _size_of(frames) - size
+        self.parts.clear()
+
 
 class Wire:
     """A bound ROUTER or a connected DEALER. `on_message(lane, frames)`, `on_lost(lane)`."""
@@ -144,6 +154,12 @@ class Wire:
             outbox = self._outboxes[lane] = _Outbox()
         outbox.messages.append(list(frames))
         self._added(lane, outbox, _size_of(frames))
+
+    def end_batches(self, lane: Lane) -> None:
+        """End a lane's batches before the tick does, so that no later message overtakes them."""
+        outbox = self._outboxes.get(lane)
+        if outbox is not None:
+            outbox.end_batches()
 
     def is_congested(self, lane: Lane, size: int = 0) -> bool:
         """Return whether more bytes of a lane wait than `size`, or half of either bound."""

@@ -478,3 +478,19 @@ def test_nobody_is_who_its_routing_id_says(chosen: str) -> None:
         raw.close()
 
     run(scenario)
+
+
+def test_a_blob_does_not_overtake_the_hello_that_opens_its_channel() -> None:
+    blob = bytes(limits.BLOB_FROM_BYTES * 2)
+
+    async def scenario(nodes: Nodes) -> None:
+        a, b = nodes.node("a"), nodes.node("b")
+        asked = []
+        b.mesh._on_up = lambda _: asked.append(
+            b.host.ask("jobd://a/echo", Invoke("any", (blob,)), timeout_s=20)
+        )
+        a.mesh.connect("b", b.address)
+        await linked(a, b)
+        assert await asked[0] == blob
+
+    run(scenario)
