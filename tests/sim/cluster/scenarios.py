@@ -293,12 +293,11 @@ def another_node_decides_when_the_home_does_not() -> None:
 def a_fan_out_goes_on_without_its_home() -> None:
     sim = _Cluster()
     truth = sim.monitor.truth
-    jobs = [
-        sim.submit(argv=("300:0",), tasks=12, parallelism=2, placement=Placement(node="a"))
-        for _ in range(3)
-    ]
-    homes = {job_id: ranks(truth, sim.order.voters, keys.job(job_id))[0] for job_id in jobs}
-    orphan, dead = next((job_id, home) for job_id, home in homes.items() if home != "a")
+    jobs, dead = [], "a"
+    while dead == "a":  # a job's home depends on its id
+        orphan = sim.submit(argv=("300:0",), tasks=12, parallelism=2, placement=Placement(node="a"))
+        dead = ranks(truth, sim.order.voters, keys.job(orphan))[0]
+        jobs.append(orphan)
     sim.crash(dead, back_s=10_000, power=True)
     made = truth.count(keys.tasks_of(orphan))
     assert made < 12
