@@ -101,7 +101,7 @@ def test_what_is_not_in_the_path(node: NodeProcess) -> None:
 
 @pytest.mark.parametrize("program", ["sh", "/bin/sh"])
 def test_a_line_for_a_program(node: NodeProcess, program: str) -> None:
-    reason, detail = failed(node, cmd=f"{program} train.sh")
+    reason, detail = failed(node, cmd=f"{program} train.sh", environment={"PATH": "/bin:" * 200})
     assert reason == "spawn"
     assert detail.endswith("; give its arguments in `args`, or the whole line as `shell`")
 
