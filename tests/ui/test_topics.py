@@ -44,6 +44,7 @@ def test_a_topic_is_made_followed_browsed_and_deleted(tab: Tab) -> None:
 
     tab.button("Records").click()
     tab.sees("3,003 records")
+    tab.main.get_by_label("Partition", exact=True).select_option("0")  # it may have opened at 1
     tab.button("Last").click()
     expect(tab.button("2900")).to_be_visible()
     tab.main.get_by_label("Partition", exact=True).select_option("1")
