@@ -67,3 +67,23 @@ def test_output_that_waits_for_a_slow_reader_outlasts_its_command(jobctl, job):
         blocks = int(piped(jobctl, "job", "exec", job, count).out)
         assert len(process.stdout.read()) >= 4096 * blocks
         assert process.wait(WAIT_S) == 0
+
+
+def test_an_interactive_command_gets_its_grace_period(node, jobctl):
+    script = "trap 'sleep 1; echo saved; exit' TERM; echo $JOBD_JOB_ID; sleep 600 & wait"
+    with started(jobctl, *RUN, "--", "sh", "-c", script) as process:
+        node.call("POST", f"/jobs/{process.line}/cancel")
+        assert process.stdout.read() == b"saved\n"
+        assert node.ended(process.line)["state"] == "cancelled"
+
+
+def test_an_interactive_command_is_killed_after_its_grace_period(node, jobctl):
+    script = "trap 'echo no' TERM; echo up; while :; do sleep 0.1; done"
+    keys = {"type": "container", "image": IMAGE, "command": ["sh", "-c", script]}
+    job = node.call(
+        "POST", "/jobs", keys | {"name": "deaf", "interactive": True, "kill_grace": "3s"}
+    )
+    with started(jobctl, "job", "exec", job["id"]) as process:
+        node.call("POST", f"/jobs/{job['id']}/cancel")
+        assert process.stdout.read() == b"no\n"
+        assert node.ended(job["id"])["state"] == "cancelled"

@@ -131,6 +131,7 @@ class Container:
         self.has_exited = False
         self.is_paused = False
         self.kill_at = NEVER
+        self.stop_command: Callable[[], None] | None = None  # while an interactive command runs
         self.asked: tuple[ExitReason, str] | None = None  # to end, when it had ended already
         self.output = OutputQueue()
         self.end: Callable[[], None] = lambda: None  # what is wanted once it is known

@@ -189,6 +189,9 @@ class Execution(Protocol):
     def resize(self, rows: int, columns: int) -> None:
         """Set the size of the command's terminal."""
 
+    def signal(self, number: int) -> None:
+        """Send a signal to the command's process group."""
+
     def hang_up(self) -> None:
         """Send SIGHUP to the command, and only then end its input and output."""
 

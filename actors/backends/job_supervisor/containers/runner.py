@@ -16,9 +16,15 @@ from typing import Final
 
 from actors.backends.job_supervisor.attempt import NEVER, Attempt
 from actors.backends.job_supervisor.containers.container import Container, Exit
-from actors.backends.job_supervisor.containers.engine import Engine, EngineAwayError, ExecEngine
+from actors.backends.job_supervisor.containers.engine import (
+    Engine,
+    EngineAwayError,
+    ExecEngine,
+    Execution,
+)
 from actors.backends.job_supervisor.containers.images import Images
 from actors.backends.job_supervisor.containers.meter import Meter
+from actors.backends.job_supervisor.containers.shell import stop_signal
 from actors.backends.job_supervisor.containers.shell_threads import run_shell
 from actors.backends.job_supervisor.containers.upkeep import remove_but, tidy
 from actors.backends.job_supervisor.loop_calls import LoopCalls
@@ -107,7 +113,7 @@ class Containers:
 
     def _ask_to_end(self, container: Container) -> None:
         ask = partial(self._engine.ask_to_stop, container.id, container.attempt.launch.kill_signal)
-        _in_thread(ask)
+        _in_thread(container.stop_command or ask)
 
     def signal(self, attempt: Attempt, number: int) -> None:
         """Send a signal to its first process."""
@@ -119,10 +125,32 @@ class Containers:
     def enter(self, attempt: Attempt, request: Exec, listener: ShellListener) -> None:
         """Have the engine start a client's command in an attempt's container."""
         if isinstance(self._engine, ExecEngine):
-            execute = partial(self._engine.execute, self._running[attempt.key].id, request)
-            _in_thread(partial(run_shell, execute, listener, self._on_loop))
+            container = self._running[attempt.key]
+            _in_thread(partial(self._run_shell, self._engine, container, request, listener))
         else:
             listener.refused(_NO_EXEC)
+
+    def _run_shell(
+        self, engine: ExecEngine, container: Container, request: Exec, listener: ShellListener
+    ) -> None:
+        """Run a command. An interactive job's own command gets the job's stop signal and grace."""
+        is_own = not request.argv
+
+        def execute() -> Execution:
+            execution = engine.execute(container.id, request)
+            if is_own:  # a shell on a terminal ignores TERM
+                name = "HUP" if request.terminal else container.attempt.launch.kill_signal
+                container.stop_command = partial(execution.signal, stop_signal(name))
+            return execution
+
+        run_shell(execute, listener, self._on_loop)
+        if is_own:
+            self._on_loop(partial(self._command_ended, container))
+
+    def _command_ended(self, container: Container) -> None:
+        container.stop_command = None
+        if container.stage == "running" and container.kill_at != NEVER:
+            self._ask_to_end(container)
 
     def written(self) -> None:
         """Let the threads go on that wait for the journal."""

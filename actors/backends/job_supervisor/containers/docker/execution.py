@@ -29,14 +29,14 @@ _LOOK_S: Final = 0.02
 _SETTLE_S: Final = 10.0  # for the engine to notice that a command has started or exited
 _VARIABLE: Final = "JOBD_SHELL_ID"
 # A command of the exec API has no parent inside the container, and leads a process group.
-_HANG_UP: Final = """
-mark=$1
+_SIGNAL: Final = """
+mark=$1 sig=$2
 for process in /proc/[0-9]*; do
     read -r stat <"$process/stat" || continue
     set -- ${stat##*) }
     [ "$2" = 0 ] || continue
     while read -r line || [ "$line" ]; do
-        case $line in *"$mark"*) pid=${process#/proc/}; kill -HUP -$pid || kill -HUP $pid ;; esac
+        case $line in *"$mark"*) pid=${process#/proc/}; kill -$sig -$pid || kill -$sig $pid;; esac
         line=
     done <"$process/environ"
 done
@@ -146,11 +146,11 @@ class DockerExecution:
         """Send SIGHUP to the command, and only then end its input and output."""
         self._is_hung_up = True
         try:
-            self._send_hang_up()
+            self.signal(signal.SIGHUP)
         finally:
             self._disconnect()
 
-    def _send_hang_up(self) -> None:
+    def signal(self, number: int) -> None:
         """Signal the command's process group. The engines have no call for that.
 
         From outside, this needs the engine's process ids and the rights of the container's user.
@@ -158,10 +158,10 @@ class DockerExecution:
         """
         with suppress(OSError):
             if self._mark.encode() in read_proc(f"/proc/{self._pid}/environ").split(b"\0"):
-                return os.killpg(self._pid, signal.SIGHUP)
+                return os.killpg(self._pid, number)
         with self._daemon.client() as client, suppress(APIError):
-            run = client.exec_create(self._container, ["sh", "-c", _HANG_UP, "sh", self._mark])
-            client.exec_start(run)
+            argv = ["sh", "-c", _SIGNAL, "sh", self._mark, f"{number:d}"]
+            client.exec_start(client.exec_create(self._container, argv))
         return None
 
     def finish(self) -> int | None:
