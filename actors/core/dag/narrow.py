@@ -6,6 +6,8 @@ N1  A run of a narrow token acts as the token that defined the pipeline. The nar
 N2  A token has `RUNS_PER_NARROW_TOKEN` seats, each of which names the run that took it last. A new
     run takes a seat whose run has finished, and checks the seat's revision. The limit therefore
     holds across nodes, and a finishing run has nothing to release.
+N3  Each new narrow token deletes the seats of one expired token, so seats can't pile up when
+    tokens are replaced without being revoked.
 """
 
 from __future__ import annotations
@@ -80,6 +82,15 @@ def trigger_for(
 def seats_of(token_id: str) -> list[Key[str]]:
     """Return the keys of all of a token's seats, whether or not they have been used."""
     return [keys.seat(token_id, i) for i in range(limits.RUNS_PER_NARROW_TOKEN)]
+
+
+def expired_seats(view: View, now_ms: int) -> list[Key[str]]:
+    """Return the seats that one expired token has left, for a new narrow token to delete (N3)."""
+    for key, entry in view.scan(keys.token("")):
+        is_over = entry.noun.only and entry.noun.has_expired(now_ms)
+        if is_over and (left := list(filter(view.get, seats_of(keys.last(key))))):
+            return left
+    return []
 
 
 def reached_from(view: View, names: Iterable[str]) -> dict[str, PipelineSpec | None]:

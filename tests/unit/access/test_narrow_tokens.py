@@ -7,13 +7,16 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
 import pytest
+from msgspec.structs import replace
 
 from actors.core import dag
 from actors.core.dag.narrow import risky_templates, trigger_for
 from actors.core.history.history import EndedJob
+from actors.core.store.txn import Txn
 from actors.errors import Conflict
 from actors.model import keys
 from actors.model.cause import Cause
+from actors.model.codec import encode
 from actors.model.pipeline import PipelineSpec, StepSpec
 from tests.unit.access.narrow import HIDDEN, INPUTS, STEP, Shop
 from tests.unit.limits.reaching import reach, refused
@@ -167,6 +170,17 @@ def test_a_new_token_of_the_same_name_inherits_nothing(shop):
     again = shop.mint("pipeline/embed")
     assert shop.api("GET", f"/runs/{run_id}", token=again).status == 404
     assert shop.trigger(again, **key) != run_id
+
+
+def test_a_new_narrow_token_frees_the_seats_of_an_expired_one(shop):
+    shop.trigger(shop.narrow)
+    kept, old = shop.stored("seat"), shop.mint("pipeline/embed")
+    shop.trigger(old)
+    key = keys.token(id_of(old))
+    expired = replace(shop.node.state.get(key).noun, expires_ms=1)
+    shop.do(shop.node.commit, Txn((), ((key, encode(expired)),)))
+    shop.mint("pipeline/embed")
+    assert shop.stored("seat") == kept
 
 
 def test_a_missing_grant_is_audited_as_a_denial(shop):
