@@ -6,12 +6,16 @@ import base64
 import http.client
 import socket
 import ssl
+from contextlib import suppress
 from functools import cache
 from pathlib import Path
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from actors.errors import ConfigError
 from jobd.tls import FIXED_NAME
+
+if TYPE_CHECKING:
+    from asyncio import WriteTransport
 
 CONNECT_S: Final = 10.0
 
@@ -58,6 +62,12 @@ def unverified_context() -> ssl.SSLContext:
     context.check_hostname = False
     context.verify_mode = ssl.CERT_NONE
     return context
+
+
+def abort(transport: WriteTransport) -> None:
+    """Drop a connection at once, even if it is already closed."""
+    with suppress(AttributeError):  # Python 3.11 raises it for a TLS connection that is gone
+        transport.abort()
 
 
 def inline(pem: str) -> str:

@@ -20,6 +20,7 @@ from aiohttp import WSMsgType
 from actors import limits
 from actors.errors import InvalidInput, JobdError, Unavailable
 from jobd.tls import FIXED_NAME
+from jobd.tls.pinned import abort
 from jobd.tunnel.messages import Done, Failure, Message, Note
 
 if TYPE_CHECKING:
@@ -60,11 +61,7 @@ class WebSocketLeg:
                 with suppress(TimeoutError):
                     await asyncio.wait_for(self._websocket.close(), _CLOSE_S)
         finally:
-            self._abort()
-
-    def _abort(self) -> None:
-        with suppress(AttributeError):  # Python 3.11.2 raises it for a TLS connection that is gone
-            self._transport.abort()
+            abort(self._transport)
 
     async def receive(self) -> Message | None:
         """Return the next message, or None after `Done`. Raises JobdError."""
@@ -154,7 +151,7 @@ class WebSocketLeg:
                 await asyncio.sleep(0)
         finally:
             if not self._is_in_order:
-                self._abort()
+                abort(self._transport)
 
 
 class Address(NamedTuple):

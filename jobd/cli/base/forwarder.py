@@ -21,7 +21,7 @@ from urllib.parse import urlsplit
 from jobd.cli.base import transport
 from jobd.cli.base.output import note
 from jobd.tls import FIXED_NAME
-from jobd.tls.pinned import CONNECT_S, pinned_context
+from jobd.tls.pinned import CONNECT_S, abort, pinned_context
 
 _CONNECTIONS: Final = 100  # a browser opens six for each origin
 _CHUNK_BYTES: Final = 64 * 1024
@@ -86,14 +86,12 @@ class _Forwarder:
         try:
             await asyncio.gather(_copy(reader, to_node), _copy(from_node, writer))
         finally:
-            to_node.transport.abort()  # a node that is frozen never confirms the close
+            abort(to_node.transport)  # a node that is frozen never confirms the close
 
 
 async def _copy(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
     """Copy until either side ends, and then close the writer, which ends the other direction."""
-    with suppress(OSError):
+    with closing(writer), suppress(OSError):
         while chunk := await reader.read(_CHUNK_BYTES):
             writer.write(chunk)
             await writer.drain()
-    if not writer.is_closing():  # Python 3.11 can't abort a TLS connection after a second close
-        writer.close()
