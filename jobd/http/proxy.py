@@ -12,6 +12,7 @@ X4  The tunnel closes when the client hangs up or its token ends, which tells th
 from __future__ import annotations
 
 import asyncio
+import re
 import socket
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager
@@ -55,6 +56,8 @@ _KEPT_FROM_CLIENT: Final = (
     "x-jobd-",
 )
 _GARBLED: Final = "its response is not HTTP, or has a header of more than 8 KB"
+_ESCAPED_BYTE: Final = re.compile(r"[\udc80-\udcff]")
+_ENCODE_IT: Final = "Encode its value as UTF-8, or use `jobctl job forward` instead."
 _SANDBOX: Final = "sandbox; default-src 'none'; frame-ancestors 'none'"
 
 
@@ -64,6 +67,8 @@ async def proxy(request: web.Request, proxied: Proxied, validity: Validity) -> w
         raise InvalidInput(
             "this route doesn't pass WebSockets on", remedy="Use `jobctl job forward` instead."
         )
+    if name := _not_utf8(_without(request.headers, _KEPT_FROM_SERVER)):
+        raise InvalidInput(f"the header {name} is not UTF-8", remedy=_ENCODE_IT)
     response = web.StreamResponse()
     try:
         async with unless(partial(_hang_up, request)):
@@ -114,6 +119,9 @@ async def _exchange(request: web.Request, proxied: Proxied, response: web.Stream
 async def _pass_back(
     request: web.Request, answer: aiohttp.ClientResponse, response: web.StreamResponse, prefix: str
 ) -> None:
+    if name := _not_utf8(_without(answer.headers, _KEPT_FROM_CLIENT)):
+        message = f"the server has responded, but its header {name} is not UTF-8"
+        raise ServerFailed(message, remedy=_ENCODE_IT)
     response.set_status(answer.status)
     response.headers.extend(_without(answer.headers, _KEPT_FROM_CLIENT))
     response.headers["Content-Security-Policy"] = _SANDBOX
@@ -128,6 +136,11 @@ async def _pass_back(
             await response.write(piece)
     finally:
         answered()
+
+
+def _not_utf8(headers: Iterator[tuple[str, str]]) -> str:
+    """Return the name of a header with bytes that aiohttp can read but can't write, or ""."""
+    return next((name for name, value in headers if _ESCAPED_BYTE.search(value)), "")
 
 
 def _without(headers: CIMultiDictProxy[str], kept: tuple[str, ...]) -> Iterator[tuple[str, str]]:

@@ -104,6 +104,13 @@ def test_a_response_is_sandboxed_and_can_not_touch_the_origin(web):
     assert web.request("GET", "/").status == 200
 
 
+def test_a_header_is_passed_on_unchanged_or_not_at_all(web):
+    assert web.request("GET", "/named?utf-8").headers["X-Name"].encode("latin-1") == "café".encode()
+    assert "its header X-Name is not UTF-8" in web.refusal(502, "/named?latin-1")
+    refused = web.request("GET", "/echo", **{"X-Name": "café"})
+    assert (refused.status, refused.json.get("detail")) == (400, "the header X-Name is not UTF-8")
+
+
 def test_both_bodies_are_streamed(web):
     with web.sending("POST", "/talk", b"", **{"Transfer-Encoding": "chunked"}) as connection:
         connection.send(b"1\r\na\r\n")

@@ -49,6 +49,11 @@ class Handler(BaseHTTPRequestHandler):
         }
         self._send(307, b"<script></script>", headers)
 
+    def named(self):
+        """Send a header in the encoding that the query names."""
+        name = "café".encode(self.path.partition("?")[2]).decode("latin-1")
+        self._send(200, headers={"X-Name": name})
+
     def talk(self):
         """Send each piece of the body back as soon as it arrives."""
         self._head(200, {"Transfer-Encoding": "chunked"})
