@@ -15,6 +15,8 @@ from actors.model.job import Job
 _NEEDS_A_PERSON: Final = frozenset(("executor", "no_node", "files"))
 _EXECUTOR_DUE_MS: Final = 15_000  # a node that has just started may not have reached its engine yet
 _NODES_TOLD: Final = 3
+# These reasons name other jobs, so a refusal has their own sentence only in its detail.
+_PRIVATE: Final = {"concurrency": "it is waiting for another job to finish"}
 
 Explanation = dict[str, Any]  # from `actors.core.scheduling.explain`
 
@@ -83,17 +85,20 @@ def too_late(view: View, server: Server, why: Explanation, problem: str) -> Refu
 
     `problem` is why its last connection failed, if it has tried to connect.
     """
-    state = state_of(view, server)
+    state, details = state_of(view, server), [_of_nodes(why)]
     if state == "starting":
         cause = f"it is still starting on {_node_name(view, server)}"
     elif state == "stopping":
         cause = "its previous job is still stopping"
     else:
-        cause = "; ".join(reason["message"] for reason in why["reasons"]) or problem
+        reasons = why["reasons"]
+        cause = "; ".join(_PRIVATE.get(r["code"], r["message"]) for r in reasons) or problem
+        details[:0] = [reason["message"] for reason in reasons if reason["code"] in _PRIVATE]
     waited = duration_text(server.source.wait_ms)
     message = f"the server {server.name} was not ready within {waited}"
     remedy = f"Try again, or raise `trigger.serve.wait`. {_ask(server)}"
-    return Refusal(f"{message}: {cause}" if cause else message, _of_nodes(why), remedy)
+    detail = "; ".join(filter(None, details))
+    return Refusal(f"{message}: {cause}" if cause else message, detail, remedy)
 
 
 def _lacks_only_the_executor(view: View, node: Explanation) -> bool:

@@ -208,6 +208,18 @@ def test_revoking_a_narrow_token_closes_its_tunnels(web):
 
 
 @slow
+def test_a_narrow_token_is_not_told_which_job_holds_a_concurrency_key(server, node):
+    concurrency = [{"key": "payroll", "max": 1}]
+    holder = node.submit(cmd="sleep", args=["600"], concurrency=concurrency)
+    until(lambda: node.call("GET", f"/jobs/{holder}")["state"] == "running")
+    server.define(serve={"wait": "1s"}, concurrency=concurrency)
+    hidden, told = narrow(server)[0].refusal(), server.refusal()
+    node.call("POST", f"/jobs/{holder}/cancel")
+    assert hidden.endswith("was not ready within 1s: it is waiting for another job to finish")
+    assert f"concurrency key payroll: 1 of 1 in use by job {holder}" in told
+
+
+@slow
 def test_a_new_definition_a_pause_and_a_deletion_each_stop_the_job(server, node):
     first = server.define(environment={"VERSION": "1"}).warm()
     server.define(environment={"VERSION": "2"})
