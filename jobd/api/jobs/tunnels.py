@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from functools import partial
-from typing import Annotated, Final
+from typing import Annotated, Any, Final
 
 from msgspec import Meta
 
 from actors.core.supervisor.supervisor_protocol import Terminal
 from actors.core.tunnel import Port, Shell, running_attempt, supervisor_for_shell
 from actors.errors import InvalidInput
+from jobd.api.history.past_jobs import view_of
 from jobd.api.routing.call import Call, Tunnel
 from jobd.api.routing.query import NoQuery, ReadQuery, TaskIndex
 from jobd.api.routing.route import WEBSOCKET, Route
@@ -47,7 +48,7 @@ async def forward_port(call: Call[TunnelQuery, None]) -> Tunnel:
     text = call.path("port")
     if not (text.isascii() and text.isdigit() and len(text) <= 5 and int(text) in _PORTS):
         raise InvalidInput(f"the port must be a number from 1 to 65535, not {text[:16]!r}")
-    attempt = running_attempt(call.gateway.view, call.path("id"), call.query.task)
+    attempt = await _attempt_of(call)
     return Tunnel(partial(serve, opening=call.gateway.tunnels.open(attempt, Port(int(text)))))
 
 
@@ -60,11 +61,16 @@ async def exec_in_job(call: Call[ExecQuery, None]) -> Tunnel:
     query = call.query
     if any("\0" in text for text in (*query.command, query.terminal or "")):
         raise InvalidInput("a command and the name of its terminal can't contain a null character")
-    attempt = running_attempt(call.gateway.view, call.path("id"), query.task)
+    attempt = await _attempt_of(call)
     supervisor_for_shell(call.gateway.view, attempt)
     terminal = Terminal(query.terminal, query.rows, query.columns) if query.terminal else None
     opening = call.gateway.tunnels.open(attempt, Shell(query.command, terminal))
     return Tunnel(partial(serve, opening=opening))
+
+
+async def _attempt_of(call: Call[Any, None]) -> str:
+    job_id = call.path("id")
+    return running_attempt(await view_of(call.gateway, job_id), job_id, call.query.task)
 
 
 async def meet_tunnel(call: Call[NoQuery, None]) -> Tunnel:

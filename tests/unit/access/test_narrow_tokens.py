@@ -19,6 +19,7 @@ from actors.model.cause import Cause
 from actors.model.codec import encode
 from actors.model.pipeline import PipelineSpec, StepSpec
 from tests.unit.access.narrow import HIDDEN, INPUTS, STEP, Shop
+from tests.unit.access.test_narrow_routes import UPGRADE
 from tests.unit.limits.reaching import reach, refused
 
 
@@ -144,6 +145,9 @@ def test_its_runs_stay_its_own_in_the_history(shop):
         answer = shop.api("GET", path, token=shop.narrow)
         assert (answer.status, HIDDEN.encode() in answer.body) == (200, False)
         assert shop.api("GET", path, token=other).status == 404
+    for path in (f"/jobs/{job}/exec", f"/jobs/{job}/ports/80"):
+        refused = shop.api("GET", path, headers=UPGRADE)
+        assert refused.json["detail"] == f"job {job} has ended (succeeded)"
 
 
 def test_a_grant_follows_the_name_of_a_pipeline(shop):
