@@ -12,7 +12,7 @@ import msgspec
 import pytest
 
 from actors import limits
-from actors.backends.history.file import HistoryFile
+from actors.backends.history.file import SETTINGS, HistoryFile
 from actors.backends.history.records import HistoryReading
 from actors.backends.history.sql import HistorySql
 from actors.backends.history.store import HistoryStore
@@ -174,7 +174,7 @@ def large_things(n: int) -> tuple[EndedJob, RunSummary, Happened]:
 def test_large_values_are_whole_and_take_no_memory(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(limits, "HISTORY_MEMORY_MIB", 16)
+    monkeypatch.setitem(SETTINGS, "memory_limit", "16MiB")
     history = History(tmp_path / "history")
     things = [large_things(n) for n in range(1, 41)]
     for n, items in enumerate(things, 1):
