@@ -47,6 +47,16 @@ def end_with(run: World, step: str, value: Any) -> None:
     run.go_on()
 
 
+def evict(run: World, *run_ids: str) -> None:
+    """Let finished runs and all jobs leave the store."""
+    run.now += HOUR_MS
+    jobs = [keys.last(key) for key, _ in run.state.scan("job/")]
+    while (txn := dag.evict_runs(run.state, run_ids, now_ms=run.now)) is not None:
+        run.commit(txn)
+    while (txn := job.evict(run.state, jobs, now_ms=run.now)) is not None:
+        run.commit(txn)
+
+
 def test_they_are_handed_from_step_to_step() -> None:
     steps = {
         "a": {**JOB, "input": "${inputs.push}"},
@@ -67,12 +77,7 @@ def test_they_are_handed_from_step_to_step() -> None:
     assert input_of(run, "a") == PUSH
     run.commit(dag.stop(run.state, run.run_id, "test", run.now))
     run.go_on()
-    run.now += HOUR_MS
-    jobs = [keys.last(key) for key, _ in run.state.scan("job/")]
-    while (txn := dag.evict_runs(run.state, [earlier, run.run_id], now_ms=run.now)) is not None:
-        run.commit(txn)
-    while (txn := job.evict(run.state, jobs, now_ms=run.now)) is not None:
-        run.commit(txn)
+    evict(run, earlier, run.run_id)
     assert [run.state.count(kind) for kind in ("run", "job", "content", "reference")] == [0] * 4
 
 
@@ -91,6 +96,23 @@ def test_a_run_under_way_has_a_reserve(monkeypatch: pytest.MonkeyPatch) -> None:
     end_with(run, "a", INVOICE)
     assert run.step("b").state == "failed"
     assert run.step("b").detail.endswith("the store was too full to hold it (CONTENTS_BYTES)")
+
+
+@pytest.mark.limits("CONTENTS_RESERVE_BYTES")
+def test_the_reserve_returns_when_runs_leave_the_store(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(limits, "CONTENTS_BYTES", 0)
+    monkeypatch.setattr(limits, "CONTENTS_RESERVE_BYTES", 1)  # room for one value
+    run = world({"a": JOB, "b": {**JOB, "input_from": {"job": "a"}}}, {})
+    end_with(run, "a", PUSH)
+    end_with(run, "b", None)
+    first = run.run_again("start")
+    end_with(run, "a", INVOICE)
+    assert run.step("b").state == "failed"
+
+    second = run.run_again("start")
+    evict(run, first, second)
+    end_with(run, "a", INVOICE)
+    assert input_of(run, "b") == INVOICE
 
 
 def test_those_that_fill_a_transaction_are_started_by_several() -> None:
