@@ -647,6 +647,11 @@ FILE_THREADS: Final = 16
 FILE_DOWNLOADS: Final = 12
 # Attempts whose artifacts one node uploads to S3 at once. Further uploads wait.
 FILE_UPLOADS: Final = 12
+# An upload checks the chunks that the node already has if its set is at most this large. Damage to
+# a larger set is found by the first job that reads it.
+FILE_REREAD_BYTES: Final = 16 * 1024 * 1024
+# The same for the number of files in the set.
+FILE_REREAD_FILES: Final = 2_000
 # Missing chunks that one response lists. The next response lists the rest.
 FILE_MISSING: Final = 8_192
 # A transfer between nodes that makes no progress for this long fails.

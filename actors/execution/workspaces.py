@@ -147,6 +147,8 @@ class Workspaces:
             try:
                 return files.store.read(chunk)
             except (Corrupt, NotFound):  # the store drops a damaged chunk, so a fetch replaces it
+                for source, _ in parts:  # find all damage, so that one fetch or upload repairs it
+                    files.verify(source.set, worker.check)
                 for source, _ in parts:
                     worker.call(files.fetch(source.set))
                 return files.store.read(chunk)
@@ -268,7 +270,8 @@ def _final_cause(error: Exception) -> str:
         return "an internal error; the node's log has the cause"
     if error.retryable and not isinstance(error, Busy | NodeUnreachable | ReadOnly):
         raise error
-    return error.message
+    has_remedy = isinstance(error, Corrupt) and error.remedy
+    return f"{error.message}. {error.remedy}" if has_remedy else error.message
 
 
 def _runs_apart(spec: JobSpec) -> bool:

@@ -20,8 +20,9 @@ from actors import limits
 from actors.core.cluster.peers import Peers
 from actors.core.files.bundle import Chunk, unbundle
 from actors.core.files.holders import record_of
-from actors.core.files.listing import FileEntry, check_new, read_listing, read_root
+from actors.core.files.listing import FileEntry, Summary, check_new, read_listing, read_root
 from actors.core.files.port import ChunkStore, Missing
+from actors.core.files.work_port import Check
 from actors.core.store.view import View
 from actors.errors import Busy, Corrupt, InvalidInput, NotFound
 from actors.files.durability import Durability
@@ -53,6 +54,14 @@ class _Stream:
             return data
         self._piece = io.BytesIO(self._next_piece())
         return self._piece.read(size)
+
+
+def _is_small(summary: Summary | None) -> bool:
+    return (
+        summary is not None
+        and summary.size_bytes <= limits.FILE_REREAD_BYTES
+        and summary.files <= limits.FILE_REREAD_FILES
+    )
 
 
 class NodeFiles:
@@ -89,9 +98,12 @@ class NodeFiles:
 
     # -- receiving from a client
 
-    async def receive(self, digest: str, guard: Guard | None = None) -> Missing:
+    async def receive(
+        self, digest: str, guard: Guard | None = None, *, rereads: bool = False
+    ) -> Missing:
         """Pin a set and return what it lacks. If it lacks nothing, this node now holds it.
 
+        With `rereads`, a small set also lacks its damaged chunks, so that its sender replaces them.
         Raises InvalidInput, TooLarge, ReadOnly, Busy.
         """
         self.holdings.check_recordable(digest)
@@ -105,6 +117,10 @@ class NodeFiles:
                     if missing.digests:
                         await self.holdings.make_room(missing.size_bytes)
                         return missing
+                    if rereads and _is_small(missing.summary):
+                        rereads = False
+                        if not await self.threads.run(self.verify, digest):
+                            continue
                     if record_of(self._view, digest) is None:
                         await self.threads.run(check_new, await self.entries(digest))
                     if self.holdings.is_held(digest) or await self.holdings.hold(
@@ -261,6 +277,21 @@ class NodeFiles:
         return await self.threads.run(serve, self.store.read, asked)
 
     # -- reading
+
+    def verify(self, digest: str, check: Check = lambda: None) -> bool:
+        """Return whether a set is intact here. It blocks, and deletes all damaged chunks."""
+        try:
+            entries = read_listing(digest, self.store.read)
+        except (NotFound, Corrupt):
+            return False
+        is_intact = True
+        for chunk in {chunk for entry in entries for chunk in entry.chunks}:
+            check()
+            try:
+                self.store.read(chunk)
+            except (NotFound, Corrupt):
+                is_intact = False
+        return is_intact
 
     async def entries(self, digest: str) -> list[FileEntry]:
         """Return the entries of a set, without fetching its files. Raises what `read` raises."""

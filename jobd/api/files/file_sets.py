@@ -67,7 +67,7 @@ async def put_file_set(call: Call[ChangeQuery, None]) -> Reply:
     digest, files = _digest(call), call.gateway.files
     await call.gateway.barrier()  # another node may have evicted its copy just now
     if not files.durability.is_reached(digest) or files.holdings.is_held(digest):
-        missing = await files.receive(digest, _guard(call))
+        missing = await files.receive(digest, _guard(call), rereads=True)
         if missing.digests:
             summary = missing.summary
             return Reply(

@@ -322,7 +322,7 @@ async def test_a_damaged_chunk_is_never_used_and_is_fetched_again(make, tmp_path
         damage(a, second)
         assert [digest_of(data) async for data in a.files.read(digest, [second])] == [second]
         await upkeep(a)
-        await eventually(lambda: a.files.holdings.is_held(digest))
+        await eventually(lambda: a.files.holdings.is_held(digest) and not a.files.fetches)
         assert digest_of(a.files.store.read(second)) == second
         damage(a, third)
         damage(b, third)
@@ -331,6 +331,18 @@ async def test_a_damaged_chunk_is_never_used_and_is_fetched_again(make, tmp_path
         with pytest.raises(Corrupt, match="no node has an intact copy"):
             await unpacked(a, packed, tmp_path / "again")
         assert 0 < await a.upload(packed) < MIB + 100
+
+
+@on_loop
+@pytest.mark.parametrize("is_changed", [False, True])
+async def test_the_first_upload_after_damage_repairs_it(make, tmp_path, is_changed):
+    async with cluster(1) as (node,):
+        await node.upload(packed := make(small=1))
+        for chunk in packed.entries[0].chunks[:2]:
+            damage(node, chunk)
+        packed = make(small=2) if is_changed else packed
+        assert 2 * MIB < await node.upload(packed) < 3 * MIB
+        assert await unpacked(node, packed, tmp_path / "out") == packed.summary
 
 
 @on_loop

@@ -17,13 +17,13 @@ from actors.core.job.artifacts import Collected
 from actors.execution import workspaces as module
 from actors.execution.workspaces import Workspaces
 from actors.folders.archives import TAR_END, tar_header
-from actors.folders.packing import Packed
+from actors.folders.packing import Packed, pack, walk
 from actors.model import keys
 from actors.model.job_files import Artifacts, FileSource, Upload
 from actors.model.spec import JobSpec
 from tests.small_disk import shrink_disk
 from tests.unit.files.nodes import cluster, pass_time
-from tests.unit.files.test_nodes import MIB, on_loop
+from tests.unit.files.test_nodes import MIB, damage, on_loop
 from tests.waiting import eventually
 
 LEAVES = JobSpec(name="j", type="command", artifacts=Artifacts(("out",)))
@@ -102,6 +102,33 @@ async def bench(directory):
 
 def repeated(path, data, times):
     return FileEntry(path, "file", len(data) * times, (digest_of(data),) * times)
+
+
+# -- damage
+
+
+@pytest.mark.limits("FILE_REREAD_BYTES", "FILE_REREAD_FILES")
+@pytest.mark.parametrize("limit", ["FILE_REREAD_BYTES", "FILE_REREAD_FILES"])
+@on_loop
+async def test_one_upload_repairs_a_large_set_after_a_job_has_found_damage(
+    tmp_path, monkeypatch, limit
+):
+    monkeypatch.setattr(limits, limit, 1)
+    (folder := tmp_path / "sent").mkdir()
+    for name in "ab":
+        (folder / name).write_text(name * 100_000)
+    packed = pack(walk(folder))
+    spec = needing(set=packed.summary.digest)
+    async with bench(tmp_path) as it:
+        await it.node.upload(packed)
+        for entry in packed.entries:
+            damage(it.node, *entry.chunks)
+        assert await it.node.upload(packed) == 0, "a large set isn't read again"
+        problem = await it.prepare(0, spec)
+        assert "no node has an intact copy" in problem
+        assert "Upload the files again" in problem
+        await it.node.upload(packed)
+        assert await it.prepare(1, spec) == ""
 
 
 # -- too many file sets
