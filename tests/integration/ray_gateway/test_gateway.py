@@ -17,7 +17,7 @@ import pytest
 
 from actors.backends.job_supervisor.pools import copying
 from actors.backends.job_supervisor.pools.ray.locator import new_identity
-from actors.backends.ray_gateway import CERTIFICATE
+from actors.backends.ray_gateway import CERTIFICATE, wire
 from actors.backends.ray_gateway.wire import Channel, pinning
 from actors.core.files.listing import FileEntry
 from actors.core.files.work_port import ARCHIVE, ENTRIES
@@ -169,6 +169,29 @@ def test_the_upload_needs_nothing_but_the_oldest_python_of_ray(tmp_path):
             assert archive.getnames() == ["a"]
     finally:
         gateway.end()
+
+
+@pytest.mark.slow
+@pytest.mark.limits("RAY_SILENT_S")
+def test_an_attempt_outlasts_a_silent_gateway(gateway, monkeypatch):
+    monkeypatch.setattr(wire, "PING_S", 0.01)
+    holder = gateway.hold()
+    key = holder.attach(launch := shell("trap 'exit 5' USR1; echo ran; sleep 600 & wait"))
+    holder.line_of(key)
+    gateway.process.send_signal(signal.SIGSTOP)
+    try:
+        with monkeypatch.context() as impatient:
+            impatient.setattr(wire, "RAY_SILENT_S", 0.05)
+            until(lambda: any("no answer within 0.05 s" in why for _, why in holder.problems))
+        assert {problem for problem, _ in holder.problems} == {"unreachable"}
+        holder.is_connected = False
+    finally:
+        gateway.process.send_signal(signal.SIGCONT)
+    until(lambda: holder.is_connected)
+    assert key in holder.keys
+    holder.attach(launch, key, position=len(holder.logs[key]))
+    holder.pool.signal(key, signal.SIGUSR1)
+    assert (holder.end_of(key).code, holder.logs[key]) == (5, b"ran\n")
 
 
 def test_a_new_holder_gets_the_whole_attempt_and_fences_the_old_one(gateway, tmp_path):
