@@ -89,7 +89,8 @@ def start(
     uses = _own_key(spec)
     if known := _made_before(view, uses, now_ms):
         return Refused("duplicate", f"the idempotency key was already used by {known}")
-    _check_room(view, uses)
+    if busy := _lack_of_room(view, spec):
+        raise busy
     try:
         txn = accept(
             view,
@@ -105,6 +106,13 @@ def start(
     except TooLarge as error:
         return Refused("input", error.message)
     return msgspec.structs.replace(txn, checks=(*txn.checks, at(key, template.revision)))
+
+
+def key_shortage(view: View, target: Target) -> str:
+    """Return why a target's jobs must wait for room for their idempotency keys, or "" (S3)."""
+    template = view.get(keys.template(target.name)) if target.kind == "job" else None
+    busy = _lack_of_room(view, template.noun) if template is not None else None
+    return f"{busy.message}; {busy.remedy}" if busy else ""
 
 
 def too_deep(cause: Cause) -> Refused | None:
@@ -185,11 +193,12 @@ def _made_before(view: View, uses: list[KeyUse], now_ms: int) -> str:
     return ""
 
 
-def _check_room(view: View, uses: list[KeyUse]) -> None:
-    """Raise Busy if the store has no room for a job's key."""
-    if uses and view.count("idempotency/spec/") >= limits.TRIGGERED_IDEMPOTENCY_KEYS:
-        raise Busy(
-            f"specs have {limits.TRIGGERED_IDEMPOTENCY_KEYS} idempotency keys in use "
-            "(TRIGGERED_IDEMPOTENCY_KEYS)",
-            remedy="wait for older keys to expire, and give keys a shorter `ttl`",
-        )
+def _lack_of_room(view: View, spec: JobSpec) -> Busy | None:
+    """Return the error for a job whose key the store has no room for."""
+    most = limits.TRIGGERED_IDEMPOTENCY_KEYS
+    if spec.idempotency_key is None or view.count("idempotency/spec/") < most:
+        return None
+    return Busy(
+        f"specs have {most} idempotency keys in use (TRIGGERED_IDEMPOTENCY_KEYS)",
+        remedy="wait for older keys to expire, and give keys a shorter `ttl`",
+    )

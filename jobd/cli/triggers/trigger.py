@@ -27,7 +27,8 @@ def _waits_for(item: dict[str, Any]) -> str:
     if stream := item.get("stream"):
         return f"{stream['topic']} as {stream['group']}{_standstill(stream)}"
     if item["event"] is not None:
-        return ",".join(item["event"]["types"])
+        why = f" ({item['waits']})" if item.get("waits") else ""
+        return ",".join(item["event"]["types"]) + why
     return f"POST /webhooks/{item['webhook']['path']} ({item['webhook']['scheme']})"
 
 

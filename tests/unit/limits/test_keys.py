@@ -5,9 +5,10 @@ from __future__ import annotations
 import pytest
 
 from actors import limits
+from jobd.cli.triggers.trigger import _waits_for
 from tests.integration.node_process import until
 from tests.unit.limits.node import JOB
-from tests.unit.limits.reaching import reach
+from tests.unit.limits.reaching import reach, states
 
 KEYS = "IDEMPOTENCY_KEYS_PER_TOKEN"
 pytestmark = pytest.mark.limits(IDEMPOTENCY_KEYS_PER_TOKEN=4)
@@ -117,8 +118,15 @@ def test_a_trigger_waits_for_older_keys_to_expire(node) -> None:
 
     own_key = {"idempotency": {"key": "${input.event.data.n}", "ttl": "10m"}}
     node.call("POST", "/jobs", JOB | own_key | {"trigger": {"event": "a:b"}})
+    node.call("POST", "/jobs", JOB | {"name": "without-key", "trigger": {"event": "c:d"}})
     for number in range(3):
         node.call("POST", "/events", {"type": "a:b", "data": {"n": number}})
         node.pass_time(0)
     assert jobs_after(60) == 2
+    waiting, other = node.call("GET", "/triggers")["items"]
+    assert states("TRIGGERED_IDEMPOTENCY_KEYS", waiting["waits"])
+    assert "wait for older keys to expire" in waiting["waits"]
+    assert _waits_for(waiting) == f"a:b ({waiting['waits']})"
+    assert other["waits"] is None
     until(lambda: jobs_after(60) == 3)
+    assert node.call("GET", "/triggers/test")["waits"] is None

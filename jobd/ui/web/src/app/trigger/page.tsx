@@ -80,6 +80,11 @@ export default function Trigger() {
               ...reactionFacts(trigger),
             }}
           />
+          {trigger.waits && (
+            <div className="notice ask">
+              <p>New events have to wait: {trigger.waits}</p>
+            </div>
+          )}
           {trigger.refusal && (
             <div className="notice ask">
               <p>

@@ -10,12 +10,13 @@ import { count } from "@/lib/format";
 import { useList } from "@/lib/queries";
 import type { TriggerView } from "@/lib/schema";
 
-function TriggerState({ stream, serve, refused_at, last_at }: TriggerView) {
+function TriggerState({ stream, serve, waits, refused_at, last_at }: TriggerView) {
   const letters = useDeadLetters(stream);
   if (serve) return <ServerState {...serve} />;
   if (stream?.paused) return <State state="paused" />;
   if (stream && isStopped(stream)) return <State state="degraded">partitions paused</State>;
   if (stream?.waits) return <State state="degraded">not reading</State>;
+  if (waits) return <State state="degraded">events wait</State>;
   if (letters) return <State state="degraded">{count(letters, "dead letter")}</State>;
   const lastWasRejected = refused_at && refused_at > (last_at ?? "");
   return lastWasRejected ? (
