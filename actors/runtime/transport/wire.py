@@ -269,21 +269,14 @@ class Wire:
 
     def _empty(self, lane: Lane, outbox: _Outbox) -> None:
         """Send all of an outbox. Raises zmq.Again, with what is left in it."""
-        while outbox.messages:
+        while outbox.messages or outbox.parts:
+            if not outbox.messages:  # until then, a lane that is behind fills its batches further
+                outbox.end_batches()
             frames = outbox.messages[0]
             self._put(lane, frames)
             outbox.messages.popleft()
             outbox.count -= 1
             outbox.size -= _size_of(frames)
-        for header in list(outbox.parts):
-            parts = outbox.parts[header]
-            while parts:
-                count, size = _fitting(parts)
-                self._put(lane, [header, frame_of(parts[:count] if count < len(parts) else parts)])
-                del parts[:count]
-                outbox.count -= count
-                outbox.size -= size
-            del outbox.parts[header]
 
     def _put(self, lane: Lane, frames: list[Frame]) -> None:
         """Send a message, or raise zmq.Again with none of it sent."""
