@@ -167,7 +167,7 @@ TASKS: Final = 10_000
 MEMBERS_PER_TXN: Final = 256
 # Cron expressions in one schedule. More are rejected with InvalidSpec.
 CRON_EXPRESSIONS: Final = 32
-# A longer `detail` is truncated.
+# A longer `detail` loses its middle.
 DETAIL_BYTES: Final = 512
 # Attempts that a job or a task lists. Older attempts appear only in the events.
 ATTEMPT_SUMMARIES: Final = 8

@@ -23,6 +23,7 @@ ENDED: Final[dict[JobState, str]] = {
     "cancelled": "cancelled",
     "expired": "expired",
 }
+_ELLIPSIS: Final = "…".encode()
 
 
 class Work(msgspec.Struct, frozen=True):
@@ -104,8 +105,15 @@ def parent_of(view: View, key: str) -> str:
 
 
 def brief(text: str) -> str:
-    """What a record keeps of a text from outside: an end must never be refused for its size."""
-    return text.encode(errors="replace")[: limits.DETAIL_BYTES].decode(errors="ignore")
+    """Shorten a text from outside, so that the record of an end is never refused for its size.
+
+    The middle goes, because a message begins with its cause and ends with its remedy.
+    """
+    data = text.encode(errors="replace")
+    if len(data) > limits.DETAIL_BYTES:
+        half = (limits.DETAIL_BYTES - len(_ELLIPSIS)) // 2
+        data = data[:half] + _ELLIPSIS + data[-half:]
+    return data.decode(errors="ignore")
 
 
 def put(key: str, noun: object) -> Op:

@@ -27,7 +27,6 @@ from actors.backends.job_supervisor.commands.process_tree import ATTEMPT_VARIABL
 from actors.core.supervisor.supervisor_protocol import Command
 
 _WORDS: Final = "give its arguments in `args`, or the whole line as `shell`"
-_PATH_CHARS: Final = 200  # in an error, whose remedy must still fit into the attempt's detail
 
 _Limit = tuple[str, int, int]  # its name in a command, its number, its value
 
@@ -110,8 +109,7 @@ def find_program(argv0: str, path: str) -> str:
         if os.access(candidate, os.X_OK) and not os.path.isdir(candidate):  # noqa: PTH112
             return candidate
     remedy = _WORDS if " " in argv0 else "install it on this node or give its full path"
-    shown = path if len(path) <= _PATH_CHARS else f"{path[:_PATH_CHARS]}..."
-    raise SpawnError(f"{argv0!r} was not found in PATH ({shown}); {remedy}")
+    raise SpawnError(f"{argv0!r} was not found in PATH ({path}); {remedy}")
 
 
 def spawn(plan: Plan) -> Child:
