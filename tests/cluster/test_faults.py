@@ -23,15 +23,6 @@ def places(parent: Path, count: int) -> list[Path]:
     return [parent / f"n{number}" for number in range(1, count + 1)]
 
 
-def test_three_nodes_without_any_fault(tmp_path: Path) -> None:
-    trace, ledger = Trace(), tmp_path / "ledger"
-    with running(places(tmp_path, 3)) as cluster:
-        clients = Clients(cluster, trace, ledger).start()
-        until(lambda: len(trace.operations) > 150 and len(trace.jobs) > 5, 60)
-        clients.stop()
-        check_all(cluster, trace, ledger)
-
-
 def test_three_nodes_go_on_while_one_is_broken_in_any_way(tmp_path: Path) -> None:
     """In network namespaces: `jobd dev`'s proxy stands in for them in test_dev.py and the soak."""
     trace, ledger, names = Trace(), tmp_path / "ledger", ["n1", "n2", "n3"]

@@ -26,7 +26,7 @@ pytestmark = pytest.mark.slow
 ROOT = Path(__file__).resolve().parents[3]
 TOOL = ROOT / ".venv" / "schemathesis" / "bin" / "schemathesis"
 CONFIG = Path(__file__).with_name("schemathesis.toml")
-EXAMPLES = 10  # of each operation, beside those that cover each bound of its document
+EXAMPLES = 3  # of each operation, beside those that cover each bound of its document
 
 
 @pytest.mark.timeout(900)

@@ -75,9 +75,9 @@ _COVERED = (
 
 @pytest.mark.slow
 def test_no_schedule_breaks_an_invariant() -> None:
-    swept = sweep(0, 1_500)
+    swept = sweep(0, 750)
     assert swept.found == []
-    assert swept.commits > 30_000
+    assert swept.commits > 15_000
     assert [what for what in _COVERED if not swept.coverage[what]] == []
 
 

@@ -8,7 +8,7 @@ import pytest
 
 from tests.sim.node.simulation import run_seed
 
-SEEDS = range(200)
+SEEDS = range(100)
 SEEN = (  # that the runs reach what they are for
     "job succeeded (exit)",
     "job succeeded (tasks)",

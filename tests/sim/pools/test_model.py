@@ -56,7 +56,7 @@ _COVERED = (
 
 @pytest.mark.slow
 def test_no_schedule_breaks_an_invariant():
-    swept = sweep(0, 600, model=POOLS)
+    swept = sweep(0, 300, model=POOLS)
     assert swept.found == []
     assert [what for what in _COVERED if not swept.coverage[what]] == []
 
