@@ -64,16 +64,14 @@ def test_every_folder_of_tests_belongs_to_one_stage() -> None:
 
 def test_ci_gives_every_stage_the_share_that_docs_name() -> None:
     text = (ROOT / ".ci" / "run").read_text("utf-8")
-    listed = re.search(r"^for share in (.+); do$", text, re.MULTILINE)
-    assert listed
-    shares = {name: int(s) for name, _, s in (each.partition("=") for each in listed[1].split())}
-    shares |= {name: int(s) for name, s in re.findall(r"^stage (\w+) (\d+) ", text, re.MULTILINE)}
+    shares = {name: int(s) for name, s in re.findall(r"^[ (]*stage (\w+) (\d+) ", text, re.M)}
     page = (ROOT / "docs" / "internals" / "development.md").read_text("utf-8")
     rows = re.findall(r"^\| (\w+) \| ([\d.]+) min \|", page, re.MULTILINE)
     assert shares == {name: int(float(minutes) * 60) for name, minutes in rows}
     stages = listed_in_test_script(r"^stages=\((.+)\)$")
     assert shares.keys() == {"install", "static", "reinstall", *stages}
-    assert sum(shares.values()) <= 38 * 60
+    beside_ui = shares["upgrade"] + shares["python"]
+    assert beside_ui <= shares["ui"] and sum(shares.values()) - beside_ui <= 40 * 60
 
 
 RUNS_PYTEST = f'#!/bin/sh\nexec "{sys.executable}" -m pytest "$@"\n'

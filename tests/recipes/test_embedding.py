@@ -16,8 +16,6 @@ from tests.integration.gpu.test_search import REACH
 from tests.integration.node_process import until
 from tests.parts import need
 
-pytestmark = pytest.mark.slow
-
 
 def _example(environment):
     """Return the guide's program, whose jobs also get these variables."""
