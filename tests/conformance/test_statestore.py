@@ -155,7 +155,6 @@ def test_it_agrees_with_a_dict(engine: Engine, tmp_path: Path) -> None:
         settings=settings(
             max_examples=12,
             stateful_step_count=20,
-            deadline=None,
             database=None,
             suppress_health_check=list(HealthCheck),
         ),

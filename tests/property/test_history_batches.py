@@ -74,7 +74,7 @@ COMMITS = st.lists(
 
 
 @given(COMMITS, st.integers(1, 7), st.integers(1, 13))
-@settings(max_examples=150, deadline=None)
+@settings(max_examples=150)
 def test_all_goes_in_once_and_in_order(commits: list[Commit], rows: int, step: int) -> None:
     state, ended, events = state_of(commits)
     with pytest.MonkeyPatch.context() as patch:
@@ -98,7 +98,7 @@ def test_all_goes_in_once_and_in_order(commits: list[Commit], rows: int, step: i
 
 
 @given(COMMITS, st.data())
-@settings(max_examples=50, deadline=None)
+@settings(max_examples=50)
 def test_a_job_that_was_deleted_meanwhile_hides_no_other(commits: list[Commit], data: Any) -> None:
     state, ended, _ = state_of(commits)
     gone = data.draw(st.sets(st.sampled_from(ended or [(0, "")])))

@@ -50,7 +50,6 @@ def shared() -> Iterator[Facade]:
 
 @settings(
     max_examples=300,
-    deadline=None,
     suppress_health_check=[HealthCheck.too_slow, HealthCheck.function_scoped_fixture],
 )
 @given(st.data())
@@ -75,7 +74,7 @@ def test_any_request_gets_an_answer_or_a_problem(shared: Facade, data: st.DataOb
         assert answer.json["status"] == answer.status
 
 
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=60)
 @given(st.binary(min_size=1, max_size=200))
 def test_any_bytes_on_the_socket_do_no_harm(shared: Facade, sent: bytes) -> None:
     with socket.create_connection(("127.0.0.1", shared.port), timeout=5) as link:

@@ -61,7 +61,7 @@ STATEMENTS = st.one_of(
 PROGRAMS = st.lists(STATEMENTS, min_size=1, max_size=3).map("\n{}".format("").join)
 
 
-@settings(max_examples=100, deadline=None)
+@settings(max_examples=100)
 @given(PROGRAMS)
 def test_exactly_the_types_become_spaces(program: str) -> None:
     source = program.replace("«", "").replace("»", "")
@@ -79,7 +79,7 @@ def _nothing(base: str, specifier: str) -> Module:
     raise AssertionError("nothing is imported")
 
 
-@settings(max_examples=100, deadline=None)
+@settings(max_examples=100)
 @given(
     st.text("abT<>(){}[]:;,=?!.`$'\"/ \n|&@", max_size=40) | PROGRAMS.map(lambda text: text[::-1])
 )

@@ -41,7 +41,7 @@ def _fits(free: int, spec: JobSpec) -> bool:
     return spec.resources.cpu_milli <= free
 
 
-@settings(max_examples=200, deadline=None)
+@settings(max_examples=200)
 @given(_STEPS)
 def test_what_fits_comes_in_the_order_of_one_queue(
     steps: list[tuple[Pending | int, int | None]],

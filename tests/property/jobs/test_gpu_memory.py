@@ -18,7 +18,7 @@ PROCESSES = st.lists(st.tuples(MARKS, st.integers(0, 8 * GIB)), max_size=4)
 SECONDS = st.lists(st.tuples(GRANTS, PROCESSES, st.integers(0, 4 * GIB), st.booleans()), max_size=8)
 
 
-@settings(max_examples=500, deadline=None)
+@settings(max_examples=500)
 @given(SECONDS)
 def test_what_is_in_use_is_granted_or_counted(
     seconds: list[tuple[dict[int, int], list[tuple[int, int]], int, bool]],

@@ -26,7 +26,7 @@ _STEPS = st.lists(
 )
 
 
-@settings(max_examples=200, deadline=None)
+@settings(max_examples=200)
 @given(_STEPS)
 def test_the_order_is_that_of_a_sort(steps: list[tuple[str, Pending | int]]) -> None:
     queue, plain, now_ms = PendingQueue(), dict[tuple[str, int], Pending](), 0

@@ -72,7 +72,7 @@ _SCHEMAS = st.recursive(_LEAVES, _nested, max_leaves=5)
 
 
 @pytest.mark.slow
-@settings(max_examples=400, deadline=None)
+@settings(max_examples=400)
 @given(narrow=_SCHEMAS, wide=_SCHEMAS, values=st.lists(_VALUES, min_size=5, max_size=20))
 def test_yes_has_no_counterexample(narrow: Any, wide: Any, values: list[Any]) -> None:
     if subsumes(wide, narrow).answer != "yes":
@@ -82,7 +82,7 @@ def test_yes_has_no_counterexample(narrow: Any, wide: Any, values: list[Any]) ->
             assert Draft202012Validator(wide).is_valid(value), (narrow, wide, value)
 
 
-@settings(max_examples=200, deadline=None)
+@settings(max_examples=200)
 @given(schema=_SCHEMAS)
 def test_a_schema_takes_itself_and_true_takes_all(schema: Any) -> None:
     assert subsumes(schema, dict(schema)).answer == "yes"

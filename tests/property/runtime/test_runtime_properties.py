@@ -90,7 +90,7 @@ class All(LoopActor):
         self.seen.setdefault(message.sender, []).append(message.value)
 
 
-@settings(deadline=None, max_examples=50)
+@settings(max_examples=50)
 @given(
     st.integers(0, 2**32),
     st.lists(st.lists(st.integers(1, 20), max_size=4), min_size=1, max_size=4),

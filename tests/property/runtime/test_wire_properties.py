@@ -40,7 +40,6 @@ def large_bytes(value: Any) -> list[bytes]:
     return [found for each in inner for found in large_bytes(each)]
 
 
-@settings(deadline=None)
 @given(PLAIN)
 def test_a_value_arrives_and_its_large_bytes_beside_it(value: object) -> None:
     lifted = large_bytes(value)
@@ -54,7 +53,6 @@ def test_a_value_arrives_and_its_large_bytes_beside_it(value: object) -> None:
     assert decode_value(body, blobs) == value
 
 
-@settings(deadline=None)
 @given(st.text(max_size=9), st.lists(PLAIN, max_size=3), st.dictionaries(NAMES, PLAIN, max_size=3))
 def test_a_call_arrives(method: str, args: list[object], kwargs: dict[str, object]) -> None:
     if len(large_bytes([args, kwargs])) > limits.BLOBS_PER_MESSAGE:
@@ -150,7 +148,7 @@ class Producer(LoopActor):
     _host: LoopHost
 
 
-@settings(deadline=None, max_examples=60)
+@settings(max_examples=60)
 @given(
     st.integers(0, 60),
     st.integers(1, 9),

@@ -23,7 +23,7 @@ EXPRESSIONS = st.tuples(
 ).map(lambda parts: f"{parts[0]} {parts[1]} {parts[2].format(parts[3])}")
 
 
-@settings(max_examples=150, deadline=None)
+@settings(max_examples=150)
 @given(
     cron=st.lists(EXPRESSIONS, min_size=1, max_size=3),
     zone=st.sampled_from(ZONES),

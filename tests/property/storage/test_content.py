@@ -61,7 +61,7 @@ def _check(state: State) -> None:
     assert there == referred | {keys.chunk(key, 0) for key in referred}
 
 
-@settings(max_examples=300, deadline=None)
+@settings(max_examples=300)
 @given(_STEPS)
 def test_content_is_there_as_long_as_its_references(
     steps: list[tuple[str, object, object]],

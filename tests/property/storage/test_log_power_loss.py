@@ -13,7 +13,7 @@ from tests.unit.storage.test_log_recovery import Image
 SECTOR = 512
 
 
-@settings(max_examples=300, deadline=None)
+@settings(max_examples=300)
 @given(
     groups=st.lists(st.integers(1, 60), max_size=5),
     last=st.integers(1, 120),
@@ -54,7 +54,7 @@ def test_acknowledged_groups_stand_and_the_last_one_is_whole_or_cut(
 
 
 @pytest.mark.slow
-@settings(max_examples=300, deadline=None)
+@settings(max_examples=300)
 @given(
     groups=st.lists(st.integers(1, 40), min_size=1, max_size=5),
     done=st.integers(0, 10),

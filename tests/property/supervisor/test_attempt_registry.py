@@ -272,4 +272,4 @@ class Shell(RuleBasedStateMachine):
 
 
 TestRegistry = Shell.TestCase
-TestRegistry.settings = settings(max_examples=80, stateful_step_count=40, deadline=None)
+TestRegistry.settings = settings(max_examples=80, stateful_step_count=40)

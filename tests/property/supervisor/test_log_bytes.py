@@ -62,7 +62,7 @@ def read(data: Path, **how: int) -> LogPage:
         logs.close()
 
 
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=60)
 @given(pieces=PIECES, step=st.integers(1, 7))
 def test_streams_come_back_as_written(pieces: list[tuple[int, bytes]], step: int) -> None:
     with tempfile.TemporaryDirectory() as name:
@@ -89,7 +89,7 @@ def test_streams_come_back_as_written(pieces: list[tuple[int, bytes]], step: int
         assert paged == whole.records
 
 
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=60)
 @given(pieces=PIECES, log_bytes=st.integers(1, 200))
 def test_the_bound_holds_and_is_told(pieces: list[tuple[int, bytes]], log_bytes: int) -> None:
     with tempfile.TemporaryDirectory() as name:
@@ -108,7 +108,7 @@ def test_the_bound_holds_and_is_told(pieces: list[tuple[int, bytes]], log_bytes:
             assert written.endswith(b"".join(r.data for r in after if r.stream == stream))
 
 
-@settings(max_examples=80, deadline=None)
+@settings(max_examples=80)
 @given(
     pieces=PIECES.filter(bool),
     place=st.floats(0, 1, exclude_max=True),

@@ -35,9 +35,7 @@ from actors.model.topic import Member, Topic
 
 IDS = st.sampled_from("abc")
 END = 6  # of each partition
-RUNS = settings(
-    max_examples=50, stateful_step_count=50, deadline=None, derandomize=True, database=None
-)
+RUNS = settings(max_examples=50, stateful_step_count=50, derandomize=True, database=None)
 
 
 @dataclass

@@ -53,7 +53,7 @@ def _state_after(
     return state.revision, state.sessions.dump(), rows
 
 
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=60)
 @given(_TXNS, st.integers(0, 1_000))
 def test_they_come_to_equal_states(
     txns: list[tuple[tuple[tuple[str, int], ...], tuple[Op, ...], int, int]], seed: int

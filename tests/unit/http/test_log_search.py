@@ -56,7 +56,7 @@ def test_a_search_ignores_escape_sequences(line, text, is_found):
 LINES = st.tuples(st.sampled_from([0, 0, 0, 1, 10**9]), st.sampled_from([b"a\n", b"b\n", b"a" * 9]))
 
 
-@settings(max_examples=100, deadline=None)
+@settings(max_examples=100)
 @given(st.lists(LINES, min_size=1, max_size=30), st.integers(1, 8), st.sampled_from(["", "a", "z"]))
 def test_pages_give_each_match_and_gap_once(
     lines: list[tuple[int, bytes]], count: int, text: str
