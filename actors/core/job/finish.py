@@ -155,13 +155,13 @@ def after_attempt(work: Work, summary: Summary, *, now_ms: int, rand: float) -> 
         return move(record, "cancel", "cancelled", now_ms=now_ms, **why)
     if summary.outcome == "preempted":
         return move(record, "requeue", "pending", now_ms=now_ms, eligible_ms=now_ms, **why)
-    if (
-        summary.outcome == "lost"
-        and spec.node_lost.then == "requeue"
-        and (record.requeues < limits.REQUEUES or spec.batch is not None)
-    ):
-        why |= {"requeues": record.requeues + 1, "eligible_ms": now_ms}
-        return move(record, "requeue", "pending", now_ms=now_ms, **why)
+    if summary.outcome == "lost" and spec.node_lost.then == "requeue":
+        if record.requeues < limits.REQUEUES or spec.batch is not None:
+            why |= {"requeues": record.requeues + 1, "eligible_ms": now_ms}
+            return move(record, "requeue", "pending", now_ms=now_ms, **why)
+        why["detail"] += (
+            f"; after {limits.REQUEUES} requeues (REQUEUES), only `retry` starts the job again"
+        )
     fails = record.fails + 1
     if retry.may_retry(spec.retry, fails, summary.reason, summary.exit_code):
         if work.stopping:

@@ -14,6 +14,7 @@ from actors.model.ids import make_id
 from actors.model.job import Output
 from actors.model.spec import Concurrency, JobSpec, NodeLost, Retry, Trigger
 from tests.unit.jobs.given import NODE, NOW, Given
+from tests.unit.limits.reaching import states
 
 ONE = (Concurrency("k", 1),)
 
@@ -212,6 +213,16 @@ def test_requeues_are_bounded_and_no_failures(given: Given) -> None:
         given.commit(job.lost_by_own_node(given.state, attempt, now_ms=given.now, rand=0))
     record = given.job(job_id)
     assert (record.state, record.reason, record.fails) == ("failed", "node_lost", 1)
+    assert record.detail.startswith("its job supervisor died") and states("REQUEUES", record.detail)
+
+
+@pytest.mark.limits(REQUEUES=1)
+def test_a_job_with_retries_goes_on_after_its_last_requeue(given: Given) -> None:
+    job_id = given.accept(node_lost=NodeLost(0, "requeue"), retry=Retry(max_attempts=2))
+    for state in ("pending", "scheduled"):
+        attempt = given.claim(job_id)
+        given.commit(job.lost_by_own_node(given.state, attempt, now_ms=given.now, rand=0))
+        assert given.job(job_id).state == state
 
 
 def test_loss_waits_and_a_return_ends_it(given: Given) -> None:
