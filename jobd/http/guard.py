@@ -106,7 +106,7 @@ class Guard:
             self._deny(request, "credential", route)
             log_refusal(request, "credential")
             if self._refusals.take(request[EXCHANGE].origin.remote) is None:
-                raise Busy("too many requests without a valid token came from this address")
+                raise _too_many("too many requests without a valid token came from this address")
             raise Unauthenticated(
                 "the request has no valid token",
                 remedy=(
@@ -124,7 +124,7 @@ class Guard:
         REFUSED["proof"] += 1  # its handler has logged why
         self._deny(request, "proof", route)
         if self._refusals.take(request[EXCHANGE].origin.remote) is None:
-            raise Busy("too many webhook requests from this address failed authentication")
+            raise _too_many("too many webhook requests from this address failed authentication")
 
     def refuse(self, request: web.Request, what: str) -> None:
         """Record a request that was rejected before its route was known."""
@@ -182,6 +182,13 @@ class _UnsupportedMediaType(InvalidInput):
     """The body has the wrong media type. Only HTTP has media types."""
 
     code = "unsupported_media_type"
+
+
+def _too_many(cause: str) -> Busy:
+    return Busy(
+        f"{cause}; the limit is {limits.REFUSED_PER_S} per second (REFUSED_PER_S)",
+        remedy="Send valid credentials. Requests that have them are still accepted.",
+    )
 
 
 def log_refusal(request: web.Request, what: str, who: str = "-") -> None:

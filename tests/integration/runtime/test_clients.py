@@ -44,6 +44,7 @@ from actors.runtime.codec.hello import Hello
 from actors.runtime.codec.vocabulary import Vocabulary
 from actors.runtime.link.handshake import NotKnownYet
 from actors.runtime.link.link import Link, Refusal
+from tests.unit.limits.reaching import states
 from tests.unit.runtime.messages import Bang, Count, Counter, Finish
 from tests.waiting import eventually
 
@@ -416,10 +417,11 @@ def test_large_bytes_take_frames_of_their_own() -> None:
             assert answer == ["put", [value, 1], {"k": value}]
         most = bytes(limits.BLOB_BYTES)
         assert await caller.ask("jobd://b/echo", Invoke("size", (most,))) == len(most)
-        with pytest.raises(TooLarge, match="BLOB_BYTES"):
-            await caller.ask("jobd://b/echo", Invoke("size", (most + b"x",)))
-        with pytest.raises(TooLarge, match="BLOBS_PER_MESSAGE"):
-            await caller.ask("jobd://b/echo", Invoke("size", ([large] * 17,)))
+        for name, value in (("BLOB_BYTES", most + b"x"), ("BLOBS_PER_MESSAGE", [large] * 17)):
+            with pytest.raises(TooLarge, match=name) as raised:
+                await caller.ask("jobd://b/echo", Invoke("size", (value,)))
+            assert states(name, raised.value.message)
+        assert await caller.ask("jobd://b/echo", Invoke("size", ([large] * 16,))) == 16
         with pytest.raises(TooLarge):
             await caller.ask("jobd://b/echo", Invoke("size", ("x" * 3 * MIB,)))
 

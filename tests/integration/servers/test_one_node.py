@@ -145,6 +145,8 @@ def test_requests_that_can_not_be_passed_on_are_explained(web):
     assert "WebSockets" in web.request("GET", "/", Upgrade="websocket").json["detail"]
     large = web.request("POST", "/echo", b"", **{"Content-Length": str(2**25 + 1)})
     assert (large.status, "SERVER_BODY_BYTES" in large.json["detail"]) == (413, True)
+    assert str(2**25) in large.json["detail"]
+    assert web.request("POST", "/echo", b"small").status == 200
 
 
 def test_an_error_has_the_message_that_openais_sdk_shows(web):

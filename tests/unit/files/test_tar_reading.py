@@ -176,6 +176,7 @@ def test_long_paths_are_refused_before_they_fill_the_memory():
         "FILE_LISTING_BYTES",
         lambda: from_tar(b"".join(header(f"{number:0200}") for number in range(100))),
     )
+    assert len(paths_in(b"".join(header(f"{number:0200}") for number in range(10)) + END)) == 11
 
 
 @pytest.mark.parametrize("regions", [b"0,5,3,5", b"20,10", b"0,5", b"0,20", b"0,10,10", b"-1,10"])

@@ -14,9 +14,9 @@ from actors.model.codec import encode
 from actors.model.secret import Secret
 from jobd.http import guard
 from jobd.http.rates import Rates
-from tests.integration.node_process import until
+from tests.integration.node_process import Refused, until
 from tests.unit.http.test_hooks import NEW, OLD, post, secret, webhook
-from tests.unit.limits.reaching import is_refused, reach, refused
+from tests.unit.limits.reaching import reach, refused
 
 
 @pytest.fixture
@@ -41,6 +41,8 @@ def test_the_rate_of_invalid_tokens(node, rates_follow_the_clock) -> None:
         return node.api("GET", "/status", token="jobd_wrong").status
 
     assert [status() for _ in range(3)] == [401, 401, 429]
+    full = refused("REFUSED_PER_S", lambda: node.call("GET", "/status", token="jobd_wrong"))
+    full.advises("valid credentials")
     node.call("GET", "/status")
     node.pass_time(1)
     assert status() == 401
@@ -77,7 +79,9 @@ def test_a_login_link(node) -> None:
         node.pass_time(age_s)
         node.call("POST", "/sessions", {"code": code}, token=None)
 
-    assert is_refused(lambda: redeem(limits.LOGIN_LINK_S))
+    with pytest.raises(Refused, match="expired") as raised:
+        redeem(limits.LOGIN_LINK_S)
+    assert (raised.value.status, "get a new link" in raised.value.body["remedy"]) == (401, True)
     redeem(limits.LOGIN_LINK_S - 1)
 
 

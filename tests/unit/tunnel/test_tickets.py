@@ -8,6 +8,7 @@ import pytest
 
 from actors.errors import Unauthenticated, Unavailable
 from jobd.tunnel.tickets import Tickets
+from tests.unit.limits.lowering import lowered
 
 
 def test_a_ticket_works_once_and_lends_its_leg_until_the_tunnel_ends():
@@ -34,6 +35,10 @@ def test_a_ticket_expires():
                 await arrival.leg()
             with pytest.raises(Unauthenticated, match="has expired"):
                 tickets.redeem("secret")
+        with lowered(TUNNEL_TICKET_S=60), tickets.expecting("next") as arrival:
+            handler = asyncio.ensure_future(tickets.redeem("next")(leg := object()))
+            assert await arrival.leg() is leg
+        await handler
 
     asyncio.run(run())
 
