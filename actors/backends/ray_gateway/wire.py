@@ -22,6 +22,7 @@ import socket
 import ssl
 import struct
 from collections.abc import AsyncIterator, Awaitable
+from contextlib import suppress
 from typing import Any, Final, TypedDict, TypeVar
 
 from actors.limits import ENVELOPE_BYTES, RAY_SILENT_S
@@ -149,8 +150,9 @@ class Channel:
         self._writer.close()
 
     def abort(self) -> None:
-        """Close the connection at once."""
-        self._writer.transport.abort()
+        """Close the connection at once, even if it is already closed."""
+        with suppress(AttributeError):  # Python 3.11.2 raises it for a TLS connection that is gone
+            self._writer.transport.abort()
 
 
 class Watchdog:

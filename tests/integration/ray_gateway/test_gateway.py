@@ -9,6 +9,7 @@ import signal
 import socket
 import struct
 import subprocess
+import sys
 import tarfile
 from contextlib import closing, suppress
 
@@ -240,6 +241,20 @@ def test_the_task_ends_the_job_of_a_dead_keeper(holder):
     holder.pool.signal(key, signal.SIGUSR1)
     assert holder.end_of(key)[:2] == ("lost", "its keeper process on the Ray worker died")
     assert not is_alive(daemon)
+
+
+@pytest.mark.slow
+def test_a_broken_connection_can_be_aborted_with_debians_python(tmp_path, capfd):
+    python = shutil.which("python3", path="/usr/bin") or sys.executable  # 3.11.2 on Debian 12
+    gateway = Gateway(tmp_path, python=python)
+    try:
+        holder = gateway.hold()
+        assert holder.end_of(holder.attach(shell("kill -9 $PPID"))).reason == "lost"
+        gateway.process.send_signal(signal.SIGINT)  # at its exit, it logs the errors of its tasks
+        gateway.process.wait(60)
+    finally:
+        gateway.end()
+    assert "AttributeError" not in capfd.readouterr().err
 
 
 def test_a_stranger_and_an_impostor_are_refused(gateway):
