@@ -121,6 +121,23 @@ def test_a_silent_node_is_named_and_the_log_catches_up(tab: Tab, tmp_path: Path)
     expect(tab.main).not_to_contain_text("has not responded")
 
 
+def test_a_long_line_on_a_slow_link_is_not_taken_for_silence(tab: Tab, tmp_path: Path) -> None:
+    pipe = tmp_path / "pipe"
+    os.mkfifo(pipe)
+    job = tab.node.submit(shell=f"echo before; cat {pipe}; sleep 600")
+    tab.page.clock.install()
+    tab.log_in(f"/job?id={job}")
+    lines = tab.main.locator(".line > span")
+    expect(lines).to_have_text(["before"])
+    slow = {"offline": False, "latency": 0, "downloadThroughput": 40_000, "uploadThroughput": -1}
+    tab.page.context.new_cdp_session(tab.page).send("Network.emulateNetworkConditions", slow)
+    with tab.page.expect_response(re.compile("/changes")):  # only a new request is slowed down
+        tab.page.clock.fast_forward(5000)
+    pipe.write_text("x" * 250_000 + "\nafter\n")
+    expect(lines.last).to_have_text("after")
+    tab.node.call("POST", f"/jobs/{job}/cancel")
+
+
 def test_a_slow_answer_and_an_error_say_what_to_do(tab: Tab) -> None:
     tab.page.clock.install()
     tab.log_in()

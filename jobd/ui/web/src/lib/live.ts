@@ -57,7 +57,6 @@ async function connect() {
   let previous: Changes | undefined;
   const parser = createParser({
     onEvent(item) {
-      heardAt = Date.now();
       if (own.signal.aborted) return;
       if (item.event !== "changes") return carried?.receive(item);
       const changes = parseJson<Changes>(item.data);
@@ -65,13 +64,15 @@ async function connect() {
       previous = changes;
     },
   });
+  const write = (text: string) => {
+    heardAt = Date.now(); // On a slow link, a whole item may take longer than SILENCE_MS.
+    parser.feed(text);
+  };
   try {
     const path = url("/changes", carried?.position());
     const headers = carried?.lastId ? { "Last-Event-ID": carried.lastId } : undefined;
     const { body } = await request({ path, headers }, own.signal);
-    await body
-      ?.pipeThrough(new TextDecoderStream())
-      .pipeTo(new WritableStream({ write: parser.feed }));
+    await body?.pipeThrough(new TextDecoderStream()).pipeTo(new WritableStream({ write }));
   } catch (error) {
     // The next check connects again, without what was refused: the log of a deleted job, say.
     if (error instanceof Problem && reader === carried && carried?.givesUp(error))
