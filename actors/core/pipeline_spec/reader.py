@@ -304,8 +304,8 @@ class _Reader:
         if isinstance(trigger, dict) and (odd := [k for k in trigger if k not in _STEP_TRIGGER]):
             self._problems.add(
                 (*path, "trigger", str(odd[0])),
-                f"{odd[0]} can trigger a pipeline, but not a step; a step starts after its "
-                "dependencies, and its trigger accepts only delay or at",
+                f"{odd[0]} can't trigger a step; a step starts after its dependencies, and its "
+                "trigger accepts only delay or at",
             )
             known.pop("trigger")
         self._problems.take(unfilled_problems(known, self._now_ms), path)

@@ -105,7 +105,7 @@ _TOLD = [
         13,
         55,
         "$.finally.z.trigger.cron",
-        "cron can trigger a pipeline, but not a step; a step starts after its dependencies,"
+        "cron can't trigger a step; a step starts after its dependencies,"
         " and its trigger accepts only delay or at",
     ),
     (14, 11, "$.outputs.x", 'there is no step "nope"'),
