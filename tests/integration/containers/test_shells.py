@@ -77,6 +77,14 @@ def test_an_interactive_command_gets_its_grace_period(node, jobctl):
         assert node.ended(process.line)["state"] == "cancelled"
 
 
+def test_a_program_behind_an_interactive_shell_line_gets_the_grace_period(node, jobctl):
+    program = "trap 'sleep 3; echo saved; exit' TERM; echo $JOBD_JOB_ID; sleep 600 & wait"
+    with started(jobctl, *RUN, "--", "sh", "-c", 'sh -c "$0"; echo next', program) as process:
+        node.call("POST", f"/jobs/{process.line}/cancel")
+        assert process.stdout.read() == b"saved\n"
+        assert node.ended(process.line)["state"] == "cancelled"
+
+
 def test_an_interactive_command_is_killed_after_its_grace_period(node, jobctl):
     script = "trap 'echo no' TERM; echo up; while :; do sleep 0.1; done"
     keys = {"type": "container", "image": IMAGE, "command": ["sh", "-c", script]}

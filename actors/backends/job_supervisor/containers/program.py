@@ -7,7 +7,12 @@ from typing import Final, NamedTuple
 
 from actors.backends.job_supervisor.containers.engine import Image
 from actors.backends.job_supervisor.containers.placeholder import PLACEHOLDER
-from actors.backends.job_supervisor.containers.shell import is_shell_command, stop_signal, with_trap
+from actors.backends.job_supervisor.containers.shell import (
+    is_shell_command,
+    runs_line,
+    stop_signal,
+    with_trap,
+)
 from actors.core.supervisor.supervisor_protocol import Launch
 
 # s6-overlay and systemd, which only work as process 1.
@@ -45,7 +50,14 @@ def own_command(launch: Launch, image: Image) -> tuple[str, ...]:
     container = launch.container
     assert container is not None, "a launch of this runner has a container"
     entrypoint, command = _parts(container.entrypoint, container.command, image)
-    return command if "".join(entrypoint[:1]) in _INITS else (*entrypoint, *command)
+    if "".join(entrypoint[:1]) in _INITS:
+        entrypoint = ()
+    if runs_line((*entrypoint, *command)):
+        entrypoint, command = (), (*entrypoint, *command)
+    if runs_line(command):  # a trap makes the shell wait for its program, which gets the signal too
+        for number in sorted({signal.SIGHUP, stop_signal(launch.kill_signal)} - {signal.SIGKILL}):
+            command = with_trap(command, int(number), grace_ms=0)
+    return (*entrypoint, *command)
 
 
 def program_of(launch: Launch, image: Image) -> Program:

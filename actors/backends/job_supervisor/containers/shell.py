@@ -50,14 +50,19 @@ def is_shell_command(argv: Sequence[str]) -> bool:
     return len(argv) > 1 and _SHELL.fullmatch(argv[0]) is not None
 
 
+def runs_line(argv: Sequence[str]) -> bool:
+    """Return whether a command has a shell run the line behind its `-c`."""
+    if len(argv) < 3 or not is_shell_command(argv):
+        return False
+    return _RUNS_LINE.fullmatch(argv[1]) is not None and argv[2][:1] not in "-+"
+
+
 def with_trap(argv: Sequence[str], number: int, grace_ms: int) -> tuple[str, ...]:
     """Return a shell command that waits for its programs after the signal `number`."""
     trap = _TRAP.format(rounds=grace_ms // 100 + 1, code=128 + number, number=number)
-    match argv:
-        case (shell, flags, line, *rest) if _RUNS_LINE.fullmatch(flags) and line[:1] not in "-+":
-            return (shell, flags, trap + line, *rest)  # on its first line, to keep line numbers
-        case _:
-            return (argv[0], "-c", trap + '"$0" "$@"', *argv)
+    if runs_line(argv):  # the trap goes on its first line, to keep line numbers
+        return (*argv[:2], trap + argv[2], *argv[3:])
+    return (argv[0], "-c", trap + '"$0" "$@"', *argv)
 
 
 def sending(shell: str, number: int, *, parent: int = 1) -> list[str]:
