@@ -100,3 +100,19 @@ def test_a_container_whose_artifacts_cannot_be_copied_out_is_kept(engine, node, 
     environment = getattr(engine, "client_environment", None)
     subprocess.run(rescue, shell=True, cwd=tmp_path, env=environment, check=True)
     assert [each.read_text() for each in tmp_path.rglob("model")] == ["w\n"]
+
+
+def test_a_copy_that_fails_in_the_middle_of_a_large_file_ends_its_job(engine, node):
+    script = "head -c 30000000 /dev/zero > model; echo up; sleep 600"
+    job_id = running_job(node, script, artifacts=["model"])
+    (directory,) = work_directories(node, job_id)
+    (directory / "artifacts.tar.part").symlink_to("/dev/full")
+    (name,) = [name for name in engine.containers() if job_id in name]
+    os.kill(engine.process(name), signal.SIGKILL)
+    assert "No space left on device" in node.ended(job_id)["detail"]
+
+
+def test_a_hard_link_is_copied_although_a_large_file_follows_it(node):
+    script = "echo 2 > 0; ln 0 a.txt; head -c 30000000 /dev/zero > z"
+    job_id = succeeded(node, submit(node, script, artifacts=["*.txt"]))
+    assert artifacts(node, job_id) == {"a.txt": b"2\n"}

@@ -7,6 +7,7 @@ import os
 import shutil
 import tarfile
 from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import Any, Final
 
 from docker.api.client import APIClient
@@ -18,6 +19,7 @@ from actors.core.supervisor.supervisor_protocol import Launch
 from actors.folders.tar_reader import TarReader
 
 _ANSWER_S: Final = 60.0
+PIECE_BYTES: Final = 1024 * 1024
 
 
 def files(launch: Launch) -> bytes:
@@ -46,8 +48,22 @@ def fetch_output(client: APIClient, container: str, path: str, most: int) -> Non
     """Copy what a container has written to $JOBD_OUTPUT, if it has, to a path of this machine."""
     found = stat_of(client, container, OUTPUT)
     if found is not None and found["size"]:
-        pieces, _ = client.get_archive(container, OUTPUT)
-        _unpack(pieces, path, most)
+        with archive_at(client, container, OUTPUT) as pieces:
+            _unpack(pieces, path, most)
+
+
+@contextmanager
+def archive_at(client: APIClient, container: str, path: str) -> Iterator[Iterator[bytes]]:
+    """Yield the pieces of the archive of a path in a container. Raises NotFound.
+
+    The engine answers no other request about the container until the archive has been read or its
+    connection is closed. The package's `get_archive` offers no way to close it.
+    """
+    url = client._url("/containers/{0}/archive", container)
+    headers = {"Accept-Encoding": "identity"}
+    with client._get(url, params={"path": path}, headers=headers, stream=True) as response:
+        client._raise_for_status(response)
+        yield client._stream_raw_result(response, PIECE_BYTES, False)
 
 
 def stat_of(client: APIClient, container: str, path: str) -> dict[str, Any] | None:

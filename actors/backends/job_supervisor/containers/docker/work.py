@@ -10,7 +10,7 @@ import io
 import posixpath
 import tarfile
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import suppress
+from contextlib import ExitStack, contextmanager, suppress
 from itertools import takewhile
 from pathlib import Path, PurePosixPath
 from typing import Any, BinaryIO, Final
@@ -20,7 +20,12 @@ from docker.errors import NotFound
 from requests.exceptions import HTTPError
 
 from actors.backends.disk import check_room
-from actors.backends.job_supervisor.containers.docker.files import Pieces, stat_of
+from actors.backends.job_supervisor.containers.docker.files import (
+    PIECE_BYTES,
+    Pieces,
+    archive_at,
+    stat_of,
+)
 from actors.backends.job_supervisor.containers.docker.mounts import VOLUME
 from actors.backends.job_supervisor.containers.problems import CannotStartError
 from actors.backends.job_supervisor.containers.work import WORK, files_of
@@ -34,7 +39,6 @@ from actors.folders.tar_reader import TarReader
 from actors.limits import FILE_SET_ENTRIES, FILE_SILENT_S
 
 _DIRECTORY_BIT: Final = 1 << 31  # of a mode, as the engine reports it
-_PIECE_BYTES: Final = 1024 * 1024
 
 _Members = Iterator[tuple[tarfile.TarInfo, TarReader]]  # each with the reader of its data
 
@@ -125,7 +129,7 @@ def write_artifacts(client: APIClient, container: str, patterns: Patterns, file:
 def _write_archive(
     client: APIClient, container: str, roots: list[str], patterns: Patterns, file: BinaryIO
 ) -> None:
-    with tarfile.open(fileobj=file, mode="w", copybufsize=_PIECE_BYTES) as archive:  # type: ignore[call-overload]
+    with tarfile.open(fileobj=file, mode="w", copybufsize=PIECE_BYTES) as archive:  # type: ignore[call-overload]
         links: dict[str, str] = {}
         for root in roots:
             if _has_folders_above(client, container, root):
@@ -136,7 +140,8 @@ def _write_archive(
             root = "" if roots == [""] else posixpath.commonpath(list(links.values()))
             while not _has_folders_above(client, container, root):
                 root = posixpath.dirname(root)
-            _copy_targets(_members(client, container, root), links, archive)
+            with _members(client, container, root) as members:
+                _copy_targets(members, links, archive)
 
 
 def _has_folders_above(client: APIClient, container: str, root: str) -> bool:
@@ -151,17 +156,21 @@ def _copy_matches(
     client: APIClient, container: str, root: str, patterns: Patterns, archive: tarfile.TarFile
 ) -> Iterator[tuple[str, str]]:
     """Copy the artifacts at a path, and yield each link whose target is missing among them."""
-    for member, source in _members(client, container, root):
-        path = member.name
-        if not patterns.covers(path):
-            continue
-        if member.islnk() and not patterns.covers(member.linkname):
-            # The data came with another name, which is no artifact.
-            yield from _copy_matches(client, container, path, patterns, archive)
-            continue
-        _add(archive, member, source)
-        if member.issym() and (target := patterns.missed_target(path, member.linkname)):
-            yield path, target
+    without_data: list[str] = []  # hard links whose data came with a name that is no artifact
+    with _members(client, container, root) as members:
+        for member, source in members:
+            path = member.name
+            if not patterns.covers(path):
+                continue
+            if member.islnk() and not patterns.covers(member.linkname):
+                if len(without_data) <= FILE_SET_ENTRIES:  # enough for the node to refuse them
+                    without_data.append(path)
+                continue
+            _add(archive, member, source)
+            if member.issym() and (target := patterns.missed_target(path, member.linkname)):
+                yield path, target
+    for path in without_data:  # the engine sends one archive of a container at a time
+        yield from _copy_matches(client, container, path, patterns, archive)
 
 
 def _copy_targets(members: _Members, links: Mapping[str, str], archive: tarfile.TarFile) -> None:
@@ -183,18 +192,26 @@ def _add(archive: tarfile.TarFile, member: tarfile.TarInfo, source: TarReader) -
     archive.members.clear()  # type: ignore[attr-defined]
 
 
-def _members(client: APIClient, container: str, root: str) -> _Members:
-    """Yield the entries at or below a path, named by their paths in the working directory."""
-    try:
-        pieces, _ = client.get_archive(container, f"{WORK}/{root}".rstrip("/"), _PIECE_BYTES)
-    except NotFound:
-        return
+@contextmanager
+def _members(client: APIClient, container: str, root: str) -> Iterator[_Members]:
+    """Give the entries at or below a path, which may be missing."""
+    path = f"{WORK}/{root}".rstrip("/")
+    with ExitStack() as stack:
+        try:
+            pieces = stack.enter_context(archive_at(client, container, path))
+        except NotFound:
+            yield iter(())
+        else:
+            yield _renamed(TarReader(io.BufferedReader(Pieces(pieces), PIECE_BYTES)), root)
+
+
+def _renamed(source: TarReader, root: str) -> _Members:
+    """Yield the entries of the archive of a path, named by their paths in the working directory."""
 
     def path_of(name: str) -> str:
         """The engine's archive has the last name of the root at its top."""
         return f"{root}/{name.partition('/')[2]}".strip("/")
 
-    source = TarReader(io.BufferedReader(Pieces(pieces), _PIECE_BYTES))
     for member in source:
         member.name = path_of(member.name)
         member.linkname = path_of(member.linkname) if member.islnk() else member.linkname
