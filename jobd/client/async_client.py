@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncGenerator, Iterable
 from contextlib import aclosing
-from typing import TYPE_CHECKING, Any, Literal, Self, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Final, Literal, Self, TypeVar, overload
 
 from actors.errors import JobdError
 from actors.runtime.transport.zmq_context import ZmqContext
@@ -21,12 +21,14 @@ from jobd.client.operation import Operation, Spec
 from jobd.client.others import NODES, others_told
 from jobd.client.retry import Nodes, Retry, nodes_and_timeout
 from jobd.client.verb import Awaited
+from jobd.files.transfer import in_thread
 
 if TYPE_CHECKING:
     from actors import ActorHandle
 
 
 T = TypeVar("T")
+_TRANSFERS: Final = 8  # uploads and downloads of files at once; further ones wait
 
 
 class AsyncClient(Api[Awaited]):
@@ -61,6 +63,7 @@ class AsyncClient(Api[Awaited]):
         self._timeout_s = timeout_s
         self._context = ZmqContext()
         self._opening = asyncio.Lock()
+        self._transfers = asyncio.Semaphore(_TRANSFERS)
         self._is_closed = False
 
     def __del__(self) -> None:
@@ -164,7 +167,11 @@ class AsyncClient(Api[Awaited]):
             return value
 
     async def _work(self, work: Work) -> Any:
-        """Run blocking work in a thread. After a cancellation, the work ends at its next call."""
+        """Run blocking work in a thread. After a cancellation, the work ends at its next call.
+
+        The thread is not one of the loop's executor: the work waits for calls, which may need those
+        threads to connect.
+        """
         loop, is_over = asyncio.get_running_loop(), False
 
         def call(asked: Operation[Any]) -> Any:
@@ -173,7 +180,8 @@ class AsyncClient(Api[Awaited]):
             return asyncio.run_coroutine_threadsafe(self.call(asked), loop).result()
 
         try:
-            return await asyncio.to_thread(work.run, call)
+            async with self._transfers:
+                return await asyncio.wrap_future(in_thread(work.run, call))
         finally:
             is_over = True
 

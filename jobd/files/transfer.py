@@ -30,22 +30,29 @@ def counting(progress: Progress | None, phase: Phase, total: int) -> Callable[[i
     return add
 
 
-def overlapped(request: Callable[[A], T], arguments: Iterable[A]) -> Iterator[T]:
-    """Yield the result of a request for each argument, in order, with a few requests under way.
+def in_thread(function: Callable[[A], T], argument: A) -> Future[T]:
+    """Call a function in a new thread.
 
-    Unlike those of an executor, the threads don't delay the exit of a program after Ctrl-C.
+    Unlike those of an executor, the thread doesn't delay the exit of a program after Ctrl-C.
     """
 
-    def run(future: Future[T], argument: A) -> None:
+    def run() -> None:
         try:
-            future.set_result(request(argument))
+            future.set_result(function(argument))
         except BaseException as error:
             future.set_exception(error)
 
+    future: Future[T] = Future()
+    future.set_running_or_notify_cancel()
+    threading.Thread(target=run, daemon=True).start()
+    return future
+
+
+def overlapped(request: Callable[[A], T], arguments: Iterable[A]) -> Iterator[T]:
+    """Yield the result of a request for each argument, in order, with a few requests under way."""
     under_way: deque[Future[T]] = deque()
     for argument in arguments:
-        under_way.append(Future())
-        threading.Thread(target=run, args=(under_way[-1], argument), daemon=True).start()
+        under_way.append(in_thread(request, argument))
         if len(under_way) == _AT_ONCE:
             yield under_way.popleft().result()
     while under_way:

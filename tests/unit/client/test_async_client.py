@@ -7,6 +7,7 @@ import inspect
 import io
 import socket
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import aclosing
 from typing import Any
 
@@ -177,6 +178,18 @@ def test_a_large_output_is_fetched(door: Door) -> None:
                 await client.download(job, file)
 
     asyncio.run(fetch(b"x" * 1_000_000))
+
+
+def test_transfers_leave_the_threads_of_the_loop_to_others(door: Door, tmp_path) -> None:
+    """A transfer waits for the connection, which needs one of those threads."""
+    (tmp_path / "a").write_text("text")
+
+    async def upload() -> None:
+        asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(1))
+        async with asyncio.timeout(30), client_of(door) as client:
+            assert len(set(await asyncio.gather(*map(client.upload, [tmp_path / "a"] * 2)))) == 1
+
+    asyncio.run(upload())
 
 
 def test_who_waits_hears_that_the_node_is_gone(door: Door) -> None:
