@@ -43,7 +43,8 @@ class Writer:
         if not isinstance(destination, str | os.PathLike):
             return cls(destination, found[0].digest, None)
         path = Path(destination)
-        return cls(_part_of(path).open("wb"), found[0].digest, path)
+        partial = path.with_name(f".jobd-{os.urandom(8).hex()}.part")
+        return cls(partial.open("xb"), found[0].digest, path)
 
     def restart(self) -> None:
         """Start over."""
@@ -70,15 +71,11 @@ class Writer:
         self._file.flush()
         if self._path is not None:
             self._file.close()
-            _part_of(self._path).replace(self._path)
+            Path(self._file.name).replace(self._path)
         return self._size
 
     def close(self) -> None:
         """Leave nothing behind that is not complete."""
         if self._path is not None:
             self._file.close()
-            _part_of(self._path).unlink(missing_ok=True)
-
-
-def _part_of(path: Path) -> Path:
-    return path.with_name(f"{path.name}.part")
+            Path(self._file.name).unlink(missing_ok=True)

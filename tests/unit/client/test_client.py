@@ -191,12 +191,13 @@ def test_outputs_and_artifacts(door: Door, client: Client, tmp_path: Path) -> No
     assert client.download(job, buffer) == len(content)
     assert buffer.getvalue() == content
     target = tmp_path / "got"
+    (tmp_path / "got.part").write_text("mine")
     client.download(job, target)
     assert target.read_bytes() == content
     file.write_bytes(content[:-1] + b"?")
     with pytest.raises(Corrupt):
         client.download(job, tmp_path / "bad")
-    assert sorted(each.name for each in tmp_path.iterdir()) == ["got", "kept"]
+    assert sorted(each.name for each in tmp_path.iterdir()) == ["got", "got.part", "kept"]
 
 
 def test_events_are_followed_without_loss(door: Door, client: Client) -> None:
