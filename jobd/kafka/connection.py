@@ -4,7 +4,8 @@ Rules of this file:
 C1  Until it has logged in, a client may send only a few small requests, for a short time.
 C2  A request's size is checked and taken from the budgets before its bytes are read.
 C3  Requests are handled one at a time. Only appends overlap, up to `KAFKA_PIPELINE` requests.
-C4  The token is checked before each request and each response, so revoking it ends the connection.
+C4  The token is checked before each request, each response, and each item of a long request,
+    so revoking it ends the connection.
 C5  The protocol has no response for a request that is malformed or unknown. Like Kafka, the node
     closes the connection, and logs the reason.
 """
@@ -21,7 +22,6 @@ from actors import limits
 from actors.core.store.level import level_of
 from actors.errors import InvalidInput, JobdError, TooLarge, Unauthenticated, Unavailable
 from jobd.api.base.catch_up import CatchUp
-from jobd.api.routing.principal import is_valid
 from jobd.config_sections.kafka import KAFKA_SCHEMA
 from jobd.kafka.budget import Budget
 from jobd.kafka.login import Login
@@ -131,7 +131,7 @@ class Connection:
             self._give_back(taken)
             return
         if session.is_logged_in:
-            self._check_token()
+            session.check_token()
             while session.service.requests.take(session.principal.token_id) is None:
                 await asyncio.sleep(_THROTTLE_S)
         version, response = await self._handle(Reader(frame))
@@ -163,12 +163,6 @@ class Connection:
         with CatchUp(session.principal.credentials):
             return header.version, await self._handlers[api.request](request)
 
-    def _check_token(self) -> None:
-        session = self._session
-        if not is_valid(session.view, session.principal, session.service.clock()):
-            session.deny("credential", "login")
-            raise Unauthenticated(f"the token {session.principal.token_id} is no longer valid")
-
     # -- responses
 
     async def _respond(self) -> None:
@@ -179,7 +173,7 @@ class Connection:
             self._give_back(due.size_bytes)
             if response is not None:
                 if session.is_logged_in:
-                    self._check_token()
+                    session.check_token()
                 await self._send(due.correlation_id, encode(response, due.version))
             self._due.task_done()
             if session.is_closing and self._due.empty():

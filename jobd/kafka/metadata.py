@@ -44,7 +44,10 @@ async def metadata(session: Session, request: MetadataRequest) -> MetadataRespon
         brokers=list(brokers.values()),
         cluster_id=service.cluster,
         controller=brokers[service.node].id,
-        topics=[await _topic(session, name, brokers) for name in dict.fromkeys(names)],
+        topics=[
+            await _topic(session, name, brokers)
+            async for name in session.each(dict.fromkeys(names))
+        ],
     )
 
 

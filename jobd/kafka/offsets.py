@@ -38,7 +38,7 @@ _CODES: Final[dict[type[JobdError], Code]] = {
 async def commit_offsets(session: Session, request: OffsetCommitRequest) -> OffsetCommitResponse:
     """Commit offsets, with one transaction for each topic."""
     topics = []
-    for topic in request.topics:
+    async for topic in session.each(request.topics):
         try:
             errors = await _commit(session, request, topic)
         except JobdError as error:

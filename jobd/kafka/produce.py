@@ -89,8 +89,9 @@ class Producing:
 
     async def produce(self, request: ProduceRequest) -> asyncio.Future[ProduceResponse | None]:
         """Start to append the batches, and return the response as a future."""
+        paced = self._session.each
         started = [
-            [await self._start(request, topic.name, each) for each in topic.partitions]
+            [await self._start(request, topic.name, each) async for each in paced(topic.partitions)]
             for topic in request.topics
         ]
         return asyncio.ensure_future(

@@ -2,22 +2,24 @@
 
 from __future__ import annotations
 
+import asyncio
 import logging
 import time
+from collections.abc import AsyncIterator, Iterable
 from contextlib import suppress
-from typing import Final
+from typing import Final, TypeVar
 
 from actors import limits
 from actors.core.security.audit import AuditDraft
 from actors.core.topic.topics import find_topic
-from actors.errors import Forbidden, JobdError, NotFound
+from actors.errors import Forbidden, JobdError, NotFound, Unauthenticated
 from actors.model import keys
 from actors.model.topic import Topic
 from jobd.api.base.audit import SUBJECT_CHARS, recorded
 from jobd.api.base.catch_up import catch_up_of_request
 from jobd.api.gateway.gateway import Gateway
 from jobd.api.routing.call import Clock
-from jobd.api.routing.principal import LOCAL, Principal
+from jobd.api.routing.principal import LOCAL, Principal, is_valid
 from jobd.http.rates import Rates
 from jobd.kafka.brokers import brokers_of
 from jobd.kafka.budget import Budget
@@ -26,6 +28,9 @@ from jobd.kafka.wire.codes import Code
 
 _log: Final = logging.getLogger(__name__)
 _NOBODY: Final = Principal("", ())
+_ITEMS_PER_TURN: Final = 32  # of the event loop
+
+T = TypeVar("T")
 
 
 class Rejected(JobdError):
@@ -83,11 +88,27 @@ class Session:
         self.principal = _NOBODY if service.needs_token else LOCAL
         self.header = RequestHeader(key=0, version=0, correlation_id=0, client_id=None)
         self.is_closing = False
+        self._items = 0
 
     @property
     def is_logged_in(self) -> bool:
         """Whether the client has shown a token, or needs none."""
         return self.principal is not _NOBODY
+
+    def check_token(self) -> None:
+        """Raise Unauthenticated if the client's token has ended since its login."""
+        if not is_valid(self.view, self.principal, self.service.clock()):
+            self.deny("credential", "login")
+            raise Unauthenticated(f"the token {self.principal.token_id} is no longer valid")
+
+    async def each(self, items: Iterable[T]) -> AsyncIterator[T]:
+        """Yield a request's items while its token lasts, and let other work run between them."""
+        for item in items:
+            self._items += 1
+            if self._items % _ITEMS_PER_TURN == 0:
+                await asyncio.sleep(0)
+            self.check_token()
+            yield item
 
     def require(self, scope: str, operation: str, subject: str) -> None:
         """Raise Forbidden unless the client has a scope."""

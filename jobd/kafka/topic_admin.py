@@ -45,7 +45,7 @@ _CODES: Final[dict[type[JobdError], Code]] = {
 async def create_topics(session: Session, request: CreateTopicsRequest) -> CreateTopicsResponse:
     """Create topics, or only check that they could be created."""
     results = []
-    for new in request.topics:
+    async for new in session.each(request.topics):
         try:
             await _create(session, new, only_check=request.validate_only)
         except JobdError as error:
@@ -117,7 +117,7 @@ def _field(setting: Setting) -> dict[str, Any]:
 async def delete_topics(session: Session, request: DeleteTopicsRequest) -> DeleteTopicsResponse:
     """Delete topics with their records and their groups."""
     results = []
-    for name in request.names:
+    async for name in session.each(request.names):
         try:
             with session.change("delete_topic", f"/streams/{name}"):
                 await session.gateway.topics.delete(name)
@@ -133,7 +133,7 @@ async def describe_configs(
 ) -> DescribeConfigsResponse:
     """Return the settings of topics. Other resources, such as brokers, have none."""
     return DescribeConfigsResponse(
-        resources=[await _describe(session, each) for each in request.resources]
+        resources=[await _describe(session, each) async for each in session.each(request.resources)]
     )
 
 

@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 
 import pytest
 
+from actors.core.store.txn import Txn
+from actors.model import keys
+from jobd.api.routing.principal import Principal
 from jobd.config_sections.kafka import KAFKA_SCHEMA
+from jobd.kafka import produce
 from jobd.kafka.listener import KafkaListener
 from jobd.kafka.session import Service
-from jobd.kafka.wire import cluster, groups
+from jobd.kafka.wire import admin, cluster, groups, records
 from jobd.kafka.wire.codes import Code
 from tests.integration.kafka.broker import Wire, batch_of, produce_request
 from tests.integration.kafka.test_groups import Member
@@ -96,3 +101,51 @@ def test_the_topics_of_a_member(connect, caplog) -> None:
         Member(connect(), "g", ["t", "u"]).join()
     assert "at most 1 topics (KAFKA_SUBSCRIBED_TOPICS)" in caplog.text
     assert Member(connect(), "g", ["t"]).join() == {"t": [0]}
+
+
+def producing(sent: bytes, times: int) -> records.ProduceRequest:
+    request = produce_request("t", sent)
+    request.topics[0].partitions.extend(request.topics[0].partitions * (times - 1))
+    return request
+
+
+NAMES = [f"t{number}" for number in range(200)]
+LONG_REQUESTS = [
+    producing(b"", len(NAMES)),
+    cluster.MetadataRequest(topics=NAMES),
+    admin.DeleteTopicsRequest(names=NAMES, timeout_ms=0),
+    admin.DescribeConfigsRequest(resources=[admin.Resource(type=2, name="t", keys=None)] * 200),
+    groups.OffsetCommitRequest(
+        group="g",
+        member="",
+        generation=-1,
+        topics=[groups.CommitTopic(name=name, partitions=[]) for name in NAMES],
+    ),
+]
+
+
+def test_a_request_with_many_items_lets_other_work_go_on(connect, monkeypatch) -> None:
+    def counted(*arguments, may=Principal.may) -> bool:
+        if not turns[-1]:
+            asyncio.get_running_loop().call_soon(turns.append, 0)
+        turns[-1] += 1
+        return may(*arguments)
+
+    wire, turns = connect(), [0]
+    monkeypatch.setattr(Principal, "may", counted)
+    for request in LONG_REQUESTS:
+        before = sum(turns)
+        assert is_served(wire, request)
+        assert max(turns) < 100 < sum(turns) - before, type(request)
+
+
+def test_a_request_with_many_batches_ends_with_its_token(node, connect, monkeypatch) -> None:
+    def revoking(*arguments, storable=produce.storable) -> bytes:
+        checked.append(arguments)
+        node.node.commit(Txn((), ((token, None),)))
+        return storable(*arguments)
+
+    token, checked = keys.token(node.call("GET", "/sessions/self")["token_id"]), []
+    monkeypatch.setattr(produce, "storable", revoking)
+    assert not is_served(connect(), producing(batch_of(b"1"), 5))
+    assert len(checked) == 1
