@@ -16,6 +16,7 @@ import tracemalloc
 from collections import Counter
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
+from itertools import islice
 from pathlib import Path
 from unittest.mock import patch
 
@@ -167,11 +168,19 @@ def _listing(rng: random.Random, store: DiskChunks) -> None:
         store.sweep(1, ())
 
 
+def _seeds_from(seed: int) -> Iterator[int]:
+    """Yield a seed for each input. The first is `seed` itself, so any input can be repeated."""
+    rng = random.Random(seed)
+    while True:
+        yield seed
+        seed = rng.getrandbits(63)
+
+
 def fuzz(seed: int, executions: int) -> Counter[str]:
     """Return how many inputs each reader has accepted and rejected."""
     outcomes = Counter[str]()
     with tempfile.TemporaryDirectory() as top, closing(DiskChunks(Path(top, "files"))) as store:
-        for number in range(seed, seed + executions):
+        for number in islice(_seeds_from(seed), executions):
             rng = random.Random(number)
             reader = rng.choices([_tar, _listing], [5, 1])[0]
             try:
