@@ -6,17 +6,21 @@ import gc
 import os
 import resource
 import signal
+from pathlib import Path
 from unittest import mock
 
 import pytest
 from hypothesis import HealthCheck, settings
 
 from actors.backends.javascript.stack import engine_stack_bytes
+from jobd.user_folders import cache_folder
 from tests.integration.node_process import NodeProcess
 from tests.unit.limits.lowering import lowered
 
 os.environ["DOCKER_HOST"] = "unix:///none"  # a test that wants an engine starts its own
 NodeProcess.forked = True
+# These folders keep large installations in your cache from one run to the next.
+_INSTALLING = {"bench", "kubernetes", "pools", "reach", "recipes", "systemd", "ui", "windows"}
 
 # A shell starts background commands with these signals ignored, and so does nohup. The processes
 # that tests start would inherit that, whereas a handler is reset to the default for them.
@@ -54,6 +58,23 @@ def restored_environment():
     os.umask(umask)
     resource.setrlimit(resource.RLIMIT_STACK, stack)
     engine_stack_bytes.cache_clear()
+
+
+@pytest.fixture(scope="session")
+def own_cache(tmp_path_factory):
+    """A cache folder that shares only the installers' downloads with yours."""
+    own, yours = tmp_path_factory.mktemp("cache"), cache_folder(os.environ).parent
+    for installer in ("pip", "uv"):
+        if (yours / installer).is_dir():
+            (own / installer).symlink_to(yours / installer)
+    return own
+
+
+@pytest.fixture(scope="module", autouse=True)
+def separate_cache(request, restored_environment, own_cache):
+    """Keep the clients' notes about sent and received files from displacing your own."""
+    if request.path.relative_to(Path(__file__).parent).parts[0] not in _INSTALLING:
+        os.environ["XDG_CACHE_HOME"] = str(own_cache)
 
 
 @pytest.fixture(autouse=True)
