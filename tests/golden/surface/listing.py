@@ -84,8 +84,9 @@ def _config_facts(path: str, section: type[msgspec.Struct]) -> Iterator[Fact]:
         yield path, field.encode_name
         if get_origin(field.type) is Literal:
             yield from ((path, f"{field.encode_name}={word}") for word in get_args(field.type))
-        elif isinstance(field.type, type) and issubclass(field.type, msgspec.Struct):
-            yield from _config_facts(f"{path} {field.encode_name}", field.type)
+        for kind in (field.type, *get_args(field.type)):  # it may be optional, or in a mapping
+            if isinstance(kind, type) and issubclass(kind, msgspec.Struct):
+                yield from _config_facts(f"{path} {field.encode_name}", kind)
 
 
 def _metric_facts(page: str) -> Iterator[Fact]:
