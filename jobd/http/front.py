@@ -71,7 +71,9 @@ def front(
                 _check_site(request, hosts, refused)
                 response = await handler(request)
             except ConnectionResetError:
-                raise
+                if request.transport is not None and not request.transport.is_closing():
+                    raise
+                return web.Response()  # the client has left, and aiohttp would log a traceback
             except Exception as error:
                 if exchange.is_answered:  # a stream has begun: the connection is broken off
                     _log.warning("request %s: %s ended by %r", request_id, request.path, error)

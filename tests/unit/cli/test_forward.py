@@ -10,6 +10,7 @@ from actors.core.job.task_set import advance
 from actors.core.tunnel import running_attempt
 from jobd.cli.base.failure import NOT_FOUND, USAGE
 from jobd.dev.free_port import free_port
+from jobd.http.dispatch import _send_items
 from tests.unit.cli.test_job import newest, spec_of
 from tests.unit.cli.test_pool import BIG, lease
 from tests.unit.memory.node import NOW_MS
@@ -117,4 +118,16 @@ def test_a_client_that_leaves_during_the_handshake_is_no_error(served, monkeypat
     with pytest.raises(ConnectionError):
         refusal(served, job)
     assert served.api("GET", f"/jobs/{job}").status == 200
+    assert "Traceback" not in caplog.text
+
+
+def test_a_client_that_leaves_before_a_stream_begins_is_no_error(served, monkeypatch, caplog):
+    async def leave(request, answer):
+        request.transport.close()
+        return await _send_items(request, answer)
+
+    monkeypatch.setattr("jobd.http.dispatch._send_items", leave)
+    with pytest.raises(OSError):
+        served.api("GET", "/changes")
+    assert served.api("GET", "/status").status == 200
     assert "Traceback" not in caplog.text
