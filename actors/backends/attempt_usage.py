@@ -5,14 +5,14 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
-from actors.backends.proc import mark_of_process, read_proc
+from actors.backends.proc import nearest_mark, read_proc
 from actors.core.supervisor.attempt_mark import mark_of
 
 
 def usage_of(attempt: str) -> tuple[int, int] | None:
     """Return CPU milliseconds and resident bytes, None if no process has the mark. It blocks."""
     mark = mark_of(attempt)
-    marked = (p for p in Path("/proc").glob("[0-9]*") if mark_of_process(int(p.name)) == mark)
+    marked = (p for p in Path("/proc").glob("[0-9]*") if nearest_mark(int(p.name)) == mark)
     texts = filter(None, (read_proc(f"{process}/stat") for process in marked))
     stats = [text.rpartition(b")")[2].split() for text in texts]
     if not stats:

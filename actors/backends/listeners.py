@@ -10,7 +10,7 @@ from ipaddress import ip_address
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from actors.backends.proc import mark_of_process, parent_of, read_proc
+from actors.backends.proc import nearest_mark, read_proc
 from actors.backends.socket_groups import group_of_listener, group_of_process
 from actors.core.supervisor.attempt_mark import mark_of
 
@@ -56,7 +56,7 @@ class ProcListeners:
         mark = mark_of(attempt)
 
         def belongs(pid: int) -> bool:
-            return _is_in(pid, container) if container else _nearest_mark(pid) == mark
+            return _is_in(pid, container) if container else nearest_mark(pid) == mark
 
         if (pid := self._likely.get(attempt)) and belongs(pid):
             yield pid
@@ -72,15 +72,6 @@ def network_id() -> str:
     """Return a text that two processes have in common only if they share their loopback."""
     boot = read_proc("/proc/sys/kernel/random/boot_id").decode().strip() or os.urandom(16).hex()
     return f"{boot}/{Path('/proc/self/ns/net').stat().st_ino}"
-
-
-def _nearest_mark(pid: int) -> int | None:
-    """Return the mark of a process, or of an ancestor if `sudo` or `su` has removed its own."""
-    while pid > 1:
-        if (mark := mark_of_process(pid)) is not None:
-            return mark
-        pid = parent_of(pid)
-    return None
 
 
 def _is_in(pid: int, container: str) -> bool:

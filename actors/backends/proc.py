@@ -43,7 +43,7 @@ def name_of(pid: int) -> str:
     return name.partition(b"(")[2].decode(errors="replace")
 
 
-def parent_of(pid: int) -> int:
+def _parent_of(pid: int) -> int:
     """Return the id of a process's parent; 0 when it is gone or has none."""
     fields = read_proc(f"/proc/{pid}/stat").rpartition(b")")[2].split()
     return int(fields[1]) if fields else 0
@@ -56,3 +56,12 @@ def mark_of_process(pid: int) -> int | None:
     if not soft or not soft[0].isdigit() or int(soft[0]) < LEAST_MARK:
         return None
     return int(soft[0])
+
+
+def nearest_mark(pid: int) -> int | None:
+    """Return the mark of a process, or of an ancestor if `sudo` or `su` has removed its own."""
+    while pid > 1:
+        if (mark := mark_of_process(pid)) is not None:
+            return mark
+        pid = _parent_of(pid)
+    return None

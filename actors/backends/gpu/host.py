@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from actors.backends.proc import mark_of_process, name_of, read_proc, sees_all_processes
+from actors.backends.proc import name_of, nearest_mark, read_proc, sees_all_processes
 from actors.backends.wsl import is_wsl
 from actors.core.supervisor.attempt_mark import MARK_MOUNT
 
@@ -21,7 +21,7 @@ class Host:
 
     def process(self, pid: int) -> tuple[str, int]:
         """Return the name of a process and the mark of its attempt, or 0."""
-        return name_of(pid), mark_of_process(pid) or _mounted_mark(pid)
+        return name_of(pid), nearest_mark(pid) or _mounted_mark(pid)
 
     def memory(self) -> tuple[int, int]:
         """Return the machine's total and available memory in bytes."""

@@ -12,6 +12,8 @@ from pathlib import Path
 
 import pytest
 
+from actors.backends.attempt_usage import usage_of
+from actors.backends.gpu.host import Host
 from actors.backends.listeners import ProcListeners
 from actors.core.supervisor.attempt_mark import mark_of
 from tests.integration.tunnels import server
@@ -50,7 +52,7 @@ def test_a_container_that_runs_as_root_does_not_get_the_other_ports_of_root():
     assert found.splitlines() == ["127.0.0.1 True", "127.0.0.1 False"]
 
 
-def test_a_server_below_sudo_belongs_to_its_job():
+def test_the_port_the_gpu_and_the_memory_of_a_process_below_sudo_belong_to_its_job():
     marked = ("prlimit", f"--rttime={mark_of('attempt')}:")
     like_sudo = ("sh", "-c", 'prlimit --rttime=unlimited: "$@"; exit', "sh")
     with subprocess.Popen([*marked, *like_sudo, *SERVE], stdout=subprocess.PIPE) as job:
@@ -58,5 +60,9 @@ def test_a_server_below_sudo_belongs_to_its_job():
         try:
             assert ProcListeners().on_node("attempt", "", port) == [("127.0.0.1", True)]
             assert ProcListeners().on_node("another", "", port) == [("127.0.0.1", False)]
+            pid = int(Path(f"/proc/{job.pid}/task/{job.pid}/children").read_text())
+            assert Host().process(pid)[1] == mark_of("attempt")
+            pages = int(Path(f"/proc/{pid}/statm").read_text().split()[1])
+            assert usage_of("attempt")[1] > pages * os.sysconf("SC_PAGE_SIZE") / 2
         finally:
             Forwarded(port).connect("last_words 0").close()
