@@ -99,9 +99,11 @@ def _call(function: Callable[..., Any], given: Any) -> Any:
 
 
 def _refuses_names(function: Any, given: dict[str, Any]) -> bool:
-    """Return whether the parameters of a function's wrappers lack one of the input's names."""
+    """Return whether one of a function's wrappers needs the input's values by position."""
     if not hasattr(function, "__wrapped__"):
         return False
+    if hasattr(function, "dispatch") and hasattr(function, "registry"):  # functools.singledispatch
+        return True
     code = getattr(function, "__code__", None)
     if code is None or code.co_flags & _VARKEYWORDS:
         return _refuses_names(function.__wrapped__, given)

@@ -130,3 +130,13 @@ def test_a_decorator_that_takes_no_names_gets_the_arguments_in_order(node, layer
     wrap = "run = (lambda f: functools.wraps(f)(lambda {0}: f({0})))(run)\n".format
     code = "import functools\ndef run(a, b): return a - b\n" + "".join(map(wrap, layers))
     assert _output(node, code, input={"b": 1, "a": 3}) == 2
+
+
+def test_a_generic_function_gets_the_argument_on_which_it_dispatches(node):
+    code = """
+        import functools
+        @functools.singledispatch
+        def run(a, b): return a - b
+        run.register(str, lambda text, times: text * times)
+    """
+    assert [_output(node, code, input={"b": 2, "a": a}) for a in (3, "x")] == [1, "xx"]
