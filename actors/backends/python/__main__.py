@@ -5,9 +5,9 @@ With a file descriptor or a path as its argument, it is instead the new interpre
 
 from __future__ import annotations
 
-import fcntl
 import json
 import os
+import socket
 import sys
 from functools import partial
 from typing import Any, NoReturn
@@ -41,11 +41,13 @@ def _load(what: Any, preload: bool) -> Run:
 def _run_anew(what: Any, call: Any) -> NoReturn:
     """Replace the attempt's process, which has its limits and variables, by a new interpreter."""
     job = json.dumps([what["module"], what["code"], call]).encode()
-    theirs, ours = os.pipe()
-    fcntl.fcntl(ours, fcntl.F_SETPIPE_SZ, len(job))  # nobody reads it yet
-    os.write(ours, job)
-    os.set_inheritable(theirs, True)
-    os.execv(sys.executable, [*sys.orig_argv, str(theirs)])  # noqa: S606
+    # A pipe would count towards the user's quota, and a file towards the job's limit `fsize`.
+    theirs, ours = socket.socketpair()
+    ours.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, len(job))  # nobody reads it yet
+    ours.setblocking(False)
+    ours.sendall(job)
+    theirs.set_inheritable(True)
+    os.execv(sys.executable, [*sys.orig_argv, str(theirs.fileno())])  # noqa: S606
 
 
 def _run_from(source: str) -> NoReturn:

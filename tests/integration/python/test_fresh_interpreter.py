@@ -2,11 +2,17 @@
 
 from __future__ import annotations
 
+import os
+import tempfile
+from pathlib import Path
+
 import pytest
 
 from actors.core.spec.job import job_from_mapping
 from actors.errors import InvalidSpec
-from tests.integration.python.test_runner import _log, _output, _run
+from tests.integration.node_process import running, until
+from tests.integration.python.test_runner import _log, _output, _run, _submit
+from tests.parts import need
 
 
 @pytest.mark.parametrize("library", ["captures", "six"])  # a listed library imports the first
@@ -47,6 +53,34 @@ def test_a_job_can_have_a_new_interpreter_with_its_own_hash_seed(node, expressio
     code = f"import os\ndef run(n): return {expression}, n, len(os.listdir('/proc/self/fd')) - 1"
     one, other = (_output(node, code, environment=environment, input=7) for _ in range(2))
     assert one[0] != other[0] and one[1:] == [7, 3]
+
+
+@pytest.mark.slow
+def test_a_new_interpreter_starts_although_its_user_has_used_up_the_memory_for_pipes():
+    need("root", os.geteuid() == 0, "only root becomes another user")
+    hoard = """
+        import contextlib, fcntl, os, time
+        for size in (2**20, 2**17):
+            with contextlib.suppress(OSError):
+                for _ in range(400):
+                    fcntl.fcntl(os.pipe()[0], fcntl.F_SETPIPE_SZ, size)
+        print("full")
+        time.sleep(600)
+    """
+    code = f"def run(): return len({'ö' * 15_000!r})"
+    with tempfile.TemporaryDirectory() as folder:
+        Path(folder).chmod(0o711)
+        with running(Path(folder) / "data", "--slots=2") as node:
+            if "can't enter the folder" in (detail := _run(node, "pass", user="daemon")["detail"]):
+                pytest.skip(detail)
+            hoarder = _submit(node, hoard, user="daemon")
+            try:
+                assert until(lambda: _log(node, hoarder)).startswith("full")
+                keys = {"environment": {"JOBD_PRELOAD": "none"}, "limits": {"fsize": "1KiB"}}
+                assert _output(node, code, user="daemon", **keys) == 15_000
+            finally:
+                node.call("POST", f"/jobs/{hoarder}/cancel")
+                node.ended(hoarder)
 
 
 @pytest.mark.parametrize("value", [False, 0, "None", "scikit-learn", "torch,"])
