@@ -33,6 +33,21 @@ def test_the_message_above_a_stack_trace_is_shown(tab):
     expect(tab.main.locator("header")).to_contain_text("the bucket has no owner")
 
 
+def test_the_explanation_of_a_timeout_is_shown_once(tab):
+    code = "export const run = () => { console.log('polling'); setInterval(() => {}, 250) }"
+    script = {"type": "js", "code": code, "timeout": "1s"}
+    job = tab.node.submit(name="poll", **script)
+    tab.node.call("PUT", "/pipelines/watch", {"name": "watch", "jobs": {"look": script}})
+    run = tab.node.call("POST", "/pipelines/watch/trigger", {})["run_id"]
+    assert tab.node.call("GET", f"/runs/{run}?wait=60s")["state"] == "failed"
+    tab.node.ended(job)
+    tab.log_in()
+    for name in ("watch", "poll"):
+        row = tab.main.get_by_role("listitem", name=name)
+        expect(row).to_contain_text("polling")
+        assert row.inner_text().count("waiting for an interval") == 1, row.inner_text()
+
+
 def test_a_label_starts_the_same_kind_of_run_everywhere(tab):
     jobs = {"build": JOB, "ship": JOB | {"cmd": "false", "needs": "build"}}
     tab.node.call("PUT", "/pipelines/release", {"name": "release", "jobs": jobs})

@@ -1,6 +1,6 @@
 // The top of the overview: failures, their last log lines, and whether they have been resolved.
 
-import { useState } from "react";
+import { createContext, use, useState } from "react";
 import { Ansi } from "@/components/job/ansi";
 import { RunAgain } from "@/components/job/run-again";
 import { Link } from "@/components/link";
@@ -11,18 +11,26 @@ import { prose, Time } from "@/components/text";
 import { pageOf } from "@/lib/address";
 import { hasRecovered, SINCE, type Attention, type Breakage } from "@/lib/attention";
 import { count, ending, shortId } from "@/lib/format";
-import { linesOf } from "@/lib/log";
+import { linesOf, type Line } from "@/lib/log";
 import { useApi } from "@/lib/queries";
 import type { RunView } from "@/lib/schema";
 import type { Warning } from "@/lib/warnings";
 
 const SHOWN = 8;
+const NOTE = "[jobd] ";
 const STILL = { live: false };
 const FAILED_JOBS = `/jobs?state=failed&since=${SINCE}`;
 
+/** The cause that a row gives above its log lines. */
+const Cause = createContext("");
+
 function LastLines({ job, task, message }: { job: string; task?: number | null; message: string }) {
   const { data, error } = useApi("/jobs/{id}/logs", { id: job, task, tail: 3 }, STILL);
-  const lines = data?.items.flatMap(linesOf) ?? [];
+  const cause = use(Cause);
+  // JobD's notes about the end of an attempt are both in its log and in its detail.
+  const isRepeated = ({ text }: Line) =>
+    text.startsWith(NOTE) && cause.includes(text.slice(NOTE.length));
+  const lines = data?.items.flatMap(linesOf).filter((line) => !isRepeated(line)) ?? [];
   // The message of a JavaScript error is its first line, followed by its first stack frame.
   const isShown = lines.some(
     ({ text }) => text.includes(message) || message.startsWith(`${text} at `),
@@ -111,7 +119,7 @@ function Broken(breakage: Breakage) {
         <Results kind={kind} results={results} />
         {!recovered && again}
       </span>
-      {!recovered && lines}
+      {!recovered && <Cause value={how}>{lines}</Cause>}
     </li>
   );
 }
