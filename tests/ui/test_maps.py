@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import re
+from functools import partial
+
 import pytest
 from playwright.sync_api import expect
 
@@ -51,3 +54,18 @@ def test_the_row_of_a_map_counts_its_items_live(memory_tab, path):
         served.do(served.node.run, job)
     expect(tab.row("embed")).to_contain_text("✔ 30 items succeeded")
     expect(tab.main.locator(".news")).to_have_count(0)
+
+
+@pytest.mark.parametrize(
+    ("codes", "shown"), [((1, 0), "10 of 20 items failed"), ((0, 1), "has not succeeded since")]
+)
+def test_the_other_jobs_of_a_map_do_not_resolve_its_failed_job(memory_tab, codes, shown):
+    tab, served = memory_tab, memory_tab.node
+    for items, code in zip(("0-9", "10-19"), codes, strict=True):
+        served.node.clock.time_ms += 1000
+        labels = {"map": make_id(NOW_MS, 0), "map.items": items, "map.total": "20"}
+        spec = {"name": "embed", "type": "python", "code": "def run(): ...", "labels": labels}
+        job = served.call("POST", "/jobs", spec)["id"]
+        served.do(partial(served.node.run, job, code=code))
+    tab.log_in()
+    expect(tab.main.get_by_role("listitem", name="embed")).to_have_text([re.compile(shown)])

@@ -1,10 +1,12 @@
 // The things that need a person. The overview lists them, and the tab's title counts them.
 
 import { createContext } from "react";
+import { pageOf } from "./address";
 import { get } from "./api";
+import { mapOf } from "./maps";
 import { cache, useRead, type Source } from "./queries";
 import type { CauseView, JobGroup, JobView, RunView } from "./schema";
-import { readWarnings } from "./warnings";
+import { readWarnings, type Warning } from "./warnings";
 
 export const SINCE = "24h";
 const SINCE_MS = 86_400_000;
@@ -116,15 +118,30 @@ async function brokenPipelines(): Promise<Breakage[]> {
   return Promise.all(found);
 }
 
+/** Give a map with failed items one row. Its other jobs don't resolve the failure of one job. */
+function oncePerMap(failures: Breakage[], warnings: Warning[]) {
+  function isAbout({ failed }: Breakage, { href }: Warning) {
+    const map = "pipeline" in failed ? undefined : mapOf(failed);
+    return map !== undefined && href === pageOf("map", map);
+  }
+  const kept = failures.filter(
+    (failure) => !hasRecovered(failure) || !warnings.some((warning) => isAbout(failure, warning)),
+  );
+  return {
+    failures: kept,
+    warnings: warnings.filter((warning) => !kept.some((failure) => isAbout(failure, warning))),
+  };
+}
+
 async function readAttention() {
-  const [jobs, pipelines, runs, nodes, warnings] = await Promise.all([
+  const [jobs, pipelines, runs, nodes, problems] = await Promise.all([
     brokenJobs(),
     brokenPipelines(),
     get("/runs", { state: "running", limit: 500 }),
     get("/nodes"),
     readWarnings(SINCE_MS),
   ]);
-  const failures = [...pipelines, ...jobs.names];
+  const { failures, warnings } = oncePerMap([...pipelines, ...jobs.names], problems);
   const gated = runs.items.filter((run) => run.steps.waiting);
   const lost = nodes.items.filter((node) => node.state === "lost");
   const failing = failures.filter((failure) => !hasRecovered(failure));

@@ -74,7 +74,7 @@ async function topics(): Promise<Warning[]> {
 /** A job with failed items succeeds, so only its map shows the failure. */
 async function maps(sinceMs: number): Promise<Warning[]> {
   return (await latestMaps(`${sinceMs}ms`))
-    .filter(({ failed, jobs }) => failed && !jobs.failed)
+    .filter(({ failed }) => failed)
     .map((map) => ({
       name: map.name,
       href: pageOf("map", map.id),
