@@ -32,6 +32,8 @@ COMMIT;
 # The pin that a released set leaves behind stands for no transfer.
 TRANSFERS: Final = "SELECT count(*) FROM pin WHERE NOT is_marked AND digest NOT IN released"
 
+IS_MARKED: Final = "SELECT 1 FROM pin WHERE digest = ? AND is_marked"
+
 MISSING_CHILDREN: Final = """
 SELECT child, size_bytes FROM edge WHERE parent = ? AND child NOT IN (SELECT digest FROM chunk)
 """

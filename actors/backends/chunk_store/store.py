@@ -236,7 +236,10 @@ class DiskChunks:
                         f"this node hasn't asked for the chunk {chunk}, or the upload has expired",
                         remedy=f"Send PUT /filesets/{digest} to learn which chunks are missing.",
                     )
+            is_repair = db.execute(index.IS_MARKED, (bytes.fromhex(digest),)).fetchone()
         self._write(chunks)
+        if is_repair:  # no `mark` follows, which would sync the chunks
+            self._sync()
 
     def collect(self, name: str, chunks: Sequence[Chunk]) -> None:
         """Store chunks under a pinned temporary name, while their set has no digest yet."""

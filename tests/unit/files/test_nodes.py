@@ -7,6 +7,7 @@ import random
 import shutil
 import tarfile
 import threading
+from contextlib import closing
 from functools import wraps
 
 import pytest
@@ -342,6 +343,8 @@ async def test_the_first_upload_after_damage_repairs_it(make, tmp_path, is_chang
             damage(node, chunk)
         packed = make(small=2) if is_changed else packed
         assert 2 * MIB < await node.upload(packed) < 3 * MIB
+        with closing(DiskChunks(node.files.store._directory)) as after_a_crash:
+            assert not after_a_crash.missing(packed.summary.digest, 1).digests
         assert await unpacked(node, packed, tmp_path / "out") == packed.summary
 
 
