@@ -336,7 +336,7 @@ class QuickJS:
 
     def _error(self, reason: Value, causes: int = _CAUSES) -> ScriptError:
         if not self._is_error(reason):
-            return ScriptError("", self._shown(reason)[:_MESSAGE_CHARS])
+            return ScriptError("", _shortened(self._shown(reason)))
         name, message, stack = (
             self._property(reason, key) for key in (b"name", b"message", b"stack")
         )
@@ -346,7 +346,7 @@ class QuickJS:
             if not message.endswith(inner.message):  # or it has quoted its cause itself
                 message = f"{message}; caused by {inner}"
         self._free(cause)
-        return ScriptError(name[:_MESSAGE_CHARS], message[:_MESSAGE_CHARS], stack[:_STACK_CHARS])
+        return ScriptError(_shortened(name), _shortened(message), stack[:_STACK_CHARS])
 
     def _is_error(self, value: Value) -> bool:
         """Return whether a value is an Error, or has a stack like one, as a DOMException does."""
@@ -407,6 +407,11 @@ _TRACK_REJECTION: Final = TrackRejection(
         promise, reason, is_handled
     )
 )
+
+
+def _shortened(text: str) -> str:
+    """Truncate a long message. The ellipsis lets masking find a secret that was cut in two."""
+    return text if len(text) <= _MESSAGE_CHARS else f"{text[:_MESSAGE_CHARS]}…"
 
 
 def _encoded(text: str) -> bytes:

@@ -38,3 +38,7 @@ def test_a_secret_in_an_error_is_masked_wherever_the_error_is_shown(node):
     assert job["detail"].startswith("Error: bad *** ***")
     for part in ("attempts", "events", "logs", "explain"):
         assert "s3cret" not in json.dumps(node.call("GET", f"/jobs/{job['id']}/{part}"))
+    # A long message is cut off within the secret, and the detail shows its end.
+    code = "export function run(ctx) { throw new Error('x'.repeat(8192 - 10) + ctx.env.T) }"
+    detail = ended(node, code, environment={"T": {"secret": "token"}})["detail"]
+    assert "x***… at run" in detail, detail
