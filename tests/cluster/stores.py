@@ -130,7 +130,7 @@ def _refusal(status: int, content: bytes) -> Exception:
     code = str(problem.get("type", "")).rpartition(":")[2]
     if problem.get("accepted") == "unknown" or code in ("outcome_unknown", "timeout"):
         return Unknown(code)
-    if status in (409, 503):
+    if status in (409, 429, 503):
         return Refused(code)
     return AssertionError(f"{status} {problem}")
 
