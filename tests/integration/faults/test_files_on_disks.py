@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import glob
 import os
 import shutil
 import subprocess
@@ -24,7 +25,7 @@ def test_files_that_do_not_fit_are_refused_and_leave_nothing(small_disk):  # noq
         assert (job["state"], job["reason"]) == ("failed", "files")
         assert "DISK_PERCENT" in job["detail"]
         succeeded(node, node.submit(cmd="true", files=[small]))
-        until(lambda: not list(node.data.glob("work/*/*")))
+        until(lambda: not glob.glob("work/*/*", root_dir=node.data))  # noqa: PTH207 - they vanish
         assert shutil.disk_usage(small_disk).used < 40 << 20
 
 
