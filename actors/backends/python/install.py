@@ -119,8 +119,8 @@ def _find_uv() -> str:
     if found := shutil.which("uv"):
         return found
     raise SystemExit(
-        "this node needs uv to install a job's dependencies; "
-        "run `pip install 'jobd-cluster[python]'` on the node"
+        "uv, which installs a job's dependencies, is missing from this node's environment; "
+        "install JobD on the node again, with its own dependencies"
     )
 
 
