@@ -30,6 +30,9 @@ class NodeRecord(msgspec.Struct, frozen=True, array_like=True):
 
     `drain` is the mode of a drain in progress, and `drain_by_ms` its deadline, or 0 if there is
     none. Jobs stay off the node's GPUs until `gpus_paused_until_ms`.
+
+    `version` and `remote_upgrades` need no schema version, since they matter while it is still low.
+    If an older node drops them in a rewrite, the node that they describe writes them again.
     """
 
     name: str
@@ -45,3 +48,5 @@ class NodeRecord(msgspec.Struct, frozen=True, array_like=True):
     gpus_paused_until_ms: int = 0
     profile: NodeProfile | None = None
     kafka: str = ""  # where Kafka clients reach it: tcp://HOST:PORT or tls://HOST:PORT
+    version: str = ""  # of JobD
+    remote_upgrades: bool = False  # its owner allows them, so the cluster's level waits for it

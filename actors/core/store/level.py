@@ -6,6 +6,8 @@ V1  The level is the highest version that every voter, and every other node whos
 V2  A transaction that writes a value above the level is rejected: some node couldn't read it.
 V3  The level never falls. A node that can't read that version neither joins nor keeps running,
     because it would mistake unreadable values for missing ones.
+V4  A node that accepts remote upgrades counts for V1 even while it is away, until it is removed.
+    It has to be able to start, or nobody could upgrade it without logging in to its machine.
 """
 
 from __future__ import annotations
@@ -18,6 +20,7 @@ from actors.errors import Conflict, DataDirectory
 from actors.model import keys
 from actors.model.codec import SCHEMA, encode
 from actors.model.level import Level
+from actors.model.node import NodeRecord
 
 _FIRST = 1
 
@@ -30,8 +33,7 @@ def level_of(view: View) -> int:
 
 def raise_level(view: View, voters: Iterable[str], now_ms: int) -> Txn | None:
     """Return the transaction that raises the level, or None if it can't be raised yet."""
-    up = {keys.last(key) for key, entry in view.scan(keys.SESSIONS) if entry.noun.state == "up"}
-    records = {key: view.get(key) for key in map(keys.node, sorted({*voters, *up}))}
+    records = {key: view.get(key) for key in map(keys.node, sorted(_counted(view, voters)))}
     level = min(entry.noun.level if entry is not None else _FIRST for entry in records.values())
     if level <= level_of(view):
         return None
@@ -46,6 +48,20 @@ def raise_level(view: View, voters: Iterable[str], now_ms: int) -> Txn | None:
     )
 
 
+def holding_back(view: View, voters: Iterable[str]) -> set[str]:
+    """Return the nodes that the level waits for, because another node reads a newer version."""
+    entries = {node: view.get(keys.node(node)) for node in _counted(view, voters)}
+    reads = {node: entry.noun.level for node, entry in entries.items() if entry is not None}
+    newest = max(reads.values(), default=_FIRST)
+    return {node for node, level in reads.items() if level < newest}
+
+
+def _counted(view: View, voters: Iterable[str]) -> set[str]:
+    up = (key for key, entry in view.scan(keys.SESSIONS) if entry.noun.state == "up")
+    awaited = (key for key, entry in view.scan(keys.NODES) if entry.noun.remote_upgrades)
+    return {*voters, *map(keys.last, up), *map(keys.last, awaited)}
+
+
 def not_yet(view: View, txn: Txn) -> Conflict | None:
     """Return the error for a transaction that writes a value that some node can't read (V2)."""
     level = level_of(view)
@@ -55,10 +71,21 @@ def not_yet(view: View, txn: Txn) -> Conflict | None:
     too_old = "run an older version that doesn't support this feature"
     upgrade = "upgrade every node; `jobctl cluster` shows the cluster schema version as `level`"
     if older:
-        return Conflict(f"some nodes in the cluster {too_old}: {', '.join(older)}", remedy=upgrade)
+        away = [node.name for node, is_up in older if node.remote_upgrades and not is_up]
+        names = ", ".join(node.name for node, _ in older)
+        remedy = f"{wake_or_remove(away[0])}; {upgrade}" if away else upgrade
+        return Conflict(f"some nodes in the cluster {too_old}: {names}", remedy=remedy)
     return Conflict(
         f"the cluster has not yet confirmed that none of its nodes {too_old}",
         remedy=f"try again in a moment, or {upgrade}",
+    )
+
+
+def wake_or_remove(name: str) -> str:
+    """Return the remedy for a node that is away and holds the level back (V4)."""
+    return (
+        f"{name} is away, so wake it and run `jobctl node upgrade {name}`, or give it up with "
+        f"`jobctl cluster remove {name}`"
     )
 
 
@@ -75,9 +102,15 @@ def _needed(txn: Txn) -> int:
     return max((value[0] for _, value in txn.ops if value is not None), default=_FIRST)
 
 
-def _older(view: View, txn: Txn) -> list[str]:
-    needed = _needed(txn)
-    return sorted(e.noun.name for _, e in view.scan(keys.NODES) if e.noun.level < needed)
+def _older(view: View, txn: Txn) -> list[tuple[NodeRecord, bool]]:
+    """Return the nodes that keep a transaction from being written, and whether each is up."""
+    needed, older = _needed(txn), []
+    for key, entry in view.scan(keys.NODES):
+        node, session = entry.noun, view.get(keys.session(keys.last(key)))
+        is_up = session is not None and session.noun.state == "up"
+        if node.level < needed and (is_up or node.remote_upgrades or not node.worker):
+            older.append((node, is_up))
+    return sorted(older, key=lambda each: each[0].name)
 
 
 def check_level(view: View, reads: int = SCHEMA) -> None:

@@ -13,7 +13,7 @@ from actors.core.cluster.peers import Peers
 from actors.core.ownership.homes import home_key, ranks
 from actors.core.records.buckets import evicted_before_ms
 from actors.core.security import client_keys
-from actors.core.store.level import level_of
+from actors.core.store.level import holding_back, level_of
 from actors.core.store.txn import Txn, at
 from actors.core.topic.grants import check_removal
 from actors.errors import Conflict, NotFound
@@ -25,7 +25,7 @@ from actors.store.replica_messages import ChangeEpoch
 from jobd.api.gateway import MintedToken, RequestKey
 from jobd.api.gateway.cluster_view import cluster_view, executed_by
 from jobd.api.gateway.contact import Contact
-from jobd.api.gateway.node_view import other_view
+from jobd.api.gateway.node_view import other_view, outdated
 from jobd.api.gateway.own_node import OwnNode
 from jobd.api.gateway.peer_reader import PeerReader
 from jobd.api.gateway.repeats import Repeats
@@ -89,7 +89,7 @@ class Cluster:
             known.update(keys.last(key) for key, _ in self._state.scan(prefix))
         own = self._own.view()
         free = {room.node: room.capacity for room in self._own.rooms()}
-        return [
+        nodes = [
             own
             if node == own.id
             else other_view(
@@ -102,6 +102,8 @@ class Cluster:
             )
             for node in sorted(known)
         ]
+        awaited = holding_back(self._state, voters)
+        return [outdated(node) if node.id in awaited else node for node in nodes]
 
     def home_of(self, key: str) -> str:
         """Return the voter that decides first for an entity."""

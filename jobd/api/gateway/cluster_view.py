@@ -8,6 +8,7 @@ from typing import Final
 from actors.core.cluster.heartbeat import CLOCK_SKEW
 from actors.core.consensus.group import GroupStatus
 from actors.core.consensus.quorums import Quorums
+from jobd.api.gateway.node_view import OUTDATED
 from jobd.api.views.cluster_views import ClusterView, ConsensusView, Member, QuorumView
 from jobd.api.views.node_views import NodeView
 
@@ -85,6 +86,7 @@ def _warnings(quorums: Quorums, silent: int, nodes: Sequence[NodeView]) -> Itera
     for node in nodes:
         if any(condition.type == CLOCK_SKEW for condition in node.conditions):
             yield f"the clock of {node.name} is wrong: synchronize it"
+        yield from (each.message for each in node.conditions if each.type == OUTDATED)
 
 
 def _silent_voters(quorums: Quorums, silent: int) -> str:

@@ -4,9 +4,12 @@ from __future__ import annotations
 
 from typing import Any, Final, Literal
 
+from msgspec.structs import replace
+
 from actors.core.cluster.heartbeat import CLOCK_SKEW, ENGINE_AWAY, ISOLATED, Heartbeat
 from actors.core.cluster.node_state import running_on
 from actors.core.placement import NodeCapacity
+from actors.core.store.level import wake_or_remove
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.node import NodeRecord
@@ -19,6 +22,7 @@ from jobd.config_sections.cluster import is_wildcard
 
 Role = Literal["voter", "worker"]
 
+OUTDATED: Final = "outdated"
 _CONDITIONS: Final = {
     CLOCK_SKEW: "its clock is wrong, so it makes no decisions that depend on time",
     ENGINE_AWAY: (
@@ -83,7 +87,7 @@ def other_view(
         addresses |= heartbeat.addresses
     return NodeView(
         **_placed(view, node, session, free or _taken(heartbeat)),
-        version=heartbeat.version if heartbeat is not None else "",
+        version=heartbeat.version if heartbeat is not None else record.version,
         role=role,
         incarnation=session.incarnation if session is not None else 0,
         uptime_s=None,
@@ -92,6 +96,19 @@ def other_view(
         conditions=_told(heartbeat.conditions if heartbeat is not None else ()),
         addresses=_reachable(addresses, record),
     )
+
+
+def outdated(node: NodeView) -> NodeView:
+    """Return the view of a node with the condition that the cluster's level waits for it."""
+    if not node.remote_upgrades:
+        remedy = "upgrade it on its machine"
+    elif node.state == "up":
+        remedy = f"run `jobctl node upgrade {node.name}`"
+    else:
+        remedy = wake_or_remove(node.name)
+    version = f" ({node.version})" if node.version else ""
+    message = f"the cluster schema version waits for {node.name}{version}: {remedy}"
+    return replace(node, conditions=[*node.conditions, Condition(OUTDATED, message)])
 
 
 def _reachable(addresses: dict[str, str], record: NodeRecord) -> dict[str, str]:
@@ -132,6 +149,7 @@ def _placed(
         "memory_bytes_free": capacity.memory_free,
         "cordoned": record.cordoned,
         "drain": drain,
+        "remote_upgrades": record.remote_upgrades,
     }
 
 

@@ -14,7 +14,7 @@ DrainMode = Literal["finish", "requeue"]
 class Condition(msgspec.Struct, frozen=True):
     """A problem that limits what a node can do.
 
-    Examples of `type` are `read_only`, `not_ready`, `isolated` and `clock_skew`.
+    Examples of `type` are `read_only`, `not_ready`, `isolated`, `clock_skew` and `outdated`.
     """
 
     type: str
@@ -43,6 +43,7 @@ class NodeView(msgspec.Struct, frozen=True, kw_only=True):
     the responding node started. The version, labels, executors and totals are those reported at the
     last contact, and are empty or 0 before any contact. `executed` counts the consensus commands
     that the node has executed. `addresses` gives the address of each of its endpoints.
+    `remote_upgrades` is true if an admin can upgrade and configure the node through the API.
     """
 
     id: str
@@ -67,6 +68,7 @@ class NodeView(msgspec.Struct, frozen=True, kw_only=True):
     executed: int
     conditions: list[Condition]
     addresses: dict[str, str]
+    remote_upgrades: bool = False
 
 
 class ActorView(msgspec.Struct, frozen=True, kw_only=True):

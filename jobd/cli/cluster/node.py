@@ -37,6 +37,7 @@ _NODES: Final[tuple[Column, ...]] = (
     ("NAME", lambda item: item["name"]),
     ("ROLE", lambda item: item["role"]),
     ("STATE", lambda item: node_state(item)),
+    ("VERSION", lambda item: item["version"]),
     ("SLOTS", lambda item: f"{item['slots_free']}/{item['slots_total']} free"),
     ("CPU", lambda item: f"{item['cpu_milli_free'] / 1000:g}/{item['cpu_milli_total'] / 1000:g}"),
     ("MEMORY", lambda item: _memory(item)),
@@ -45,7 +46,6 @@ _NODES: Final[tuple[Column, ...]] = (
 )
 _WIDE: Final[tuple[Column, ...]] = (
     ("HEARD", lambda item: heard(item["heard_ms"])),
-    ("VERSION", lambda item: item["version"]),
     ("EXECUTORS", lambda item: ",".join(item["executors"])),
     ("LABELS", lambda item: ",".join(f"{k}={v}" for k, v in item["labels"].items())),
 )

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import msgspec
 import pytest
 
 from actors.core.cluster.joining import JoinCluster, admit
 from actors.core.cluster.session import end_session, open_session
 from actors.core.store import level as levels
-from actors.core.store.level import check_level, level_of, not_yet, raise_level
+from actors.core.store.level import check_level, holding_back, level_of, not_yet, raise_level
 from actors.core.store.state import State
 from actors.core.store.txn import Committed, Conflict, Txn
 from actors.errors import DataDirectory
@@ -24,8 +25,8 @@ def commit(state: State, txn: Txn | None) -> None:
     assert isinstance(state.apply(txn), Committed)
 
 
-def come(state: State, node: str, incarnation: int, level: int) -> None:
-    record = NodeRecord(node, level=level)
+def come(state: State, node: str, incarnation: int, level: int, **more: bool) -> None:
+    record = NodeRecord(node, level=level, **more)
     commit(state, open_session(state, node, incarnation, node, NOW, record=record))
 
 
@@ -63,6 +64,58 @@ def test_a_worker_that_is_gone_holds_nothing_up_and_it_never_falls() -> None:
     come(state, "w", 2, 1)
     assert raise_level(state, ("a", "b"), NOW) is None
     assert level_of(state) == 2
+
+
+def asleep() -> State:
+    """Return an upgraded voter and two sleeping workers, of which `pc` accepts remote upgrades."""
+    state = cluster(a=2)
+    for node in ("pc", "old"):
+        come(state, node, 1, 1, worker=True, remote_upgrades=node == "pc")
+        commit(state, end_session(state, node, "lost", NOW))
+    return state
+
+
+def test_it_waits_for_a_sleeping_node_that_accepts_remote_upgrades() -> None:
+    state = asleep()
+    assert (raise_level(state, ("a",), NOW), holding_back(state, ("a",))) == (None, {"pc"})
+    come(state, "pc", 2, 1, worker=True, remote_upgrades=True)  # awake, or in a trial
+    assert raise_level(state, ("a",), NOW) is None
+    come(state, "pc", 3, 2, worker=True, remote_upgrades=True)
+    assert holding_back(state, ("a",)) == set()
+    commit(state, raise_level(state, ("a",), NOW))
+    assert level_of(state) == 2
+
+
+def test_it_stops_waiting_for_a_node_that_is_removed() -> None:
+    state = asleep()
+    commit(state, Txn((), (("node/pc", None), ("session/pc", None))))
+    commit(state, raise_level(state, ("a",), NOW))
+    assert level_of(state) == 2
+
+
+def test_it_does_not_rise_over_a_sleeping_node_that_wakes_as_an_older_version() -> None:
+    state = cluster(a=2)
+    come(state, "pc", 1, 2, remote_upgrades=True)
+    commit(state, end_session(state, "pc", "left", NOW))
+    txn = raise_level(state, ("a",), NOW)
+    come(state, "pc", 2, 1, remote_upgrades=True)
+    assert txn is not None
+    assert isinstance(state.apply(txn), Conflict)
+
+
+def test_a_feature_that_waits_names_only_the_nodes_that_it_waits_for() -> None:
+    refusal = not_yet(asleep(), Txn((), (("kv/x", b"\2"),)))
+    assert refusal is not None
+    assert refusal.message.endswith("this feature: pc")
+    assert "`jobctl node upgrade pc`" in refusal.remedy
+    assert "`jobctl cluster remove pc`" in refusal.remedy
+
+
+def test_the_flag_is_written_at_any_level_and_old_records_lack_it() -> None:
+    assert encode(NodeRecord("pc", version="0.3.0", remote_upgrades=True))[0] == 1
+    of_0_2_0 = ["pc", "", "", b"", b"", False, "", 0, 5, True, 0, None, ""]
+    stored = b"\1" + msgspec.msgpack.encode(of_0_2_0)
+    assert codec.decode("node", stored) == NodeRecord("pc", level=5, worker=True)
 
 
 def test_it_does_not_rise_over_a_node_that_came_back_as_an_older_version() -> None:
