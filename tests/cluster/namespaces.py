@@ -9,6 +9,7 @@ reset.
 from __future__ import annotations
 
 import functools
+import itertools
 import os
 import shutil
 import subprocess
@@ -53,6 +54,7 @@ class Namespaces:
         self._tag = f"jl{pid % 10**6}"
         self._hosts = {name: f"{self._net}.{n}" for n, name in enumerate(names, 1)}
         self._cuts: set[tuple[str, str]] = set()
+        self._outside = itertools.count(253, -1)
 
     def open(self) -> None:
         """Make the bridge and the namespaces."""
@@ -81,6 +83,16 @@ class Namespaces:
     def prefix(self, name: str) -> tuple[str, ...]:
         """Return what runs a command in a node's namespace, as the same process."""
         return ("ip", "netns", "exec", self._space(name))
+
+    def path(self, name: str) -> str:
+        """Return the file by which a program can enter a node's namespace."""
+        return f"/run/netns/{self._space(name)}"
+
+    def add_outside_address(self) -> str:
+        """Return a new address on the bridge, at which this process can serve the nodes."""
+        address = f"{self._net}.{next(self._outside)}"
+        _run("ip", "addr", "add", f"{address}/24", "dev", self._tag)
+        return address
 
     def limit_rate(self, name: str, rate: str) -> None:
         """Limit a node's link in both directions, to a rate in the units of `tc`."""
