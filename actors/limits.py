@@ -802,6 +802,16 @@ REQUESTS_BURST: Final = 10_000
 REFUSED_PER_S: Final = 5
 # Requests with an invalid token that are allowed at once after a pause.
 REFUSED_BURST: Final = 50
+# Requests per second for the node's release (`/install`) from one address. More get Busy (429).
+INSTALLS_PER_S: Final = 1
+# Requests for the node's release that are allowed at once after a pause.
+INSTALLS_BURST: Final = 20
+# Simultaneous downloads of the node's release on one port. More get Busy (429).
+INSTALLS: Final = 16
+# Simultaneous downloads of the node's release by one address. More get Busy (429).
+INSTALLS_PER_ADDRESS: Final = 4
+# The time for one download of the node's release, after which the connection is closed.
+INSTALL_DOWNLOAD_S: Final = 600
 # The minimum interval at which a node catches up to look for unknown tokens. Their requests wait.
 STRANGER_CATCH_UP_MS: Final = 50
 # Spans that are waiting for the OTLP endpoint. Further spans are dropped and counted.

@@ -19,6 +19,7 @@ from actors.core.security.url_policy import Networks
 from actors.errors import JobdError
 from actors.runtime.transport.binding import not_bound
 from jobd import __version__
+from jobd.api.access.install import INSTALL_ROUTE
 from jobd.api.cluster.health import HEALTH_ROUTES
 from jobd.api.gateway.gateway import Gateway
 from jobd.api.routing.call import Call, Clock, Reply
@@ -28,6 +29,7 @@ from jobd.api.table import PREFIX, ROUTES
 from jobd.http.bodies import Bodies, expect_later
 from jobd.http.connections import Connections, GuardedRunner
 from jobd.http.dispatch import dispatcher
+from jobd.http.downloads import Downloads
 from jobd.http.front import add_security_headers, front
 from jobd.http.guard import Guard, log_refusal
 from jobd.http.openapi import openapi
@@ -64,7 +66,7 @@ _OPENAPI: Final = Route(
 
 def route_table() -> list[tuple[str, Route]]:
     """Return every route with its full path."""
-    root = [(route.path, route) for route in HEALTH_ROUTES]
+    root = [(route.path, route) for route in (*HEALTH_ROUTES, INSTALL_ROUTE)]
     return root + [(PREFIX + route.path, route) for route in (*ROUTES, _OPENAPI)]
 
 
@@ -92,6 +94,8 @@ def build_app(
     table, bodies = route_table(), Bodies()
     for path, route in table:
         handler = dispatcher(route, gateway, clock, bodies)
+        if route is INSTALL_ROUTE:
+            handler = Downloads(handler).serve
         resource = app.router.add_resource(_apart(path, table).replace(":.+}", _ANY_TEXT))
         added = resource.add_route(route.method, handler, expect_handler=expect_later)
         matched[added] = route

@@ -17,6 +17,7 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.findings import print_findings
 from jobd.discovery import is_alive
 from jobd.node.telemetry.own_log import read_own_log
+from jobd.release.line import JOIN_NOTES, LOGIN_NOTES
 from jobd.service.diagnosis import diagnose
 from jobd.service.enrolment import enrol, has_joined, has_served
 from jobd.service.layout import SYSTEM_USER, Layout
@@ -150,10 +151,18 @@ def _say_next_steps(
         say("\nOnce the node is running, invite another node and yourself:")
         say(f"  {jobctl} invite --node\n  {jobctl} invite {name} --scope admin")
         return
-    node = client.submit("/invites/nodes", body={}).json
+    # A person's invite waits for the node's certificate, which both lines need.
     person = client.submit("/invites", body={"name": name, "scopes": ["admin"]}).json
+    node = client.submit("/invites/nodes", body={}).json
     say("\nTo add a machine that runs jobs, run this there:")
-    say(f"  sudo jobd install --join {node['invite']}")
+    say(_use_of(node, "sudo jobd install --join", JOIN_NOTES))
     say("\nTo use the cluster as an admin, run this on your laptop:")
-    say(f"  jobctl login {person['invite']}")
+    say(_use_of(person, "jobctl login", LOGIN_NOTES))
     say("\nEach invite works once, within 24 hours. Keep them secret. `jobctl invite` makes more.")
+
+
+def _use_of(made: dict[str, str], command: str, notes: tuple[str, ...]) -> str:
+    """Return an invite's line with its notes, or else the command for a machine that has JobD."""
+    if line := made.get("install_line"):
+        return "\n".join(("", f"  {line}", "", *notes))
+    return f"  {command} {made['invite']}"

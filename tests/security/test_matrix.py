@@ -26,6 +26,7 @@ SCOPE_OF: Final = {
         "accept_invite",
         "create_session",
         "get_ca",
+        "get_installer",
         "get_liveness",
         "get_readiness",
         "meet_tunnel",
@@ -237,7 +238,7 @@ CASES: Final = [
 @pytest.fixture(scope="module")
 def shared() -> Iterator[Facade]:
     with pytest.MonkeyPatch.context() as patch:
-        for name in ("REFUSED_BURST", "REQUESTS_BURST"):
+        for name in ("REFUSED_BURST", "REQUESTS_BURST", "INSTALLS_BURST"):
             patch.setattr(limits, name, 1_000_000)
         with facade() as one:
             yield one

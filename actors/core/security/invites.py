@@ -37,6 +37,12 @@ def create(view: View, invite_id: str, invite: Invite) -> Txn:
     return Txn((absent(key),), (*expired, (key, encode(invite))), now_ms=now_ms)
 
 
+def has_unused(view: View, now_ms: int) -> bool:
+    """Return whether any invite, of a person or of a node, can still be used."""
+    kinds = (view.scan(keys.INVITES), view.scan(keys.JOIN_TOKENS))
+    return any(entry.noun.expires_ms > now_ms for entries in kinds for _, entry in entries)
+
+
 def withdrawals(view: View) -> tuple[Op, ...]:
     """Return the operations that delete all unused invites, of people and of nodes."""
     kinds = (view.scan(keys.INVITES), view.scan(keys.JOIN_TOKENS))

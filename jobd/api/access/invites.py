@@ -20,6 +20,7 @@ from jobd.api.routing.route import Route
 
 if TYPE_CHECKING:
     from jobd.api.gateway.access import Invited
+    from jobd.api.gateway.handout import Handout
 
 _Hex32 = Annotated[str, Meta(pattern="^[0-9a-f]{64}$", max_length=64)]
 
@@ -39,12 +40,17 @@ class InviteBody(NodeInviteBody, frozen=True, forbid_unknown_fields=True, kw_onl
 
 
 class NewInvite(msgspec.Struct, frozen=True):
-    """A new invite. A replay contains only its id, so revoke that id and create another."""
+    """A new invite. A replay contains only its id, so revoke that id and create another.
+
+    `install_line` is a shell command that installs this node's release on another machine and uses
+    the invite there. It is null if pip installed this node, or if it has no public listener.
+    """
 
     id: str
     invite: str | None
     expires_at: Stamp | None
     warnings: list[str] = []
+    install_line: str | None = None
 
 
 class InviteView(msgspec.Struct, frozen=True, kw_only=True):
@@ -114,13 +120,14 @@ async def create_invite(call: Call[ChangeQuery, InviteBody]) -> Reply:
     made = await call.gateway.access.invite_person(
         body.name, scopes, ttl_ms_of(body.ttl), only=only, request=call.request_key("create_invite")
     )
-    return _reply(made, *grant_warnings(call.gateway.view, only))
+    return _reply(call.gateway.handout, made, *grant_warnings(call.gateway.view, only))
 
 
 async def create_node_invite(call: Call[ChangeQuery, NodeInviteBody]) -> Reply:
     """Create an invite with which one node can join: a join token with the nodes' addresses."""
     request = call.request_key("create_node_invite")
-    return _reply(await call.gateway.access.invite_node(ttl_ms_of(call.body.ttl), request=request))
+    made = await call.gateway.access.invite_node(ttl_ms_of(call.body.ttl), request=request)
+    return _reply(call.gateway.handout, made)
 
 
 async def accept_invite(call: Call[NoQuery, AcceptBody]) -> Reply:
@@ -154,10 +161,11 @@ def ttl_ms_of(text: str) -> int:
     return ttl_ms
 
 
-def _reply(made: Invited, *warnings: str) -> Reply:
+def _reply(handout: Handout, made: Invited, *warnings: str) -> Reply:
     if made.invite is None:
         return once(made.written, NewInvite(made.id, None, None))
-    new = NewInvite(made.id, made.invite.text(), stamp(made.invite.expires_ms), list(warnings))
+    expires_at, line = stamp(made.invite.expires_ms), handout.line(made.invite)
+    new = NewInvite(made.id, made.invite.text(), expires_at, list(warnings), line)
     return once(made.written, new)
 
 

@@ -37,6 +37,7 @@ from jobd.api.gateway.cluster import Cluster
 from jobd.api.gateway.consumers import Consumers
 from jobd.api.gateway.contact import Contact
 from jobd.api.gateway.groups import Groups
+from jobd.api.gateway.handout import Handout
 from jobd.api.gateway.hooks import Hooks
 from jobd.api.gateway.job_files import JobFiles
 from jobd.api.gateway.jobs import Jobs
@@ -93,6 +94,7 @@ class Gateway:
         self.cluster = Cluster(repeats, peers, contact, self._others, own)
         self.schedules = Schedules(repeats, self._check_spec)
         self.access = Access(repeats, reads, self.cluster, own)
+        self.handout = Handout(state, clock.now_ms, own.view, own.release)
         self.topics = Topics(repeats, host, peers, contact)
         self.groups = Groups(repeats, host, self.topics, contact, peers.node)
         self.consumers = Consumers(repeats, self.topics, self.groups)

@@ -18,6 +18,7 @@ from jobd.api.gateway import NodeStatus, StagedBackup
 from jobd.api.views.cluster_views import ClusterView
 from jobd.api.views.diagnosis_views import Diagnosis, NodeLogLine
 from jobd.api.views.node_views import NodeView
+from jobd.release.installed import Release
 
 if TYPE_CHECKING:
     from jobd.tunnel.tunnels import Tunnels
@@ -66,3 +67,4 @@ class OwnNode(NamedTuple):
     diagnostics: Diagnostics
     new_authority: Callable[[Iterable[bytes]], Awaitable[Authority]]
     tunnels: Tunnels
+    release: Release | None = None  # pip installs none

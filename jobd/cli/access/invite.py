@@ -10,6 +10,7 @@ from jobd.cli.access.token import SCOPES, allowed
 from jobd.cli.base.client import Client
 from jobd.cli.base.output import Column, note, output_option, print_items, print_one
 from jobd.cli.base.session import Session, pass_session
+from jobd.release.line import JOIN_NOTES, LOGIN_NOTES
 
 DEFAULT_SCOPES: Final = ("read", "run", "write")
 _COLUMNS: Final[tuple[Column, ...]] = (
@@ -52,7 +53,8 @@ def invite(
     """Invite a person or a node to the cluster.
 
     NAME becomes the name of the person's token. An invite works once, and anyone who has it can use
-    it, so send it as you would send a password. Only the invite is printed to stdout.
+    it, so send it as you would send a password. Only the invite is printed to stdout. Unless
+    pip installed the node, you also get a line that installs JobD on the other machine.
     """
     if sum((name is not None, for_node, listing)) != 1:
         raise click.UsageError("give exactly one of a NAME, --node and --list")
@@ -72,10 +74,12 @@ def invite(
         print_one(form, made, name=f"invite/{made['id']}")
         return
     click.echo(made["invite"])
-    note(
-        f"  On the other machine, run `{use}` before {made['expires_at']}.",
-        f"  To withdraw the invite, run `{revoke} {made['id']}`.",
-    )
+    if line := made.get("install_line"):  # older nodes lack the field
+        note("", f"  On the other machine, run this line before {made['expires_at']}:", "")
+        note(f"  {line}", "", *(f"  {text}" for text in (JOIN_NOTES if for_node else LOGIN_NOTES)))
+    else:
+        note(f"  On the other machine, run `{use}` before {made['expires_at']}.")
+    note(f"  To withdraw the invite, run `{revoke} {made['id']}`.")
 
 
 @click.command()

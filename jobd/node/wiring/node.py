@@ -107,6 +107,7 @@ from jobd.node.wiring.servers import start_servers
 from jobd.node.wiring.tls import NodeTls
 from jobd.node.wiring.topics import open_topic_log, start_topics
 from jobd.node.wiring.tunnels import open_tunnels
+from jobd.release.installed import own_release
 from jobd.tunnel.door import TunnelDoor
 
 _log: Final = logging.getLogger(__name__)
@@ -448,6 +449,7 @@ class Node:
                 check_module=check_module,
                 files=self.files,
                 tunnels=tunnels,
+                release=own_release(),
                 diagnostics=NodeDiagnostics(
                     self._config, self._directory.run, self._actors, inspector.pools
                 ),

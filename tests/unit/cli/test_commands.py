@@ -148,6 +148,7 @@ COMMANDS = {
 }
 # Operations without a command of their own; `jobctl api METHOD PATH` makes any.
 EXEMPT = {
+    "get_installer": "the line that `jobctl invite` prints uses it, on a machine without jobctl",
     **dict.fromkeys(
         ["get_job_source", "get_pipeline_source", "get_schedule_source"], "for the UI's editors"
     ),
