@@ -6,10 +6,9 @@ and other nodes with a public listener. The place that worked last is tried firs
 
 from __future__ import annotations
 
-import asyncio
 import base64
 import secrets
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import AsyncIterator, Callable
 from contextlib import AsyncExitStack, asynccontextmanager
 from typing import Final
@@ -36,12 +35,11 @@ from jobd.tls.pinned import pinned_context
 from jobd.tunnel import MEETING_PATH, TICKET_HEADER
 from jobd.tunnel.legs import Leg
 from jobd.tunnel.tickets import Tickets
+from jobd.tunnel.turns import Turns
 from jobd.tunnel.websocket import Address, RejectedError, dial
 
 _PLACES: Final = 4  # that are tried for one tunnel
 _ADDRESSES: Final = 2  # of one place, so that all tries fit into the life of a ticket
-# Tunnels to one node that are being set up. In a larger burst, every handshake would be too late.
-_AT_ONCE: Final = 16
 _AWAY: Final = (ActorDied, ActorUnavailable, AskTimeout, DeadLetter)
 
 
@@ -62,8 +60,7 @@ class Crossings:
         self._machine = machine
         self._local = local
         self._last_met: dict[str, str] = {}  # the place, by the other node
-        self._turns = defaultdict[str, asyncio.Semaphore](lambda: asyncio.Semaphore(_AT_ONCE))
-        self._absences = Counter[str]()  # how often each node didn't respond
+        self._turns = defaultdict[str, Turns](lambda: Turns(NodeUnreachable))
 
     @asynccontextmanager
     async def leg_to(
@@ -75,12 +72,7 @@ class Crossings:
                 "the job runs on another node, and some nodes run an older version without tunnels",
                 remedy="Upgrade every node; `jobctl node list` shows their versions.",
             )
-        absences = self._absences[node]
-        async with AsyncExitStack() as stack:
-            async with self._turns[node]:
-                if self._absences[node] > absences:  # an earlier tunnel has just waited in vain
-                    raise self.away(node)
-                leg = await stack.enter_async_context(self._search(node, attempt, fence, target))
+        async with self._turns[node].enter(self._search(node, attempt, fence, target)) as leg:
             yield leg
 
     @asynccontextmanager
@@ -143,7 +135,6 @@ class Crossings:
         try:
             trouble = await self._host.ask(address, message, timeout_s=limits.TUNNEL_TICKET_S)
         except _AWAY:
-            self._absences[node] += 1
             raise self.away(node) from None
         if trouble:
             raise NoWayError(trouble)

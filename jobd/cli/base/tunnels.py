@@ -24,16 +24,20 @@ from jobd.cli.base.output import note
 from jobd.tls.pinned import pinned_context
 from jobd.tunnel.ends import End, ResetError, SocketEnd, splice
 from jobd.tunnel.legs import Leg, opened
+from jobd.tunnel.turns import Turns
 from jobd.tunnel.websocket import Address, RejectedError, dial
 
 _PAUSE_S: Final = 0.1
 
 
 @asynccontextmanager
-async def open_tunnel(client: Client, path: str, query: dict[str, Any]) -> AsyncIterator[End]:
+async def open_tunnel(
+    client: Client, path: str, query: dict[str, Any], turns: Turns | None = None
+) -> AsyncIterator[End]:
     """Give an end that is connected to the far end of a route. Raises Failure, also later on."""
+    dialling = _leg(client, target_of(path, query))
     try:
-        async with _leg(client, target_of(path, query)) as leg, opened(leg) as end:
+        async with turns.enter(dialling) if turns else dialling as leg, opened(leg) as end:
             yield end
     except JobdError as error:
         problem = problem_of(error)
@@ -104,7 +108,7 @@ def forwarding(
 
 class _Forwarder:
     def __init__(self, client: Client, path: str, query: dict[str, Any]) -> None:
-        self._open = partial(open_tunnel, client, path, query)
+        self._open = partial(open_tunnel, client, path, query, Turns(Unreachable))
         self._connections: set[asyncio.Task[None]] = set()
         self._trouble = ""
 

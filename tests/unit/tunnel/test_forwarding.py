@@ -1,0 +1,39 @@
+"""jobctl's forwarder ends in order, and doesn't flood a node with handshakes."""
+
+from __future__ import annotations
+
+import socket
+from contextlib import ExitStack, suppress
+
+import pytest
+
+from jobd.cli.base.client import Client
+from jobd.cli.base.discovery import Found
+from jobd.cli.base.tunnels import forwarding
+
+
+@pytest.fixture
+def frozen():
+    """Give the socket of a node that never responds."""
+    with socket.create_server(("127.0.0.1", 0)) as node:
+        yield node
+
+
+def client_of(node):
+    return Client(lambda: Found("given", (f"http://127.0.0.1:{node.getsockname()[1]}",), "token"))
+
+
+def test_a_burst_of_connections_dials_a_few_at_a_time_and_fails_together(frozen, monkeypatch):
+    monkeypatch.setattr("jobd.cli.base.tunnels.HURRY_S", 0.1)
+    with ExitStack() as stack:
+        listener = stack.enter_context(socket.create_server(("127.0.0.1", 0)))
+        address = listener.getsockname()
+        burst = [stack.enter_context(socket.create_connection(address, 60)) for _ in range(40)]
+        with forwarding(client_of(frozen), listener, "/", {}):
+            for connection in burst:
+                with pytest.raises(ConnectionResetError):
+                    connection.recv(1)
+    frozen.setblocking(False)
+    with pytest.raises(BlockingIOError):
+        for _ in range(17):
+            frozen.accept()[0].close()
