@@ -86,11 +86,13 @@ def forwarding(
 ) -> Iterator[None]:
     """During a block, give each connection to a listener its own tunnel, in another thread.
 
-    If the block ends without an error, this waits for the connections that are still open.
+    The listener is closed by the end of the block. If the block ends without an error, this also
+    waits for the connections that are still open.
     """
     loop = asyncio.new_event_loop()
     forwarder = _Forwarder(client, path, query)
-    serving = loop.create_task(forwarder.serve(listener))
+    serving, has_stopped = loop.create_task(forwarder.serve(listener)), threading.Event()
+    serving.add_done_callback(lambda _: has_stopped.set())
 
     def run() -> None:
         with asyncio.Runner(loop_factory=lambda: loop) as runner:
@@ -102,6 +104,7 @@ def forwarding(
         yield
     finally:
         loop.call_soon_threadsafe(serving.cancel)
+        has_stopped.wait()  # or else the caller would close a listener that is still in use
     while thread.is_alive():  # Windows can't interrupt a longer wait
         thread.join(_PAUSE_S)
 

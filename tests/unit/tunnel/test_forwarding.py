@@ -23,6 +23,14 @@ def client_of(node):
     return Client(lambda: Found("given", (f"http://127.0.0.1:{node.getsockname()[1]}",), "token"))
 
 
+def test_an_interrupted_forwarder_has_stopped_before_its_listener_is_closed(frozen):
+    for _ in range(20):
+        with socket.create_server(("127.0.0.1", 0)) as listener:
+            with suppress(KeyboardInterrupt), forwarding(client_of(frozen), listener, "/", {}):
+                raise KeyboardInterrupt
+            assert listener.fileno() == -1
+
+
 def test_a_burst_of_connections_dials_a_few_at_a_time_and_fails_together(frozen, monkeypatch):
     monkeypatch.setattr("jobd.cli.base.tunnels.HURRY_S", 0.1)
     with ExitStack() as stack:
