@@ -94,10 +94,11 @@ def running_attempt(view: View, job_id: str, task: int) -> str:
                 remedy="Use the pool's own tools, or run the job on a node.",
             )
         return key
+    remedy = f"`jobctl job why {job_id}` explains why."
     if job.noun.state in TERMINAL:
-        raise Conflict(f"job {job_id} has ended ({job.noun.state})")
+        raise Conflict(f"job {job_id} has ended ({job.noun.state})", remedy=remedy)
     which = f"task {task} of job {job_id}" if job.noun.tasks > 1 else f"job {job_id}"
-    raise Conflict(f"{which} is not running", remedy=f"`jobctl job why {job_id}` explains why.")
+    raise Conflict(f"{which} is not running", remedy=remedy)
 
 
 def supervisor_for_shell(view: View, attempt: str) -> str:

@@ -76,7 +76,11 @@ def forward(
     client, job_id = session.client, session.one_job(reference, ended=False)
     job = client.get(f"/jobs/{job_id}")
     if job["state"] in ENDED:
-        raise Failure(f"job {job_id} has ended ({job['state']})", exit_code=CONFLICT)
+        raise Failure(
+            f"job {job_id} has ended ({job['state']})",
+            remedy=f"`jobctl job why {job_id}` explains why.",
+            exit_code=CONFLICT,
+        )
     if task is not None and task >= job["tasks"]:
         raise Failure(
             f"job {job_id} has no task {task}: it has {job['tasks']}, numbered from 0",

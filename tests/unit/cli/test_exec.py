@@ -23,6 +23,13 @@ def test_the_flags_of_docker_get_a_hint(jobctl, flags, command, hint):
     assert (code, "there is no -it" in err, hint in err) == (64, True, True), err
 
 
+@pytest.mark.parametrize("command", ["exec {}", "forward {} 80"])
+def test_the_error_for_a_job_that_has_ended_leads_to_the_cause(served, jobctl, command):
+    job_id = served.api("POST", "/jobs", COMMAND | {"interactive": True}).json["id"]
+    served.api("POST", f"/jobs/{job_id}/cancel")
+    assert f"`jobctl job why {job_id}`" in jobctl("job", *command.format(job_id).split()).err
+
+
 def test_other_mistakes_and_the_commands_own_flags_get_no_such_hint(jobctl):
     for line in ("run --nosuch grep -i a", "run -t nosuch -- grep -i a", "job exec a ls -l"):
         code, _, err = jobctl(*line.split())
