@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 import socket
 import time
@@ -18,7 +19,7 @@ from jobd.cli.base.failure import CONFLICT, NOT_FOUND, USAGE, Failure
 from jobd.cli.base.output import note
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.follow import ENDED, WAIT_S
-from jobd.discovery import is_loopback
+from jobd.discovery import is_loopback, local_nodes
 
 _HOST: Final = "127.0.0.1"
 _LAST_PORT: Final = 65_535
@@ -110,9 +111,9 @@ def _forward_server(client: Client, server: dict[str, Any], forwards: Sequence[F
     name, wanted = server["name"], forwards[0] if forwards else Forward(server["port"] or 0)
     if server["port"] is None and wanted.local is None:  # the port of its job varies
         wanted = wanted._replace(local=wanted.port)
-    spec = server
+    spec = {}
     if server["type"] == "container":
-        with suppress(Failure):  # a narrow token can't read the spec
+        with suppress(Failure):  # a narrow token can't read it, so the server may need the port
             spec = client.get(path_of("trigger", name))["spec"]
     with (
         suppress(KeyboardInterrupt),
@@ -145,7 +146,7 @@ def listening(
 ) -> Iterator[list[tuple[socket.socket, int]]]:
     """Give a local listener for each port of a job. Raises Failure if a chosen port is taken."""
     # A job on this machine needs its port for itself, even if it has not opened that port yet.
-    may_run_here = is_loopback(client.nodes[0].hostname or "")
+    may_run_here = is_loopback(client.nodes[0].hostname or "") or any(local_nodes(os.environ))
     with ExitStack() as stack:
         listeners = []
         for each in forwards:

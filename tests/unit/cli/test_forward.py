@@ -8,7 +8,10 @@ import pytest
 
 from actors.core.job.task_set import advance
 from actors.core.tunnel import running_attempt
+from jobd.cli.base.client import Client
+from jobd.cli.base.discovery import Found
 from jobd.cli.base.failure import NOT_FOUND, USAGE
+from jobd.cli.jobs.job_forward import Forward, listening
 from jobd.dev.free_port import free_port
 from jobd.http.dispatch import _send_items
 from tests.unit.cli.test_job import newest, spec_of
@@ -27,6 +30,10 @@ def submit(served, **spec):
     return served.api(
         "POST", "/jobs", {"name": "train", "type": "command", "cmd": "true", **spec}
     ).json["id"]
+
+
+def interrupt(*_):
+    raise KeyboardInterrupt
 
 
 def refusal(served, job, query=""):
@@ -91,9 +98,6 @@ def test_run_publishes_the_forwarded_ports_of_a_container(served, jobctl, monkey
 def test_a_container_on_this_machine_keeps_the_port_that_it_needs(
     served, jobctl, monkeypatch, network, is_server
 ):
-    def interrupt(*_):
-        raise KeyboardInterrupt
-
     monkeypatch.setattr("jobd.cli.jobs.job_forward._wait_for_end", interrupt)
     monkeypatch.setattr("jobd.cli.jobs.job_forward.time", SimpleNamespace(sleep=interrupt))
     port = free_port()
@@ -131,3 +135,27 @@ def test_a_client_that_leaves_before_a_stream_begins_is_no_error(served, monkeyp
         served.api("GET", "/changes")
     assert served.api("GET", "/status").status == 200
     assert "Traceback" not in caplog.text
+
+
+def test_a_server_whose_spec_is_hidden_keeps_its_port_on_this_machine(served, jobctl, monkeypatch):
+    monkeypatch.setattr("jobd.cli.jobs.job_forward.time", SimpleNamespace(sleep=interrupt))
+    port = free_port()
+    spec = {"name": "web", "type": "container", "image": "nginx", "network": "host"}
+    served.api("POST", "/jobs", spec | {"trigger": {"serve": {"port": port}}})
+    made = served.api("POST", "/tokens", {"name": "shop", "only": ["trigger/web"]}).json
+    ran = jobctl("--token", made["token"], "job", "forward", "web")
+    assert (ran.code, f"127.0.0.1:{port} ".encode() in ran.out) == (0, False), ran.err
+
+
+@pytest.mark.parametrize("has_node", [False, True])
+def test_a_job_keeps_its_port_on_a_machine_that_has_a_node_but_uses_another(
+    tmp_path, monkeypatch, has_node
+):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.delenv("XDG_RUNTIME_DIR", raising=False)
+    if has_node:
+        (tmp_path / "jobd-data/run").mkdir(parents=True)
+        (tmp_path / "jobd-data/run/node.json").write_text('{"url": "http://127.0.0.1:1"}')
+    client, port = Client(lambda: Found("given", ("https://cloud.invalid",), "token")), free_port()
+    with listening(client, {"type": "command"}, [Forward(port)]) as ((listener, _),):
+        assert (listener.getsockname()[1] == port) != has_node
