@@ -100,35 +100,39 @@ async def add_security_headers(request: web.Request, response: web.StreamRespons
 
 def _answer(error: Exception, request: web.Request, request_id: str) -> web.StreamResponse:
     if isinstance(error, JobdError):
-        problem = problem_of(error, instance=request_id)
-        if request.path.startswith(f"{PREFIX}/servers/"):
-            message = ". ".join(filter(None, (problem.detail, problem.remedy)))
-            problem = replace(problem, message=message)
-        return respond_problem(problem)
+        return _respond(problem_of(error, instance=request_id), request)
     if isinstance(error, web.HTTPException):
-        return error if error.status < 400 else _from_http(error, request_id)
+        return error if error.status < 400 else _from_http(error, request, request_id)
     _log.error("request %s: %s %s", request_id, request.method, request.path, exc_info=error)
     broken = JobdError(f"internal error; look for request {request_id} in the node's log")
-    return respond_problem(problem_of(broken, instance=request_id))
+    return _respond(problem_of(broken, instance=request_id), request)
 
 
-def _from_http(error: web.HTTPException, request_id: str) -> web.Response:
+def _respond(problem: ProblemDetails, request: web.Request) -> web.Response:
+    if request.path.startswith(f"{PREFIX}/servers/"):
+        message = ". ".join(filter(None, (problem.detail or problem.title, problem.remedy)))
+        problem = replace(problem, message=message)
+    return respond_problem(problem)
+
+
+def _from_http(error: web.HTTPException, request: web.Request, request_id: str) -> web.Response:
     if isinstance(error, web.HTTPMethodNotAllowed):
         wrong: JobdError = InvalidInput(f"this path does not support {error.method}")
-        response = respond_problem(
-            problem_of(wrong, code="method_not_allowed", instance=request_id)
+        response = _respond(
+            problem_of(wrong, code="method_not_allowed", instance=request_id), request
         )
         response.headers["Allow"] = error.headers["Allow"]
         return response
     if error.status == 404:
-        return respond_problem(problem_of(NotFound("no such route"), instance=request_id))
-    return respond_problem(
+        return _respond(problem_of(NotFound("no such route"), instance=request_id), request)
+    return _respond(
         ProblemDetails(
             type="about:blank",
             title=error.reason,
             status=error.status,
             instance=request_id,
-        )
+        ),
+        request,
     )
 
 

@@ -153,6 +153,7 @@ def test_an_error_has_the_message_that_openais_sdk_shows(web):
     problem = Server(web.node, "nobody").request("POST", "/v1/chat/completions").json
     assert problem["message"] == f"there is no server nobody. {problem['remedy']}"
     assert "token" in web._replace(token="wrong").request("GET", "/").json["message"]
+    assert web.request("OPTIONS", "/").json["message"] == "this path does not support OPTIONS"
 
 
 def test_a_narrow_token_can_use_a_running_server_but_not_its_job(web):
