@@ -1,7 +1,7 @@
 """The controller for pipeline runs: notifies their entities of changes, timeouts and due gates.
 
-It also admits waiting runs when a concurrency limit allows, and evicts old finished runs and
-unreferenced pipeline definitions.
+It also admits waiting runs when a concurrency limit allows, and evicts old finished runs,
+unreferenced pipeline definitions and the seats of expired tokens.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ from sortedcontainers import SortedList
 from actors import addresses, limits
 from actors.core import dag
 from actors.core.cluster.peers import Peers
+from actors.core.dag.narrow import free_expired_seats
 from actors.core.store.txn import Txn
 from actors.core.store.view import Change, Entry, View
 from actors.homes.entity import Advance
@@ -181,8 +182,10 @@ class RunHome(EvictingHome):
         return [Tell(addresses.pipeline_run(keys.last(key)), again)]
 
     def end_pass(self) -> Iterator[Effect]:
-        """Delete one definition that nothing refers to; the others go with the next passes."""
+        """Delete expired seats and one unreferenced definition. The next passes take the rest."""
         self._has_moved = False
+        if self._homes.wait_ms(keys.SEATS) == 0:
+            yield from self.submit("seats", free_expired_seats(self.view, self.clock.now_ms()))
         for digest in dag.unreferred(self.view):
             if self._homes.wait_ms(keys.definition(digest)) == 0:
                 txn = dag.collect(self.view, digest, self.clock.now_ms())

@@ -6,14 +6,14 @@ N1  A run of a narrow token acts as the token that defined the pipeline. The nar
 N2  A token has `RUNS_PER_NARROW_TOKEN` seats, each of which names the run that took it last. A new
     run takes a seat whose run has finished, and checks the seat's revision. The limit therefore
     holds across nodes, and a finishing run has nothing to release.
-N3  Each new narrow token deletes the seats of one expired token, so seats can't pile up when
-    tokens are replaced without being revoked.
+N3  Revoking a token deletes its seats. The run controller deletes those of expired tokens.
 """
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator
+from itertools import islice
 from typing import Any, Final
 from zlib import crc32
 
@@ -84,13 +84,20 @@ def seats_of(token_id: str) -> list[Key[str]]:
     return [keys.seat(token_id, i) for i in range(limits.RUNS_PER_NARROW_TOKEN)]
 
 
-def expired_seats(view: View, now_ms: int) -> list[Key[str]]:
-    """Return the seats that one expired token has left, for a new narrow token to delete (N3)."""
-    for key, entry in view.scan(keys.token("")):
-        is_over = entry.noun.only and entry.noun.has_expired(now_ms)
-        if is_over and (left := list(filter(view.get, seats_of(keys.last(key))))):
-            return left
-    return []
+def free_expired_seats(view: View, now_ms: int) -> Txn | None:
+    """Return a transaction that deletes seats of expired tokens, as many as fit into it (N3)."""
+    ops = tuple((key, None) for key in islice(_expired_seats(view, now_ms), limits.TXN_OPS))
+    return Txn((), ops, now_ms=now_ms) if ops else None
+
+
+def _expired_seats(view: View, now_ms: int) -> Iterator[str]:
+    after = ""
+    while first := next(iter(view.scan(keys.SEATS, after)), None):
+        token_id = first[0].split("/")[1]
+        token, prefix = view.get(keys.token(token_id)), f"{keys.SEATS}{token_id}/"
+        if token is None or token.noun.has_expired(now_ms):
+            yield from (key for key, _ in view.scan(prefix))
+        after = f"{prefix}~"  # skips the token's other seats
 
 
 def reached_from(view: View, names: Iterable[str]) -> dict[str, PipelineSpec | None]:

@@ -7,7 +7,7 @@ import secrets
 from msgspec.structs import replace
 
 from actors.core.cluster import node_tokens
-from actors.core.dag.narrow import expired_seats, seats_of
+from actors.core.dag.narrow import seats_of
 from actors.core.store.txn import Txn, absent
 from actors.model import keys
 from actors.model.codec import encode
@@ -48,8 +48,7 @@ class Tokens:
         now_ms = self._now_ms()
         token = Token(name, hash_secret(secret), scopes, now_ms, expires_ms, node, only)
         key = keys.token(token_id)
-        freed = [(seat, None) for seat in expired_seats(self._state, now_ms)] if only else []
-        txn = Txn((absent(key),), ((key, encode(token)), *freed), now_ms=now_ms)
+        txn = Txn((absent(key),), ((key, encode(token)),), now_ms=now_ms)
         written, made = await self._repeats.write(lambda: txn, request, made=token_id)
         text = None if written.replayed else format_token(token_id, secret)
         return MintedToken(made, text, written)

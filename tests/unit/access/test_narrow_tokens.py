@@ -176,14 +176,14 @@ def test_a_new_token_of_the_same_name_inherits_nothing(shop):
     assert shop.trigger(again, **key) != run_id
 
 
-def test_a_new_narrow_token_frees_the_seats_of_an_expired_one(shop):
+def test_the_seats_of_an_expired_token_are_deleted(shop):
     shop.trigger(shop.narrow)
     kept, old = shop.stored("seat"), shop.mint("pipeline/embed")
     shop.trigger(old)
     key = keys.token(id_of(old))
     expired = replace(shop.node.state.get(key).noun, expires_ms=1)
     shop.do(shop.node.commit, Txn((), ((key, encode(expired)),)))
-    shop.mint("pipeline/embed")
+    shop.pass_time(31)
     assert shop.stored("seat") == kept
 
 
