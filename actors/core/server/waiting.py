@@ -15,8 +15,9 @@ from actors.model.job import Job
 _NEEDS_A_PERSON: Final = frozenset(("executor", "no_node", "files"))
 _EXECUTOR_DUE_MS: Final = 15_000  # a node that has just started may not have reached its engine yet
 _NODES_TOLD: Final = 3
-# These reasons name other jobs, so a refusal has their own sentence only in its detail.
-_PRIVATE: Final = {"concurrency": "it is waiting for another job to finish"}
+# Any other reason may name other jobs or a command, so its own sentence is only in the detail.
+_PUBLIC: Final = _NEEDS_A_PERSON | {"no_room", "node_away", "queue", "starting", "engine"}
+_INSTEAD: Final = {"concurrency": "it is waiting for another job to finish"}
 
 Explanation = dict[str, Any]  # from `actors.core.scheduling.explain`
 
@@ -92,8 +93,9 @@ def too_late(view: View, server: Server, why: Explanation, problem: str) -> Refu
         cause = "its previous job is still stopping"
     else:
         reasons = why["reasons"]
-        cause = "; ".join(_PRIVATE.get(r["code"], r["message"]) for r in reasons) or problem
-        details[:0] = [reason["message"] for reason in reasons if reason["code"] in _PRIVATE]
+        told = (r["message"] if r["code"] in _PUBLIC else _INSTEAD.get(r["code"]) for r in reasons)
+        cause = "; ".join(filter(None, told)) or problem
+        details[:0] = [reason["message"] for reason in reasons if reason["code"] not in _PUBLIC]
     waited = duration_text(server.source.wait_ms)
     message = f"the server {server.name} was not ready within {waited}"
     remedy = f"Try again, or raise `trigger.serve.wait`. {_ask(server)}"

@@ -12,6 +12,8 @@ from msgspec.structs import replace
 from actors.core import dag
 from actors.core.dag.narrow import risky_templates, trigger_for
 from actors.core.history.history import EndedJob
+from actors.core.server.status import server_named
+from actors.core.server.waiting import too_late
 from actors.core.store.txn import Txn
 from actors.errors import Conflict
 from actors.model import keys
@@ -185,6 +187,14 @@ def test_the_seats_of_an_expired_token_are_deleted(shop):
     shop.do(shop.node.commit, Txn((), ((key, encode(expired)),)))
     shop.pass_time(31)
     assert shop.stored("seat") == kept
+
+
+def test_a_narrow_token_is_told_only_the_reasons_that_are_known_to_be_harmless(shop):
+    shop.submit(name="ollama", trigger={"serve": {}})
+    why = {"reasons": [{"code": "failed", "message": f"attempt 1: {HIDDEN} was not found"}]}
+    view = shop.node.state
+    refusal = shop.do(lambda: too_late(view, server_named(view, "ollama"), why, ""))
+    assert (HIDDEN in refusal.message, HIDDEN in refusal.detail) == (False, True)
 
 
 def test_a_missing_grant_is_audited_as_a_denial(shop):
