@@ -6,6 +6,7 @@ import gc
 import os
 import resource
 import signal
+import tempfile
 from pathlib import Path
 from unittest import mock
 
@@ -83,3 +84,11 @@ def lowered_limits(request):
     marks = request.node.iter_markers("limits")
     with lowered(**{name: value for mark in marks for name, value in mark.kwargs.items()}):
         yield
+
+
+@pytest.fixture
+def top():
+    """A folder that any user can reach, unlike `tmp_path`."""
+    with tempfile.TemporaryDirectory() as name:
+        Path(name).chmod(0o755)
+        yield Path(name).resolve()

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import errno
 import socket
 from collections.abc import Iterator
 from typing import Final
 
+from actors.runtime.transport.binding import needs_root
 from jobd.api.views.cluster_views import Member
 from jobd.api.views.diagnosis_views import Finding
 from jobd.discovery import is_starting_or_running
@@ -44,21 +46,27 @@ def ports(subject: Subject) -> Iterator[Finding]:
         "http.public": config.http.public,
         "cluster.bind": config.cluster.bind,
         "telemetry.metrics": config.telemetry.metrics,
+        "streams.kafka.bind": config.streams.kafka.bind,
     }
     failures = [
-        problem(
-            "ports",
-            f"the node can't listen on {address}: {cause}",
-            f"Stop the program that uses this port (`ss -ltnp` shows it), or change {key}.",
-        )
+        _cannot_listen(key, address, error)
         for key, address in wanted.items()
-        if address and (cause := listen_failure(address))
+        if address and (error := listen_failure(address))
     ]
     yield from failures or [ok("ports", "the node's ports are free")]
 
 
-def listen_failure(address: str) -> str:
-    """Return why this process can't listen on HOST:PORT, or an empty string if it can."""
+def _cannot_listen(key: str, address: str, error: Exception) -> Finding:
+    remedy = f"Change {key} to an address of this machine."
+    if needs_root(address, error):
+        remedy = f"Only root may listen on this port, so change {key} to a port from 1024 upward."
+    elif getattr(error, "errno", None) == errno.EADDRINUSE:
+        remedy = f"Stop the program that uses this port (`ss -ltnp` shows it), or change {key}."
+    return problem("ports", f"the node can't listen on {address}: {_cause(error)}", remedy)
+
+
+def listen_failure(address: str) -> Exception | None:
+    """Return why this process can't listen on HOST:PORT, or None if it can."""
     try:
         host, port = _split(address)
         family = socket.AF_INET6 if ":" in host else socket.AF_INET
@@ -66,8 +74,8 @@ def listen_failure(address: str) -> str:
             listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             listener.bind((host, port))
     except (OSError, ValueError, OverflowError) as error:
-        return _cause(error)
-    return ""
+        return error
+    return None
 
 
 def voters(subject: Subject) -> Iterator[Finding]:

@@ -10,6 +10,7 @@ from actors.errors import ConfigError, JobdError, Unavailable
 
 # While a machine boots, its addresses and names come one by one. ENODEV is ZeroMQ's for both.
 _NOT_YET: Final = (errno.EADDRNOTAVAIL, errno.ENODEV)
+_FIRST_FREE_PORT: Final = 1024  # the default of net.ipv4.ip_unprivileged_port_start
 
 
 class AddressTaken(ConfigError):
@@ -25,4 +26,13 @@ def not_bound(where: str, error: OSError) -> JobdError:
     cause = os.strerror(number) if number > 0 else error.strerror
     if number in _NOT_YET or number < 0:
         return Unavailable(f"{where} can't be bound yet: {cause}")
-    return ConfigError(f"{where} can't be bound: {cause}")
+    remedy = "only root may listen on this port, so choose a port from 1024 upward"
+    return ConfigError(
+        f"{where} can't be bound: {cause}", remedy=remedy if needs_root(where, error) else ""
+    )
+
+
+def needs_root(address: str, error: Exception) -> bool:
+    """Return whether binding HOST:PORT has failed because its port is reserved for root."""
+    port = address.rpartition(":")[2]
+    return isinstance(error, PermissionError) and port.isdecimal() and int(port) < _FIRST_FREE_PORT

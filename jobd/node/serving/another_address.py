@@ -16,7 +16,7 @@ def with_remedy(error: ConfigError | Unavailable, flag: str) -> JobdError:
     Where a port is taken, that is mostly by a node: a second one needs three free ports, and is not
     to find them out one by one.
     """
-    remedy = f"choose another address with {flag}"
+    remedy = f"{error.remedy or 'choose another address'} with {flag}"
     if isinstance(error, AddressTaken):
         free = " ".join(f"{each} 127.0.0.1:0" for each in _PORTS)
         remedy += f"; for a second node on this machine, use {free} to pick free ports"

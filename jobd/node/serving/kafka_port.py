@@ -42,7 +42,7 @@ async def open_kafka_port(
     try:
         bound = f"{host}:{await listener.listen(host.strip('[]'), int(port), context)}"
     except (ConfigError, Unavailable) as error:
-        error.remedy = "choose another address for streams.kafka.bind"
+        error.remedy = f"{error.remedy or 'choose another address'} for streams.kafka.bind"
         raise
     service.url = kafka.url(bound, config.cluster.advertise)
     _log.info("serving Kafka's protocol on %s, for %s", bound, service.url)

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 # An interpreter in a home that nobody may pass is loaded before its process becomes nobody.
 _AS_NOBODY = """
-import os, sys
+import encodings.idna, os, sys
 import uvloop
 import jobd.node.boot, jobd.node.telemetry.logs
 from jobd.__main__ import main

@@ -16,10 +16,9 @@ from jobd.node.data.data_directory import NodeDirectory, new_node_id
 from tests.integration.bad_input.start import CONFIG, DATA_DIRECTORY, PASSING, Refusal, refusal
 from tests.integration.node_process import NodeProcess, running
 from tests.parts import need
+from tests.unit.ordinary_user import NOBODY
 
 pytestmark = pytest.mark.slow
-
-NOBODY = 65534
 
 
 @pytest.fixture(scope="module")
@@ -99,6 +98,19 @@ def test_an_address_that_this_machine_may_yet_get(tmp_path: Path, flag: str) -> 
     assert said.cause.startswith("192.0.2.1:")
     assert said.cause.endswith(" can't be bound yet: Cannot assign requested address")
     assert said.remedy == f"choose another address with {flag}"
+
+
+@pytest.mark.parametrize("flag", ["--http", "--cluster"])
+def test_a_port_that_needs_root(top: Path, flag: str) -> None:
+    if int(Path("/proc/sys/net/ipv4/ip_unprivileged_port_start").read_text()) <= 443:
+        pytest.skip("any user may listen on port 443 here")
+    top.chmod(0o777)
+    said = refusal(top / "data", flag, "127.0.0.1:443", as_nobody=os.geteuid() == 0)
+    assert said == Refusal(
+        CONFIG,
+        "127.0.0.1:443 can't be bound: Permission denied",
+        f"only root may listen on this port, so choose a port from 1024 upward with {flag}",
+    )
 
 
 def test_no_authentication_beyond_loopback(tmp_path: Path) -> None:

@@ -7,8 +7,6 @@ import io
 import os
 import subprocess
 import tarfile
-import tempfile
-from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
@@ -21,27 +19,9 @@ from actors.backends.work_directories import WorkDirectories
 from actors.core.files.patterns import Patterns
 from actors.errors import InvalidInput
 from actors.folders.packing import walk
+from tests.unit.ordinary_user import NOBODY, without_root
 
 ATTEMPT = "attempt/01JD0000000000000000000000/0/1"
-NOBODY = 65534
-
-
-@pytest.fixture
-def top():
-    """A folder that any user can reach, unlike `tmp_path`."""
-    with tempfile.TemporaryDirectory() as name:
-        Path(name).chmod(0o755)
-        yield Path(name).resolve()
-
-
-@contextmanager
-def without_root():
-    user = os.geteuid()
-    os.seteuid(user or NOBODY)
-    try:
-        yield
-    finally:
-        os.seteuid(user)
 
 
 def write(top, files):
