@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 from pathlib import Path
+from typing import Final
+
+WSL_PROGRAMS: Final = "/usr/lib/wsl/lib"  # has nvidia-smi, but isn't on the PATH of services
 
 
 def is_wsl() -> bool:
