@@ -10,12 +10,14 @@ import socket
 from collections.abc import Iterable, Mapping
 from contextlib import closing
 from importlib.util import find_spec
+from pathlib import Path
 from typing import Any, Final
 
 from actors.backends.engine_address import DOCKER, is_cri, socket_of
 from actors.core.spec.job_types.job_type import Extra
 
 CRI_EXTRA: Final = Extra("cri", "grpc")
+PODMAN_SOCKET: Final = "/run/podman/podman.sock"
 _ANSWER_S: Final = 5.0
 _PING: Final = b"GET /_ping HTTP/1.0\r\nHost: engine\r\n\r\n"
 # Both ends of HTTP/2 begin with their settings. So the node needs no gRPC to see a server.
@@ -33,12 +35,21 @@ def engine_sockets(configured: str, environment: Mapping[str, str]) -> list[str]
     if named := environment.get("DOCKER_HOST", ""):
         return [named] if named.startswith(DOCKER) else []
     home, run = environment.get("HOME", ""), environment.get("XDG_RUNTIME_DIR", "")
-    sockets = ["/var/run/docker.sock", "/run/podman/podman.sock"]
+    sockets = ["/var/run/docker.sock", PODMAN_SOCKET]
     if home:
         sockets.append(f"{home}/.docker/desktop/docker.sock")
     if run:
         sockets += [f"{run}/docker.sock", f"{run}/podman/podman.sock"]  # without root
     return [DOCKER + path for path in sockets]
+
+
+def closed_folder(path: str) -> Path | None:
+    """Return the folder above a socket that this user may not enter, if there is such a folder.
+
+    The socket then seems to be missing. Podman's folder is closed to all users except root.
+    """
+    folders = Path(os.path.realpath(path)).parents
+    return next((f for f in folders if os.access(f, os.F_OK) and not os.access(f, os.X_OK)), None)
 
 
 def lacks_extra(address: str) -> bool:

@@ -2,26 +2,35 @@
 
 from __future__ import annotations
 
-import grp
 import os
 import shutil
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from actors.backends.container_engine import CRI_EXTRA, describe_engine, engine_sockets, lacks_extra
+from actors.backends.container_engine import (
+    CRI_EXTRA,
+    PODMAN_SOCKET,
+    closed_folder,
+    describe_engine,
+    engine_sockets,
+    lacks_extra,
+)
 from actors.backends.engine_address import is_cri, socket_of
 from actors.backends.gpu.probe import has_driver
 from jobd.api.views.diagnosis_views import Finding
-from jobd.doctor.subject import Subject, ok, problem, warning
+from jobd.doctor.subject import Subject, group_name, ok, problem, warning
 
 
 def containers(subject: Subject) -> Iterator[Finding]:
     """Check the sockets that the node would try, in the same order."""
     configured = subject.config.execution.container.address
+    named = configured or subject.environment.get("DOCKER_HOST", "")
     failures = []
     for address in engine_sockets(configured, subject.environment):
         path = socket_of(address)
+        if folder := closed_folder(path):
+            failures.append(_closed(subject, path, folder, is_named=bool(named)))
         if not os.access(path, os.F_OK):
             continue
         if is_cri(address):
@@ -33,14 +42,15 @@ def containers(subject: Subject) -> Iterator[Finding]:
             failures.append(_denied(subject, path))
         except OSError as error:
             message = f"no engine responds at {path}: {error.strerror or error}"
-            remedy = "Start the engine, for example with `sudo systemctl enable --now docker`."
+            unit = "podman.socket" if path == PODMAN_SOCKET else "docker"
+            remedy = f"Start the engine, for example with `sudo systemctl enable --now {unit}`."
             failures.append(problem("containers", message, remedy))
         else:
             yield ok("containers", f"engine {engine.get('ServerVersion', '')} responds at {path}")
             if has_driver(subject.environment):
                 yield _toolkit(subject, engine)
             return
-    yield from failures or [_missing(configured or subject.environment.get("DOCKER_HOST", ""))]
+    yield from failures or [_missing(named)]
 
 
 def _cri(subject: Subject, address: str) -> Iterator[Finding]:
@@ -67,11 +77,32 @@ def _missing(named: str) -> Finding:
     )
 
 
+def _closed(subject: Subject, path: str, folder: Path, *, is_named: bool) -> Finding:
+    """Report a socket that may exist. Unless the owner has named it, they may not want it used."""
+    message = f"{subject.user} may not enter {folder}, so this node can't use an engine at {path}"
+    remedy = f"Let {subject.user} enter that folder, and read and write the socket."
+    report = problem if is_named else warning
+    return report("containers", message, _open_podman(subject) if path == PODMAN_SOCKET else remedy)
+
+
+def _open_podman(subject: Subject) -> str:
+    """Return the guide's steps. Each boot closes the folder again, so the unit has to open it."""
+    return (
+        "To use Podman, which lets jobs become root, run `sudo systemctl edit podman.socket` and "
+        f"enter the lines `[Socket]`, `SocketGroup={subject.group}`, "
+        f"`ExecStartPost=chgrp {subject.group} /run/podman` and "
+        "`ExecStartPost=chmod g+x /run/podman`. Then run `sudo systemctl enable podman.socket` "
+        "and `sudo systemctl restart podman.socket`."
+    )
+
+
 def _denied(subject: Subject, path: str) -> Finding:
     gid = Path(path).stat().st_gid
-    group = next((each.gr_name for each in grp.getgrall() if each.gr_gid == gid), str(gid))
+    group = group_name(gid)
     remedy = f"Run `sudo usermod -aG {group} {subject.user}`, and restart the machine."
-    if gid == 0:
+    if path == PODMAN_SOCKET:
+        remedy = _open_podman(subject)
+    elif gid == 0:
         remedy = f"Give the socket a group other than root, and add {subject.user} to that group."
     return problem("containers", f"{subject.user} may not use the engine at {path}", remedy)
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import grp
 import os
 import pwd
 from collections.abc import Mapping, Sequence
@@ -46,10 +47,23 @@ class Subject(NamedTuple):
         except KeyError:
             return str(os.geteuid())
 
+    @property
+    def group(self) -> str:
+        """The name of the primary group of the node's user."""
+        return group_name(os.getegid())
+
     def has_condition(self, name: str) -> bool:
         """Return whether the node is running and reports this condition."""
         conditions = self.running.node.conditions if self.running else []
         return any(condition.type == name for condition in conditions)
+
+
+def group_name(gid: int) -> str:
+    """Return the name of a group, or its number if it has no name."""
+    try:
+        return grp.getgrgid(gid).gr_name
+    except KeyError:
+        return str(gid)
 
 
 def ok(check: str, message: str) -> Finding:

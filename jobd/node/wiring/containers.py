@@ -6,10 +6,9 @@ import asyncio
 import logging
 import os
 from collections.abc import Callable, Sequence
-from pathlib import Path
 from typing import Final
 
-from actors.backends.container_engine import CRI_EXTRA, find_engine, lacks_extra
+from actors.backends.container_engine import CRI_EXTRA, closed_folder, find_engine, lacks_extra
 from actors.backends.engine_address import socket_of
 from actors.backends.job_supervisor.client import SupervisorClient
 from actors.core.supervisor.supervisor_protocol import NodeFrame, Welcome
@@ -42,7 +41,8 @@ class ContainerClient:
         await self._wait_for_extra()
         is_told = False
         while (engine := await find_engine(self._sockets)) is None:
-            there = [path for path in map(socket_of, self._sockets) if Path(path).exists()]
+            paths = map(socket_of, self._sockets)
+            there = [path for path in paths if os.access(path, os.F_OK) or closed_folder(path)]
             if there and not is_told:
                 may_use = all(os.access(path, os.R_OK | os.W_OK) for path in there)
                 _log.warning(
@@ -50,7 +50,7 @@ class ContainerClient:
                     ", ".join(there),
                     "check that it is running"
                     if may_use
-                    else "add the node's user to the socket's group, and start the node again",
+                    else "the node's user may not use it; `jobd doctor` shows how to allow that",
                 )
                 is_told = True
             await asyncio.sleep(_LOOK_S)

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 import os
+import re
 import socket
 import socketserver
 import threading
 from contextlib import contextmanager
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -21,8 +24,11 @@ from jobd.doctor import containers, gpus, host, network
 from jobd.doctor.examination import examine
 from jobd.doctor.pools import pools
 from jobd.doctor.subject import Running, Subject
+from jobd.node.wiring.containers import ContainerClient
+from tests.docs.pages import ROOT
 from tests.integration.gpu.conftest import machine  # noqa: F401 - a fixture
 from tests.nvml.machine import RTX_4090
+from tests.unit.ordinary_user import without_root
 
 
 @pytest.fixture
@@ -96,6 +102,17 @@ def test_a_port_in_use_is_named_with_its_key(subject):
     assert only(network.ports(stopped)).startswith("ok")
 
 
+@pytest.mark.parametrize("key", ["http.bind", "streams.kafka.bind"])
+def test_a_port_that_needs_root_is_told_from_a_port_in_use(subject, top, key):
+    if int(Path("/proc/sys/net/ipv4/ip_unprivileged_port_start").read_text()) <= 443:
+        pytest.skip("any user may listen on port 443 here")
+    free = dict.fromkeys(("http.bind", "cluster.bind", "telemetry.metrics"), "127.0.0.1:0")
+    stopped = subject({**free, key: "127.0.0.1:443", "node.data": str(top)})
+    with without_root():
+        found = only(network.ports(stopped))
+    assert f"Only root may listen on this port, so change {key} to a port from 1024" in found
+
+
 def test_a_closed_port_of_a_voter_is_told_from_a_link_that_fails(subject):
     with socket.socket() as port:
         port.bind(("127.0.0.1", 0))
@@ -154,6 +171,48 @@ def test_a_socket_that_the_user_may_not_open_is_explained(subject, tmp_path, mon
     )
     assert "may not use the engine" in found
     assert "usermod -aG" in found
+
+
+@pytest.fixture
+def closed_folder(top):
+    """A folder like /run/podman, which only root may enter."""
+    (top / "podman").mkdir(mode=0)
+    return top / "podman"
+
+
+def test_a_socket_in_a_closed_folder_is_not_taken_for_missing(subject, closed_folder):
+    named = subject(environment={"DOCKER_HOST": f"unix://{closed_folder}/s"})
+    with without_root():
+        found = only(containers.containers(named))
+    assert found.startswith("problem: ")
+    assert f"may not enter {closed_folder}," in found
+
+
+def test_podman_gets_the_steps_of_the_guide(subject, closed_folder, monkeypatch):
+    path = f"{closed_folder}/podman.sock"
+    monkeypatch.setattr(containers, "PODMAN_SOCKET", path)
+    monkeypatch.setattr(containers, "engine_sockets", lambda *_: [f"unix://{path}"])
+    monkeypatch.setattr(Subject, "group", "jobd")
+    stopped = subject()
+    with without_root():
+        found = only(containers.containers(stopped))
+    assert found.startswith("warning: "), "the owner may not want to use Podman"
+    guide = (ROOT / "docs/guides/containers.md").read_text()
+    steps = re.findall("`([^`]+)`", found)
+    assert len(steps) > 3
+    assert [step for step in steps if step not in guide] == []
+
+
+def test_a_node_keeps_waiting_for_a_socket_in_a_closed_folder(closed_folder, caplog):
+    async def wait():
+        client = ContainerClient([f"unix://{closed_folder}/s"], None, None)
+        connecting = asyncio.create_task(client.connect())
+        await asyncio.sleep(0)
+        assert not connecting.done(), connecting.exception()
+
+    with without_root():
+        asyncio.run(wait())
+    assert "the node's user may not use" in caplog.text
 
 
 @pytest.mark.parametrize(
