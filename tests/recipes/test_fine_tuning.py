@@ -32,7 +32,7 @@ def test_the_model_is_trained_on_the_node_and_arrives_on_the_laptop(tmp_path):
     (folder / "texts" / "a.txt").write_text("JobD runs jobs.\nFiles travel with them.\n")
     (folder / "train.py").write_text(block("# train.py"))
     recipe = yaml.safe_load(block("# train.yaml"))
-    assert "volumes" not in recipe
+    assert recipe["volumes"] == ["cache:/root/.cache"], "HF_HOME stands in for it"
     spec = {key: recipe[key] for key in ("name", "files", "artifacts", "checkpoint")}
     environment = REACH | {"HF_HOME": str(tmp_path / "models")}
     spec |= {"type": "command", "cmd": python, "args": ["train.py"], "environment": environment}

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
@@ -86,22 +86,6 @@ def _only(_ctx: click.Context, _option: click.Parameter, files: tuple[str, ...])
 )
 @click.option(
     "--module", metavar="FILE|NAME", help="The file or stored module that a JavaScript job runs."
-)
-@click.option(
-    "-v",
-    "--volume",
-    "volumes",
-    multiple=True,
-    metavar="SOURCE:TARGET",
-    help="Mount a directory or a named volume in the container. Repeatable.",
-)
-@click.option(
-    "-p",
-    "--port",
-    "ports",
-    multiple=True,
-    metavar="[NODE_PORT:]PORT",
-    help="Publish a container port on the node, by default on any free port. Repeatable.",
 )
 @spec_options
 @click.option(
@@ -229,13 +213,14 @@ def run(
         raise Failure(f"--image can't be combined with -t {type_}", exit_code=USAGE)
     if name is None:
         name = name_of(words or argv or [(image or "").rpartition("/")[2].partition(":")[0]])
+    if image is not None:
+        options["ports"] = _with_forwarded(options["ports"], forwards)
     spec = make_spec(
         name,
         type_ if image is None else "container",
         words if image is None else (image, *words),
         argv,
         module=None,
-        ports=sorted({str(each.port) for each in forwards}) if image is not None else (),
         **options,
     )
     if spec.get("trigger", {}).keys() & {"cron", "every", "event"}:
@@ -290,6 +275,14 @@ def batch(session: Session, files: tuple[str, ...], idempotency_key: str | None,
             remedy=refused[0].get("remedy", ""),
             exit_code=SERVER_ERROR,
         )
+
+
+def _with_forwarded(ports: Sequence[str], forwards: Sequence[Forward]) -> list[str]:
+    """Return a container's published ports, plus each forwarded port that isn't among them."""
+    from actors.core.supervisor.published_port import published_port
+
+    published = {published_port(each).inside for each in ports}
+    return [*ports, *sorted({str(f.port) for f in forwards if f"{f.port}/tcp" not in published})]
 
 
 def _see_end(

@@ -37,6 +37,22 @@ def with_slashes(
 
 _OPTIONS: Final = (
     click.option(
+        "-v",
+        "--volume",
+        "volumes",
+        multiple=True,
+        metavar="SOURCE:TARGET",
+        help="Mount a directory or a named volume in the container. Repeatable.",
+    ),
+    click.option(
+        "-p",
+        "--port",
+        "ports",
+        multiple=True,
+        metavar="[NODE_PORT:]PORT",
+        help="Publish a container port on the node, by default on any free port. Repeatable.",
+    ),
+    click.option(
         "--env",
         "environment",
         multiple=True,
@@ -164,12 +180,17 @@ def make_spec(
     argv: Sequence[str] | None,
     *,
     module: str | None,
-    volumes: Sequence[str] = (),
-    ports: Sequence[str] = (),
     **options: Any,
 ) -> dict[str, Any]:
     """Return the spec that options make, the words before `--`, and `argv`, those behind it."""
     spec = {"name": name, "type": type_, **what_runs(type_, words, argv, module)}
+    if type_ != "container" and (options["volumes"] or options["ports"]):
+        raise Failure(
+            "-v and -p are only for containers",
+            remedy="Name an image, with --image for `jobctl run` or -t container for `jobctl job "
+            "create`. If the option belongs to your command, put the command after --.",
+            exit_code=USAGE,
+        )
     retry = options["retry"]
     wanted = {
         "environment": environment_of(options["environment"], options["secrets"]),
@@ -188,8 +209,8 @@ def make_spec(
         "files": list(options["send"]),
         "artifacts": list(options["get"]),
         "user": options["user"],
-        "volumes": list(volumes),
-        "ports": list(ports),
+        "volumes": list(options["volumes"]),
+        "ports": list(options["ports"]),
         "tasks": options["tasks"],
         "parallelism": options["parallelism"],
     }

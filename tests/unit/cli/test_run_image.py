@@ -2,8 +2,13 @@
 
 from __future__ import annotations
 
-import pytest
+from pathlib import Path
 
+import pytest
+import yaml
+
+from actors.core.supervisor.volume import is_name
+from tests.integration.gpu.test_search import block
 from tests.unit.cli.test_job import newest, spec_of
 
 
@@ -29,3 +34,46 @@ def test_the_job_is_a_container_named_after_its_program_or_image(
     assert (spec["name"], spec["type"]) == (name, "container")
     assert spec["backend"]["image"] == "pytorch/pytorch:2"
     assert spec["backend"].get("command", []) == command
+
+
+@pytest.mark.parametrize(
+    ("forwards", "ports"),
+    [([], ["8080:80"]), (["0:80", "0:6006"], ["8080:80", "6006"])],
+)
+def test_a_container_gets_volumes_and_ports(served, jobctl, monkeypatch, forwards, ports):
+    monkeypatch.setattr(
+        "jobd.cli.jobs.job_create.follow_log", lambda *_, **__: {"state": "succeeded"}
+    )
+    options = ["-v", "models:/models:ro", "-p", "8080:80", *(f"--forward={f}" for f in forwards)]
+    ran = jobctl("run", "--image", "alpine", *options, "ls", "-v")
+    assert ran.code == 0, ran.err
+    keys = spec_of(served, newest(served))["backend"]
+    assert keys["volumes"] == [{"source": "models", "target": "/models", "read_only": True}]
+    assert (keys["ports"], keys["command"]) == (ports, ["ls", "-v"])
+
+
+@pytest.mark.parametrize(
+    "words",
+    [
+        ["run", "-v", "a:/a", "ls"],
+        ["run", "-p", "80", "ls"],
+        ["job", "create", "a", "-v", "a:/a", "ls"],
+    ],
+)
+def test_only_a_container_has_volumes_and_ports(jobctl, words):
+    ran = jobctl(*words)
+    assert ran.code != 0
+    assert "-v and -p are only for containers" in ran.err
+
+
+def test_a_port_that_makes_no_sense_is_explained_beside_a_forward(jobctl):
+    ran = jobctl("run", "--image", "alpine", "-p", ":::/", "--forward", "0:80")
+    assert "a container port such as 8888" in ran.err
+
+
+def test_the_fine_tuning_recipe_keeps_its_downloads_in_a_named_volume():
+    ((name, target),) = (
+        each.split(":") for each in yaml.safe_load(block("# train.yaml"))["volumes"]
+    )
+    assert is_name(name)
+    assert Path("/root/.cache/huggingface").is_relative_to(target)
