@@ -77,7 +77,8 @@ def sleep(subject: Subject) -> Iterator[Finding]:
         yield warning(
             "sleep",
             f"the node can't keep this machine awake while jobs run: {cause}",
-            "Install polkit, and run the node as a system service with `sudo jobd install`. Or "
+            "Install polkit, and then run `sudo jobd install`, even if you have run it before. It "
+            "sets up a system service, and adds a rule to polkit for that service. Or "
             f"allow {subject.user} the polkit action org.freedesktop.login1.inhibit-block-sleep. "
             "If the machine never sleeps, set node.keep_awake to false.",
         )
