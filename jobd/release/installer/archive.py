@@ -1,0 +1,70 @@
+"""A release archive: a zip file that Python can run, with JobD's wheel and its lock files."""
+
+from __future__ import annotations
+
+import hashlib
+import io
+import re
+import zipfile
+import zlib
+from collections.abc import Iterable
+from pathlib import Path
+from typing import Final
+
+from .failure import InstallError
+from .manifest import archive_manifest
+
+BASE_LOCK: Final = "requirements.lock"
+DEFAULT_INDEX: Final = "default-index.txt"
+
+
+def extra_lock(extra: str) -> str:
+    """Return the name of the lock file with the packages that an extra adds."""
+    return f"extras/{extra}.lock"
+
+
+class Archive:
+    """An archive in memory, so that nobody can change it between its check and its use."""
+
+    def __init__(self, content: bytes) -> None:
+        self.content = content
+        self.digest = hashlib.sha256(content).hexdigest()
+        self.manifest = archive_manifest(io.BytesIO(content))
+        self._members = zipfile.ZipFile(io.BytesIO(content))
+        self.wheel = "".join(name for name in self._members.namelist() if name.endswith(".whl"))
+
+    def read(self, name: str) -> bytes:
+        """Return a member. Raises InstallError."""
+        try:
+            return self._members.read(name)
+        except (KeyError, zipfile.BadZipFile, zlib.error) as error:
+            cause = f"the release is damaged: {error}"
+            raise InstallError(cause, "Download or build it again.") from None
+
+    def checked_extras(self, extras: Iterable[str]) -> tuple[str, ...]:
+        """Return the names in order. Raises InstallError unless the release offers them all."""
+        chosen = tuple(sorted(set(extras)))
+        for extra in chosen:
+            if extra not in self.manifest.extras:
+                raise InstallError(
+                    f"JobD {self.manifest.version} has no extra named {extra!r}",
+                    f"Choose from {', '.join(self.manifest.extras)}.",
+                )
+        return chosen
+
+    def save_requirements(self, extras: Iterable[str], folder: Path) -> list[Path]:
+        """Write JobD's wheel and the lock files to a folder, and return the lock files."""
+        wheel = self.read(self.wheel)
+        (folder / self.wheel).write_bytes(wheel)
+        own = f"./{self.wheel} --hash=sha256:{hashlib.sha256(wheel).hexdigest()}\n"
+        locks = {"jobd.lock": own.encode(), BASE_LOCK: self.read(BASE_LOCK)}
+        locks.update({f"extra-{extra}.lock": self.read(extra_lock(extra)) for extra in extras})
+        for name, content in locks.items():
+            (folder / name).write_bytes(content)
+        return [folder / name for name in locks]
+
+    def packages(self, extra: str | None, *, only_direct: bool = False) -> set[str]:
+        """Return the names in the lock file of an extra, or of the base."""
+        lock = self.read(BASE_LOCK if extra is None else extra_lock(extra)).decode()
+        entries = re.findall(r"(?m)^([\w.-]+)==.*((?:\n .*)*)", lock)
+        return {name for name, rest in entries if not only_direct or "jobd-cluster" in rest}

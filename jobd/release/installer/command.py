@@ -1,0 +1,170 @@
+"""The installer's command line, and the order of its steps."""
+
+from __future__ import annotations
+
+import argparse
+import errno
+import os
+import subprocess
+import sys
+from collections.abc import Callable, Sequence
+from pathlib import Path
+from typing import Final
+
+from .archive import Archive
+from .environment import build_environment, without_python_settings
+from .failure import InstallError
+from .installation import SYSTEM, Installation, user_installation
+from .interpreter import why_not_shared
+from .programs import is_root, locked, program, run, say
+
+_INTERRUPTED: Final = 130
+_DESCRIPTION: Final = (
+    "Install or upgrade JobD, and run a node as a service. As root, this installs into "
+    f"{SYSTEM.root.as_posix()}, and otherwise into ~/.local. After a failure, repeat the command."
+)
+
+
+def make_parser(name: str | None = None) -> argparse.ArgumentParser:
+    """Return the parser of the options."""
+    parser = argparse.ArgumentParser(name, description=_DESCRIPTION, allow_abbrev=False)
+    add = parser.add_argument
+    add("--public", metavar="NAME", help="accept other machines, which reach this one at NAME")
+    add("--join", metavar="INVITE", help="join a cluster; INVITE may be a file, or - for stdin")
+    add("--remote-upgrades", action="store_true", help="let admins upgrade and configure this node")
+    add("--share", metavar="DIR", action="append", default=[], help="let containers mount DIR")
+    add(
+        "--login",
+        metavar="INVITE",
+        nargs="?",
+        const="",
+        help="run no node: install the commands for your user, and log in if you give an invite",
+    )
+    add(
+        "--extra",
+        metavar="NAME",
+        action="append",
+        default=[],
+        help="add an extra, such as s3; the installed extras are kept",
+    )
+    add("--environment", metavar="DIR", type=Path, help="only build an environment in DIR")
+    return parser
+
+
+def check_options(parser: argparse.ArgumentParser, options: argparse.Namespace) -> None:
+    """Exit if the options contradict each other, or don't fit this machine."""
+    for_node = bool(_node_options(options)) or options.join is not None
+    logs_in = options.login is not None
+    if options.environment and (for_node or logs_in):
+        parser.error("--environment can be combined only with --extra")
+    if logs_in and for_node:
+        parser.error("--login runs no node, so it can be combined only with --extra")
+    if options.join == "":
+        parser.error("the invite of --join is empty")
+    if for_node and sys.platform != "linux":
+        parser.error("a node needs Linux; on Windows, run this command in WSL 2")
+    if logs_in and is_root() and os.environ.get("SUDO_USER", "root") != "root":
+        parser.error("--login installs for your own user, so run it without sudo")
+
+
+def main(path: Path, arguments: Sequence[str]) -> int:
+    """Install the archive at a path, and return the exit code."""
+    parser = make_parser(path.name)
+    options = parser.parse_args(arguments)
+    check_options(parser, options)
+    return reporting_failures(lambda: _carry_out(Archive(path.read_bytes()), options))
+
+
+def reporting_failures(work: Callable[[], int]) -> int:
+    """Do work whose files every user can read. Return its exit code, or explain its failure."""
+    os.umask(0o022)
+    try:
+        if sys.platform != "win32" and is_root():
+            _leave_foreign_home()
+        return work()
+    except InstallError as error:
+        cause, remedy = error.cause, error.remedy
+    except OSError as error:
+        cause = f"{error.filename}: {error.strerror}" if error.filename else str(error)
+        is_full = error.errno in (errno.ENOSPC, errno.EDQUOT)
+        action = "Free 1 GiB on that disk" if is_full else "Fix that path or its permissions"
+        remedy = f"{action}, and repeat the command."
+    except KeyboardInterrupt:
+        sys.stderr.write("\nInterrupted. Repeat the command to finish the installation.\n")
+        return _INTERRUPTED
+    sys.stderr.write(f"error: {cause}\n{remedy}\n")
+    return 1
+
+
+def _leave_foreign_home() -> None:
+    """Where sudo keeps HOME, neither read settings from there nor leave root's files there."""
+    if Path.home().exists() and Path.home().stat().st_uid != 0:
+        os.environ["HOME"] = str(Path("~root").expanduser())
+        for name in ("XDG_CACHE_HOME", "XDG_CONFIG_HOME", "UV_CACHE_DIR"):
+            os.environ.pop(name, None)
+
+
+def _carry_out(archive: Archive, options: argparse.Namespace) -> int:
+    if options.environment:
+        build_environment(archive, options.environment.absolute(), options.extra)
+        return 0
+    runs_node = sys.platform == "linux" and options.login is None
+    installation = SYSTEM if runs_node and is_root() else user_installation()
+    if installation is SYSTEM and (reason := why_not_shared(SYSTEM.root / "releases")):
+        raise InstallError(
+            f"root and the service can't share {SYSTEM.root}: {reason}",
+            "Give that folder to root, set its mode to 755, and repeat the command.",
+        )
+    archive.checked_extras(options.extra)
+    with locked(installation.root):
+        folder = _install(archive, installation, options, runs_node=runs_node)
+        code = 0
+        if runs_node:
+            command = [program(folder, "jobd"), "install", *_node_options(options)]
+            code = _hand_over([*command, "--join"] if options.join else command, options.join)
+        elif options.login:
+            code = _hand_over([program(folder, "jobctl"), "login"], options.login)
+    if notice := installation.path_notice():
+        say(f"\n{notice}")
+    return code
+
+
+def _install(
+    archive: Archive, installation: Installation, options: argparse.Namespace, *, runs_node: bool
+) -> Path:
+    """Build the environment, and switch to it if it accepts this machine's configuration."""
+    previous = installation.current()
+    extras = {*options.extra, *installation.kept_extras(archive)}
+    folder = installation.folder_for(archive, extras)
+    build_environment(archive, folder, extras, is_shared=installation is SYSTEM)
+    if runs_node:
+        run(
+            [program(folder, "jobd"), "install", "--dry-run", *_node_options(options)],
+            failure=f"JobD {archive.manifest.version} can't run a node with these settings",
+            remedy="The commands and the service are unchanged.",
+            environment=without_python_settings(),
+        )
+    installation.switch_to(folder)
+    say(f"Installed jobd and jobctl {archive.manifest.version} in {installation.commands}.")
+    if previous is None and (notice := installation.pip_notice(archive, extras)):
+        say(notice)
+    if previous != folder:
+        installation.clean(keep=[folder, previous])
+    return folder
+
+
+def _node_options(options: argparse.Namespace) -> list[str]:
+    words = [] if options.public is None else [f"--public={options.public}"]
+    words += ["--remote-upgrades"] if options.remote_upgrades else []
+    return words + [f"--share={folder}" for folder in options.share]
+
+
+def _hand_over(command: Sequence[str | Path], invite: str | None) -> int:
+    """Run a command of JobD. It reads the invite from stdin, where other users can't see it."""
+    words, text = [str(word) for word in command], None
+    if invite and (invite == "-" or os.path.isfile(invite)):  # noqa: PTH113 - Path may raise
+        words.append(invite)
+    elif invite:
+        words, text = [*words, "-"], os.fsencode(invite)
+    code = subprocess.run(words, input=text, env=without_python_settings()).returncode  # noqa: S603
+    return code if code >= 0 else 1

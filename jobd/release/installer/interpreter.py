@@ -1,0 +1,80 @@
+"""Choose the Python for an environment."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import stat
+import sys
+from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path
+from typing import Final
+
+from .failure import InstallError
+from .programs import run
+
+# The locked dependencies have wheels for these versions.
+SUPPORTED: Final = ("3.11", "3.12", "3.13", "3.14")
+SUPPLIED: Final = "3.13"  # the version that uv downloads if the machine has none of them
+_SYSTEM_PATH: Final = "/usr/local/bin:/usr/bin"
+_PROBE_S: Final = 60
+_PROBE: Final = (
+    "import ctypes, sqlite3, ssl, sys, sysconfig, zlib;"
+    "assert sys.implementation.name == 'cpython';"
+    "assert not sysconfig.get_config_var('Py_GIL_DISABLED');"
+    "print('%d.%d' % sys.version_info[:2])"
+)
+
+
+def find_python(*, is_shared: bool) -> Path | None:
+    """Return a suitable Python of this machine. A shared one serves both root and the service."""
+    for python in _candidates():
+        if is_shared and why_not_shared(python):
+            continue
+        with suppress(InstallError):
+            probe = [python, "-I", "-c", _PROBE]
+            if run(probe, failure="", remedy="", timeout_s=_PROBE_S).strip() in SUPPORTED:
+                return python
+    return None
+
+
+def _candidates() -> Iterator[Path]:
+    """Yield this Python, and then others. None of them is in a virtual environment."""
+    own = getattr(sys, "_base_executable", sys.executable)
+    names = ["python3", *(f"python{version}" for version in reversed(SUPPORTED))]
+    others = [shutil.which(name, path=path) for path in (_SYSTEM_PATH, None) for name in names]
+    for found in dict.fromkeys(filter(None, [own, *others])):
+        python = Path(found)
+        if (python.parent.parent / "pyvenv.cfg").exists():
+            python = python.resolve()
+        if not (python.parent.parent / "pyvenv.cfg").exists():
+            yield python.absolute()
+
+
+def why_not_shared(path: Path) -> str:
+    """Explain why the service can't read a path, or why root can't trust it. Empty if both can."""
+    real = Path(os.path.realpath(path))
+    for part in dict.fromkeys((path, *path.parents, real, *real.parents)):
+        try:
+            status = part.stat()
+        except FileNotFoundError:
+            continue
+        if status.st_uid != 0:
+            return f"{part} doesn't belong to root"
+        if status.st_mode & stat.S_IWOTH:
+            return f"every user can write to {part}"
+        if status.st_mode & stat.S_IWGRP and status.st_gid in _groups_of_service():
+            return f"the service's user can write to {part}"
+        if not status.st_mode & stat.S_IXOTH:
+            return f"other users can't read {part}"
+    return ""
+
+
+def _groups_of_service() -> list[int]:
+    if sys.platform != "win32":
+        import pwd
+
+        with suppress(KeyError):
+            return os.getgrouplist("jobd", pwd.getpwnam("jobd").pw_gid)
+    return []
