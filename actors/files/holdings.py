@@ -20,6 +20,7 @@ from actors.core.files.port import ChunkStore, ChunkUsage
 from actors.core.store.level import is_about_to_rise, not_yet
 from actors.core.store.txn import Committed, Txn
 from actors.core.store.view import View
+from actors.core.text.sizes import size_text
 from actors.errors import AskTimeout, Busy, Conflict, ReadOnly, TooLarge
 from actors.files.threads import FileThreads
 from actors.runtime import LoopHost
@@ -211,8 +212,9 @@ class Holdings:
         usage = await self._usage()
         if size_bytes > usage.budget_bytes:
             raise TooLarge(
-                f"the files need {size_bytes} bytes, but this node keeps at most "
-                f"{usage.budget_bytes} bytes of files (FILES_DISK_PERCENT)",
+                f"the files need {size_text(size_bytes)}, but node {self._peers.node} keeps at "
+                f"most {size_text(usage.budget_bytes)} of files, which is "
+                f"{limits.FILES_DISK_PERCENT}% of its disk (the fixed limit FILES_DISK_PERCENT)",
                 remedy="Leave some files out, or give the node a larger disk.",
             )
         if size_bytes and size_bytes > usage.room_bytes:
@@ -220,8 +222,8 @@ class Holdings:
             usage = await self._usage()
             if size_bytes > usage.room_bytes:
                 raise ReadOnly(
-                    f"the files need {size_bytes} more bytes, but node {self._peers.node} has room "
-                    f"for only {max(0, usage.room_bytes)}",
+                    f"the files need another {size_text(size_bytes)}, but node {self._peers.node} "
+                    f"has room for only {size_text(max(0, usage.room_bytes))}",
                     remedy="Free some space on its disk, or delete jobs that have large artifacts.",
                 )
 

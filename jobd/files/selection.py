@@ -11,10 +11,11 @@ from typing import Final, NamedTuple
 
 from actors import limits
 from actors.core.files.listing import check_size
+from actors.core.text.sizes import size_text
 from actors.errors import InvalidInput, TooLarge
 from actors.folders.packing import Found, is_folder, walk
 from jobd.files.ignore import ENVIRONMENT, GITIGNORE, IGNORED, JOBDIGNORE, Above, IgnoreRules
-from jobd.files.sizes import size_text, some_of
+from jobd.files.sizes import some_of
 
 _NAMED: Final = 3  # of the largest folders, in an error
 # The files that keep an otherwise ignored folder in Git.

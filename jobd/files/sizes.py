@@ -1,19 +1,13 @@
-"""Describe amounts of data and lists of paths for people."""
+"""Describe amounts of files and lists of paths for people."""
 
 from __future__ import annotations
 
 from collections.abc import Collection
 from typing import Final
 
+from actors.core.text.sizes import size_text
+
 _NAMED: Final = 5
-
-
-def size_text(size_bytes: int) -> str:
-    """Return a size such as `512 B` or `1.5 GiB`."""
-    for power, unit in ((30, "GiB"), (20, "MiB"), (10, "KiB")):
-        if size_bytes >> power:
-            return f"{size_bytes / (1 << power):.1f} {unit}"
-    return f"{size_bytes} B"
 
 
 def files_text(files: int, size_bytes: int) -> str:

@@ -7,13 +7,13 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any, Final
 
+from actors.core.text.sizes import size_text
 from actors.errors import Conflict, InvalidInput, JobdError, NotFound, ReadOnly, TooLarge
 from jobd.cli.base import failure
 from jobd.cli.base.client import Client, Refused
 from jobd.cli.base.failure import Failure
 from jobd.cli.base.output import note
 from jobd.cli.base.progress import FIRST_S, StatusLine
-from jobd.files.sizes import size_text
 from jobd.files.transfer import Phase, Progress
 
 _REDRAW_S: Final = 0.2

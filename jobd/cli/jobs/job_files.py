@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
+from actors.core.text.sizes import size_text
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import JOB
 from jobd.cli.base.failure import NOT_FOUND, Failure
@@ -18,7 +19,7 @@ from jobd.cli.base.output import Column, note, output_option, print_items
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.job_results import task_option
 from jobd.cli.specs.job_spec import with_slashes
-from jobd.files.sizes import files_text, size_text
+from jobd.files.sizes import files_text
 
 if TYPE_CHECKING:
     from jobd.files.download import Download, Downloaded

@@ -7,10 +7,11 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from actors.core.text.sizes import size_text
 from jobd.cli.base.output import note
 from jobd.cli.base.session import Session
 from jobd.cli.base.transfers import HttpTransfers, transferring
-from jobd.files.sizes import files_text, size_text, some_of
+from jobd.files.sizes import files_text, some_of
 from jobd.files.sources import Prepared, Source, prepare, with_sets
 from jobd.files.upload import upload
 
