@@ -39,7 +39,7 @@ class InviteBody(NodeInviteBody, frozen=True, forbid_unknown_fields=True, kw_onl
     only: Grants = []
 
 
-class NewInvite(msgspec.Struct, frozen=True):
+class NewInvite(msgspec.Struct, frozen=True, omit_defaults=True):
     """A new invite. A replay contains only its id, so revoke that id and create another.
 
     `install_line` is a shell command that installs this node's release on another machine and uses

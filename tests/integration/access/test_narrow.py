@@ -121,3 +121,8 @@ def test_the_results_stay_available_in_the_history(cloud, jobctl):
     assert Path("vectors").read_text() == "old\n"
     other = cloud.call("POST", "/tokens", {"name": "ci", "only": ["pipeline/embed"]})["token"]
     assert "there is no run" in jobctl("--token", other, "runs", "get", run_id).err
+
+
+def test_an_invite_has_warnings_only_if_a_grant_needs_them(cloud):
+    assert "warnings" not in cloud.call("POST", "/invites/nodes", {})
+    assert cloud.call("POST", "/invites", {"name": "ann", "only": ["pipeline/none"]})["warnings"]
