@@ -13,7 +13,7 @@ from typing import Final
 
 from .failure import InstallError
 
-LOCK: Final = ".lock"
+LOCK: Final = ".installer-lock"  # uv itself locks `.lock` in an environment
 _ERROR_LINES: Final = 15
 _LOOK_S: Final = 0.2
 _held: list[int] = []
