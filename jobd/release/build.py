@@ -1,4 +1,4 @@
-"""`python3 -m jobd.release.build FOLDER`: build the release archive of this checkout.
+"""`python3 -m jobd.release.build [--packages] FOLDER`: build the release of this checkout.
 
 Like the installer, this runs with the standard library of Python 3.8. The same sources give the
 same archive.
@@ -6,6 +6,7 @@ same archive.
 
 from __future__ import annotations
 
+import argparse
 import fnmatch
 import io
 import os
@@ -45,6 +46,7 @@ except Unavailable as error:
     sys.exit(f"{error.message}\\n{error.remedy}")
 """
 _BUILD_WHEEL: Final = "from setuptools import build_meta; build_meta.build_wheel('dist')"
+_BUILD_SOURCE: Final = "from setuptools import build_meta; build_meta.build_sdist('dist')"
 _MAIN: Final = '''"""Install JobD: run this archive with Python, and add --help for the options."""
 
 import sys
@@ -60,22 +62,27 @@ sys.exit(main(Path(__file__).parent, sys.argv[1:]))
 '''
 
 
-def build_release(checkout: Path, folder: Path, *, with_ui: bool = True) -> Path:
+def build_release(
+    checkout: Path, folder: Path, *, with_ui: bool = True, with_packages: bool = False
+) -> Path:
     """Build `jobd-VERSION.zip` in a folder, and return its path. Raises InstallError and OSError.
 
     Nothing in the checkout changes. Only a machine that runs no node can do without the UI.
+    `with_packages` adds the wheel and the source archive for pip, which both contain the built UI.
     """
     # Not in the shared temporary folder: uv and Node.js load files from the folders above.
     work = cache_folder(os.environ) / "build"
     with locked(work):
         empty(work)
         try:
-            return _build_in(work, checkout, folder, with_ui=with_ui)
+            return _build_in(work, checkout, folder, with_ui=with_ui, with_packages=with_packages)
         finally:
             empty(work)
 
 
-def _build_in(work: Path, checkout: Path, folder: Path, *, with_ui: bool) -> Path:
+def _build_in(
+    work: Path, checkout: Path, folder: Path, *, with_ui: bool, with_packages: bool
+) -> Path:
     source, tools = clean_copy(checkout, work / "source"), work / "tools"
     lock = (checkout / "scripts" / BASE_LOCK).read_text("utf-8")
     uv = first_uv(lock, work)
@@ -92,7 +99,14 @@ def _build_in(work: Path, checkout: Path, folder: Path, *, with_ui: bool) -> Pat
         remedy = "You can also build the release on another machine, and use --release FILE."
         _run_python(python, _BUILD_UI, source, "can't build the admin UI", remedy)
     say("Building the release...")
-    return pack(checkout, build_wheel(python, source), default_index(uv.program, python), folder)
+    wheel = build_wheel(python, source)
+    archive = pack(checkout, wheel, default_index(uv.program, python), folder)
+    if with_packages:
+        failure = "can't build the source archive"
+        _run_python(python, _BUILD_SOURCE, source, failure, "Correct the checkout.")
+        for package in wheel.parent.iterdir():
+            shutil.copyfile(package, folder / package.name)
+    return archive
 
 
 def clean_copy(checkout: Path, copy: Path) -> Path:
@@ -180,9 +194,11 @@ def zipped(members: Mapping[str, bytes]) -> bytes:
 
 
 def _main() -> int:
-    if len(sys.argv) != 2 or sys.argv[1].startswith("-"):
-        sys.exit("usage: python3 -m jobd.release.build FOLDER")
-    say(str(build_release(CHECKOUT, Path(sys.argv[1]))))
+    parser = argparse.ArgumentParser("python3 -m jobd.release.build")
+    parser.add_argument("--packages", action="store_true", help="add a wheel and a source archive")
+    parser.add_argument("folder", metavar="FOLDER", type=Path, help="gets jobd-VERSION.zip")
+    options = parser.parse_args()
+    say(str(build_release(CHECKOUT, options.folder, with_packages=options.packages)))
     return 0
 
 
