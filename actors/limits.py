@@ -760,6 +760,32 @@ TUNNEL_PING_S: Final = 15
 # A side of a tunnel that sends nothing for this long, not even a ping, is disconnected.
 TUNNEL_SILENCE_S: Final = 45
 
+# -- remote upgrades and settings
+# A node that has not opened a session this long after a change returns to its previous release and
+# settings. If the machine sleeps, the time starts again when it wakes up.
+TRIAL_S: Final = 120
+# How long a node must then keep its session before the change counts as done.
+TRIAL_STEADY_S: Final = 10
+# Starts of one trial that a power loss or a killed launcher cut short. The change is then rolled
+# back.
+TRIAL_STARTS: Final = 3
+# The time to fetch a release, and again to install it. The upgrade then fails.
+UPGRADE_STEP_S: Final = 1_800
+# The time in which a release has to check the configuration. The change then fails.
+CHANGE_CHECK_S: Final = 120
+# With less free space in the data directory, an upgrade fails before it begins.
+UPGRADE_ROOM_BYTES: Final = 1 << 30
+# With less free space, any change fails before the node stops.
+RESTART_ROOM_BYTES: Final = 64 << 20
+# All remote settings of a node. A change that exceeds this is rejected.
+OVERLAY_BYTES: Final = 64 * 1024
+# The last lines of output that explain why a change failed. Earlier lines are left out.
+CHANGE_OUTPUT_LINES: Final = 12
+# The reason why a change failed. A longer reason loses its middle.
+CHANGE_REASON_CHARACTERS: Final = 3_000
+# Earlier changes whose ids a node recognizes. An older change would be carried out again.
+CHANGES_REMEMBERED: Final = 32
+
 # -- the API
 # The size of a request's body. A larger body is rejected (413).
 BODY_BYTES: Final = SPEC_FILE_BYTES

@@ -149,14 +149,19 @@ def start(
     Running jobs keep running when the node stops, unless you pass --stop-jobs.
     """
     require_linux("jobd start")
-    config = configuration.load(config_file, os.environ, _flags(options))
+    from jobd.upgrade.launch import take_launch
+    from jobd.upgrade.overlay import read_overlay
+
+    launch = take_launch()
+    overlay = read_overlay(launch.overlay if launch else None)
+    config = configuration.load(config_file, os.environ, _flags(options), overlay)
     from jobd.node import boot
     from jobd.node.telemetry import logs
 
     logs.configure(config.log.level, config.log.format)
     token = partial(_join_token, join_token, join_token_file)
     invite = _invite(join, has_token=bool(join_token or join_token_file))
-    boot.run(config, boot.Options(stop_jobs, () if invite else join, token, invite))
+    boot.run(config, boot.Options(stop_jobs, () if invite else join, token, invite, launch))
 
 
 @cli.command()

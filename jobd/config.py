@@ -1,5 +1,7 @@
 """Load the typed configuration from the file, then `JOBD_CFG_<SECTION>__<KEY>`, then the flags.
 
+The settings that admins have changed remotely come last (`jobd/upgrade/overlay.py`).
+
 An unknown key or a value of the wrong type stops the start, with a one-line error that names the
 key. There are no keys for features that don't exist.
 """
@@ -7,10 +9,11 @@ key. There are no keys for features that don't exist.
 from __future__ import annotations
 
 import difflib
+import re
 from collections.abc import Mapping
 from pathlib import Path
 from types import NoneType
-from typing import Annotated, Any, Final, Literal, TypeVar, get_args, get_origin
+from typing import Annotated, Any, Final, Literal, NamedTuple, TypeVar, get_args, get_origin
 
 import msgspec
 
@@ -69,6 +72,7 @@ class NodeSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     wait_when_away: Annotated[str, _DURATION] = "0s"
     keep_awake: bool = False
     copy_artifacts_up_to: Annotated[str, _SIZE] = "1GiB"
+    remote_upgrades: bool = False
 
     @property
     def copied_artifacts_bytes(self) -> int:
@@ -253,7 +257,19 @@ class Config(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     streams: StreamsSection = StreamsSection()
 
 
-def load(path: Path | None, environment: Mapping[str, str], flags: Mapping[str, Any]) -> Config:
+class Overlay(NamedTuple):
+    """Values that replace all others, written as in environment variables, and their source."""
+
+    place: str
+    settings: Mapping[str, str]
+
+
+def load(
+    path: Path | None,
+    environment: Mapping[str, str],
+    flags: Mapping[str, Any],
+    overlay: Overlay | None = None,
+) -> Config:
     """Return the configuration. `flags` has keys `section.key`. Raises ConfigError."""
     merged: dict[str, Any] = _file(path) if path is not None else {}
     origin = {f"{s}.{k}": str(path) for s, keys in merged.items() for k in keys}
@@ -268,7 +284,16 @@ def load(path: Path | None, environment: Mapping[str, str], flags: Mapping[str, 
     for name, value in flags.items():
         _put(merged, name, value, "the command line")
         origin[name] = "the command line"
+    if overlay is not None:
+        for key, text in overlay.settings.items():
+            _put(merged, key, _from_text(key, text), overlay.place)
+            origin[key] = overlay.place
     return _checked(merged, origin)
+
+
+def is_key(name: str) -> bool:
+    """Return whether a dotted name is a key of the configuration, or part of a pool's settings."""
+    return name in _types() or name.startswith(_POOLS)
 
 
 def _put(merged: dict[str, Any], key: str, value: Any, place: str) -> None:
@@ -418,7 +443,7 @@ def _from_text(key: str, text: str) -> Any:
     if wanted is bool:
         return {"true": True, "1": True, "false": False, "0": False}.get(text.lower(), text)
     if wanted is int:
-        return int(text) if text.lstrip("-").isdigit() else text
+        return int(text) if re.fullmatch("-?[0-9]{1,30}", text) else text
     if wanted == tuple[str, ...]:
         return [part for part in text.split(",") if part]
     if wanted == dict[str, str]:

@@ -40,7 +40,7 @@ from actors.errors import Corrupt, DataDirectory, StorageFailed
 from actors.model.event import LAST_K, Event, matches
 
 _MAGIC: Final = b"JOBDEVT\0"
-_VERSION: Final = 1
+VERSION: Final = 1
 _HEADER: Final = struct.Struct(">8sIQI")
 _CRC: Final = struct.Struct(">I")
 _FRAME: Final = struct.Struct(">IIQ")
@@ -205,7 +205,7 @@ class EventSegments:
         ):
             raise Corrupt(f"event segment {path.name}: damaged header", remedy=_REMEDY)
         magic, version, revision, k = _HEADER.unpack_from(head)
-        if magic != _MAGIC or version != _VERSION:
+        if magic != _MAGIC or version != VERSION:
             raise DataDirectory(f"event segment {path.name} has version {version}; expected 1")
         return _Segment(path, file, (revision, k), file.size())
 
@@ -299,7 +299,7 @@ class EventSegments:
         path, new = self._directory / f"{self._last[0] + 1:020d}.seg", self._directory / "new.tmp"
         file = self._disk.create(new, _HEADER_BYTES)
         try:
-            head = _HEADER.pack(_MAGIC, _VERSION, *self._last)
+            head = _HEADER.pack(_MAGIC, VERSION, *self._last)
             file.write_at(0, head + _CRC.pack(google_crc32c.value(head)))
             file.sync()
             self._disk.rename(new, path)

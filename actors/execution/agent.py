@@ -91,6 +91,10 @@ class LookAtSlots(msgspec.Struct, frozen=True):
     """To the scheduler: have the slots compare again. A drain or a cordon has changed."""
 
 
+class RecordChanged(msgspec.Struct, frozen=True):
+    """The node has something new to say of itself. Alone, it has no ticks at which to notice."""
+
+
 class Leave(msgspec.Struct, frozen=True):
     """The node stops. Answered with whether its session has ended as `left`."""
 
@@ -421,10 +425,16 @@ class NodeAgent(StoreActor):
         if message.is_cut_off or self._is_opening:
             return
         if self._session:
-            yield from self._put_record()
-            yield from self._raise_level()
+            yield from self.record_changed(RecordChanged(), context)
         else:
             yield from self._open() or ()
+
+    @handles(RecordChanged)
+    def record_changed(self, message: RecordChanged, context: Context) -> Iterator[Effect]:
+        """Store the node's record, and raise the level as far as the stored records allow."""
+        if self._session and not self._is_cut_off:
+            yield from self._put_record()
+            yield from self._raise_level()
 
     def _put_record(self) -> Iterator[Effect]:
         """Put the node's record if it has changed, most often by its addresses."""

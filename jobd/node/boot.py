@@ -51,7 +51,11 @@ from jobd.node.wiring.links import NODE_TYPES
 from jobd.node.wiring.node import Node
 from jobd.node.wiring.port_keys import open_keys
 from jobd.node.wiring.snapshots import install_arrived
+from jobd.node.wiring.upgrades import FORMATS
 from jobd.tls import FIXED_NAME
+from jobd.upgrade.launch import Launch
+from jobd.upgrade.machine import LocalMachine
+from jobd.upgrade.takeover import check_formats
 
 _log: Final = logging.getLogger(__name__)
 _LOOPBACK: Final = ("127.0.0.1", "localhost", "::1")
@@ -70,17 +74,21 @@ class Options(NamedTuple):
     With `stop_jobs`, the node cancels its running jobs before it stops. `join` lists nodes of the
     cluster to join, and `token` returns the join token. It is called only if the node does join,
     because its file may be gone at later starts. An `invite` replaces both, and is called in the
-    same way.
+    same way. `launch` comes from the launcher, if there is one.
     """
 
     stop_jobs: bool = False
     join: Sequence[str] = ()
     token: Callable[[], str] = str
     invite: Callable[[], NodeInvite] | None = None
+    launch: Launch | None = None
 
 
 def run(config: Config, options: Options) -> None:
     """Run a node until it is told to stop. Raises JobdError if it can't start or continue."""
+    if options.launch is not None and options.launch.checks_only:
+        check_formats(options.launch.formats, FORMATS)
+        return
     sys.setswitchinterval(_SWITCH_INTERVAL_S)
     gc.set_threshold(_YOUNG_OBJECTS, _YOUNG_ROUNDS)
     allow_more()
@@ -128,9 +136,10 @@ async def _main(config: Config, directory: NodeDirectory, options: Options) -> N
     install_arrived(directory.path)
     if not await _before(stopping, _enter(config, directory, options)):
         return
+    machine = LocalMachine(config, options.launch, FORMATS, stop)
     while True:
         install_arrived(directory.path)
-        config = await _serve(config, directory, stopping, stop_jobs=options.stop_jobs)
+        config = await _serve(config, directory, machine, stopping, stop_jobs=options.stop_jobs)
         if signalled.is_set():
             return
         stopping.clear()  # a snapshot has arrived: it goes on from that
@@ -202,14 +211,19 @@ async def _form_or_join(
 
 
 async def _serve(
-    config: Config, directory: NodeDirectory, stopping: asyncio.Event, *, stop_jobs: bool
+    config: Config,
+    directory: NodeDirectory,
+    machine: LocalMachine,
+    stopping: asyncio.Event,
+    *,
+    stop_jobs: bool,
 ) -> Config:
     """Run a node until it stops or has to restart in place, and return its configuration.
 
     Raises the error that made it stop, if any.
     """
     gc.disable()  # recovery makes a million objects and no garbage
-    node = Node(config, directory)
+    node = Node(config, directory, machine)
     for future in (node.fatal, node.arrived):
         future.add_done_callback(lambda _: stopping.set())
     runners: list[Any] = []
@@ -227,9 +241,10 @@ async def _serve(
         if config.telemetry.metrics:
             runner, metrics = await _serve_metrics(config, node)
             runners.append(runner)
+        machine.start()
         if await _before(stopping, _announce(config, directory, node, http, metrics)):
             await stopping.wait()
-        if stop_jobs and not (node.fatal.done() or node.arrived.done()):
+        if stop_jobs and not (node.fatal.done() or node.arrived.done() or machine.is_restarting):
             stopping.clear()  # the next signal, or the disk's end, is not waited behind a job
             await _before(stopping, _stop_jobs(node))
         if not (node.fatal.done() or node.arrived.done()):

@@ -64,8 +64,16 @@ def doctor(config_file: Path | None, data: str | None, recording: Path | None) -
     help="Join a cluster with an invite from `jobctl invite --node`. You can also give a file "
     "that contains the invite, or `-` for stdin.",
 )
+@click.option(
+    "--remote-upgrades/--no-remote-upgrades",
+    default=None,
+    help="Allow or forbid the cluster's admins to upgrade, configure and restart this node "
+    "remotely.  [default: forbidden, or your earlier choice]",
+)
 @click.option("--dry-run", is_flag=True, help="Print the files instead of writing them.")
-def install(public: str | None, invite: str | None, dry_run: bool) -> None:
+def install(
+    public: str | None, invite: str | None, remote_upgrades: bool | None, dry_run: bool
+) -> None:
     """Run a node as a service that starts with this machine.
 
     As root, this creates the user `jobd` and a system service. Otherwise, it creates a service
@@ -87,6 +95,7 @@ def install(public: str | None, invite: str | None, dry_run: bool) -> None:
             "" if public is None else public_host(public),
             None if invite is None else parse_node_invite(read_invite(invite)),
             dry_run,
+            remote_upgrades,
         )
     except InvalidInput as error:
         raise ConfigError(error.message, remedy=error.remedy) from None

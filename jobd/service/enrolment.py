@@ -17,6 +17,7 @@ from pathlib import Path
 from actors.core.security.invite_text import NodeInvite
 from actors.errors import ConfigError, DataDirectory
 from jobd.node.data.link_keys import LinkKeys
+from jobd.release.installed import lasting_program
 from jobd.service.account import as_owner_of, create_system_user, remove_system_user, system_user
 from jobd.service.plan import Plan
 
@@ -72,7 +73,7 @@ def enrol(plan: Plan, invite: NodeInvite | None, *, is_system: bool) -> None:
 
 
 def _enrol_as_owner(plan: Plan, invite: NodeInvite | None) -> None:
-    _check_program(plan.command[0])
+    _check_program(str(lasting_program("jobd")))
     keys = LinkKeys(plan.data)
     if plan.config.http.public and keys.own() is None:
         keys.make()

@@ -23,6 +23,7 @@ from jobd.service.enrolment import enrol, has_joined, has_served
 from jobd.service.layout import SYSTEM_USER, Layout
 from jobd.service.local_node import drained_by_uninstall, running_node, why_not_ready
 from jobd.service.plan import Plan, make_plan
+from jobd.service.remote_upgrades import settle
 from jobd.service.systemd import Systemd
 from jobd.service.wsl import is_under_wsl, windows_steps
 
@@ -45,11 +46,15 @@ _WOULD_WRITE: Final = {
 
 
 class Options(NamedTuple):
-    """The checked options of the command: a host for `--public`, and an invite."""
+    """The checked options of the command: a host for `--public`, and an invite.
+
+    Without a choice about `remote_upgrades`, the earlier choice stands.
+    """
 
     public: str = ""
     invite: NodeInvite | None = None
     dry_run: bool = False
+    remote_upgrades: bool | None = None
 
 
 def install(layout: Layout, systemd: Systemd | None, options: Options, say: Say) -> None:
@@ -58,7 +63,9 @@ def install(layout: Layout, systemd: Systemd | None, options: Options, say: Say)
     if invite and has_joined(data) and has_served(data):
         say(f"The node in {data} already belongs to a cluster, so the invite was not used.")
         invite = None
-    plan = make_plan(layout, systemd, options.public, joins=bool(invite))
+    plan = make_plan(
+        layout, systemd, options.public, joins=bool(invite), remote_upgrades=options.remote_upgrades
+    )
     if options.dry_run:
         for file in plan.files:
             say(f"==> {file.path} {_WOULD_WRITE[file.change]} <==\n{file.text}")
@@ -75,6 +82,8 @@ def install(layout: Layout, systemd: Systemd | None, options: Options, say: Say)
         say(_by_hand(layout, plan))
     else:
         client = _start(layout, systemd, plan.data, say)
+    for line in settle(plan.config, None if systemd is None else layout.unit):
+        say(line)
     say("")
     findings = diagnose(plan.config).findings
     print_findings([f for f in findings if client is not None or f.check != "node"])

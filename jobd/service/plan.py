@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sysconfig
 import tempfile
 from pathlib import Path
 from typing import NamedTuple
@@ -10,9 +9,11 @@ from typing import NamedTuple
 from jobd import config as configuration
 from jobd.config import Config, NodeSection
 from jobd.doctor.network import listen_failure
+from jobd.release.installed import lasting_program
 from jobd.service.account import engine_group
 from jobd.service.layout import Layout
 from jobd.service.managed_file import ManagedFile
+from jobd.service.remote_upgrades import launcher_command
 from jobd.service.settings import config_file
 from jobd.service.systemd import Systemd
 from jobd.service.unit import POLKIT_RULE, unit_text
@@ -35,15 +36,29 @@ class Plan(NamedTuple):
         return Path(self.config.node.data)
 
 
-def make_plan(layout: Layout, systemd: Systemd | None, public: str, *, joins: bool) -> Plan:
+def make_plan(
+    layout: Layout,
+    systemd: Systemd | None,
+    public: str,
+    *,
+    joins: bool,
+    remote_upgrades: bool | None = None,
+) -> Plan:
     """Return the plan for this machine. Raises ConfigError."""
-    file = config_file(layout, public, joins=joins, is_free=lambda at: not listen_failure(at))
+    file = config_file(
+        layout,
+        public,
+        joins=joins,
+        is_free=lambda at: not listen_failure(at),
+        remote_upgrades=remote_upgrades,
+    )
     written = _config_after(file)
     config = layout.with_data(written)
-    program = Path(sysconfig.get_path("scripts"), "jobd")
+    program = lasting_program("jobd")
     command = [str(program), "start", "--config", str(layout.config)]
     if written.node.data == NodeSection().data:
         command += ["--data", config.node.data]
+    command = [*launcher_command(config), *command]
     plan = Plan(config, [file], command, engine_group() if layout.is_system else "")
     if systemd is not None:
         text = unit_text(

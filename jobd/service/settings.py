@@ -41,7 +41,12 @@ def public_host(text: str) -> str:
 
 
 def config_file(
-    layout: Layout, public: str, *, joins: bool, is_free: Callable[[str], bool]
+    layout: Layout,
+    public: str,
+    *,
+    joins: bool,
+    is_free: Callable[[str], bool],
+    remote_upgrades: bool | None = None,
 ) -> ManagedFile:
     """Return the configuration file: an existing file's settings, plus those of the options.
 
@@ -55,6 +60,8 @@ def config_file(
         wanted |= _public_settings(present, public, wanted.get("cluster.bind"), is_free)
     elif joins:
         wanted["cluster.role"] = "worker"
+    if remote_upgrades not in (None, present.node.remote_upgrades):
+        wanted["node.remote_upgrades"] = remote_upgrades
     document = (yaml.safe_load(layout.config.read_text()) if exists else None) or {}
     changes = {}
     for name, value in wanted.items():

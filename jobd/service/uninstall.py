@@ -10,7 +10,6 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
-from actors.core.spec.job_types import JOB_TYPES
 from actors.errors import ConfigError
 from jobd.cli.base.failure import Failure
 from jobd.dev.process_tree import below, holds
@@ -78,8 +77,8 @@ def _requeue_jobs(data: Path, say: Callable[[str], None]) -> None:
 
 def kill_job_supervisors(data: Path) -> None:
     """Kill the processes that hold the supervisors' locks, and everything that they started."""
-    folders = [data.resolve() / job_type.directory for job_type in JOB_TYPES.values()]
-    folders += data.resolve().glob("pools/*")
+    top = data.resolve()  # a remote release may have job types that this one doesn't know
+    folders = [top, *top.glob("*/"), *top.glob("pools/*")]
     locks = {str(folder / "run" / "jobs.lock") for folder in folders}
     pids = [int(entry.name) for entry in Path("/proc").glob("[0-9]*")]
     deadline = time.monotonic() + _KILL_S

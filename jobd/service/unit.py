@@ -36,6 +36,7 @@ def unit_text(
     unit = ["Description=JobD node", "StartLimitIntervalSec=0"]
     service = [
         f"ExecStart={' '.join(_word(word).replace('$', '$$') for word in command)}",
+        "SyslogIdentifier=jobd",
         "Restart=on-failure",
         "RestartSec=2",
         "RestartPreventExitStatus=65 73 78",

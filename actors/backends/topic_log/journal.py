@@ -36,7 +36,7 @@ from actors.errors import Corrupt, DataDirectory
 HEAD: Final = "journal.head"
 _FILES: Final = ("journal.0", "journal.1")
 _MAGIC: Final = b"JOBDTOPJ"
-_FORMAT: Final = 1
+FORMAT: Final = 1
 _HEAD: Final = struct.Struct(">8sIQ8sQ8sQ")
 _HEAD_AT: Final = (0, 4096)
 _FRAME: Final = struct.Struct(">8sIIII")
@@ -164,7 +164,7 @@ class Journal:
             self._write_head(self._head._replace(end_before=0))
 
     def _write_head(self, head: _Head, *, sync: bool = True) -> None:
-        once = with_crc(_HEAD.pack(_MAGIC, _FORMAT, *head))
+        once = with_crc(_HEAD.pack(_MAGIC, FORMAT, *head))
         with fatal("the head of the journal"):
             self._files[2].write_at(0, once.ljust(_HEAD_AT[1], b"\0") + once)
             if sync:
@@ -207,9 +207,9 @@ class Journal:
         for at in _HEAD_AT:
             if data := checked(self._files[2].read_at(at, _HEAD.size + CRC_BYTES), _HEAD.size):
                 _, form, *fields = _HEAD.unpack(data)
-                if form > _FORMAT:
+                if form > FORMAT:
                     raise DataDirectory(
-                        f"{self._directory} has format {form}, this JobD reads format {_FORMAT}",
+                        f"{self._directory} has format {form}, this JobD reads format {FORMAT}",
                         remedy="start the JobD version that wrote it, or a newer one",
                     )
                 heads.append(_Head(*fields))

@@ -25,7 +25,7 @@ import msgspec
 from actors.core.storage.ports import Row, StoredState
 from actors.errors import Corrupt, DataDirectory
 
-_FORMAT: Final = 1
+FORMAT: Final = 1
 _MODULUS: Final = 1 << 128
 _PLACE: Final = struct.Struct(">QI")
 _CRC: Final = struct.Struct(">I")
@@ -161,7 +161,7 @@ def _checked_rows(mark: Mark, stored: Iterable[tuple[bytes, int, bytes, int]]) -
 def encode_mark(mark: Mark) -> bytes:
     """Return the mark's bytes, checksum first."""
     body = msgspec.msgpack.encode(
-        (_FORMAT, *mark[:4], mark.total.to_bytes(16, "big"), mark.position),
+        (FORMAT, *mark[:4], mark.total.to_bytes(16, "big"), mark.position),
     )
     return _CRC.pack(google_crc32c.value(body)) + body
 
@@ -174,8 +174,8 @@ def decode_mark(data: object) -> Mark:
             remedy=REMEDY,
         )
     version, *fields = msgspec.msgpack.decode(data[4:])
-    if version != _FORMAT:
-        raise DataDirectory(f"the on-disk state has format {version}; this node reads {_FORMAT}")
+    if version != FORMAT:
+        raise DataDirectory(f"the on-disk state has format {version}; this node reads {FORMAT}")
     applied_index, revision, sessions, keys, total, *later = fields
     position = later[0] if later else b""  # the mark grows at its end
     return Mark(applied_index, revision, sessions, keys, int.from_bytes(total, "big"), position)

@@ -48,7 +48,6 @@ from actors.homes.jobs import JobHome
 from actors.homes.schedules import ScheduleHome
 from actors.homes.task_set import TaskSet
 from actors.model import keys
-from actors.model.codec import SCHEMA
 from actors.model.epoch import Epoch
 from actors.model.event import Event
 from actors.model.node import NodeRecord
@@ -107,8 +106,10 @@ from jobd.node.wiring.servers import start_servers
 from jobd.node.wiring.tls import NodeTls
 from jobd.node.wiring.topics import open_topic_log, start_topics
 from jobd.node.wiring.tunnels import open_tunnels
+from jobd.node.wiring.upgrades import FORMATS, NodeUnderChange
 from jobd.release.installed import own_release
 from jobd.tunnel.door import TunnelDoor
+from jobd.upgrade.machine import LocalMachine
 
 _log: Final = logging.getLogger(__name__)
 _TASK_SET_IDLE_S: Final = 60.0
@@ -128,7 +129,10 @@ def _warn_of_late_peers(config: Config, epoch: Epoch) -> None:
 class Node:
     """One node's actors, running on the present event loop."""
 
-    def __init__(self, config: Config, directory: NodeDirectory) -> None:
+    def __init__(
+        self, config: Config, directory: NodeDirectory, machine: LocalMachine | None = None
+    ) -> None:
+        self.machine = machine or LocalMachine(config, None, FORMATS, lambda: None)
         self._config = config
         self._directory = directory
         name = config.node.name or socket.gethostname().lower()
@@ -260,6 +264,7 @@ class Node:
         start_pool_leases(actors, state, self.peers.node, self._config.execution.pools)
         start_broadcasts(actors, self.host, state, self.peers, self._history)
         self._expose()
+        NodeUnderChange(self.host, actors, state).attach(self.machine)
 
     def _start_controllers(self, homes: Homes) -> None:
         actors, state = self._actors, self.state
@@ -345,7 +350,7 @@ class Node:
             key=self.keys.own.public if self.keys is not None else b"",
             http=doors.get("http", ""),
             seal_key=self._vault.public_key,
-            level=SCHEMA,
+            level=self.machine.schema,
             worker=settings.role == "worker",
             kafka=self._kafka_url(),
         )

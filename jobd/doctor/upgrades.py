@@ -1,0 +1,35 @@
+"""Report the release and the settings that a node has received remotely."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from actors.errors import ConfigError
+from jobd.api.views.diagnosis_views import Finding
+from jobd.doctor.subject import Subject, ok, problem, warning
+from jobd.upgrade.overlay import DROPPING, read_settings
+from jobd.upgrade.state import State
+from jobd.upgrade.state_file import read_state, releases_folder
+
+
+def upgrades(subject: Subject) -> Iterator[Finding]:
+    """Name each remote change that is in effect. They may come from a later release than this."""
+    folder = releases_folder(subject.data)
+    state = read_state(folder) or State()
+    setup = state.running
+    if subject.config.node.remote_upgrades:
+        yield ok("upgrades", "admins may upgrade, configure and restart the node remotely")
+    if setup.release:
+        yield ok("upgrades", f"the node runs the remote release in {folder / setup.release}")
+    if setup.overlay:
+        try:
+            settings = read_settings(folder / setup.overlay)
+        except ConfigError as error:
+            yield problem("upgrades", error.message, DROPPING)
+        else:
+            if listed := ", ".join(f"{key}={text}" for key, text in settings.items()):
+                place = folder / setup.overlay
+                yield ok("upgrades", f"the remote settings in {place} take precedence: {listed}")
+    if state.last is not None and state.last.state == "rolled_back":
+        message = f"the last remote {state.last.kind} was rolled back: {state.last.reason}"
+        yield warning("upgrades", message, "Fix the cause, and repeat the change.")

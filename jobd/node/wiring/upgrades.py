@@ -1,0 +1,71 @@
+"""Connect a node to the machine's side of remote changes."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Final
+
+from actors import addresses
+from actors.backends import event_segments, job_log_archive
+from actors.backends.history import schema as history
+from actors.backends.topic_log import journal
+from actors.core.storage import image, log_format
+from actors.core.store.level import level_of
+from actors.core.store.state import State
+from actors.execution.agent import RecordChanged
+from actors.execution.keep_awake import StayAwake
+from actors.model.codec import SCHEMA
+from actors.runtime import LoopHost
+from jobd.node.data import data_directory
+from jobd.node.wiring.actors import PinnedActors
+from jobd.upgrade.machine import LocalMachine
+
+# The versions of a node's files. Other releases compare them by these names, so never rename them.
+FORMATS: Final = {
+    "the data directory": data_directory.FORMAT,
+    "the log": log_format.VERSION,
+    "the log's records": log_format.SCHEMA,
+    "the on-disk state": image.FORMAT,
+    "the event log": event_segments.VERSION,
+    "the history": history.VERSION,
+    "the job logs": job_log_archive.VERSION,
+    "the topics": journal.FORMAT,
+}
+_LOOK_S: Final = 1.0
+
+
+class NodeUnderChange:
+    """Implements `RunningNode`."""
+
+    def __init__(self, host: LoopHost, actors: PinnedActors, state: State) -> None:
+        self._host = host
+        self._actors = actors
+        self._state = state
+
+    @property
+    def level(self) -> int:
+        """The cluster schema version."""
+        return level_of(self._state)
+
+    @property
+    def waits_for(self) -> str:
+        """What the node waits for before it takes work, or an empty string."""
+        agent = self._actors.present.get(addresses.AGENT)
+        return "its session" if agent is None else str(agent.waits_for)
+
+    def stay_awake(self) -> None:
+        """Ask the machine not to sleep for a while."""
+        self._host.tell(addresses.KEEP_AWAKE, StayAwake("a remote change"))
+
+    def attach(self, machine: LocalMachine) -> None:
+        """Become the node of a machine."""
+        machine.attach(self)
+        if machine.schema < SCHEMA:
+            self._host.beside(self._raise_level(machine))
+
+    async def _raise_level(self, machine: LocalMachine) -> None:
+        """Have the agent advertise the release's own schema once the trial is confirmed."""
+        while self.level < SCHEMA:
+            if machine.schema == SCHEMA:
+                self._host.tell(addresses.AGENT, RecordChanged())
+            await asyncio.sleep(_LOOK_S)
