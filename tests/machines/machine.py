@@ -24,7 +24,7 @@ PATIENCE_S = 600
 _PACKAGES = (
     "systemd,systemd-sysv,dbus,dbus-user-session,libpam-systemd,sudo,ca-certificates,python3"
 )
-_REGISTRIES = {
+REGISTRIES = {
     "pypi.org": 443,
     "files.pythonhosted.org": 443,
     "registry.npmjs.org": 443,
@@ -121,7 +121,7 @@ def machines(folder, *names, suite="trixie"):
     with ExitStack() as undo:
         network = undo.enter_context(namespaces(list(names)))
         hosts = {name: network.host(name) for name in names}
-        for registry, port in _REGISTRIES.items():
+        for registry, port in REGISTRIES.items():
             hosts[registry] = network.add_outside_address()
             listen = f"TCP-LISTEN:{port},bind={hosts[registry]},fork,reuseaddr,backlog=128"
             relay = subprocess.Popen(["socat", listen, f"TCP:{registry}:{port}"])
