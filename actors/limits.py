@@ -816,6 +816,8 @@ NODE_LOG_WAITING: Final = 1_000
 NODE_LOG_LINES: Final = 1_000
 # How long the checks of `jobctl node doctor` may take before the request fails (503).
 DOCTOR_S: Final = 45
+# How long jobctl waits for a node that is away during its upgrade or restart. It then exits (75).
+NODE_CHANGE_AWAY_S: Final = 600
 # The time to send a request's body, after which the request gets Busy (429).
 BODY_TIMEOUT_S: Final = 30
 # A client that reads nothing for this long is disconnected.

@@ -217,6 +217,7 @@ OWN = (
     " cancelled. |\n"
 )
 CODES = {
+    "CHANGE_FAILED": "An upgrade, a change of settings or a restart of a node failed.",
     "USAGE": "The command line is invalid.",
     "NOT_FOUND": "Nothing has that id or name.",
     "UNREACHABLE": "No node is reachable.",

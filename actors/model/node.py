@@ -21,6 +21,15 @@ class NodeProfile(msgspec.Struct, frozen=True, array_like=True):
     pools: dict[str, str] = {}  # the place of each pool in its configuration, held or not
 
 
+class EndedChange(msgspec.Struct, frozen=True, array_like=True):
+    """How a remote upgrade, change of settings or restart has ended. The node has the details."""
+
+    id: str
+    kind: str
+    state: str
+    at_ms: int
+
+
 class NodeRecord(msgspec.Struct, frozen=True, array_like=True):
     """A node's record. The node writes it when it joins or changes, and operators cordon it.
 
@@ -31,8 +40,8 @@ class NodeRecord(msgspec.Struct, frozen=True, array_like=True):
     `drain` is the mode of a drain in progress, and `drain_by_ms` its deadline, or 0 if there is
     none. Jobs stay off the node's GPUs until `gpus_paused_until_ms`.
 
-    `version` and `remote_upgrades` need no schema version, since they matter while it is still low.
-    If an older node drops them in a rewrite, the node that they describe writes them again.
+    The fields from `version` to `last_change` need no schema version, since they matter while it is
+    still low. If an older node drops them in a rewrite, the node itself writes them again.
     """
 
     name: str
@@ -50,3 +59,4 @@ class NodeRecord(msgspec.Struct, frozen=True, array_like=True):
     kafka: str = ""  # where Kafka clients reach it: tcp://HOST:PORT or tls://HOST:PORT
     version: str = ""  # of JobD
     remote_upgrades: bool = False  # its owner allows them, so the cluster's level waits for it
+    last_change: EndedChange | None = None

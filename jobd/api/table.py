@@ -17,6 +17,7 @@ from jobd.api.cluster import (
     gpus,
     health,
     join_tokens,
+    node_changes,
 )
 from jobd.api.files import file_sets
 from jobd.api.history import sql
@@ -82,6 +83,7 @@ ROUTES: Final[tuple[Route, ...]] = (
     *audit_trail.ROUTES,
     *cluster.ROUTES,
     *diagnostics.ROUTES,
+    *node_changes.ROUTES,
     *gpus.ROUTES,
     *pools.ROUTES,
     *series.ROUTES,

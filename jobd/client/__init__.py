@@ -69,7 +69,8 @@ from jobd.api.views.job_views import (
     JobDetail,
     JobView,
 )
-from jobd.api.views.node_views import ActorView, Condition, DrainView, NodeView
+from jobd.api.views.machine_views import NodeChange, NodeMachine
+from jobd.api.views.node_views import ActorView, Condition, DrainView, LastChange, NodeView
 from jobd.api.views.run_views import (
     PipelineDetail,
     PipelineView,
@@ -148,13 +149,16 @@ __all__ = [
     "JobView",
     "JoinTokenView",
     "KvItem",
+    "LastChange",
     "LogLine",
     "Member",
     "MemberView",
     "Minted",
     "NewInvite",
+    "NodeChange",
     "NodeCounts",
     "NodeLogLine",
+    "NodeMachine",
     "NodeResult",
     "NodeStatus",
     "NodeView",

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from os import PathLike
+from pathlib import Path
 from typing import Any, Final, TypeVar
 
 import msgspec
@@ -20,8 +22,9 @@ from jobd.api.gateway import NodeStatus
 from jobd.api.triggers.events import Emitted, EventPageView, EventView
 from jobd.api.views.cluster_views import ClusterView
 from jobd.api.views.diagnosis_views import Diagnosis, NodeLog, NodeLogLine
+from jobd.api.views.machine_views import BegunChange, NodeChange, NodeMachine
 from jobd.api.views.node_views import ActorView, DrainMode, NodeView
-from jobd.client.flow import Items, mint_key, pages
+from jobd.client.flow import Flow, Items, mint_key, pages
 from jobd.client.follow import Follow, Gap
 from jobd.client.json_value import json_of
 from jobd.client.operation import (
@@ -34,6 +37,7 @@ from jobd.client.operation import (
     reads_as,
     reads_items,
 )
+from jobd.client.sent_files import sent_release
 from jobd.client.verb import Verbs, listing, verb
 
 C = TypeVar("C")
@@ -154,6 +158,36 @@ class NodeVerbs(Verbs[C]):
         return read("get_node_logs", reads_items(NodeLog), params={"id": node}, query=query)
 
     @verb
+    def node_machine(self, node: str) -> Operation[NodeMachine]:
+        """Return a node's release, remote settings and last change. Raises NodeUnreachable."""
+        return read("get_node_machine", reads_as(NodeMachine), params={"id": node})
+
+    @verb
+    def upgrade_node(
+        self, node: str, archive: str | PathLike[str] | None = None, *, extras: Sequence[str] = ()
+    ) -> Flow[NodeChange | None]:
+        """Begin to upgrade a node to a release's archive, or else to the connected node's release.
+
+        Returns None if the node already runs it. `node_machine` shows the progress and the outcome.
+        """
+        release = None if archive is None else (yield from sent_release(Path(archive)))
+        body = json_of({"release": release, "extras": extras})
+        begun: NodeChange | None = yield _begin("upgrade_node", node, body)
+        return begun
+
+    @verb
+    def configure_node(
+        self, node: str, settings: Mapping[str, Any] | None = None, *, unset: Sequence[str] = ()
+    ) -> Operation[NodeChange | None]:
+        """Begin to restart a node with changed settings, such as `{"node.slots": 4}`."""
+        return _begin("configure_node", node, json_of({"set": settings or {}, "unset": unset}))
+
+    @verb
+    def restart_node(self, node: str) -> Operation[NodeChange | None]:
+        """Begin to restart a node. Its running jobs continue."""
+        return _begin("restart_node", node)
+
+    @verb
     def cordon(self, node: str) -> Operation[NodeView]:
         """Keep new jobs off a node. Its running jobs continue. Raises NotFound."""
         return operation("cordon_node", reads_as(NodeView), params={"id": node})
@@ -227,6 +261,14 @@ class NodeVerbs(Verbs[C]):
             again=again,
             takes_s=takes_s,
         )
+
+
+def _begin(name: str, node: str, body: bytes = b"") -> Operation[NodeChange | None]:
+    def change_of(reply: ApiReply) -> NodeChange | None:
+        begun: BegunChange = reads_as(BegunChange)(reply)
+        return begun.change
+
+    return operation(name, change_of, params={"id": node}, body=body, key=mint_key())
 
 
 def _status() -> Operation[NodeStatus]:

@@ -39,6 +39,14 @@ def sent_values(values: Any, start: Path = Path(), *, uploads: bool = True) -> F
     return (yield Work(lambda call: with_sets(values, start, partial(_send, call, uploads))))
 
 
+def sent_release(archive: Path) -> Flow[dict[str, str]]:
+    """Upload the archive of a release, and return the digests that name it."""
+    from jobd.files.release_file import upload_release
+
+    release: dict[str, str] = yield Work(lambda call: upload_release(_Uploads(call), archive))
+    return release
+
+
 def _values(spec: Spec) -> Any:
     if isinstance(spec, Mapping):
         return dict(spec)

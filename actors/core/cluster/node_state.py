@@ -23,7 +23,7 @@ from actors.errors import NotFound
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.event import EventDraft
-from actors.model.node import NodeRecord
+from actors.model.node import EndedChange, NodeRecord
 
 DrainMode = Literal["finish", "requeue"]
 
@@ -59,6 +59,17 @@ def pause_gpus(view: View, node: str, *, until_ms: int, now_ms: int) -> Txn | No
     return _change(view, node, now_ms, gpus_paused_until_ms=until_ms)
 
 
+def end_change(view: View, node: str, ended: EndedChange) -> Txn | None:
+    """Record and announce the end of a remote change. Raises NotFound."""
+    txn = _change(view, node, ended.at_ms, last_change=ended)
+    if txn is None:
+        return None
+    told = {"node": node, "name": _record(view, node).name, "change": ended.id}
+    told |= {"kind": ended.kind, "state": ended.state}
+    event = EventDraft("jobd:node:changed", keys.node(node), told)
+    return msgspec.structs.replace(txn, events=(event,))
+
+
 def describe(view: View, node: str, said: NodeRecord, *, now_ms: int) -> Txn | None:
     """Return the transaction by which a node says what it is now, None when that is known (N4)."""
     entry = view.get(keys.node(node))
@@ -71,6 +82,7 @@ def describe(view: View, node: str, said: NodeRecord, *, now_ms: int) -> Txn | N
             drain_by_ms=kept.drain_by_ms,
             gpus_paused_until_ms=kept.gpus_paused_until_ms,
             profile=said.profile or kept.profile,
+            last_change=kept.last_change,
         )
     return _put(view, node, said, now_ms)
 

@@ -60,6 +60,12 @@ def drop(owner: str, digests: Iterable[str]) -> tuple[Op, ...]:
     return tuple((keys.file_reference(digest, owner), None) for digest in dict.fromkeys(digests))
 
 
+def drop_all(view: View, owner: str) -> tuple[Op, ...]:
+    """Like `drop`, for an owner whose record doesn't list its sets. This scans all references."""
+    suffix = f"/{owner}"
+    return tuple((key, None) for key, _ in view.scan(keys.FILE_REFERENCES) if key.endswith(suffix))
+
+
 def is_referenced(view: View, digest: str) -> bool:
     """Return whether any record refers to a set."""
     return next(iter(view.scan(keys.file_references_of(digest))), None) is not None

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Final
+from typing import Annotated, Final
 
 from msgspec import Meta
 
 from actors import limits
-from actors.errors import NotFound
+from jobd.api.cluster.other_node import is_for_this_node, pass_on
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.query import Number, ReadQuery
 from jobd.api.routing.route import Route
@@ -24,34 +24,18 @@ class NodeLogQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=T
 async def get_node_logs(call: Call[NodeLogQuery, None]) -> Reply:
     """Return recent messages of a node's own log, including those from before its last restart."""
     after, limit = call.query.after, call.query.limit
-    if call.path("id") == call.gateway.node().id:
+    if is_for_this_node(call):
         return Reply(NodeLog(await call.gateway.diagnostics.read_log(after, limit)))
     start = () if after is None else (("after", str(after)),)
-    return await _from_other_node(call, "get_node_logs", (("limit", str(limit)), *start))
+    return await pass_on(call, "get_node_logs", query=(("limit", str(limit)), *start))
 
 
 async def diagnose_node(call: Call[ReadQuery, None]) -> Reply:
     """Run the checks of `jobd doctor` on a node. The checks change nothing."""
-    own = call.gateway.node()
-    if call.path("id") == own.id:
-        return Reply(await call.gateway.diagnostics.diagnose(own, call.gateway.cluster.view()))
-    return await _from_other_node(call, "diagnose_node", takes_s=limits.DOCTOR_S)
-
-
-async def _from_other_node(
-    call: Call[Any, None],
-    operation: str,
-    query: tuple[tuple[str, str], ...] = (),
-    takes_s: float = 0.0,
-) -> Reply:
-    node, params = call.path("id"), dict(call.params)
-    try:
-        return Reply(await call.gateway.ask_node(node, operation, params, query, takes_s))
-    except NotFound as error:
-        if operation not in error.message:
-            raise
-        message = f"node {node} runs an older version of JobD, which doesn't support this"
-        raise NotFound(message, remedy="Upgrade that node.") from None
+    if not is_for_this_node(call):
+        return await pass_on(call, "diagnose_node", takes_s=limits.DOCTOR_S)
+    gateway = call.gateway
+    return Reply(await gateway.diagnostics.diagnose(gateway.node(), gateway.cluster.view()))
 
 
 ROUTES: Final = (

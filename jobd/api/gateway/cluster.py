@@ -10,6 +10,7 @@ import msgspec
 from actors.core.cluster import joining, membership, node_state, node_tokens
 from actors.core.cluster.absence import patience_ms
 from actors.core.cluster.peers import Peers
+from actors.core.files import references
 from actors.core.ownership.homes import home_key, ranks
 from actors.core.records.buckets import evicted_before_ms
 from actors.core.security import client_keys
@@ -243,7 +244,8 @@ class Cluster:
         check_removal(self._state, node)
         checks = tuple(at(name, entry.revision) for name, entry in known)
         ops = (*((name, None) for name, _ in known), *node_tokens.revocations(self._state, {node}))
-        return Txn(checks, ops, now_ms=self._clock.now_ms())
+        release = references.drop_all(self._state, keys.node(node))  # of an unfinished upgrade
+        return Txn(checks, (*ops, *release), now_ms=self._clock.now_ms())
 
     async def at_a_voter(self, operation: str, params: dict[str, str], body: bytes) -> int | None:
         """Have a voter make a change of members where this node is none; None where it is."""

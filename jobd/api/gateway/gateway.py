@@ -44,6 +44,7 @@ from jobd.api.gateway.jobs import Jobs
 from jobd.api.gateway.kv import KeyValues
 from jobd.api.gateway.logins import Logins
 from jobd.api.gateway.modules import Modules
+from jobd.api.gateway.node_changes import NodeChanges
 from jobd.api.gateway.own_node import OwnNode
 from jobd.api.gateway.past import HistoryDoor, NodeHistory
 from jobd.api.gateway.peer_reader import PeerReader
@@ -95,6 +96,8 @@ class Gateway:
         self.schedules = Schedules(repeats, self._check_spec)
         self.access = Access(repeats, reads, self.cluster, own)
         self.handout = Handout(state, clock.now_ms, own.view, own.release)
+        self.changes = NodeChanges(repeats, host, peers.node, own)
+        self.perform_at = self._others.perform
         self.topics = Topics(repeats, host, peers, contact)
         self.groups = Groups(repeats, host, self.topics, contact, peers.node)
         self.consumers = Consumers(repeats, self.topics, self.groups)

@@ -17,7 +17,7 @@ from actors.model.resources import Resources
 from actors.model.session import Session
 from jobd import __version__
 from jobd.api.base.stamp import stamp, stamp_or_none
-from jobd.api.views.node_views import Condition, DrainMode, DrainView, NodeView
+from jobd.api.views.node_views import Condition, DrainMode, DrainView, LastChange, NodeView
 from jobd.config_sections.cluster import is_wildcard
 
 Role = Literal["voter", "worker"]
@@ -128,7 +128,7 @@ def _placed(
 ) -> dict[str, Any]:
     """What is shown alike of all nodes."""
     record = _record(view, node)
-    drain = None
+    drain, ended = None, record.last_change
     if record.drain:
         mode: DrainMode = "requeue" if record.drain == "requeue" else "finish"
         deadline = stamp_or_none(record.drain_by_ms)
@@ -150,6 +150,7 @@ def _placed(
         "cordoned": record.cordoned,
         "drain": drain,
         "remote_upgrades": record.remote_upgrades,
+        "last_change": ended and LastChange(ended.kind, ended.state, stamp(ended.at_ms)),
     }
 
 

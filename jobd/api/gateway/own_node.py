@@ -19,6 +19,7 @@ from jobd.api.views.cluster_views import ClusterView
 from jobd.api.views.diagnosis_views import Diagnosis, NodeLogLine
 from jobd.api.views.node_views import NodeView
 from jobd.release.installed import Release
+from jobd.upgrade.changes import Machine
 
 if TYPE_CHECKING:
     from jobd.tunnel.tunnels import Tunnels
@@ -67,4 +68,5 @@ class OwnNode(NamedTuple):
     diagnostics: Diagnostics
     new_authority: Callable[[Iterable[bytes]], Awaitable[Authority]]
     tunnels: Tunnels
+    machine: Machine
     release: Release | None = None  # pip installs none

@@ -144,9 +144,10 @@ class PeerReader:
         query: tuple[tuple[str, str], ...] = (),
         body: bytes = b"",
         takes_s: float = 0.0,
+        headers: dict[str, str] | None = None,
     ) -> ApiReply:
         """Have another node answer an operation. Raises its refusal, NodeUnreachable."""
-        request = ApiRequest(operation, params, query, {}, body)
+        request = ApiRequest(operation, params, query, headers or {}, body)
         address = f"jobd://{node}{addresses.API}"
         try:
             value = await self._host.ask(address, request, timeout_s=READ_S + takes_s)

@@ -35,6 +35,17 @@ class DrainView(msgspec.Struct, frozen=True):
     running: int
 
 
+class LastChange(msgspec.Struct, frozen=True):
+    """The last remote upgrade, change of settings or restart of a node that has ended.
+
+    `state` is `done`, `failed` or `rolled_back`. `GET /nodes/{id}/machine` has the reason.
+    """
+
+    kind: str
+    state: str
+    at: Stamp
+
+
 class NodeView(msgspec.Struct, frozen=True, kw_only=True):
     """A node with its total and free resources, in the units of a job spec. Times are RFC 3339.
 
@@ -69,6 +80,7 @@ class NodeView(msgspec.Struct, frozen=True, kw_only=True):
     conditions: list[Condition]
     addresses: dict[str, str]
     remote_upgrades: bool = False
+    last_change: LastChange | None = None
 
 
 class ActorView(msgspec.Struct, frozen=True, kw_only=True):

@@ -1,6 +1,6 @@
 """The exit codes of jobctl, and `Failure`, the only error that commands raise.
 
-0      success
+0      success          1      the change of a node failed
 own    the job's own exit code, with `run`, `wait`, `--wait` and `--follow`
        (124 timed out, 128+n signal, 70 lost, 130 cancelled)
 64     usage            66     not found          69     no node reachable
@@ -15,6 +15,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
+CHANGE_FAILED: Final = 1
 USAGE: Final = 64
 NOT_FOUND: Final = 66
 UNREACHABLE: Final = 69

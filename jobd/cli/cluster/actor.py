@@ -11,7 +11,7 @@ from jobd.cli.base.complete import ACTOR, NODE
 from jobd.cli.base.options import cursor_option
 from jobd.cli.base.output import Column, output_option, print_items, print_one
 from jobd.cli.base.session import Session, pass_session
-from jobd.cli.cluster.node import node_id
+from jobd.cli.cluster.node_names import node_id
 
 _COLUMNS: Final[tuple[Column, ...]] = (
     ("ADDRESS", lambda item: item["address"]),

@@ -21,7 +21,7 @@ from jobd.cli.base.output import (
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.watch import watch, watch_option
 from jobd.cli.cluster.ca import ca
-from jobd.cli.cluster.node import node_id
+from jobd.cli.cluster.node_names import node_id
 
 _MEMBERS: Final[tuple[Column, ...]] = (
     ("ID", lambda item: item["id"]),

@@ -12,7 +12,6 @@ import click
 from actors import limits
 from jobd.cli.base.client import Refused
 from jobd.cli.base.complete import NODE
-from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.findings import exit_code_of_findings, print_findings
 from jobd.cli.base.output import (
     Column,
@@ -28,6 +27,8 @@ from jobd.cli.base.output import (
 )
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.watch import watch, watch_option
+from jobd.cli.cluster import node_changes
+from jobd.cli.cluster.node_names import node_id
 
 _GIB: Final = 2**30
 _LOOK_S: Final = 0.5  # between two looks at a node that drains
@@ -78,7 +79,11 @@ def status(session: Session, watching: bool, form: str) -> None:
 
 @click.group()
 def node() -> None:
-    """List, troubleshoot, cordon and drain nodes."""
+    """List, troubleshoot, upgrade, configure and drain nodes."""
+
+
+for _command in (node_changes.upgrade, node_changes.config, node_changes.restart):
+    node.add_command(_command)
 
 
 @node.command("list")
@@ -252,24 +257,6 @@ def _stands(item: dict[str, Any]) -> str:
         until = f" until {until}" if until else ""
         return f"is draining ({mode}{until}): {running} still running" if running else "is drained"
     return "is cordoned" if item["cordoned"] else "accepts jobs"
-
-
-def node_id(session: Session, reference: str, *, of_any: bool = False) -> str:
-    """Return the id that an id or a name stands for.
-
-    A machine that came back empty shares its name with the node that is lost: the name is that of
-    the one that is up. With `of_any` it may be either's, for a command that ends one.
-    """
-    alike = [item for item in session.client.get("/nodes")["items"] if reference == item["name"]]
-    up = [] if of_any else [item for item in alike if item["state"] == "up"]
-    named = [item["id"] for item in up or alike]
-    if len(named) > 1:
-        raise Failure(
-            f"{len(named)} nodes are named {reference!r}",
-            remedy="Use the node's id; `jobctl node list` shows the ids.",
-            exit_code=USAGE,
-        )
-    return str(named[0]) if named else reference
 
 
 def node_state(item: dict[str, Any]) -> str:

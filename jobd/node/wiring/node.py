@@ -265,6 +265,7 @@ class Node:
         start_broadcasts(actors, self.host, state, self.peers, self._history)
         self._expose()
         NodeUnderChange(self.host, actors, state).attach(self.machine)
+        self.gateway.changes.follow()
 
     def _start_controllers(self, homes: Homes) -> None:
         actors, state = self._actors, self.state
@@ -353,6 +354,8 @@ class Node:
             level=self.machine.schema,
             worker=settings.role == "worker",
             kafka=self._kafka_url(),
+            version=__version__,
+            remote_upgrades=not self.machine.status().refusal,
         )
 
     def _kafka_url(self) -> str:
@@ -454,6 +457,7 @@ class Node:
                 check_module=check_module,
                 files=self.files,
                 tunnels=tunnels,
+                machine=self.machine,
                 release=own_release(),
                 diagnostics=NodeDiagnostics(
                     self._config, self._directory.run, self._actors, inspector.pools
@@ -516,6 +520,7 @@ class Node:
         What the image lacks is in the log, so a disk that does not answer only costs a replay.
         Raises JobdError when it was to go on from a snapshot, and an actor is in the files still.
         """
+        self.gateway.changes.close()
         self.links.close()
         self._identities.close()
         await asyncio.wait([self._saving], timeout=_SETTLE_S)

@@ -34,6 +34,7 @@ from actors.model import keys
 from actors.model.certificate import Authority, CertificateRequest, Issued, NodeCertificate
 from actors.model.codec import SCHEMA, encode
 from actors.model.event import Event
+from actors.model.file_set import FileSet
 from actors.model.hook import Delivery
 from actors.model.ids import make_id
 from actors.model.level import Level
@@ -42,6 +43,7 @@ from actors.runtime import Context, Effects, LoopActor, Reply, handles
 from jobd.api.routing.principal import Principal, authenticated
 from jobd.api.table import operations
 from tests.unit.cluster.doors import SPEC, Node, run
+from tests.unit.memory.node import Elsewhere
 
 JOB = {"name": "j", "type": "command", "shell": "true"}
 TIMED = JOB | {"name": "s", "trigger": {"every": "1h"}}
@@ -590,6 +592,32 @@ async def end_session(a: Node, b: Node) -> None:
 
 
 # -- the cluster
+
+
+@case
+async def upgrade_node(a: Node, b: Node) -> None:
+    """A release that was just uploaded may be named."""
+    record = FileSet(1, 1, (a.name,))
+    a.order.add(Txn((), ((keys.file_set("a" * 64), encode(record)),)))
+    body = {"release": {"set": "a" * 64, "digest": "b" * 64}}
+    assert (await b.ask("upgrade_node", body, id=b.name)).value.change
+
+
+@case
+async def configure_node(a: Node, b: Node) -> None:
+    """A node that has just joined may be named."""
+    joined(a, "n4")
+    b.host.routes["n4"] = Elsewhere("n4", b.asked)
+    await b.ask("configure_node", {"unset": ["node.slots"]}, id="n4")
+    assert b.asked
+
+
+@case
+async def restart_node(a: Node, b: Node) -> None:
+    joined(a, "n4")
+    b.host.routes["n4"] = Elsewhere("n4", b.asked)
+    await b.ask("restart_node", id="n4")
+    assert b.asked
 
 
 @case

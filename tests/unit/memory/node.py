@@ -64,6 +64,7 @@ from jobd.api.views.node_views import NodeView
 from jobd.tunnel.tickets import Tickets
 from tests.unit.memory.audit import MemoryAudit
 from tests.unit.memory.files import MemoryArtifacts, MemoryJobLogs
+from tests.unit.memory.machine import MemoryMachine
 from tests.unit.memory.past import MemoryPast
 from tests.unit.memory.replica import Order, Replica
 
@@ -166,6 +167,7 @@ class MemoryNode:
         self._data = Path(tempfile.mkdtemp(prefix="jobd-memory-node-"))
         weakref.finalize(self, shutil.rmtree, self._data, ignore_errors=True)
         self.files = NodeFiles(self.host, self.state, self.peers, DiskChunks(self._data / "files"))
+        self.machine = MemoryMachine(self._data / "release.zip")
         self._start()
         self.gateway = self._make_gateway()
 
@@ -209,6 +211,7 @@ class MemoryNode:
                 join_keys=lambda _: (b"", ""),
                 check_module=self._check_module,
                 files=self.files,
+                machine=self.machine,
                 diagnostics=NothingToReport(),
                 new_authority=self._new_authority,
                 tunnels=cast(Any, SimpleNamespace(redeem=Tickets().redeem)),

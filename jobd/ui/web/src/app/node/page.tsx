@@ -19,6 +19,7 @@ import { useMissingScope } from "@/lib/session";
 function NodeFacts({ node }: { node: NodeView }) {
   const gpus = useApi("/gpus").data?.items.filter((gpu) => gpu.node === node.id) ?? [];
   const pools = useApi("/pools").data?.items.filter((pool) => pool.holder === node.id) ?? [];
+  const change = node.last_change;
   const meter = (free: number, total: number, format?: (value: number) => string) =>
     node.state === "up" && <Meter used={total - free} total={total} format={format} />;
   return (
@@ -36,6 +37,7 @@ function NodeFacts({ node }: { node: NodeView }) {
         Labels: pairs(node.labels),
         Addresses: pairs(node.addresses),
         Version: node.version,
+        "Last change": change && `${change.kind}: ${change.state.replace("_", " ")}`,
         Uptime: node.uptime_s !== null && duration(node.uptime_s * 1000),
         Internals: node.state === "up" && (
           <Link href={url("/actors", { node: node.id })}>Actors</Link>

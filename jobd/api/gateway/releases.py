@@ -1,0 +1,64 @@
+"""Carry a release's archive between nodes as a file set, and check that a node can use it."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Collection
+from contextlib import aclosing
+from pathlib import Path
+
+from actors.errors import Conflict, InvalidInput, ReadOnly
+from actors.files.node_files import NodeFiles
+from actors.folders.packing import pack, walk
+from jobd.release.installed import Release
+from jobd.release.installer.manifest import ARCHIVE_COPY, Manifest
+
+
+async def offer(files: NodeFiles, release: Release | None, node: str) -> tuple[str, str]:
+    """Store this node's release as a file set. Return the digests of the set and of the archive.
+
+    Raises Conflict if the node has no archive, and the errors of `NodeFiles.take`.
+    """
+    if release is None:
+        raise Conflict(
+            f"node {node} has no release to send, because it was installed without an archive",
+            remedy="Name an archive: `jobctl node upgrade NODE jobd-VERSION.zip`. "
+            "`scripts/release` builds it.",
+        )
+    packed = await files.take(lambda store: pack(walk(release.archive, ARCHIVE_COPY), store=store))
+    return packed.summary.digest, release.digest
+
+
+async def save(files: NodeFiles, file_set: str, path: Path) -> None:
+    """Write the only file of a set to a path. Raises InvalidInput, ReadOnly, and as `fetch`."""
+    entries = await files.entries(file_set)
+    if [entry.kind for entry in entries] != ["file"]:
+        raise InvalidInput(
+            f"the file set {file_set} is not a release of JobD",
+            remedy="Upload the archive jobd-VERSION.zip as the only file of a set.",
+        )
+    await files.fetch(file_set)
+    try:
+        with await asyncio.to_thread(path.open, "wb") as file:
+            async with aclosing(files.read(file_set, entries[0].chunks)) as chunks:
+                async for data in chunks:
+                    await asyncio.to_thread(file.write, data)
+    except OSError as error:
+        raise ReadOnly(
+            f"can't write {path}: {error.strerror}", remedy="Check the node's disk."
+        ) from None
+
+
+def check_release(release: Manifest, extras: Collection[str], level: int) -> None:
+    """Raise unless a release has these extras and can run in the cluster."""
+    if unknown := sorted(set(extras) - set(release.extras)):
+        raise InvalidInput(
+            f"JobD {release.version} has no extra {', '.join(unknown)}",
+            remedy=f"Its extras are: {', '.join(release.extras) or 'none'}.",
+        )
+    if release.schema < level:
+        raise Conflict(
+            f"JobD {release.version} is too old for this cluster: it reads schema version "
+            f"{release.schema}, but the cluster uses version {level}",
+            remedy="Send a newer release. Only a restored backup can take a cluster back.",
+        )

@@ -1,0 +1,232 @@
+"""`jobctl node upgrade`, `config` and `restart`: change a node, and wait for the outcome."""
+
+from __future__ import annotations
+
+import time
+from contextlib import closing
+from pathlib import Path
+from typing import Any, Final
+
+import click
+
+from actors import limits
+from jobd.cli.base import failure
+from jobd.cli.base.client import Refused, Unreachable
+from jobd.cli.base.complete import NODE
+from jobd.cli.base.failure import Failure
+from jobd.cli.base.output import aligned, note, output_option, print_lines, print_one
+from jobd.cli.base.session import Session, pass_session
+from jobd.cli.cluster.node_names import node_id
+
+_LOOK_S: Final = 0.3
+_KINDS: Final = {"upgrade": "upgrade", "config": "change of settings", "restart": "restart"}
+_UNDER_WAY: Final = ("preparing", "trial")
+
+
+@click.command()
+@click.argument("reference", metavar="NODE", type=NODE)
+@click.argument(
+    "file", type=click.Path(exists=True, dir_okay=False, path_type=Path), required=False
+)
+@click.option(
+    "--extra",
+    "extras",
+    multiple=True,
+    metavar="NAME",
+    help="Also install this extra, such as s3. The installed extras stay. Repeatable.",
+)
+@output_option
+@pass_session
+def upgrade(
+    session: Session, reference: str, file: Path | None, extras: tuple[str, ...], form: str
+) -> None:
+    """Upgrade a node without logging in to its machine.
+
+    FILE is a release, such as jobd-0.3.0.zip. Without it, the node gets the release of the node
+    that jobctl contacts. Running jobs continue. If the new release doesn't rejoin the cluster, the
+    node returns to the previous one and the exit code is 1.
+
+    The node must have been installed with --remote-upgrades.
+    """
+    node = _Node(session, reference)
+    body: dict[str, Any] = {"extras": extras}
+    if file is not None:
+        from jobd.cli.base.transfers import HttpTransfers, transferring
+        from jobd.files.release_file import upload_release
+
+        node.machine()  # a node that is away or too old needs no upload
+        with transferring(file.name) as progress, closing(session.client) as client:
+            body["release"] = upload_release(HttpTransfers(client), file, progress)
+    node.change("upgrade", body, form)
+
+
+@click.command()
+@click.argument("reference", metavar="NODE", type=NODE)
+@click.option(
+    "--set",
+    "assignments",
+    multiple=True,
+    metavar="KEY=VALUE",
+    help="Set a key, such as node.slots=4. Write lists and maps in YAML: [a, b]. Repeatable.",
+)
+@click.option("--unset", multiple=True, metavar="KEY", help="Remove a remote setting. Repeatable.")
+@output_option
+@pass_session
+def config(
+    session: Session,
+    reference: str,
+    assignments: tuple[str, ...],
+    unset: tuple[str, ...],
+    form: str,
+) -> None:
+    """Show or change a node's remote settings.
+
+    Remote settings override the node's configuration file. A change restarts the node, and running
+    jobs continue. If the node doesn't rejoin the cluster, it returns to the previous settings and
+    the exit code is 1. Without --set or --unset, this shows the node's release, its remote settings
+    and the outcome of its last change.
+
+    The node must have been installed with --remote-upgrades.
+    """
+    settings = dict(map(_setting, assignments))
+    node = _Node(session, reference)
+    if settings or unset:
+        node.change("config", {"set": settings, "unset": unset}, form)
+    elif form in ("table", "wide"):
+        print_lines(_lines(node.machine()))
+    else:
+        print_one(form, node.machine(), name=f"node/{reference}")
+
+
+@click.command()
+@click.argument("reference", metavar="NODE", type=NODE)
+@output_option
+@pass_session
+def restart(session: Session, reference: str, form: str) -> None:
+    """Restart a node, and wait until it is back.
+
+    Running jobs continue. The node must have been installed with --remote-upgrades.
+    """
+    _Node(session, reference).change("restart", None, form)
+
+
+def _setting(assignment: str) -> tuple[str, Any]:
+    """Parse KEY=VALUE. Every scalar stays text, which the node reads as the type of its key."""
+    import yaml
+
+    key, equals, text = assignment.partition("=")
+    if not key or not equals:
+        raise click.BadParameter("write KEY=VALUE, such as node.slots=4", param_hint="--set")
+    if not text.startswith(("[", "{", '"', "'")):
+        return key, text
+    try:
+        if any(isinstance(event, yaml.AliasEvent) for event in yaml.parse(text)):
+            raise yaml.YAMLError
+        return key, yaml.load(text, yaml.BaseLoader)  # noqa: S506 - it constructs only text
+    except (yaml.YAMLError, RecursionError):
+        raise click.BadParameter(
+            f"the value of {key} is invalid YAML", param_hint="--set"
+        ) from None
+
+
+class _Node:
+    """The node that a command changes."""
+
+    def __init__(self, session: Session, reference: str) -> None:
+        self._client = session.client
+        self._name = reference
+        self._path = f"/nodes/{node_id(session, reference)}"
+        self._to_see = f"`jobctl node config {reference}` shows the outcome."
+        self._said = ""
+
+    def machine(self) -> Any:
+        """Return its release, its remote settings and its last change."""
+        return self._client.get(f"{self._path}/machine")
+
+    def change(self, kind: str, body: dict[str, Any] | None, form: str) -> None:
+        """Make a change and report its outcome. Raises Failure unless it succeeds."""
+        try:
+            begun = self._client.submit(f"{self._path}/{kind}", body=body).json["change"]
+            machine = self._outcome(begun) if begun else self.machine()
+        except KeyboardInterrupt:
+            note(f"jobctl: the {_KINDS[kind]} continues if it has begun. {self._to_see}")
+            raise
+        if form != "table":
+            print_one(form, machine, name=f"node/{machine['name']}")
+        if not begun:
+            note(f"node/{machine['name']} already runs {_release(machine)}; nothing was changed")
+        elif machine["last_change"]["state"] != "done":
+            raise Failure(
+                f"node/{machine['name']}: the {_standing(machine['last_change'])}",
+                remedy=f"The node runs {_release(machine)} with its previous settings. "
+                f"`jobctl node logs {self._name}` shows its log.",
+                exit_code=failure.CHANGE_FAILED,
+            )
+        elif form == "table":
+            done = {"upgrade": f"runs {_release(machine)}", "config": "runs with the new settings"}
+            note(f"node/{machine['name']} {done.get(kind, 'has restarted')}")
+
+    def _outcome(self, change: dict[str, Any]) -> Any:
+        """Print each step of a change, and return the machine once the change has ended."""
+        while True:
+            machine = self._when_back()
+            last = machine["last_change"]
+            if last is None or last["id"] != change["id"]:
+                raise Failure(
+                    f"the change has ended, but node {self._name} has already begun another one",
+                    remedy="`jobctl event list --type jobd:node:changed` shows each outcome.",
+                    exit_code=failure.CONFLICT,
+                )
+            if last["state"] not in _UNDER_WAY:
+                return machine
+            self._say(last["step"] or last["state"])
+            time.sleep(_LOOK_S)
+
+    def _when_back(self) -> Any:
+        """Return the machine. Both that node and the contacted node may be restarting."""
+        deadline = time.monotonic() + limits.NODE_CHANGE_AWAY_S
+        while True:
+            try:
+                return self._client.wait(f"{self._path}/machine")
+            except (Unreachable, Refused) as error:
+                if error.status != 503:
+                    raise
+            if time.monotonic() >= deadline:
+                raise Failure(
+                    f"node {self._name} has been away for {limits.NODE_CHANGE_AWAY_S} s "
+                    "(NODE_CHANGE_AWAY_S)",
+                    remedy=f"Check that its machine is awake. When it is back, {self._to_see}",
+                    exit_code=failure.WAITED_OUT,
+                )
+            self._say("waiting for the node to return")
+            time.sleep(_LOOK_S)
+
+    def _say(self, step: str) -> None:
+        if step != self._said:
+            note(f"jobctl: {self._name}: {step}")
+        self._said = step
+
+
+def _release(machine: dict[str, Any]) -> str:
+    digest = f" ({machine['digest'][:12]})" if machine["digest"] else ""
+    extras = f" with {', '.join(machine['extras'])}" if machine["extras"] else ""
+    return f"JobD {machine['version']}{digest}{extras}"
+
+
+def _standing(change: dict[str, Any]) -> str:
+    states = {"done": "succeeded", "failed": "failed", "rolled_back": "was rolled back"}
+    detail = change["step"] if change["state"] in _UNDER_WAY else change["reason"]
+    kind = _KINDS.get(change["kind"], change["kind"])
+    return f"{kind} {states.get(change['state'], 'is in progress')}{detail and ': '}{detail}"
+
+
+def _lines(machine: dict[str, Any]) -> list[str]:
+    last = machine["last_change"]
+    settings = [f"{key}={value}" for key, value in sorted(machine["settings"].items())] or ["none"]
+    rows = [
+        ("release", _release(machine)),
+        ("remote changes", machine["refusal"] or "allowed"),
+        ("last change", _standing(last) if last else "none"),
+        *(("" if number else "settings", text) for number, text in enumerate(settings)),
+    ]
+    return aligned(rows)

@@ -1,0 +1,170 @@
+"""jobctl node upgrade, config and restart, through the routes and the file sets of a node."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import zipfile
+from pathlib import Path
+
+import pytest
+from msgspec.structs import replace
+
+from actors.core.cluster.node_state import describe
+from actors.core.store.txn import Txn
+from actors.errors import ActorUnavailable, NotFound
+from actors.model import keys
+from actors.model.codec import SCHEMA, encode
+from actors.model.level import Level
+from actors.model.node import NodeRecord
+from jobd.api.base.message import ApiReply
+from jobd.cli.cluster import node_changes
+from jobd.release.installer.manifest import MANIFEST, Manifest
+from tests.integration.node_process import until
+from tests.unit.cli.conftest import Jobctl
+from tests.unit.http.facade import Facade
+from tests.unit.http.test_cluster import populate
+from tests.unit.memory.machine import MemoryMachine
+
+
+@pytest.fixture
+def machine(served: Facade, monkeypatch: pytest.MonkeyPatch) -> MemoryMachine:
+    monkeypatch.setattr(node_changes, "_LOOK_S", 0.01)
+    monkeypatch.setattr("jobd.api.gateway.node_changes._LOOK_S", 0.01)
+    node = served.node
+    served.do(node.commit, describe(node.state, "n1", NodeRecord("n1", level=SCHEMA), now_ms=1))
+    served.do(node.commit, Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
+    return node.machine
+
+
+def release(folder: Path, schema: int = SCHEMA) -> Path:
+    with zipfile.ZipFile(folder / "jobd-9.zip", "w") as archive:
+        archive.writestr(MANIFEST, Manifest("9", schema, ("s3",)).encode())
+    return folder / "jobd-9.zip"
+
+
+def ended(served: Facade) -> list[dict[str, str]]:
+    events = served.api("GET", "/events?types=jobd:node:changed").json["items"]
+    return [event["data"] for event in events]
+
+
+def references(served: Facade) -> int:
+    return served.do(served.node.state.count, "fileref")
+
+
+def test_a_release_is_referenced_until_its_upgrade_ends(
+    served: Facade, jobctl: Jobctl, machine: MemoryMachine, tmp_path: Path, monkeypatch
+) -> None:
+    def interrupt(self: object, step: str) -> None:
+        if step == "trial":
+            raise KeyboardInterrupt
+
+    machine.ends_as, archive = "trial", release(tmp_path)
+    monkeypatch.setattr(node_changes._Node, "_say", interrupt)
+    ran = jobctl("node", "upgrade", "n1", str(archive), "--extra", "s3")
+    assert ran.code == 130
+    assert "`jobctl node config n1` shows the outcome" in ran.err
+    assert machine.archive.read_bytes() == archive.read_bytes()
+    assert machine.begun[0].digest == hashlib.sha256(archive.read_bytes()).hexdigest()
+    assert (references(served), ended(served)) == (1, [])
+
+    served.do(machine.end, "rolled_back", "it exited with code 3")
+    (event,) = until(lambda: ended(served))
+    assert (event["kind"], event["state"], references(served)) == ("upgrade", "rolled_back", 0)
+    assert served.api("GET", "/nodes/n1").json["last_change"]["state"] == "rolled_back"
+    assert b"was rolled back: it exited with code 3" in jobctl("node", "config", "n1").out
+
+
+@pytest.mark.parametrize(
+    ("schema", "extra", "said"),
+    [(SCHEMA, "s4", "JobD 9 has no extra s4"), (SCHEMA - 1, "s3", "too old for this cluster")],
+)
+def test_a_release_that_the_node_cannot_use_fails(
+    jobctl: Jobctl, machine: MemoryMachine, tmp_path: Path, schema: int, extra: str, said: str
+) -> None:
+    file = str(release(tmp_path, schema))
+    ran = jobctl("node", "upgrade", "n1", file, "--extra", extra, "-o", "json")
+    assert (ran.code, json.loads(ran.out)["last_change"]["state"]) == (1, "failed")
+    assert said in ran.err
+
+
+def test_an_upgrade_needs_another_release(
+    jobctl: Jobctl, machine: MemoryMachine, tmp_path: Path
+) -> None:
+    assert "has no release to send" in jobctl("node", "upgrade", "n1").err
+    assert "is not a release of JobD" in jobctl("node", "upgrade", "n1", __file__).err
+    archive = release(tmp_path)
+    digest = hashlib.sha256(archive.read_bytes()).hexdigest()
+    machine.now = replace(machine.now, digest=digest, extras=("s3",))
+    ran = jobctl("node", "upgrade", "n1", str(archive), "--extra", "s3")
+    assert (ran.code, machine.begun) == (0, [])
+    assert "nothing was changed" in ran.err
+
+
+def test_settings_reach_the_machine_as_text_and_stay_out_of_the_audit_trail(
+    served: Facade, jobctl: Jobctl, machine: MemoryMachine
+) -> None:
+    given = {"a.list": "[x, 'y z']", "a.map": "{k: 010}", "a.word": "off", "a.text": "'[x'"}
+    options = [f"--set={key}={value}" for key, value in given.items()]
+    assert jobctl("node", "config", "n1", *options, "--unset", "a.old").code == 0
+    (change,) = machine.begun
+    assert change.set == {"a.list": "x,y z", "a.map": "k=010", "a.word": "off", "a.text": "[x"}
+    assert change.unset == ("a.old",)
+    (record,) = served.api("GET", "/audit?operation=configure_node").json["items"]
+    assert (record["subject"], record["args"]) == ("/nodes/n1/config", "")
+    for bad in ("a", "a=[", "a=[&x b, *x]", "a=['b,c']", "a=[[b]]"):
+        assert jobctl("node", "config", "n1", "--set", bad).code == 64, bad
+
+
+def test_a_repeated_request_begins_one_change_and_each_end_is_announced(
+    served: Facade, machine: MemoryMachine
+) -> None:
+    def restart(key: str) -> int:
+        return served.api("POST", "/nodes/n1/restart", headers={"Idempotency-Key": key}).status
+
+    assert [restart("a"), restart("a"), restart("b")] == [202, 200, 202]
+    until(lambda: len(ended(served)) == 2)
+    assert [event["change"] for event in ended(served)] == [each.id for each in machine.begun]
+
+
+class Failing:
+    """The way to a node that fails every request."""
+
+    def __init__(self, error: Exception) -> None:
+        self._error = error
+
+    def carry(self, address: str, letter) -> None:
+        letter.reply.fail(self._error)
+
+
+@pytest.mark.parametrize(
+    ("error", "said"),
+    [
+        (NotFound("there is no operation 'restart_node'"), "Upgrade that node on its machine"),
+        (ActorUnavailable("no link", maybe_executed=False), "Check that its machine is awake"),
+    ],
+)
+def test_an_older_or_absent_node_is_explained(
+    served: Facade, jobctl: Jobctl, error: Exception, said: str
+) -> None:
+    served.do(populate, served.node)
+    served.node.host.routes["n2"] = Failing(error)
+    ran = jobctl("node", "restart", "n2")
+    assert ran.code != 0
+    assert said in ran.err
+
+
+@pytest.mark.limits(NODE_CHANGE_AWAY_S=0)
+def test_the_wait_for_a_node_that_stays_away_ends(served: Facade, jobctl: Jobctl) -> None:
+    class Leaving(Failing):
+        def carry(self, address: str, letter) -> None:
+            if letter.message.operation != "restart_node":
+                return super().carry(address, letter)
+            return letter.reply.set(ApiReply(202, {}, b'{"change": {"id": "c"}}'))
+
+    served.do(populate, served.node)
+    served.node.host.routes["n2"] = Leaving(ActorUnavailable("no link", maybe_executed=False))
+    ran = jobctl("node", "restart", "n2")
+    assert ran.code == 75
+    assert "NODE_CHANGE_AWAY_S" in ran.err
+    assert "`jobctl node config n2`" in ran.err
