@@ -63,8 +63,6 @@ class Preparation:
         await run_step(command, os.environ, limits.UPGRADE_STEP_S, self._report)
         if await asyncio.to_thread(release_in, environment) is None:
             raise JobdError("the installer left no complete environment")
-        self._enter("writing the release to disk")
-        await run_step(["sync", "-f", str(environment)], os.environ, limits.UPGRADE_STEP_S)
         self.setup = replace(self.setup, release=environment.name, schema=manifest.schema)
 
     async def configure(self, settings: Mapping[str, str]) -> None:

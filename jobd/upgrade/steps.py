@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-import os
+import subprocess
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
@@ -25,28 +25,34 @@ async def run_step(
 ) -> None:
     """Run a command, and report its latest line of output. Raises JobdError if it fails."""
     tail = OutputTail()
-    watched, held = os.pipe()
+    process = subprocess.Popen(  # noqa: S603 - uvloop would fork the node, and leak pipes
+        ("/bin/sh", "-c", _GUARDED, "sh", *command),
+        bufsize=0,
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.DEVNULL,
+        env=environment,
+        start_new_session=True,
+    )
+    assert process.stdin is not None
     try:
-        process = await asyncio.create_subprocess_exec(
-            *("/bin/sh", "-c", _GUARDED, "sh", *command),
-            stdin=watched,
-            stdout=asyncio.subprocess.PIPE,
-            stderr=asyncio.subprocess.DEVNULL,
-            env=dict(environment),
-            start_new_session=True,
-        )
-        assert process.stdout is not None
-        async with asyncio.timeout(timeout_s):
-            while chunk := await process.stdout.read(_CHUNK_BYTES):
-                tail.add(chunk)
-                on_line("".join(tail.lines[-1:]))
-            code = await process.wait()
+        code = await asyncio.wait_for(asyncio.to_thread(_follow, process, tail, on_line), timeout_s)
         if code == 0:
             return
         cause = f"it exited with code {code}"
     except TimeoutError:
         cause = f"it did not finish within {timeout_s:g} s"
     finally:
-        os.close(watched)
-        os.close(held)
+        process.stdin.close()
     raise JobdError("\n".join([f"{cause}:" if tail.lines else cause, *tail.lines]))
+
+
+def _follow(
+    process: subprocess.Popen[bytes], tail: OutputTail, on_line: Callable[[str], None]
+) -> int:
+    assert process.stdout is not None
+    with process.stdout as output:
+        while chunk := output.read(_CHUNK_BYTES):
+            tail.add(chunk)
+            on_line("".join(tail.lines[-1:]))
+    return process.wait()

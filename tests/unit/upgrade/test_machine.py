@@ -99,7 +99,8 @@ async def test_an_upgrade_keeps_the_extras_and_records_a_trial(pc):
     assert pc.machine.begin(Change("1", "upgrade")).last.state == "preparing"
     with pytest.raises(Conflict, match="another change"):
         pc.machine.begin(Change("2", "restart"))
-    await eventually(lambda: pc.has_stopped)
+    await eventually(lambda: pc.has_stopped or pc.machine.status().last.reason)
+    assert pc.machine.status().last.reason == ""
     state = read_state(pc.folder)
     assert (state.current.schema, state.trial.setup.schema) == (SCHEMA, 99)
     about = json.loads((pc.folder / state.trial.setup.release / "release.json").read_text())
