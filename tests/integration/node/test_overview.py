@@ -43,3 +43,8 @@ def test_a_running_command_is_measured_with_its_children(node: NodeProcess) -> N
     node.call("POST", f"/jobs/{job_id}/cancel", {})
     node.ended(job_id)
     assert node.call("GET", path) == {"attempt": 1, "cpu_ms": None, "memory_bytes": None}
+
+
+def test_only_the_supervisor_of_commands_starts_with_the_node(node: NodeProcess) -> None:
+    node.ended(node.submit(cmd="true"))
+    assert (node.supervisor_pid() is None, list(node.data.glob("*/run/jobs.lock"))) == (False, [])

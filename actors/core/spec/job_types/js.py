@@ -99,6 +99,7 @@ JS: Final = JobType[ScriptKeys, tuple[str, ...]](
     launch=_launch,
     directory="scripts",
     runner="actors.backends.job_supervisor.scripts.runner:Scripts",
+    starts_on_demand=True,
     calls_api=True,
     frees_room_early=True,
 )
