@@ -57,7 +57,7 @@ class LoopHost(Engine):
         self._run_is_due = False
         self.handling = Handling()
         self._current: Cell | None = None
-        self._turns = 0
+        self._began_s = 0.0  # of the current turn, by `time.perf_counter`
         self.watchdog = Watchdog(self._thread, self._turn_under_way)
         self._beside: set[asyncio.Task[None]] = set()
         self._foreign: deque[Callable[[], object]] = deque()
@@ -184,8 +184,8 @@ class LoopHost(Engine):
         turn = self.turn
         began = time.perf_counter()
         for _ in range(len(queue)):  # who is queued meanwhile waits
+            self._began_s = began
             cell = self._current = queue.popleft()
-            self._turns += 1
             before, actor = cell.handled, cell.actor
             turn(cell)
             ended = time.perf_counter()
@@ -194,10 +194,10 @@ class LoopHost(Engine):
             began = ended
         self._current = None
 
-    def _turn_under_way(self) -> tuple[int, str] | None:
-        """Return number and address of the turn under way; called by the watchdog's thread."""
-        number, cell = self._turns, self._current
-        return (number, cell.address) if cell is not None else None
+    def _turn_under_way(self) -> tuple[float, str] | None:
+        """Return start and address of the turn under way; called by the watchdog's thread."""
+        cell, began_s = self._current, self._began_s  # in this order, a turn never looks too old
+        return (began_s, cell.address) if cell is not None else None
 
     def offload(
         self,

@@ -1,8 +1,8 @@
 """A watchdog thread that logs the stack of any actor step that blocks the event loop.
 
-The loop only counts its steps, and the thread checks the count at intervals of half of
-`TURN_WARN_MS`. If the same step is still running after two intervals, its stack is logged once. The
-thread ends with its host, even if the host was never shut down.
+The loop only notes when each step begins. The thread sleeps until the earliest moment at which a
+step can have taken `TURN_WARN_MS`, and logs the stack of such a step once. It ends with its host,
+even if the host was never shut down.
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ from __future__ import annotations
 import logging
 import sys
 import threading
+import time
 import traceback
 from collections.abc import Callable
 from typing import Final
@@ -18,13 +19,12 @@ from weakref import WeakMethod
 from actors import limits
 
 _log: Final = logging.getLogger(__name__)
-_LOOKS: Final = 2  # per TURN_WARN_MS
 
 
 class Watchdog:
-    """Watches one thread. `turn()`, a method, returns (number, address) of the turn under way."""
+    """Watches one thread. `turn()`, a method, returns (start, address) of the turn under way."""
 
-    def __init__(self, thread: int, turn: Callable[[], tuple[int, str] | None]) -> None:
+    def __init__(self, thread: int, turn: Callable[[], tuple[float, str] | None]) -> None:
         self.slow_turns = 0
         self._watched = thread
         self._turn = WeakMethod(turn)
@@ -38,18 +38,23 @@ class Watchdog:
         self._thread.join()
 
     def _watch(self) -> None:
-        pause_s = limits.TURN_WARN_MS / 1000 / _LOOKS
-        last, seen = None, 0
+        pause_s = allowed_s = limits.TURN_WARN_MS / 1000
+        reported = None
         while not self._stopped.wait(pause_s):
             look = self._turn()
             if look is None:
                 return
-            turn = look()
+            now_s, turn = time.perf_counter(), look()
             del look
-            seen = seen + 1 if turn is not None and turn == last else 0
-            last = turn
-            if turn is not None and seen == _LOOKS:
-                self._report(turn[1])
+            pause_s = allowed_s
+            if turn is None or turn == reported:
+                continue
+            began_s, address = turn
+            if now_s < began_s + allowed_s:
+                pause_s = began_s + allowed_s - now_s
+            else:
+                reported = turn
+                self._report(address)
 
     def _report(self, address: str) -> None:
         self.slow_turns += 1
