@@ -48,6 +48,7 @@ from actors.model.run import RunSummary
 from actors.runtime import After, Context, Effect, Effects, Fail, Reply, ThreadActor, handles
 
 _log: Final = logging.getLogger(__name__)
+SOCKET: Final = "history.sock"  # in the data directory's run/
 NODE: Final = "_history"  # its process on the link: a name that no client may take
 QUERIES: Final = f"jobd://{NODE}/queries"
 READER: Final = f"jobd://{NODE}/reader"

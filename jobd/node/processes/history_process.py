@@ -25,7 +25,7 @@ from actors import addresses
 from actors.core.history.history import Batch
 from actors.core.history.history_port import HistoryLost, ReadRange, Stored, Where, Write
 from actors.errors import ActorUnavailable, JobdError, Unavailable
-from actors.history.store import MESSAGES, NODE, READER, WRITER
+from actors.history.store import MESSAGES, NODE, READER, SOCKET, WRITER
 from actors.runtime import LoopHost
 from actors.runtime.codec.vocabulary import Vocabulary
 from actors.runtime.link.link import Link
@@ -33,7 +33,6 @@ from jobd.config import Config
 from jobd.node.data.data_directory import NodeDirectory
 
 _log: Final = logging.getLogger(__name__)
-SOCKET: Final = "history.sock"
 _MODULE: Final = "jobd.node.wiring.history"
 _WRITE_S: Final = 30.0
 _START_S: Final = 15.0  # for which a request waits for the process

@@ -27,6 +27,7 @@ from actors.history.store import (
     NODE,
     QUERIES,
     READER,
+    SOCKET,
     WRITER,
     HistoryReader,
     HistoryWriter,
@@ -35,7 +36,6 @@ from actors.history.store import (
 from actors.runtime import LoopHost
 from actors.runtime.codec.vocabulary import Vocabulary
 from actors.runtime.link.link import Link
-from jobd.node.processes.history_process import SOCKET
 from jobd.node.telemetry.logs import configure
 
 _log: Final = logging.getLogger(__name__)
