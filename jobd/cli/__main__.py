@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import atexit
+import gc
 import os
 import sys
 from functools import partial
@@ -67,6 +69,8 @@ def cli(
 
 def main(args: list[str] | None = None) -> None:
     """Run jobctl and exit: 0, the job's own code, or one of `jobd.cli.base.failure`."""
+    if args is None:  # jobctl is the whole process
+        atexit.register(gc.freeze)  # the final collections would take a sixth of a short command
     with streams():
         code = exit_code_of("jobctl", partial(_call, args))
     sys.exit(code)
