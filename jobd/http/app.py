@@ -92,11 +92,12 @@ def build_app(
         middlewares=[front(allowed_hosts, guard.refuse, trusted_proxies, record), guard.middleware],
     )
     table, bodies = route_table(), Bodies()
+    last_parts = _last_parts(table)
     for path, route in table:
         handler = dispatcher(route, gateway, clock, bodies)
         if route is INSTALL_ROUTE:
             handler = Downloads(handler).serve
-        resource = app.router.add_resource(_apart(path, table).replace(":.+}", _ANY_TEXT))
+        resource = app.router.add_resource(_apart(path, last_parts).replace(":.+}", _ANY_TEXT))
         added = resource.add_route(route.method, handler, expect_handler=expect_later)
         matched[added] = route
         if route.method == "GET" and route.produces not in (SSE, WEBSOCKET):
@@ -109,7 +110,16 @@ def build_app(
     return app
 
 
-def _apart(path: str, table: list[tuple[str, Route]]) -> str:
+def _last_parts(table: list[tuple[str, Route]]) -> dict[str, set[str]]:
+    """Return the last parts of the paths, by the part before them."""
+    found: dict[str, set[str]] = {}
+    for path, _route in table:
+        root, _, last = path.rpartition("/")
+        found.setdefault(root, set()).add(last)
+    return found
+
+
+def _apart(path: str, last_parts: dict[str, set[str]]) -> str:
     """Keep a path's last parameter apart from the paths that have a word in its place.
 
     Else `GET /jobs/plan` would be the job with the id `plan`, and not a wrong method.
@@ -117,8 +127,7 @@ def _apart(path: str, table: list[tuple[str, Route]]) -> str:
     root, _, last = path.rpartition("/")
     if not (last.startswith("{") and last.endswith("}")) or ":" in last:
         return path
-    words = {other.rpartition("/") for other, _ in table}
-    taken = sorted(word for there, _, word in words if there == root and "{" not in word)
+    taken = sorted(word for word in last_parts[root] if "{" not in word)
     return f"{root}/{last[:-1]}:(?!(?:{'|'.join(taken)})$)[^{{}}/]+}}" if taken else path
 
 
