@@ -16,7 +16,7 @@ from pathlib import Path
 
 _SERVER = multiprocessing.get_context("forkserver")
 _SERVER.set_forkserver_preload(
-    ["jobd.__main__", "jobd.node.boot", "jobd.node.telemetry.logs", __name__]
+    ["jobd.__main__", "jobd.node.boot", "jobd.node.telemetry.logs", "uvloop", __name__]
 )
 
 
