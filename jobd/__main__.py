@@ -26,6 +26,7 @@ from actors.errors import (
 from jobd import config as configuration
 from jobd.cli.base.stdio import exit_code_of, streams
 from jobd.keys_command import keys
+from jobd.loading import permanent_imports
 from jobd.platforms import require_linux
 from jobd.service import commands as service
 
@@ -155,8 +156,9 @@ def start(
     launch = take_launch()
     overlay = read_overlay(launch.overlay if launch else None)
     config = configuration.load(config_file, os.environ, _flags(options), overlay)
-    from jobd.node import boot
-    from jobd.node.telemetry import logs
+    with permanent_imports():
+        from jobd.node import boot
+        from jobd.node.telemetry import logs
 
     logs.configure(config.log.level, config.log.format)
     token = partial(_join_token, join_token, join_token_file)

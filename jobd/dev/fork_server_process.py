@@ -5,7 +5,6 @@ It has a single thread and no event loop, which makes forking safe.
 
 from __future__ import annotations
 
-import gc
 import os
 import signal
 import sys
@@ -18,6 +17,7 @@ import msgspec
 from jobd.__main__ import cli
 from jobd.dev.fork_server import NodeStart
 from jobd.dev.process_tree import die_with_parent
+from jobd.loading import permanent_imports
 
 # What a node needs until it is ready, also what it imports only then.
 _IMPORTED: Final = (
@@ -42,12 +42,10 @@ def _become(node: NodeStart) -> None:
 
 
 def _serve(asks: IO[bytes]) -> None:
-    gc.disable()  # imports make no garbage
-    for name in _IMPORTED:
-        with suppress(ImportError):  # uvloop is an extra
-            import_module(name)
-    gc.freeze()  # else collecting garbage would copy what they share
-    gc.enable()
+    with permanent_imports():
+        for name in _IMPORTED:
+            with suppress(ImportError):  # uvloop is an extra
+                import_module(name)
     signal.signal(signal.SIGCHLD, signal.SIG_IGN)  # nobody here waits for them
     for line in iter(asks.readline, b""):
         node = msgspec.json.decode(line, type=NodeStart)

@@ -142,6 +142,7 @@ async def _main(config: Config, directory: NodeDirectory, options: Options) -> N
         config = await _serve(config, directory, machine, stopping, stop_jobs=options.stop_jobs)
         if signalled.is_set():
             return
+        gc.unfreeze()  # the stopped node is garbage
         stopping.clear()  # a snapshot has arrived: it goes on from that
 
 
@@ -264,7 +265,6 @@ async def _serve(
             _log.info("stopped; attempts that are still running: %d", left)
     if node.fatal.done():
         raise node.fatal.result()
-    gc.unfreeze()
     return _at_ports(config, node.addresses)
 
 
