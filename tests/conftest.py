@@ -21,7 +21,17 @@ from tests.unit.limits.lowering import lowered
 os.environ["DOCKER_HOST"] = "unix:///none"  # a test that wants an engine starts its own
 NodeProcess.forked = True
 # These folders keep large installations in your cache from one run to the next.
-_INSTALLING = {"bench", "kubernetes", "pools", "reach", "recipes", "systemd", "ui", "windows"}
+_INSTALLING = {
+    "bench",
+    "install",
+    "kubernetes",
+    "pools",
+    "reach",
+    "recipes",
+    "systemd",
+    "ui",
+    "windows",
+}
 
 # A shell starts background commands with these signals ignored, and so does nohup. The processes
 # that tests start would inherit that, whereas a handler is reset to the default for them.
