@@ -7,15 +7,16 @@ from __future__ import annotations
 
 import os
 import re
+import shlex
+import shutil
 from pathlib import Path
-from typing import Any
 
 import pytest
-import yaml
 
 from tests.docs.pages import ROOT
-from tests.integration.node_process import NodeProcess, running
-from tests.parts import install_lock, need
+from tests.integration.doors.conftest import Laptop
+from tests.integration.node_process import running
+from tests.parts import need
 
 pytestmark = pytest.mark.slow
 
@@ -33,28 +34,27 @@ def block(first_line: str) -> str:
     return found[1]
 
 
-def said(node: NodeProcess, job_id: str) -> str:
-    job = node.ended(job_id)
-    text = "".join(record["text"] for record in node.logs(job_id))
-    need("models", "huggingface.co" not in text, text)
-    assert job["state"] == "succeeded", text
-    return text
-
-
 @pytest.mark.timeout(300)
-def test_a_question_finds_what_a_nightly_job_has_read(tmp_path: Path) -> None:
-    install_lock("search", tmp_path / ".venv", part="models")
-    (tmp_path / "search.py").write_text(block("# search.py"))
-    spec: dict[str, Any] = yaml.safe_load(block("# index.yaml"))
-    del spec["resources"]
-    command, (program, *_) = spec["cmd"], spec["args"]
-    common = {"cwd": str(tmp_path), "environment": REACH}
+def test_a_question_from_a_laptop_finds_the_right_note(tmp_path: Path) -> None:
+    folder = tmp_path / "laptop"
+    shutil.copytree(ROOT / "docs" / "start", folder / "notes")
+    program = block("# search.py").replace("onnxruntime-gpu[cuda,cudnn]", "onnxruntime")
+    (folder / "search.py").write_text(program)
+    locked = {"UV_CONSTRAINT": ROOT / "scripts" / "requirements-search.lock"}
+    variables = [f"--env={name}={value}" for name, value in (REACH | locked).items()]
+    index, ask = (shlex.split(line)[2:] for line in block("jobctl run -t python").splitlines())
+    ask[-1] = "Do I have to install a database for JobD?"
+
     with running(tmp_path / "data") as node:
-        pages = ROOT / "docs" / "start"
-        arguments = [program, "index", str(pages)]
-        node.call("PUT", "/schedules/index", {**spec, **common, "args": arguments})
-        fired = node.call("POST", "/schedules/index/fire")
-        assert said(node, fired["id"]).endswith(f" of {len(list(pages.glob('*.md')))} files\n")
-        question = [program, "ask", "Do I have to install a database for JobD?"]
-        answer = said(node, node.submit(cmd=command, args=question, **common))
-    assert "no database, no broker" in answer
+
+        def run(arguments: list[str]) -> str:
+            on_a_cpu = [each for each in arguments if each not in ("--gpu-memory", "2GiB")]
+            with Laptop(node, folder).start("run", *variables, *on_a_cpu) as job:
+                said = b"".join(job.communicate()).decode()
+            is_offline = "huggingface.co" in said or "uv failed" in said
+            need("models", job.returncode == 0 or not is_offline, said)
+            assert job.returncode == 0, said
+            return said
+
+        assert f" of {len(list(folder.glob('notes/*.md')))} files\n" in run(index)
+        assert "no database, no broker" in run(ask)
