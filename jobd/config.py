@@ -167,9 +167,14 @@ class ContainerSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
         return self.engine or self.docker_host
 
     @property
+    def roots(self) -> tuple[str, ...]:
+        """The `volume_roots` that apply, as they are written."""
+        return self.volume_roots or ("~",)
+
+    @property
     def rules(self) -> ContainerRules:
         """What a node checks before it starts a container."""
-        roots = tuple([str(Path(root).expanduser()) for root in self.volume_roots or ("~",)])
+        roots = tuple([str(Path(root).expanduser()) for root in self.roots])
         return ContainerRules(
             roots,
             self.allowed_images,

@@ -70,9 +70,21 @@ def doctor(config_file: Path | None, data: str | None, recording: Path | None) -
     help="Allow or forbid the cluster's admins to upgrade, configure and restart this node "
     "remotely.  [default: forbidden, or your earlier choice]",
 )
+@click.option(
+    "--share",
+    "shares",
+    multiple=True,
+    metavar="DIR",
+    help="Let jobs read this folder, and let containers mount it. Repeatable. When a new node "
+    "joins a cluster in a terminal, the command asks for a folder.",
+)
 @click.option("--dry-run", is_flag=True, help="Print the files instead of writing them.")
 def install(
-    public: str | None, invite: str | None, remote_upgrades: bool | None, dry_run: bool
+    public: str | None,
+    invite: str | None,
+    remote_upgrades: bool | None,
+    shares: tuple[str, ...],
+    dry_run: bool,
 ) -> None:
     """Run a node as a service that starts with this machine.
 
@@ -88,6 +100,7 @@ def install(
     from jobd.service import install as installation
     from jobd.service.layout import own_layout
     from jobd.service.settings import public_host
+    from jobd.service.shareable import ask_for_folders, shareable
     from jobd.service.systemd import Systemd
 
     try:
@@ -101,6 +114,10 @@ def install(
         raise ConfigError(error.message, remedy=error.remedy) from None
     layout = own_layout(os.environ)
     with _explaining_failures():
+        folders = tuple(shareable(text, layout, os.environ) for text in shares)
+        if invite is not None and not (folders or dry_run or layout.config.exists()):
+            folders = ask_for_folders(layout, os.environ)
+        options = options._replace(shares=folders)
         installation.install(layout, Systemd.find(is_system=layout.is_system), options, click.echo)
 
 

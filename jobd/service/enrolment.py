@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import os
+import pwd
 import shutil
 import subprocess
 from contextlib import ExitStack, suppress
@@ -35,11 +36,12 @@ def has_served(data: Path) -> bool:
     return (data / "admin.token").exists()
 
 
-def enrol(plan: Plan, invite: NodeInvite | None, *, is_system: bool) -> None:
+def enrol(plan: Plan, invite: NodeInvite | None, *, home: Path | None) -> None:
     """Create the parts that are missing, and join with an invite if there is one.
 
-    If that fails before a cluster has admitted the node, remove the new parts again. Raises the
-    errors of joining, ConfigError and DataDirectory.
+    A system service gets a user with this `home`. If anything fails before a cluster has admitted
+    the node, remove the new parts again. Raises the errors of joining, ConfigError, DataDirectory
+    and OSError.
     """
     data = plan.data
     if invite and has_served(data):
@@ -49,10 +51,7 @@ def enrol(plan: Plan, invite: NodeInvite | None, *, is_system: bool) -> None:
             "and repeat this command.",
         )
     with ExitStack() as undo:
-        user = system_user() if is_system else None
-        if is_system and user is None:
-            user = create_system_user(home=data)
-            undo.callback(remove_system_user)
+        user = None if home is None else _user_with_home(home, undo)
         try:
             if not data.exists():
                 data.parent.mkdir(parents=True, exist_ok=True)
@@ -70,6 +69,19 @@ def enrol(plan: Plan, invite: NodeInvite | None, *, is_system: bool) -> None:
                 undo.pop_all()
             raise
         undo.pop_all()
+
+
+def _user_with_home(home: Path, undo: ExitStack) -> pwd.struct_passwd:
+    """Return the user of the system service. An existing user keeps its home directory."""
+    if (user := system_user()) is None:
+        user = create_system_user(home)
+        undo.callback(remove_system_user)
+    if Path(user.pw_dir) == home:
+        if not home.exists():
+            home.mkdir(mode=0o700)
+            undo.callback(shutil.rmtree, home)
+        os.chown(home, user.pw_uid, user.pw_gid)
+    return user
 
 
 def _enrol_as_owner(plan: Plan, invite: NodeInvite | None) -> None:

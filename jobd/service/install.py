@@ -24,6 +24,7 @@ from jobd.service.layout import SYSTEM_USER, Layout
 from jobd.service.local_node import drained_by_uninstall, running_node, why_not_ready
 from jobd.service.plan import Plan, make_plan
 from jobd.service.remote_upgrades import settle
+from jobd.service.sharing import share
 from jobd.service.systemd import Systemd
 from jobd.service.wsl import is_under_wsl, windows_steps
 
@@ -55,6 +56,7 @@ class Options(NamedTuple):
     invite: NodeInvite | None = None
     dry_run: bool = False
     remote_upgrades: bool | None = None
+    shares: tuple[Path, ...] = ()
 
 
 def install(layout: Layout, systemd: Systemd | None, options: Options, say: Say) -> None:
@@ -64,7 +66,12 @@ def install(layout: Layout, systemd: Systemd | None, options: Options, say: Say)
         say(f"The node in {data} already belongs to a cluster, so the invite was not used.")
         invite = None
     plan = make_plan(
-        layout, systemd, options.public, joins=bool(invite), remote_upgrades=options.remote_upgrades
+        layout,
+        systemd,
+        options.public,
+        joins=bool(invite),
+        remote_upgrades=options.remote_upgrades,
+        shares=options.shares,
     )
     if options.dry_run:
         for file in plan.files:
@@ -91,12 +98,14 @@ def install(layout: Layout, systemd: Systemd | None, options: Options, say: Say)
         is_public = bool(plan.config.http.public)
         say(f"\n{windows_steps(os.environ, has_systemd=systemd is not None, is_public=is_public)}")
     _say_next_steps(layout, plan, options, client, say)
+    for folder in options.shares:  # last, so that a failure doesn't waste the invite
+        share(folder, plan.data, layout.config, say)
 
 
 def _set_up(layout: Layout, plan: Plan, invite: NodeInvite | None, say: Say) -> None:
     if invite:
         say("Joining the cluster...")
-    enrol(plan, invite, is_system=layout.is_system)
+    enrol(plan, invite, home=layout.home)
     for file in plan.files:
         change = file.change
         file.write()

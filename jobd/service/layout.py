@@ -19,13 +19,19 @@ SYSTEM_USER: Final = "jobd"
 
 
 class Layout(NamedTuple):
-    """The files of one kind of installation. Only a system service has a polkit rule."""
+    """The files of one kind of installation.
+
+    Only a system service has polkit rules, and a `home` for its user. The user of a service from an
+    earlier release has the data directory as its home, and keeps that home.
+    """
 
     is_system: bool
     config: Path
     default_data: Path
     unit: Path
     polkit_rule: Path | None = None
+    old_polkit_rule: Path | None = None
+    home: Path | None = None
 
     def load_config(self) -> Config:
         """Return the service's configuration, with its data directory. Raises ConfigError."""
@@ -49,6 +55,8 @@ SYSTEM: Final = Layout(
     default_data=Path("/var/lib/jobd"),
     unit=Path("/etc/systemd/system", UNIT),
     polkit_rule=Path("/etc/polkit-1/rules.d/50-jobd.rules"),
+    old_polkit_rule=Path("/etc/polkit-1/localauthority/50-local.d/jobd.pkla"),
+    home=Path("/var/lib/jobd-home"),
 )
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import tempfile
+from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple
 
@@ -16,7 +17,7 @@ from jobd.service.managed_file import ManagedFile
 from jobd.service.remote_upgrades import launcher_command
 from jobd.service.settings import config_file
 from jobd.service.systemd import Systemd
-from jobd.service.unit import POLKIT_RULE, unit_text
+from jobd.service.unit import OLD_POLKIT_RULE, POLKIT_RULE, unit_text
 
 
 class Plan(NamedTuple):
@@ -43,6 +44,7 @@ def make_plan(
     *,
     joins: bool,
     remote_upgrades: bool | None = None,
+    shares: Sequence[Path] = (),
 ) -> Plan:
     """Return the plan for this machine. Raises ConfigError."""
     file = config_file(
@@ -51,6 +53,7 @@ def make_plan(
         joins=joins,
         is_free=lambda at: not listen_failure(at),
         remote_upgrades=remote_upgrades,
+        shares=shares,
     )
     written = _config_after(file)
     config = layout.with_data(written)
@@ -69,8 +72,13 @@ def make_plan(
             group=plan.group,
         )
         plan.files.append(ManagedFile(layout.unit, text))
-        if layout.polkit_rule is not None and layout.polkit_rule.parent.is_dir():
-            plan.files.append(ManagedFile(layout.polkit_rule, POLKIT_RULE, comment="//"))
+        rules = (
+            (layout.polkit_rule, POLKIT_RULE, "//"),
+            (layout.old_polkit_rule, OLD_POLKIT_RULE, "#"),
+        )
+        for path, rule, comment in rules:
+            if path is not None and path.parent.is_dir():
+                plan.files.append(ManagedFile(path, rule, comment))
     return plan
 
 

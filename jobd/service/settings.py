@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import ipaddress
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from pathlib import Path
 from typing import Any, Final
 
 import yaml
@@ -47,6 +48,7 @@ def config_file(
     joins: bool,
     is_free: Callable[[str], bool],
     remote_upgrades: bool | None = None,
+    shares: Sequence[Path] = (),
 ) -> ManagedFile:
     """Return the configuration file: an existing file's settings, plus those of the options.
 
@@ -62,12 +64,18 @@ def config_file(
         wanted["cluster.role"] = "worker"
     if remote_upgrades not in (None, present.node.remote_upgrades):
         wanted["node.remote_upgrades"] = remote_upgrades
+    roots = present.execution.container.roots
+    if added := [folder for folder in dict.fromkeys(map(str, shares)) if folder not in roots]:
+        wanted["execution.container.volume_roots"] = [*roots, *added]
     document = (yaml.safe_load(layout.config.read_text()) if exists else None) or {}
     changes = {}
     for name, value in wanted.items():
-        section, key = name.split(".")
-        if document.setdefault(section, {}).get(key) != value:
-            changes[name] = document[section][key] = value
+        *path, key = name.split(".")
+        section = document
+        for part in path:
+            section = section.setdefault(part, {})
+        if section.get(key) != value:
+            changes[name] = section[key] = value
     file = ManagedFile(layout.config, yaml.safe_dump(document, sort_keys=False))
     if changes and file.change == "keep":
         settings = ", ".join(f"{name} to {value}" for name, value in changes.items())

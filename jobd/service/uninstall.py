@@ -43,12 +43,14 @@ def uninstall(layout: Layout, systemd: Systemd | None, say: Callable[[str], None
             remedy="Stop the node with SIGTERM or Ctrl-C, and repeat this command.",
         )
     kill_job_supervisors(data)
-    for path in (layout.unit, layout.polkit_rule):
+    for path in (layout.unit, layout.polkit_rule, layout.old_polkit_rule):
         if path is not None and path.exists():
             say(_remove(path))
     if systemd is not None:
         systemd.reload()
     say(f"Kept the configuration in {layout.config} and the data in {data}.")
+    if layout.home is not None and layout.home.exists():
+        say(f"Kept the jobs' home directory {layout.home}, which may hold large caches.")
     say("If this node won't return to its cluster, run `jobctl cluster remove` at another node.")
 
 

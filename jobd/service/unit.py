@@ -1,4 +1,4 @@
-"""The text of the systemd unit and of the polkit rule. docs/operations/systemd.md explains them."""
+"""The text of the systemd unit and the polkit rules. docs/operations/systemd.md explains them."""
 
 from __future__ import annotations
 
@@ -19,6 +19,15 @@ polkit.addRule(function (action, subject) {{
         return polkit.Result.YES;
     }}
 }});
+"""
+# polkit 0.105, as in Ubuntu 22.04, reads no JavaScript.
+OLD_POLKIT_RULE: Final = f"""\
+[Let the JobD node keep this machine awake while it runs jobs]
+Identity=unix-user:{SYSTEM_USER}
+Action=org.freedesktop.login1.inhibit-block-sleep
+ResultAny=yes
+ResultInactive=yes
+ResultActive=yes
 """
 # Job supervisors ignore SIGTERM, so each shutdown of the machine would wait up to 90 s for them.
 # A user's service needs no such step: systemd kills all that remains of a user's manager.

@@ -19,6 +19,7 @@ from .interpreter import why_not_shared
 from .programs import is_root, locked, program, run, say
 
 _INTERRUPTED: Final = 130
+_PIPE_BYTES: Final = 4096  # any pipe holds this much, and no valid invite is longer
 _DESCRIPTION: Final = (
     "Install or upgrade JobD, and run a node as a service. As root, this installs into "
     f"{SYSTEM.root.as_posix()}, and otherwise into ~/.local. After a failure, repeat the command."
@@ -160,11 +161,17 @@ def _node_options(options: argparse.Namespace) -> list[str]:
 
 
 def _hand_over(command: Sequence[str | Path], invite: str | None) -> int:
-    """Run a command of JobD. It reads the invite from stdin, where other users can't see it."""
-    words, text = [str(word) for word in command], None
+    """Run a command of JobD. It reads the invite from a pipe, where other users can't see it."""
+    words, text, pipes = [str(word) for word in command], None, []
     if invite and (invite == "-" or os.path.isfile(invite)):  # noqa: PTH113 - Path may raise
         words.append(invite)
+    elif invite and sys.platform == "linux" and os.isatty(0):  # JobD may have a question
+        source, sink = os.pipe()
+        os.write(sink, os.fsencode(invite)[:_PIPE_BYTES])
+        os.close(sink)
+        words, pipes = [*words, f"/dev/fd/{source}"], [source]
     elif invite:
         words, text = [*words, "-"], os.fsencode(invite)
-    code = subprocess.run(words, input=text, env=without_python_settings()).returncode  # noqa: S603
+    environment = without_python_settings()
+    code = subprocess.run(words, input=text, env=environment, pass_fds=pipes).returncode  # noqa: S603
     return code if code >= 0 else 1

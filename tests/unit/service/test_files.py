@@ -5,11 +5,12 @@ from __future__ import annotations
 import shutil
 import subprocess
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
 from actors.errors import ConfigError, InvalidInput
-from jobd.service.layout import user_layout
+from jobd.service.layout import SYSTEM, Layout, user_layout
 from jobd.service.managed_file import ManagedFile
 from jobd.service.plan import make_plan
 from jobd.service.settings import config_file, public_host
@@ -68,6 +69,36 @@ def test_options_never_change_an_edited_configuration(layout):
     assert "cluster.advertise to jobs.example.org:7800" in refused.value.remedy
     configure(layout)
     assert layout.config.read_text() == edited
+
+
+def test_shared_folders_are_added_to_the_roots_of_volumes(layout):
+    def roots(*shares):
+        config_file(layout, "", joins=False, is_free=bool, shares=list(map(Path, shares))).write()
+        return layout.load_config().execution.container.volume_roots
+
+    assert roots() == ()
+    assert roots("/a", "/b", "/a") == roots() == roots("/b") == ("~", "/a", "/b")
+    layout.config.write_text("execution: {container: {volume_roots: [/mine]}}")
+    assert roots("/mine") == ("/mine",)
+    with pytest.raises(ConfigError) as refused:
+        roots("/a")
+    assert "execution.container.volume_roots to ['/mine', '/a']" in refused.value.remedy
+
+
+@pytest.mark.parametrize(
+    ("folder", "name", "grant"),
+    [
+        ("rules.d", "50-jobd.rules", 'subject.user == "jobd"'),
+        ("localauthority/50-local.d", "jobd.pkla", "\nIdentity=unix-user:jobd\n"),
+    ],
+)
+def test_each_version_of_polkit_gets_a_rule_that_it_reads(tmp_path, folder, name, grant):
+    layout = Layout(*(tmp_path / f".{each}" if isinstance(each, Path) else each for each in SYSTEM))
+    (tmp_path / "etc/polkit-1" / folder).mkdir(parents=True)
+    _, _, rule = make_plan(layout, SimpleNamespace(version=249), "", joins=False).files
+    assert rule.path == tmp_path / "etc/polkit-1" / folder / name
+    assert grant in rule.text
+    assert "org.freedesktop.login1.inhibit-block-sleep" in rule.text
 
 
 def test_a_handwritten_configuration_gets_the_data_directory_of_the_service(layout):
