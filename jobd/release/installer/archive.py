@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import fnmatch
 import hashlib
 import io
 import re
@@ -16,6 +17,7 @@ from .manifest import archive_manifest
 
 BASE_LOCK: Final = "requirements.lock"
 DEFAULT_INDEX: Final = "default-index.txt"
+_REMEDY: Final = "Download or build it again."
 
 
 def extra_lock(extra: str) -> str:
@@ -38,8 +40,7 @@ class Archive:
         try:
             return self._members.read(name)
         except (KeyError, zipfile.BadZipFile, zlib.error) as error:
-            cause = f"the release is damaged: {error}"
-            raise InstallError(cause, "Download or build it again.") from None
+            raise InstallError(f"the release is damaged: {error}", _REMEDY) from None
 
     def checked_extras(self, extras: Iterable[str]) -> tuple[str, ...]:
         """Return the names in order. Raises InstallError unless the release offers them all."""
@@ -54,7 +55,7 @@ class Archive:
 
     def save_requirements(self, extras: Iterable[str], folder: Path) -> list[Path]:
         """Write JobD's wheel and the lock files to a folder, and return the lock files."""
-        wheel = self.read(self.wheel)
+        wheel = self._wheel()
         (folder / self.wheel).write_bytes(wheel)
         own = f"./{self.wheel} --hash=sha256:{hashlib.sha256(wheel).hexdigest()}\n"
         locks = {"jobd.lock": own.encode(), BASE_LOCK: self.read(BASE_LOCK)}
@@ -63,8 +64,20 @@ class Archive:
             (folder / name).write_bytes(content)
         return [folder / name for name in locks]
 
-    def packages(self, extra: str | None, *, only_direct: bool = False) -> set[str]:
+    def packages(self, extra: str | None) -> set[str]:
         """Return the names in the lock file of an extra, or of the base."""
         lock = self.read(BASE_LOCK if extra is None else extra_lock(extra)).decode()
-        entries = re.findall(r"(?m)^([\w.-]+)==.*((?:\n .*)*)", lock)
-        return {name for name, rest in entries if not only_direct or "jobd-cluster" in rest}
+        return set(re.findall(r"(?m)^([\w.-]+)==", lock))
+
+    def requirements(self, extra: str) -> set[str]:
+        """Return the names of the packages that an extra asks for."""
+        with zipfile.ZipFile(io.BytesIO(self._wheel())) as files:
+            (about,) = fnmatch.filter(files.namelist(), "*.dist-info/METADATA")
+            pattern = rf'(?m)^Requires-Dist: ([\w.-]+).*extra == "{re.escape(extra)}"'
+            return set(re.findall(pattern, files.read(about).decode().replace("_", "-")))
+
+    def _wheel(self) -> bytes:
+        content = self.read(self.wheel)
+        if not zipfile.is_zipfile(io.BytesIO(content)):
+            raise InstallError(f"the release is damaged: {self.wheel} is no wheel", _REMEDY)
+        return content

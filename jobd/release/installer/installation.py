@@ -23,7 +23,7 @@ from .environment import sync
 from .manifest import ARCHIVE_COPY, environment_manifest
 from .programs import program, say
 
-_COMMANDS: Final = ("jobd", "jobctl")
+COMMANDS: Final = ("jobd", "jobctl")
 
 
 class Installation(NamedTuple):
@@ -51,10 +51,7 @@ class Installation(NamedTuple):
         current = self.current()
         if current is None:
             installed = self._pip_packages()
-            needs = {
-                extra: archive.packages(extra, only_direct=True)
-                for extra in archive.manifest.extras
-            }
+            needs = {extra: archive.requirements(extra) for extra in archive.manifest.extras}
             return {extra for extra, names in needs.items() if names and names <= installed}
         found = environment_manifest(current)
         extras = set(found.extras if found else ())
@@ -66,7 +63,7 @@ class Installation(NamedTuple):
         """Make the commands run an environment."""
         name = folder.relative_to(self.root)
         if sys.platform == "win32":
-            for command in _COMMANDS:
+            for command in COMMANDS:
                 _copy(program(folder, command), self.commands / f"{command}.exe")
             _copy(folder / ARCHIVE_COPY, self.root / ARCHIVE_COPY)
             (self.root / "current.new").write_text(str(name), "utf-8")
@@ -74,7 +71,7 @@ class Installation(NamedTuple):
             return
         _link(self.root / "current", name)
         _link(self.root / ARCHIVE_COPY, Path("current", ARCHIVE_COPY))
-        for command in _COMMANDS:
+        for command in COMMANDS:
             # This replaces the script of a pip installation, which a unit may still name.
             own, on_path = self.root / "bin" / command, self.commands / command
             _link(own, Path("..", "current", "bin", command))
