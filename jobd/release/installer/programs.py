@@ -14,7 +14,7 @@ from typing import Final
 from .failure import InstallError
 
 LOCK: Final = ".installer-lock"  # uv itself locks `.lock` in an environment
-_ERROR_LINES: Final = 15
+_ERROR_LINES: Final = 8
 _LOOK_S: Final = 0.2
 _held: list[int] = []
 
@@ -34,7 +34,7 @@ def run(
     cwd: Path | None = None,
     timeout_s: float | None = None,
 ) -> str:
-    """Return a program's output. Raises InstallError with `failure` and the end of its errors.
+    """Return a program's output. Raises InstallError with `failure` and its errors.
 
     The program inherits this process's locks. If the installer is killed, the next one thus waits
     until the program has stopped writing.
@@ -56,7 +56,9 @@ def run(
     except OSError as error:
         raise InstallError(f"{failure}: {error}", remedy) from None
     if done.returncode:
-        lines = (done.stderr or done.stdout).strip().splitlines()[-_ERROR_LINES:]
+        lines = (done.stderr or done.stdout).strip().splitlines()
+        if len(lines) > 2 * _ERROR_LINES:  # uv begins with the cause, and Python ends with it
+            lines[_ERROR_LINES:-_ERROR_LINES] = ["..."]
         if "No space left on device" in done.stderr:
             remedy = "Free 1 GiB on that disk, and repeat the command."
         cause = "\n  ".join([f"{failure}:", *(lines or [f"exit code {done.returncode}"])])

@@ -44,7 +44,7 @@ class Uv:
     def install(self, folder: Path, locks: Sequence[Path], *, compiles: bool = False) -> None:
         """Install the packages of lock files. Building one would fetch tools without a hash."""
         arguments: list[str | Path] = ["pip", "install", "--python", program(folder, "python")]
-        arguments += ["--require-hashes", "--no-build"]
+        arguments += ["--require-hashes", "--no-build", "--quiet"]
         # uv splits these options at spaces, so they name files in its working directory.
         arguments += [word for lock in locks for word in ("--requirements", lock.name)]
         arguments += ["--compile-bytecode"] if compiles else []
