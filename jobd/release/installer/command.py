@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Final
 
 from .archive import Archive
-from .environment import build_environment, without_python_settings
+from .environment import build_environment, starts, without_python_settings
 from .failure import InstallError
 from .installation import SYSTEM, Installation, user_installation
 from .interpreter import why_not_shared
@@ -137,6 +137,8 @@ def _install(
     previous = installation.current()
     extras = {*options.extra, *installation.kept_extras(archive)}
     folder = installation.folder_for(archive, extras)
+    if folder == previous and not starts(folder):
+        folder = folder.with_name(f"{folder.name}-repaired")  # never touch the current environment
     build_environment(archive, folder, extras, is_shared=installation is SYSTEM)
     if runs_node:
         run(

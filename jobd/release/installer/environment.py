@@ -37,12 +37,8 @@ def build_environment(
         found = environment_manifest(folder)
         if found is not None and found != wanted:
             raise InstallError(f"{folder} has another release, or other extras", remedy)
-        if found is not None:
-            try:
-                _check_start(folder)
-                return
-            except InstallError:  # an upgrade of the system may have removed its Python
-                say(f"The environment in {folder} no longer starts.")
+        if found is not None and starts(folder):
+            return
         empty(folder)
         try:
             _fill(archive, folder, wanted, is_shared=is_shared)
@@ -71,6 +67,15 @@ def _fill(archive: Archive, folder: Path, wanted: Manifest, *, is_shared: bool) 
     sync(folder)
     unfinished.replace(folder / MANIFEST)
     sync(folder)
+
+
+def starts(folder: Path) -> bool:
+    """Return whether an environment works. An upgrade of the system may have removed its Python."""
+    try:
+        _check_start(folder)
+    except InstallError:
+        return False
+    return True
 
 
 def _check_start(folder: Path) -> None:
