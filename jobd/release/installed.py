@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import shlex
 import sys
 import sysconfig
+from collections.abc import Iterator
 from pathlib import Path
 from typing import IO, NamedTuple
 
 from actors.errors import InvalidInput
 from jobd.release.installer.failure import InstallError
+from jobd.release.installer.installation import COMMANDS, SYSTEM, user_installation
 from jobd.release.installer.manifest import (
     ARCHIVE_COPY,
     Manifest,
@@ -30,7 +33,7 @@ class Release(NamedTuple):
 
 def own_release() -> Release | None:
     """Return the release that this process runs, or None if pip installed JobD."""
-    return release_in(Path(sys.prefix))
+    return release_in(Path(sys.prefix).resolve())
 
 
 def release_in(environment: Path) -> Release | None:
@@ -55,7 +58,7 @@ def read_manifest(archive: Path | IO[bytes]) -> Manifest:
 
 def own_installation() -> Path | None:
     """Return the folder in which the installer keeps this environment and its successors."""
-    releases = Path(sys.prefix).parent
+    releases = Path(sys.prefix).resolve().parent
     is_managed = releases.name == "releases" and (releases.parent / "current").exists()
     return releases.parent if is_managed and own_release() else None
 
@@ -66,3 +69,12 @@ def lasting_program(name: str) -> Path:
     if installation is None:
         return Path(sysconfig.get_path("scripts"), name)
     return installation / "current" / "bin" / name
+
+
+def remains_of_installation() -> Iterator[str]:
+    """Yield the lines that tell the owner how to remove the programs, if the installer put them."""
+    for each in (SYSTEM, user_installation()):
+        if each.root.resolve() == own_installation():
+            paths = [str(each.root), *(str(each.commands / name) for name in COMMANDS)]
+            yield "Kept the programs. To remove them as well, run:"
+            yield f"  {'sudo ' if each is SYSTEM else ''}rm -r {shlex.join(paths)}"

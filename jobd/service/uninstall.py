@@ -14,6 +14,7 @@ from actors.errors import ConfigError
 from jobd.cli.base.failure import Failure
 from jobd.dev.process_tree import below, holds
 from jobd.discovery import is_alive
+from jobd.release.installed import remains_of_installation
 from jobd.service.account import as_owner_of
 from jobd.service.layout import SYSTEM, Layout
 from jobd.service.local_node import drained_by_uninstall, running_node
@@ -51,6 +52,8 @@ def uninstall(layout: Layout, systemd: Systemd | None, say: Callable[[str], None
     say(f"Kept the configuration in {layout.config} and the data in {data}.")
     if layout.home is not None and layout.home.exists():
         say(f"Kept the jobs' home directory {layout.home}, which may hold large caches.")
+    for line in remains_of_installation():
+        say(line)
     say("If this node won't return to its cluster, run `jobctl cluster remove` at another node.")
 
 
