@@ -14,9 +14,8 @@ from pathlib import Path
 from typing import Any, Final
 
 from actors.backends.engine_address import DOCKER, is_cri, socket_of
-from actors.core.spec.job_types.job_type import Extra
+from actors.model.extras import CRI
 
-CRI_EXTRA: Final = Extra("cri", "grpc")
 PODMAN_SOCKET: Final = "/run/podman/podman.sock"
 _ANSWER_S: Final = 5.0
 _PING: Final = b"GET /_ping HTTP/1.0\r\nHost: engine\r\n\r\n"
@@ -54,7 +53,7 @@ def closed_folder(path: str) -> Path | None:
 
 def lacks_extra(address: str) -> bool:
     """Return whether an engine needs a package that isn't installed."""
-    return is_cri(address) and find_spec(CRI_EXTRA.package) is None
+    return is_cri(address) and find_spec(CRI.package) is None
 
 
 async def find_engine(addresses: Iterable[str]) -> str | None:

@@ -18,6 +18,7 @@ from typing import Any, Final, TypeVar
 from actors import limits
 from actors.core.text.object_url import ObjectUrl
 from actors.errors import InvalidInput
+from actors.model import extras
 
 T = TypeVar("T")
 _PART_BYTES: Final = 8 * 1024 * 1024  # or more, if an object would have too many parts
@@ -158,9 +159,7 @@ class S3Objects:
         try:
             from botocore.exceptions import BotoCoreError, ClientError
         except ImportError:
-            raise InvalidInput(
-                "this node lacks the S3 library; run `pip install 'jobd-cluster[s3]'`"
-            ) from None
+            raise InvalidInput(f"this node lacks the S3 library; {extras.S3.remedy}") from None
         try:
             yield
         except ClientError as error:

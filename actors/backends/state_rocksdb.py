@@ -19,6 +19,7 @@ from typing import Any, Final, Self
 from actors.core.storage import image
 from actors.core.storage.ports import Row
 from actors.errors import ConfigError, Corrupt, DataDirectory, JobdError, ReadOnly, StorageFailed
+from actors.model.extras import ROCKSDB
 
 _MARK: Final = b"m"
 _ROW: Final = b"k"
@@ -43,7 +44,7 @@ class RocksdbStateStore(image.Engine):
         except ImportError as error:
             raise ConfigError(
                 "the storage engine rocksdb is not installed",
-                remedy="Run: pip install 'jobd-cluster[rocksdb]'",
+                remedy=f"To add it, {ROCKSDB.remedy}.",
             ) from error
         with _errors(path):
             path.parent.mkdir(parents=True, exist_ok=True)

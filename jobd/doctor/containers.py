@@ -9,7 +9,6 @@ from pathlib import Path
 from typing import Any
 
 from actors.backends.container_engine import (
-    CRI_EXTRA,
     PODMAN_SOCKET,
     closed_folder,
     describe_engine,
@@ -18,6 +17,7 @@ from actors.backends.container_engine import (
 )
 from actors.backends.engine_address import is_cri, socket_of
 from actors.backends.gpu.probe import has_driver
+from actors.model.extras import CRI
 from jobd.api.views.diagnosis_views import Finding
 from jobd.doctor.subject import Subject, group_name, ok, problem, warning
 
@@ -57,7 +57,7 @@ def _cri(subject: Subject, address: str) -> Iterator[Finding]:
     path = socket_of(address)
     if lacks_extra(address):
         message = "containerd needs the package grpcio, which isn't installed"
-        yield problem("containers", message, f"Run `{CRI_EXTRA.command}`.")
+        yield problem("containers", message, f"To add it, {CRI.remedy}.")
     elif not os.access(path, os.R_OK | os.W_OK):
         yield _denied(subject, path)
     else:

@@ -21,5 +21,5 @@ def extras(subject: Subject) -> Iterator[Finding]:
             yield warning(
                 name,
                 f"{extra.package} is not installed, so this node can't run {name} jobs",
-                f"To run them here, run `{extra.command}` in the node's Python environment.",
+                f"To run them here, {extra.remedy}.",
             )

@@ -17,6 +17,7 @@ from msgspec.structs import replace
 from actors import limits
 from actors.errors import Conflict, DataDirectory, Forbidden, InvalidInput, JobdError
 from actors.model.codec import SCHEMA
+from actors.model.extras import EXTRAS
 from jobd import __version__
 from jobd.config import Config
 from jobd.release.installed import own_release
@@ -33,15 +34,6 @@ _RESPONSE_S: Final = 1.0  # for the response to the request that began the chang
 _EXIT_S: Final = 30
 _CLEANING_S: Final = 600.0
 _ID_CHARACTERS: Final = 128
-# An extra that pip installed shows only by its package.
-_EXTRA_PACKAGES: Final = {
-    "cri": "grpc",
-    "kubernetes": "kubernetes",
-    "otel": "opentelemetry",
-    "rocksdb": "rocksdict",
-    "s3": "botocore",
-    "wasm": "wasmtime",
-}
 
 
 class RunningNode(Protocol):
@@ -263,7 +255,7 @@ def _refusal(config: Config, launch: Launch | None, folder: Path) -> str:
 
 
 def _extras_from_pip() -> tuple[str, ...]:
-    return tuple([extra for extra, package in _EXTRA_PACKAGES.items() if find_spec(package)])
+    return tuple([extra.name for extra in EXTRAS if find_spec(extra.package)])
 
 
 def _cause(error: Exception) -> str:

@@ -247,7 +247,7 @@ def _on_nodes(
         if JOB_TYPES[spec.type].needs_engine:
             text += ": no node has access to a container engine, such as Docker"
         elif (extra := JOB_TYPES[spec.type].extra) is not None:
-            text += f": run `{extra.command}` on a node"
+            text += f": {extra.remedy}"
         reasons.append(_reason("executor", text))
     elif all(node["reasons"] for node in lacking):
         forever = all(map(_never_fits, lacking))

@@ -19,6 +19,7 @@ from prometheus_client.registry import Collector
 
 from actors import limits
 from actors.errors import ConfigError
+from actors.model.extras import OTEL
 from jobd.span import Span
 
 if TYPE_CHECKING:
@@ -137,7 +138,7 @@ def open_export(endpoint: str, node: str) -> SpanExport:
     except ImportError as error:
         raise ConfigError(
             f"{_KEY} is set, but {error.name} is not installed",
-            remedy="pip install 'jobd-cluster[otel]', or leave the key out",
+            remedy=f"Leave the key out, or {OTEL.remedy}.",
         ) from None
     # The library tells each failed try; that it fails is told once, above.
     logging.getLogger("opentelemetry").setLevel(logging.CRITICAL)

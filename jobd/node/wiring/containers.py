@@ -8,11 +8,12 @@ import os
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from actors.backends.container_engine import CRI_EXTRA, closed_folder, find_engine, lacks_extra
+from actors.backends.container_engine import closed_folder, find_engine, lacks_extra
 from actors.backends.engine_address import socket_of
 from actors.backends.job_supervisor.client import SupervisorClient
 from actors.core.supervisor.supervisor_protocol import NodeFrame, Welcome
 from actors.errors import Unavailable
+from actors.model.extras import CRI
 
 _LOOK_S: Final = 2.0
 _log: Final = logging.getLogger(__name__)
@@ -62,7 +63,7 @@ class ContainerClient:
 
     async def _wait_for_extra(self) -> None:
         if any(map(lacks_extra, self._sockets)):
-            _log.warning("containerd can't be used until you run `%s`", CRI_EXTRA.command)
+            _log.warning("containerd can't be used until you %s", CRI.remedy)
         while any(map(lacks_extra, self._sockets)):
             await asyncio.sleep(_LOOK_S)
 

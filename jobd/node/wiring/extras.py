@@ -6,8 +6,8 @@ import asyncio
 from importlib.util import find_spec
 from typing import Final
 
-from actors.core.spec.job_types.job_type import Extra
 from actors.core.supervisor.supervisor_protocol import NodeFrame, SupervisorFrame
+from actors.model.extras import Extra
 from jobd.node.processes.supervisor_port import Client
 
 _LOOK_S: Final = 2.0

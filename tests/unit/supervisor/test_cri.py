@@ -175,4 +175,4 @@ def test_the_doctor_names_a_missing_extra_and_a_socket_without_cri(tmp_path, mon
     assert "disabled_plugins" in finding.remedy
     monkeypatch.setitem(sys.modules, "grpc", None)
     (finding,) = containers(Subject(settings, {}))
-    assert finding.remedy == "Run `pip install 'jobd-cluster[cri]'`."
+    assert "jobctl node upgrade NODE --extra cri" in finding.remedy

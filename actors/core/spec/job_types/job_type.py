@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, Final, Generic, Literal, NamedTuple, TypeVar
+from typing import Any, Final, Generic, Literal, TypeVar
 
 import msgspec
 
 from actors.core.spec.kinds import Field
 from actors.core.spec.problems import Problems
 from actors.core.supervisor.supervisor_protocol import Launch
+from actors.model.extras import Extra
 from actors.model.spec import JobSpec
 
 SUMMARY_CHARS: Final = 120  # of a summary that a list of jobs shows
@@ -29,18 +30,6 @@ class LaunchContext(msgspec.Struct, Generic[Keys, Rules], frozen=True):
     job_id: str
     n: int
     node: str
-
-
-class Extra(NamedTuple):
-    """An optional part of JobD's installation, and the package by which a node recognises it."""
-
-    name: str
-    package: str
-
-    @property
-    def command(self) -> str:
-        """The command that installs it."""
-        return f"pip install 'jobd-cluster[{self.name}]'"
 
 
 class JobType(msgspec.Struct, Generic[Keys, Rules], frozen=True, kw_only=True):

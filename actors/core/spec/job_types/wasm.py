@@ -6,12 +6,13 @@ from typing import Final
 
 import msgspec
 
-from actors.core.spec.job_types.job_type import Extra, JobType, LaunchContext, Values
+from actors.core.spec.job_types.job_type import JobType, LaunchContext, Values
 from actors.core.spec.job_types.process import PROCESS
 from actors.core.spec.kinds import BOOLEAN, LINES, Field, list_of, text
 from actors.core.spec.problems import Problems
 from actors.core.supervisor.supervisor_protocol import Launch, Wasm
 from actors.errors import InvalidInput
+from actors.model import extras
 from actors.model.job_files import FileSource
 from actors.model.spec import JobSpec
 
@@ -88,6 +89,6 @@ WASM: Final = JobType(
     launch=_launch,
     directory="wasm",
     runner="actors.backends.job_supervisor.wasm.runner:Guests",
-    extra=Extra("wasm", package="wasmtime"),
+    extra=extras.WASM,
     starts_on_demand=True,
 )

@@ -21,6 +21,7 @@ from actors.backends.job_supervisor.pools.kubernetes.access import Access
 from actors.backends.job_supervisor.pools.kubernetes.errors import PoolError
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
 from actors.core.supervisor.supervisor_protocol import PoolStatus
+from actors.model.extras import KUBERNETES
 
 _CHECK: Final = "check that kubectl works with that file, as the node's user"
 # The library would ignore the first kind, and refresh the second without verifying certificates.
@@ -36,7 +37,7 @@ def access_of(settings: KubernetesSettings, temporary: str) -> Access:
     except ImportError:
         raise PoolError(
             "unusable",
-            "the node lacks Kubernetes' library; run: pip install 'jobd-cluster[kubernetes]'",
+            f"the node lacks Kubernetes' library; {KUBERNETES.remedy}",
         ) from None
     except yaml.YAMLError:  # its text would quote the file, which has credentials
         why = "it is not valid YAML"
