@@ -54,7 +54,9 @@ def upgrade(
         from jobd.cli.base.transfers import HttpTransfers, transferring
         from jobd.files.release_file import upload_release
 
-        node.machine()  # a node that is away or too old needs no upload
+        if refusal := node.machine()["refusal"]:  # before the upload, which may take long
+            remedy = "Upgrade it on its machine, or run `jobd install --remote-upgrades` there."
+            raise Failure(refusal, remedy=remedy, exit_code=failure.CREDENTIAL)
         with transferring(file.name) as progress, closing(session.client) as client:
             body["release"] = upload_release(HttpTransfers(client), file, progress)
     node.change("upgrade", body, form)
