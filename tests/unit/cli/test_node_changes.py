@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import json
+import re
 import zipfile
 from pathlib import Path
 
@@ -17,9 +18,11 @@ from actors.model import keys
 from actors.model.codec import SCHEMA, encode
 from actors.model.level import Level
 from actors.model.node import NodeRecord
+from actors.model.session import Session
 from jobd.api.base.message import ApiReply
 from jobd.cli.cluster import node_changes
 from jobd.release.installer.manifest import MANIFEST, Manifest
+from jobd.upgrade.overlay import REMOTE_KEYS
 from tests.integration.node_process import until
 from tests.unit.cli.conftest import Jobctl
 from tests.unit.http.facade import Facade
@@ -99,6 +102,32 @@ def test_an_upgrade_needs_another_release(
     ran = jobctl("node", "upgrade", "n1", str(archive), "--extra", "s3")
     assert (ran.code, machine.begun) == (0, [])
     assert "nothing was changed" in ran.err
+
+
+def test_no_release_is_uploaded_for_a_node_that_refuses_it(
+    served: Facade, jobctl: Jobctl, machine: MemoryMachine, tmp_path: Path
+) -> None:
+    machine.now = replace(machine.now, refusal="its owner forbids it")
+    ran = jobctl("node", "upgrade", "n1", str(release(tmp_path)))
+    assert (ran.code, served.node.files.uploaded_bytes) == (77, 0)
+    assert "its owner forbids it" in ran.err
+
+
+def test_removing_a_node_releases_its_unfinished_upgrade(served: Facade) -> None:
+    served.do(populate, served.node)
+    served.do(served.node.commit, Txn((), ((keys.session("w2"), encode(Session("lost", 1, 1))),)))
+    for node in ("w1", "w2"):
+        reference = keys.file_reference("a" * 64, keys.node(node))
+        served.do(served.node.commit, Txn((), ((reference, encode(True)),)))
+    assert served.api("DELETE", "/cluster/members/w2").status < 300
+    assert references(served) == 1
+
+
+def test_the_manual_lists_the_remote_keys() -> None:
+    page = (Path(__file__).parents[3] / "docs/operations/upgrade.md").read_text()
+    rows = re.findall(r"^\| `([\w.]+)` \| (`.*) \|$", page, re.MULTILINE)
+    listed = {f"{section}.{key}" for section, cell in rows for key in re.findall(r"\w+", cell)}
+    assert listed == set(REMOTE_KEYS)
 
 
 def test_settings_reach_the_machine_as_text_and_stay_out_of_the_audit_trail(
