@@ -52,7 +52,7 @@ def main() -> int:
         _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
         resource.setrlimit(resource.RLIMIT_NOFILE, (options.open_files, hard))
     if os.fork():
-        return 0  # the node waits for this one; the child is nobody's
+        os._exit(0)  # the node waits for this process, which has nothing to finalize
     os.setsid()
     if options.runner:
         serve(data, make_runner=partial(_named, options.runner, f"jobd: {data.name}"))
