@@ -7,12 +7,15 @@ import sys
 import zipfile
 from collections.abc import Sequence
 from pathlib import Path
+from typing import Final
 
 from .failure import InstallError
 from .index import Sources
 from .interpreter import SUPPLIED, SUPPORTED, find_python
 from .programs import program, run, say
 from .uv_wheel import NETWORK_REMEDY
+
+_LOCK: Final = ".lock"  # every user may write to it, and could block uv with it
 
 
 class Uv:
@@ -57,6 +60,7 @@ class Uv:
             if "Hash mismatch" in error.cause:
                 error.remedy = "A download was damaged or altered. Repeat the command."
             raise
+        (folder / _LOCK).unlink(missing_ok=True)
 
     def _supply_python(self, pythons: Path) -> Path:
         say(f"Downloading Python {SUPPLIED}...")
@@ -64,6 +68,7 @@ class Uv:
         failure = f"JobD needs Python {SUPPORTED[0]} to {SUPPORTED[-1]}, and uv can't download it"
         remedy = "Install such a Python for all users, or set UV_PYTHON_INSTALL_MIRROR."
         self._run(["python", "install", "--no-bin", "--no-registry", SUPPLIED], failure, remedy)
+        (pythons / _LOCK).unlink(missing_ok=True)
         find = ["python", "find", "--system", "--no-project", "--managed-python", SUPPLIED]
         return Path(self._run(find, failure, remedy).strip())
 
