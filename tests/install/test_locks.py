@@ -1,0 +1,25 @@
+"""The lock files of a release are complete, and have wheels for every supported machine."""
+
+import subprocess
+import sys
+
+import pytest
+import uv
+
+from jobd.release.build import CHECKOUT
+from jobd.release.installer.interpreter import SUPPORTED
+
+NODES = ("x86_64-manylinux_2_31", "aarch64-manylinux_2_31")
+LAPTOPS = ("x86_64-apple-darwin", "aarch64-apple-darwin", "x86_64-pc-windows-msvc")
+
+
+@pytest.mark.parametrize("platform", NODES + LAPTOPS)
+def test_nothing_has_to_be_built_or_lacks_a_hash(tmp_path, platform):
+    command = [uv.find_uv_bin(), "pip", "install", "--quiet", "--dry-run", "--target", tmp_path]
+    command += ["--python", sys.executable, "--python-platform", platform]
+    command += ["--no-build", "--require-hashes", "--requirements", "requirements.lock"]
+    extras = [f"--requirements=extras/{path.name}" for path in CHECKOUT.glob("scripts/extras/*")]
+    for version in SUPPORTED:
+        for chosen in [extras, *([extra] for extra in extras)] if platform in NODES else [[]]:
+            arguments = [*command, "--python-version", version, *chosen]
+            subprocess.run(arguments, cwd=CHECKOUT / "scripts", check=True)
