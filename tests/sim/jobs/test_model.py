@@ -11,6 +11,7 @@ from tests.sim.jobs.bugs import BUGS, NOT_SEEN
 from tests.sim.jobs.invariants import LETTERS
 from tests.sim.jobs.search import draw, patched, run, shrink, sweep
 
+SWEPT = 750
 # a seed at which each bug is seen, and by which invariant
 SEEN = {
     "claim_no_at_session+no_stale": (5473, "I-k"),
@@ -75,7 +76,7 @@ _COVERED = (
 
 @pytest.mark.slow
 def test_no_schedule_breaks_an_invariant() -> None:
-    swept = sweep(0, 750)
+    swept = sweep(0, SWEPT)
     assert swept.found == []
     assert swept.commits > 15_000
     assert [what for what in _COVERED if not swept.coverage[what]] == []
@@ -90,6 +91,8 @@ def test_every_bug_has_a_seed_or_a_reason() -> None:
 @pytest.mark.parametrize("name", SEEN)
 def test_a_planted_bug_is_seen(name: str) -> None:
     seed, invariant = SEEN[name]
+    if seed >= SWEPT:  # or no test would notice a real bug of this kind
+        assert sweep(seed, seed + 1).found == []
     with patched(BUGS[name]):
         _, found = run(seed, draw(seed), BUGS[name])
     assert found is not None and found.invariant == invariant

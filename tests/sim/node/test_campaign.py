@@ -6,9 +6,11 @@ from collections import Counter
 
 import pytest
 
+from tests.sim.node.bugs import BUGS
 from tests.sim.node.simulation import run_seed
 
-SEEDS = range(100)
+# Some planted bugs show only at a later seed, and so would a real bug of their kind.
+SEEDS = sorted({*range(100), *(bug.first for bug in BUGS.values())})
 SEEN = (  # that the runs reach what they are for
     "job succeeded (exit)",
     "job succeeded (tasks)",

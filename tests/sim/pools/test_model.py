@@ -15,6 +15,7 @@ from tests.sim.pools.model import POOLS
 from tests.sim.pools.world import LETTERS
 from tests.sim.violation import ViolationError
 
+SWEPT = 300
 # a seed at which each bug is seen, and by which invariant
 SEEN = {
     "claim_no_at_lease": (21, "P-b"),
@@ -56,7 +57,7 @@ _COVERED = (
 
 @pytest.mark.slow
 def test_no_schedule_breaks_an_invariant():
-    swept = sweep(0, 300, model=POOLS)
+    swept = sweep(0, SWEPT, model=POOLS)
     assert swept.found == []
     assert [what for what in _COVERED if not swept.coverage[what]] == []
 
@@ -69,6 +70,8 @@ def test_every_bug_is_looked_for_and_every_invariant_sees_one():
 @pytest.mark.parametrize("name", SEEN)
 def test_a_planted_bug_is_seen(name):
     seed, invariant = SEEN[name]
+    if seed >= SWEPT:  # or no test would notice a real bug of this kind
+        assert sweep(seed, seed + 1, model=POOLS).found == []
     with patched(BUGS[name]):
         _, found = run(seed, draw(seed, POOLS), BUGS[name], model=POOLS)
     assert found is not None and found.invariant == invariant
