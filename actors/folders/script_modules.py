@@ -28,7 +28,8 @@ def read_modules(files: Iterable[tuple[str, Path]]) -> Iterator[tuple[str, str]]
             if size_bytes > SCRIPT_FILES_BYTES or count > SCRIPT_FILES:
                 raise InvalidInput(
                     f"a JavaScript job can have at most {SCRIPT_FILES} files (SCRIPT_FILES) with "
-                    f"{SCRIPT_FILES_BYTES} bytes in total (SCRIPT_FILES_BYTES)"
+                    f"{SCRIPT_FILES_BYTES} bytes in total (SCRIPT_FILES_BYTES)",
+                    remedy="Leave out the files that it doesn't import, or bundle its modules.",
                 )
             yield name, file.read_bytes().decode()
         except UnicodeDecodeError:

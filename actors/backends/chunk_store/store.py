@@ -108,7 +108,10 @@ class DiskChunks:
             if known is None:
                 (pins,) = db.execute(index.TRANSFERS).fetchone()
                 if pins >= limits.FILE_PINS:
-                    raise Busy(f"this node already has {pins} unfinished transfers (FILE_PINS)")
+                    raise Busy(
+                        f"this node already has {pins} unfinished transfers (FILE_PINS)",
+                        remedy="try again when some of them have finished or expired",
+                    )
                 db.execute("INSERT INTO pin (digest, used_ms) VALUES (?, ?)", (key, now_ms))
             elif abs(now_ms - known[0]) >= _PIN_PRECISION_MS:
                 db.execute("UPDATE pin SET used_ms = ? WHERE digest = ?", (now_ms, key))

@@ -118,7 +118,7 @@ def test_released_sets_are_not_counted_as_unfinished_transfers(chunks):
     chunks.pin(digest_of(b"new"), 0)
     chunks.unpin(digest_of(b"new"))
     chunks.pin(digest, 0)  # an upload of the released set is a transfer again
-    with refused("FILE_PINS", lambda: chunks.pin(digest_of(b"new"), 0)).remedy(""):
+    with refused("FILE_PINS", lambda: chunks.pin(digest_of(b"new"), 0)).remedy("try again"):
         chunks.unpin(digest)
 
 

@@ -140,6 +140,15 @@ def test_a_header_is_refused_by_its_declared_size_whatever_came_before(kind):
     )
 
 
+@pytest.mark.limits(TAR_HEADER_BYTES=2048)
+def test_an_archive_is_accepted_without_its_large_header():
+    def with_comment(size_bytes):
+        return extended(record(b"comment", b"x" * size_bytes)) + END
+
+    refused("TAR_HEADER_BYTES", lambda: from_tar(with_comment(2048)))
+    assert paths_in(with_comment(1000)) == ["a"]
+
+
 @pytest.mark.parametrize(
     "repeated",
     [
@@ -165,9 +174,10 @@ def test_members_that_add_nothing_to_the_set_are_bounded(repeated):
 
 
 @pytest.mark.parametrize(("name", "kind"), [(".", tarfile.REGTYPE), ("a", b"Z")])
-@pytest.mark.limits("FILE_SET_BYTES")
+@pytest.mark.limits(FILE_SET_BYTES=1024)
 def test_data_that_is_left_out_counts_towards_the_size(name, kind):
-    refused("FILE_SET_BYTES", lambda: from_tar(header(name, kind, 1 << 50)))
+    refused("FILE_SET_BYTES", lambda: from_tar(header(name, kind, 1 << 50))).advises("Leave some")
+    assert from_tar(header(name, kind, 1024) + bytes(1024) + END, strict=False).summary.files == 1
 
 
 @pytest.mark.limits(FILE_LISTING_BYTES=10_000)

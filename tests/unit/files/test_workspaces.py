@@ -161,6 +161,11 @@ async def test_the_wait_for_room_among_the_sets_ends(tmp_path):
         assert "already has 1 file sets (FILE_SETS)" in problem
         assert "FILE_BUSY_WAIT_S" in problem
         assert problem.endswith(f"they stay on its node in {it.directories.path(attempt(1))}")
+        assert (it.directories.path(attempt(1)) / "files/out").read_text() == "1"
+        pass_time([it.node], limits.FILE_PIN_S)
+        it.node.open_session()  # wakes the controller
+        await eventually(lambda: not it.node.state.count("fileset"))
+        assert (await it.run(2)).result.files == 1
 
 
 # -- artifacts that a job supervisor copies

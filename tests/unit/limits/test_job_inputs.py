@@ -26,9 +26,10 @@ from tests.unit.limits.reaching import reach, refused, states
 def test_the_modules_of_a_script(tmp_path, name) -> None:
     def add_module(n: int) -> None:
         (tmp_path / f"{n}.js").write_text("1")
-        assert len(list(module_files._read(tmp_path))) == n + 1
+        assert f"{n}.js" in dict(module_files._read(tmp_path))
 
-    reach(name, add_module)
+    with reach(name, add_module).remedy("Leave"):
+        (tmp_path / "0.js").unlink()
 
 
 @pytest.mark.limits(WASM_MODULE_BYTES=8)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import socket
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -26,6 +27,7 @@ from actors.backends.job_supervisor.containers.problems import CannotStartError,
 from actors.backends.job_supervisor.containers.volumes import source_of
 from actors.core.supervisor.container_rules import Injection
 from actors.core.supervisor.supervisor_protocol import Container, Launch, SecretValues, Volume
+from tests.unit.limits.lowering import lowered
 
 
 def test_ports_are_on_loopback_unless_an_address_is_given() -> None:
@@ -207,16 +209,29 @@ def test_a_pull_tells_how_far_it_is() -> None:
     assert str(progress) == "5 MB so far, 1 of 2 layers done"
 
 
-@pytest.mark.limits(PULL_SILENT_S=0.06)
-def test_a_pull_that_gets_nothing_fails(tmp_path: Path) -> None:
-    with socket.socket(socket.AF_UNIX) as engine:
+@pytest.mark.limits("PULL_SILENT_S")
+def test_a_silent_pull_fails_and_the_next_pull_succeeds(tmp_path: Path) -> None:
+    def pull() -> None:
+        images.pull(client, Container(image="a"), lambda progress: not told.append(str(progress)))
+
+    told: list[str] = []
+    with socket.socket(socket.AF_UNIX) as engine, ThreadPoolExecutor(1) as thread:
         engine.bind(str(tmp_path / "engine"))
-        engine.listen()  # it takes the request, and never answers
+        engine.listen()  # it takes the request, and doesn't answer yet
         client = APIClient(f"unix://{tmp_path}/engine", version="1.41")
-        with pytest.raises(
-            CannotStartError, match=r"for 0\.001 min; check that the node can reach"
-        ):
-            images.pull(client, Container(image="a"), lambda _: True)
+        message = r"for 0\.001 min; check that the node can reach"
+        with lowered(PULL_SILENT_S=0.06), pytest.raises(CannotStartError, match=message):
+            pull()
+        engine.accept()[0].close()
+        pulling = thread.submit(pull)
+        with engine.accept()[0] as connection:
+            connection.recv(4096)
+            step = b'{"status": "Pulling fs layer", "id": "a"}'
+            connection.sendall(
+                b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s" % (len(step), step)
+            )
+            pulling.result()
+    assert told == ["0 MB so far, 0 of 1 layers done"]
 
 
 @pytest.mark.parametrize(
