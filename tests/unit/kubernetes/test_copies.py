@@ -82,6 +82,25 @@ def test_a_copy_that_keeps_breaking_is_given_up(tmp_path):
         assert [(each.name, each.size) for each in archive] == [("out", 20 * len(PIECE))]
 
 
+@pytest.mark.limits(POOL_COPY_TRIES=3)
+def test_the_copy_of_an_output_is_given_up_too(tmp_path):
+    async def execute(path, query, stdin, take, silent_s):
+        await take(b"12")
+        if breaks:
+            raise breaks.pop()
+        return 0, "2\n\n"
+
+    def fetch_output():
+        sidecars = Sidecars(SimpleNamespace(execute=execute))
+        asyncio.run(sidecars.fetch_result(POD, Launch(argv=()), tmp_path / "output"))
+
+    breaks = [CUT] * 5
+    with pytest.raises(copying.CopyError, match="POOL_COPY_TRIES"):
+        fetch_output()
+    fetch_output()
+    assert (tmp_path / "output").read_bytes() == b"12"
+
+
 @pytest.mark.limits(POOL_COPY_TRIES=1)
 def test_an_outage_does_not_count_as_a_broken_copy(tmp_path):
     async def unreachable(*_):

@@ -110,6 +110,9 @@ class Sidecars:
         An output that is too large, or not a regular file, is recognizable as that in the copy.
         """
         most = launch.output_bytes or OUTPUT_BYTES
+        return await repeated(partial(self._fetch_result, pod, most, output))
+
+    async def _fetch_result(self, pod: Pod, most: int, output: Path) -> str:
         if output.is_dir():
             output.rmdir()
         with output.open("wb") as copy:
@@ -120,7 +123,7 @@ class Sidecars:
             if int(size) > most:
                 copy.truncate(most + 1)
             elif copy.tell() < int(size):
-                raise RejectedError(502, "the output has arrived incomplete")
+                raise BrokenCopyError("the output has arrived incomplete")
         if int(size) < 0:
             output.unlink()
             output.mkdir()
@@ -159,7 +162,7 @@ class Sidecars:
         take: Take = _ignore,
         is_long: bool = False,
     ) -> str:
-        """Run a function of the script, and return its stderr. A long one may break midway."""
+        """Run a function of the script, and return its stderr. A copy may break midway."""
         query = [("command", word) for word in command(*arguments)]
         query += [("container", INIT if arguments[0] == "unpack" else SIDECAR)]
         query += [("stdout", "1"), ("stderr", "1"), ("stdin", "0" if stdin is None else "1")]
@@ -179,7 +182,7 @@ class Sidecars:
                 )
             except (PoolError, RejectedError) as error:
                 is_cut = isinstance(error, PoolError) or error.status == 502
-                if is_long and has_begun and is_cut:
+                if has_begun and is_cut:
                     raise BrokenCopyError(error) from None
                 raise
         if code == _FAILED:
