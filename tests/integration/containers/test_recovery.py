@@ -10,14 +10,17 @@ from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
 import pytest
 
 from actors.backends.job_supervisor.containers.docker.engine import DockerEngine
 from actors.backends.job_supervisor.containers.docker.mounts import VOLUME
 from actors.backends.job_supervisor.containers.engine import name_of
+from actors.backends.job_supervisor.containers.open_engine import open_engine
+from actors.core.supervisor.supervisor_protocol import Container, Launch
 from tests.integration.containers.campaign import Campaign
-from tests.integration.containers.engines import Engine
+from tests.integration.containers.engines import IMAGE, Engine
 from tests.integration.containers.test_containers import lines, submit
 from tests.integration.node_process import NodeProcess, running, until
 
@@ -241,6 +244,17 @@ def test_a_volume_goes_whose_labels_an_engine_forgot_as_it_stopped(engine: Engin
     left = engine.docker("volume", "ls", "--quiet").split()
     assert (first in left, tenth in left) == (False, True)
     engine.docker("volume", "rm", tenth)
+
+
+def test_a_lost_response_to_the_start_does_not_block_the_output(engine: Engine, tmp_path) -> None:
+    """After such an error, the thread inspects the container before it reads any output."""
+    key, opened = "attempt/j/0/1", open_engine(engine.host, "owner", tmp_path)
+    container = Container(image=IMAGE, command=("sh", "-c", "yes $(seq 99) | head -c 30000000"))
+    handle = opened.handle(key, Launch(argv=(), container=container), mock.Mock())
+    handle.create(opened.find_image(IMAGE), bool)
+    handle.start()
+    until(lambda: not handle.find().is_running)
+    opened.clear(key)
 
 
 def test_jobs_of_all_kinds_end_once_whatever_is_killed(

@@ -74,7 +74,9 @@ class DockerHandle:
 
     def find(self) -> Found | None:
         """Return the container's state, or None if there is no container."""
-        self._stream = None
+        stream, self._stream = self._stream, None
+        if stream is not None:  # it is part of a reference cycle, and would stay open
+            stream._response.close()
         with self._client() as client:
             try:
                 found = client.inspect_container(name_of(self._attempt))
