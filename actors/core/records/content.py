@@ -51,6 +51,18 @@ def is_known(view: View) -> bool:
     return level_of(view) >= _LEVEL
 
 
+def lack_of_space(view: View, *, is_under_way: bool = False) -> Busy | None:
+    """Return the error for a new blob if the store has no space for it."""
+    most = limits.CONTENTS_BYTES + (limits.CONTENTS_RESERVE_BYTES if is_under_way else 0)
+    if view.size_bytes("content") < most:
+        return None
+    return Busy(
+        f"large inputs, outputs and modules already use the limit of {most} bytes (CONTENTS_BYTES)",
+        remedy="Wait for finished jobs and runs to leave the store, or delete finished jobs or "
+        "stored modules.",
+    )
+
+
 def hold(
     view: View, owner: str, name: str, data: bytes, *, is_under_way: bool = False
 ) -> tuple[str, Change]:
@@ -71,14 +83,8 @@ def hold(
     key = keys.content(digest)
     if view.get(key) is not None:
         return digest, hold_again(view, owner, digest)
-    most = limits.CONTENTS_BYTES + (limits.CONTENTS_RESERVE_BYTES if is_under_way else 0)
-    if view.size_bytes("content") >= most:
-        raise Busy(
-            f"large inputs, outputs and modules already use the limit of {most} bytes "
-            "(CONTENTS_BYTES)",
-            remedy="Wait for finished jobs and runs to leave the store, or delete finished jobs "
-            "or stored modules.",
-        )
+    if busy := lack_of_space(view, is_under_way=is_under_way):
+        raise busy
     kept = zlib.compress(data, 1)
     if len(kept) > _KEPT_BYTES:
         raise TooLarge(

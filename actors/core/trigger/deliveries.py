@@ -99,6 +99,16 @@ def room_of(view: View, name: str) -> int:
     return max(0, limits.HOOK_PENDING - len(pending))
 
 
+def backlog(view: View, name: str) -> str:
+    """Return why a hook's new events must wait for its pending deliveries, or "" (L3)."""
+    if room_of(view, name):
+        return ""
+    return (
+        f"pending deliveries have reached the limit of {limits.HOOK_PENDING} (HOOK_PENDING); "
+        "check that the receiver accepts them"
+    )
+
+
 def enqueue(
     view: View, name: str, matched: Sequence[Event], upto: Place, *, now_ms: int
 ) -> Txn | None:

@@ -20,6 +20,7 @@ import msgspec
 from actors import limits
 from actors.core.dag import NotBegun, stop, trigger
 from actors.core.job import KeyUse, accept, cancel
+from actors.core.records.content import lack_of_space
 from actors.core.spec.json_schema import value_problems
 from actors.core.spec.problems import Problems, TooManyProblemsError
 from actors.core.spec.template import fill
@@ -108,11 +109,14 @@ def start(
     return msgspec.structs.replace(txn, checks=(*txn.checks, at(key, template.revision)))
 
 
-def key_shortage(view: View, target: Target) -> str:
-    """Return why a target's jobs must wait for room for their idempotency keys, or "" (S3)."""
+def shortage(view: View, target: Target) -> str:
+    """Return the lack of space for which a target's events may have to wait, or "" (S3)."""
     template = view.get(keys.template(target.name)) if target.kind == "job" else None
-    busy = _lack_of_room(view, template.noun) if template is not None else None
-    return f"{busy.message}; {busy.remedy}" if busy else ""
+    if template is not None and (busy := _lack_of_room(view, template.noun)):
+        return f"{busy.message}; {busy.remedy}"
+    if busy := lack_of_space(view):
+        return f"{busy.message}, so a large event holds up all later events. {busy.remedy}"
+    return ""
 
 
 def too_deep(cause: Cause) -> Refused | None:

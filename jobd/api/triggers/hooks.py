@@ -9,7 +9,8 @@ import msgspec
 
 from actors.core.spec.hook import hook_schema, parse_hook
 from actors.core.store.view import Entry, View
-from actors.core.trigger.deliveries import webhook_id
+from actors.core.trigger.deliveries import backlog, webhook_id
+from actors.core.trigger.start import shortage
 from actors.errors import InvalidInput, NotFound
 from actors.model import keys
 from actors.model.event import parse_event_id
@@ -34,7 +35,8 @@ class HookView(msgspec.Struct, frozen=True, kw_only=True):
     """A hook. `disabled` gives the reason if the hook is disabled, and is null otherwise.
 
     `url` is null if the hook starts a job or a pipeline, or if its URL is a secret. `failure` says
-    why the latest delivery attempt failed, and is null if it succeeded.
+    why the latest delivery attempt failed, and is null if it succeeded. `waits` gives the reason
+    while the hook may hold events back.
     """
 
     name: str
@@ -52,6 +54,7 @@ class HookView(msgspec.Struct, frozen=True, kw_only=True):
     updated_at: Stamp
     revision: int
     failure: str | None = None
+    waits: str | None = None
 
 
 class HookDetail(HookView, frozen=True, kw_only=True):
@@ -178,6 +181,7 @@ def _fields(view: View, name: str, entry: Entry[HookRecord]) -> dict[str, Any]:
         "disabled": record.disabled or None,
         "pending": sum(delivery.state == "pending" for delivery in deliveries),
         "failure": (latest.detail or None) if latest is not None else None,
+        "waits": (shortage(view, target) if target is not None else backlog(view, name)) or None,
         "fires": record.fires,
         "refused": record.refused,
         "last": record.last or None,

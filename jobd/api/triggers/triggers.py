@@ -12,7 +12,7 @@ from actors.core.registration import is_finished, registered_by
 from actors.core.server.status import find_server
 from actors.core.spec.trigger_document import parse_trigger, trigger_schema
 from actors.core.store.view import Entry, View
-from actors.core.trigger.start import key_shortage
+from actors.core.trigger.start import shortage
 from actors.errors import InvalidInput, NotFound
 from actors.model import keys
 from actors.model.event import event_id
@@ -82,7 +82,7 @@ class TriggerView(msgspec.Struct, frozen=True, kw_only=True):
     the trigger last rejected an event or a request. For compatibility with older clients, a trigger
     with a `stream` is reported as the kind `event`, with the event type `topic/<name>`, and a
     trigger with `serve` likewise, with the event type `server/<name>`. `waits` gives the reason
-    while an event trigger holds its events back, because their idempotency keys have no room.
+    while an event trigger may hold events back, for lack of space for their data or their keys.
     """
 
     name: str
@@ -228,7 +228,7 @@ def _fields(gateway: Gateway, name: str, entry: Entry[TriggerRecord]) -> dict[st
         "revision": entry.revision,
     }
     if record.events is not None and target is not None:
-        fields["waits"] = key_shortage(gateway.view, target) or None
+        fields["waits"] = shortage(gateway.view, target) or None
     if record.stream is not None:
         fields |= _stream_fields(gateway.view, record.stream, paused=record.paused)
     if (server := find_server(gateway.view, name) if record.serve else None) is not None:

@@ -26,11 +26,15 @@ def _last(item: dict[str, Any]) -> str:
     return age(item["last_at"]) + (f" (failed: {failure})" if failure else "")
 
 
+def _pending(item: dict[str, Any]) -> str:
+    return str(item["pending"]) + (f" ({item['waits']})" if item.get("waits") else "")
+
+
 _HOOKS: Final[tuple[Column, ...]] = (
     ("NAME", lambda item: item["name"]),
     ("ON", lambda item: ",".join(item["event"]["types"])),
     ("DOES", lambda item: item["url"] or item["starts"] or "sends to a secret URL"),
-    ("PENDING", lambda item: str(item["pending"])),
+    ("PENDING", _pending),
     ("LAST", _last),
     ("DISABLED", lambda item: item["disabled"]),
 )

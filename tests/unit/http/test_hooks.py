@@ -22,7 +22,9 @@ from actors.model.hook import Delivery
 from actors.model.spec import JobSpec
 from actors.model.target import Target
 from actors.model.trigger import TriggerRecord, WebhookSource
+from jobd.cli.triggers.hook import _pending
 from tests.unit.http.facade import Answer, Facade
+from tests.unit.limits.reaching import states
 from tests.unit.memory.node import NOW_MS
 
 OLD, NEW = ("whsec_" + base64.b64encode(bytes([n] * 32)).decode() for n in (1, 2))
@@ -403,6 +405,20 @@ def test_a_hook_has_bounds(served: Facade, monkeypatch: pytest.MonkeyPatch) -> N
     assert served.api("PUT", "/hooks/h", long).status == 413
     monkeypatch.setattr(limits, "HOOKS", 0)
     assert served.api("PUT", "/hooks/h", HOOK).status == 429
+
+
+@pytest.mark.limits(HOOK_PENDING=1)
+def test_a_hook_says_that_events_wait_for_its_deliveries(served: Facade) -> None:
+    def shown(state: str) -> dict[str, Any]:
+        owed = Delivery(event=Event(7, 1, NOW_MS, "a", ""), state=state, created_ms=1, due_ms=1)
+        served.do(served.node.commit, Txn((), ((keys.delivery("h", 7, 1), encode(owed)),)))
+        return served.api("GET", "/hooks/h").json
+
+    served.api("PUT", "/hooks/h", HOOK)
+    full = shown("pending")
+    assert states("HOOK_PENDING", full["waits"]) and "receiver" in full["waits"]
+    assert _pending(full) == f"1 ({full['waits']})"
+    assert shown("delivered")["waits"] is None
 
 
 def test_the_ledger_is_read_and_sent_again_from(served: Facade) -> None:

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import json
+import random
 from collections.abc import Callable
 from typing import Any
 
 import pytest
 
 from actors import limits
+from tests.integration.node_process import until
 from tests.unit.limits.node import JOB, STEP
 from tests.unit.limits.reaching import refused, states
 
@@ -202,3 +204,21 @@ def test_modules_share_the_space_of_large_inputs(node) -> None:
     node.call("PUT", "/modules/m.js", {"code": "1"})
     with refused("CONTENTS_BYTES", lambda: node.submit(input=large("a"))).remedy("modules"):
         node.call("DELETE", "/modules/m.js")
+
+
+@pytest.mark.limits(CONTENTS_BYTES=10_000)
+def test_a_trigger_says_that_large_events_wait_for_space(node) -> None:
+    def reasons() -> list[str | None]:
+        return [node.call("GET", path)["waits"] for path in ("/triggers/test", "/hooks/h")]
+
+    node.call("POST", "/jobs", JOB | {"trigger": {"event": "a:b"}})
+    node.call("PUT", "/hooks/h", {"on": ["c:d"], "job": JOB | {"name": "hooked"}})
+    node.call("PUT", "/modules/m.js", {"code": f"// {random.Random(1).randbytes(10_000).hex()}"})
+    node.call("POST", "/events", {"type": "a:b", "data": {"text": large("a")}})
+    node.pass_time(60)
+    assert not node.stored("job")
+    for reason in reasons():
+        assert states("CONTENTS_BYTES", reason) and "stored modules" in reason
+    node.call("DELETE", "/modules/m.js")
+    until(lambda: node.pass_time(60) or node.stored("job"))
+    assert reasons() == [None, None]

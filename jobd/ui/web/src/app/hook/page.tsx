@@ -98,6 +98,11 @@ export default function Hook() {
               <p>The latest delivery attempt failed: {hook.failure}</p>
             </div>
           )}
+          {hook.waits && !hook.disabled && (
+            <div className="notice ask">
+              <p>New events may have to wait: {hook.waits}</p>
+            </div>
+          )}
           <Tabs
             tabs={{
               Deliveries: !hook.starts && <Deliveries name={name} />,

@@ -82,7 +82,7 @@ export default function Trigger() {
           />
           {trigger.waits && (
             <div className="notice ask">
-              <p>New events have to wait: {trigger.waits}</p>
+              <p>New events may have to wait: {trigger.waits}</p>
             </div>
           )}
           {trigger.refusal && (

@@ -16,7 +16,7 @@ function TriggerState({ stream, serve, waits, refused_at, last_at }: TriggerView
   if (stream?.paused) return <State state="paused" />;
   if (stream && isStopped(stream)) return <State state="degraded">partitions paused</State>;
   if (stream?.waits) return <State state="degraded">not reading</State>;
-  if (waits) return <State state="degraded">events wait</State>;
+  if (waits) return <State state="degraded">events may wait</State>;
   if (letters) return <State state="degraded">{count(letters, "dead letter")}</State>;
   const lastWasRejected = refused_at && refused_at > (last_at ?? "");
   return lastWasRejected ? (
