@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from functools import cache
+from itertools import cycle
 from typing import Final
 
 import pytest
@@ -331,9 +332,9 @@ def test_who_may(shared, tokens, invalid, path: str, method: str) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("path", PATHS)
-def test_only_a_valid_token_learns_that_a_path_lacks_a_method(shared, path: str) -> None:
+def test_only_a_valid_token_learns_that_a_path_lacks_a_method(shared, invalid, path: str) -> None:
     concrete = _some(path)
-    for method in METHODS:
+    for method, token in zip(METHODS, cycle(invalid)):
         if _route_of(method, concrete) is None:
-            assert shared.ask(method, concrete, token=None).status == 401, method
+            assert shared.ask(method, concrete, token=token).status == 401, method
             assert shared.ask(method, concrete).status == 405, method
