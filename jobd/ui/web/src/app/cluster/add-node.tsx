@@ -15,7 +15,8 @@ export function AddNode() {
           <h2>Add a node</h2>
           <p>1. Create an invite. You need to be logged in to this cluster as an admin.</p>
           <Snippet text="jobctl invite --node" />
-          <p>2. Install JobD on the new machine, and run this command there with your invite.</p>
+          <p>2. On the new machine, paste the line that you get with the invite.</p>
+          <p>If you get no line, install JobD there with pip, and run this command.</p>
           <Snippet text="sudo jobd install --join INVITE" />
           <p className="mute">
             An invite works once, so create one for each machine. Keep it as secret as a password.
