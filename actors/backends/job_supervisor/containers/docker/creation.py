@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from ipaddress import IPv4Address
+from itertools import chain
 from typing import Final
 
 from docker.api.client import APIClient
@@ -64,9 +66,18 @@ def create(client: APIClient, daemon: Daemon, key: str, launch: Launch, image: I
     )
     if traits.podman and container.network != "host":  # Docker does this by itself
         request["HostConfig"]["Sysctls"] = {"net.ipv4.ip_unprivileged_port_start": "0"}
+    if traits.podman:
+        _omit_unspecified(request["HostConfig"]["PortBindings"])
     created: str = client.create_container_from_config(request, name_of(key))["Id"]
     client.put_archive(created, "/", files(launch))
     return created
+
+
+def _omit_unspecified(bindings: dict[str, list[dict[str, str]]]) -> None:
+    """Podman 4.3 passes on no connection to a port on 0.0.0.0. An empty address means the same."""
+    for binding in chain.from_iterable(bindings.values()):
+        if binding["HostIp"] == str(IPv4Address(0)):
+            binding["HostIp"] = ""
 
 
 def _gpus(client: APIClient, traits: Traits, key: str, launch: Launch, way: Injection) -> Gpus:
