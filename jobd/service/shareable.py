@@ -65,21 +65,21 @@ def ask_for_folders(layout: Layout, environment: Mapping[str, str]) -> tuple[Pat
 
 
 def _danger(folder: Path, layout: Layout) -> str:
-    def contains(path: str | Path) -> bool:
+    def contains(path: str) -> bool:
         return Path(os.path.realpath(path)).is_relative_to(folder)
 
-    def overlaps(path: str | Path) -> bool:
+    def overlaps(path: str) -> bool:
         return contains(path) or folder.is_relative_to(os.path.realpath(path))
 
     if any(map(overlaps, _SYSTEM)) and not folder.is_relative_to(_REMOVABLE_DISKS):
         return "has files of the operating system"
     homes = (u.pw_dir for u in pwd.getpwall() if u.pw_uid == 0 or u.pw_uid >= _FIRST_PERSON_UID)
-    if any(map(contains, (Path.home(), *filter(os.path.isdir, homes)))):
+    if any(map(contains, (str(Path.home()), *filter(os.path.isdir, homes)))):
         return "includes a whole home directory, with its keys and logins"
     if any(map(contains, _COMMON)):
         return "is used by all users of this machine"
     if not _CREDENTIALS.isdisjoint(folder.parts):
         return "has keys or logins"
-    if any(map(overlaps, (layout.load_config().node.data, layout.config, sys.prefix))):
+    if any(map(overlaps, (layout.load_config().node.data, str(layout.config), sys.prefix))):
         return "has JobD's own data, configuration or programs"
     return ""
