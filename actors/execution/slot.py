@@ -41,6 +41,7 @@ from actors.core.supervisor.supervisor_protocol import Ack, ExitRecord, Held, Ki
 from actors.errors import Unavailable
 from actors.execution.attempt_files import INTERRUPTED, AttemptFiles, FilesStep
 from actors.execution.attempt_secrets import AttemptSecrets
+from actors.execution.attempt_volumes import AttemptVolumes, CheckVolumes, VolumesStep, needs_check
 from actors.execution.run_log import Archive, Archived
 from actors.execution.supervisor_link import Follow, HeldNow, Unfollow
 from actors.execution.workspaces import Workspaces
@@ -115,7 +116,7 @@ class _FreeGpus(msgspec.Struct, frozen=True):
     attempt: str
 
 
-_Tag = _Archive | _Finish | _FreeGpus | _Late | _Read | FilesStep
+_Tag = _Archive | _Finish | _FreeGpus | _Late | _Read | FilesStep | VolumesStep
 
 
 class ExecutorSlot(LoopActor):
@@ -138,6 +139,7 @@ class ExecutorSlot(LoopActor):
         cards: Callable[[], Iterable[Card]] = tuple,
         checkpoints: str = "",
         workspaces: Workspaces | None = None,
+        check_volumes: CheckVolumes | None = None,
         is_worker: Callable[[], bool] = bool,
     ) -> None:
         super().__init__()
@@ -149,6 +151,7 @@ class ExecutorSlot(LoopActor):
         self._cards = cards
         self._checkpoints = checkpoints
         self._workspaces = workspaces
+        self._check_volumes = check_volumes
         self._is_worker = is_worker
         self._index = index
         self._node = node
@@ -174,6 +177,7 @@ class ExecutorSlot(LoopActor):
         self._archiving = False
         self._files: AttemptFiles | None = None
         self._secrets: AttemptSecrets | None = None
+        self._volumes: AttemptVolumes | None = None
         self._freeing_gpus = False
         self._sent = ""
 
@@ -298,6 +302,13 @@ class ExecutorSlot(LoopActor):
         except Exception as error:  # after a crash, the slot would be given the same attempt
             self.report_failure(self.attempt, error)
             what = Launch(argv=("",), refusal=_NOT_PREPARED)
+        if self._volumes is None and needs_check(what, self._can):
+            self._volumes = AttemptVolumes(self.attempt, self._check_volumes)
+        if self._volumes is not None:
+            if what.container is not None and not self._volumes.is_checked:
+                yield from self._volumes.check(what.container)
+                return
+            what = self._volumes.given_to(what)
         if self._spec.placement.pool is not None:
             what = in_pool(what, self._view, self.attempt, self.clock.now_ms(), adopts=adopts)
         if self._held is None and not adopts:  # else it may be running, with earlier values
@@ -383,6 +394,8 @@ class ExecutorSlot(LoopActor):
     def _finish(self, ending_: job.Ending) -> Iterator[Effect]:
         """End an attempt that has exited. If it has artifacts, free its GPUs and collect them."""
         files, exit_ = self._files, self._exit
+        if self._volumes is not None:
+            ending_ = self._volumes.ending(ending_)
         if files is None or exit_ is None:
             yield from self._end(ending_)
         elif not files.must_collect(exit_):
@@ -489,6 +502,8 @@ class ExecutorSlot(LoopActor):
                 self._input.take(message.value)
             case FilesStep() if self._files is not None:
                 self._files.answered(message.tag, message.value)
+            case VolumesStep() if self._volumes is not None:
+                self._volumes.answered(message.value)
         yield from self._act() or ()
 
     @handles(Failed)
@@ -513,4 +528,6 @@ class ExecutorSlot(LoopActor):
                 self._freeing_gpus = False
             case FilesStep() if self._files is not None:
                 self._files.failed(message.tag)
+            case VolumesStep() if self._volumes is not None:
+                self._volumes.answered(None)
         return [After(_RETRY_S, Look(), key="look")]

@@ -14,7 +14,7 @@ from actors.errors import Cancelled
 
 T = TypeVar("T")
 # What long work waits for: this node's disk, a client that sends an archive, a server that sends or
-# receives files, or the trial request to S3 before a job starts.
+# receives files, or a check of S3 or of a volume before a job starts.
 Lane = Literal["disk", "archive", "download", "upload", "check"]
 
 _SHORT_THREADS: Final = 4

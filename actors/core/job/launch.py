@@ -135,8 +135,8 @@ def with_checkpoint(launched: Launch, checkpoint: Checkpoint, directory: str) ->
         path = checkpoint.path
         container = replace(
             container,
-            volumes=(*container.volumes, Volume(directory, path)),
-            volume_roots=(*container.volume_roots, directory),
+            volumes=(*container.volumes, Volume(directory, path, is_own=True)),
+            volume_roots=(*container.volume_roots, directory),  # for old supervisors
         )
     environment = launched.environment | {"JOBD_CHECKPOINT": path}
     return replace(launched, environment=environment, container=container, checkpoint=directory)

@@ -25,6 +25,8 @@ class ContainerRules(NamedTuple):
     gpu_injection: Injection = "auto"  # how containers get GPUs
     host_network: tuple[str, ...] = ()  # images whose jobs may ask for `network: host`
     new_privileges: tuple[str, ...] = ()  # images whose containers run without `no-new-privileges`
+    data: str = ""  # the node's data directory, which no volume may show
+    data_entries: tuple[str, ...] = ()  # patterns of JobD's entries there
 
     def allows(self, image: str) -> bool:
         """Return whether the node runs an image."""

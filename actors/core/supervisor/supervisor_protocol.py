@@ -47,6 +47,7 @@ CAPABILITIES: Final = (
     "live_lines",
     "ports",
     "exec",
+    "private_data",
 )
 FRAME_BYTES: Final = ENVELOPE_BYTES
 ANSWER_BYTES: Final = FRAME_BYTES - 1024  # of the value of an answer
@@ -93,6 +94,7 @@ class Volume(msgspec.Struct, frozen=True, array_like=True):
     target: str
     read_only: bool = False
     selinux: str = ""  # `shared` or `private`: the label that the source gets
+    is_own: bool = False  # the node has added it, so its source needs no check
 
 
 class Container(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
@@ -117,6 +119,8 @@ class Container(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     ulimits: dict[str, tuple[int, int]] = {}  # soft and hard, by name
     has_kill_signal: bool = False  # the job chose TERM, so the image's stop signal doesn't count
     new_privileges: bool = False  # whether its processes can gain privileges
+    data: str = ""  # the node's data directory, which no volume may show
+    data_entries: tuple[str, ...] = ()  # patterns of JobD's entries there; others may be mounted
 
 
 class Script(msgspec.Struct, frozen=True, array_like=True, kw_only=True):

@@ -18,6 +18,7 @@ from actors.backends.container_engine import engine_sockets
 from actors.backends.job_supervisor.client import SupervisorClient
 from actors.backends.job_supervisor.endpoint import may_hold_attempts, pool_directory
 from actors.backends.sleep_lock import LogindLock
+from actors.backends.volume_sources import with_checked_volumes
 from actors.core.cluster.absence import profile_of
 from actors.core.cluster.peers import Peers
 from actors.core.gpu.measurement import GpuProbe
@@ -41,6 +42,7 @@ from actors.runtime import LoopHost
 from jobd.config import ExecutionSection, NodeSection
 from jobd.dev.free_port import free_port
 from jobd.node.data.data_directory import NodeDirectory
+from jobd.node.data.entries import DATA_ENTRIES
 from jobd.node.open_files import GIVEN
 from jobd.node.processes.supervisor_port import Client, OnFrame, OnLost, ReconnectingPort
 from jobd.node.wiring.actors import PinnedActors
@@ -75,7 +77,7 @@ def start_execution(
     _start_links(actors, directory.path, ports, settings.pools, pool_link)
     checkpoints = directory.path / "checkpoints"
     actors.spawn(addresses.CHECKPOINTS, lambda: Checkpoints(CheckpointDirectories(checkpoints)))
-    job_types, cores = _configured(settings), len(os.sched_getaffinity(0))
+    job_types, cores = _configured(settings, directory.path), len(os.sched_getaffinity(0))
     offers = {t.name: Offer(t.slots or cores) for t in job_types.values() if t.slots is not None}
     cards = partial(_cards, actors)
     slot = partial(
@@ -88,6 +90,7 @@ def start_execution(
         cards=cards,
         is_worker=peers.is_worker,
         checkpoints=str(checkpoints),
+        check_volumes=with_checked_volumes,
         workspaces=start_workspaces(actors, state, peers, directory.path, settings, vault),
     )
     scheduler = partial(
@@ -155,9 +158,12 @@ def _keep_awake(actors: PinnedActors, executors: Iterable[str], lock: LogindLock
     actors.spawn(addresses.KEEP_AWAKE, lambda: KeepAwake(lock, has_jobs))
 
 
-def _configured(settings: ExecutionSection) -> dict[str, JobType[Any, Any]]:
+def _configured(settings: ExecutionSection, data: Path) -> dict[str, JobType[Any, Any]]:
     """Return the job types, with the settings of those that have a section in the configuration."""
-    js, rules = settings.js, settings.container.rules._replace(gpu_injection=settings.gpu.injection)
+    js = settings.js
+    rules = settings.container.rules._replace(
+        gpu_injection=settings.gpu.injection, data=str(data), data_entries=DATA_ENTRIES
+    )
     return JOB_TYPES | {
         "container": replace(JOB_TYPES["container"], rules=rules),
         "js": replace(JOB_TYPES["js"], slots=js.workers, rules=js.egress, **js.limits),

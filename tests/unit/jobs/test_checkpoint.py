@@ -75,7 +75,7 @@ def test_where_a_job_finds_it(tmp_path: Path) -> None:
     launched = with_checkpoint(container, Checkpoint("/ckpt"), "/data/checkpoints/j/0")
     assert launched.environment["JOBD_CHECKPOINT"] == "/ckpt"
     assert launched.container is not None
-    assert launched.container.volumes == (Volume("/data/checkpoints/j/0", "/ckpt"),)
+    assert launched.container.volumes == (Volume("/data/checkpoints/j/0", "/ckpt", is_own=True),)
     make_checkpoint(f"{tmp_path}/checkpoints/j/0", 0o777)
     modes = [tmp_path / "checkpoints", tmp_path / "checkpoints/j", tmp_path / "checkpoints/j/0"]
     assert [stat.S_IMODE(path.stat().st_mode) for path in modes] == [0o711, 0o711, 0o777]

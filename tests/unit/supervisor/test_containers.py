@@ -24,7 +24,7 @@ from actors.backends.job_supervisor.containers.docker.mounts import mounts
 from actors.backends.job_supervisor.containers.docker.request import create_request
 from actors.backends.job_supervisor.containers.meter import Meter, Usage
 from actors.backends.job_supervisor.containers.problems import CannotStartError, cannot
-from actors.backends.job_supervisor.containers.volumes import source_of
+from actors.backends.job_supervisor.containers.volumes import with_volumes_ready
 from actors.core.supervisor.container_rules import Injection
 from actors.core.supervisor.supervisor_protocol import Container, Launch, SecretValues, Volume
 from tests.unit.limits.lowering import lowered
@@ -90,17 +90,6 @@ def test_a_container_gets_its_cards_and_cannot_ask_for_others(
     request = create_request(launch, "attempt/j/0/1", gpus=gpus)
     assert f"NVIDIA_VISIBLE_DEVICES={visible}" in request["Env"]
     assert part.items() <= request["HostConfig"].items()
-
-
-def test_a_path_that_a_container_may_see_is_resolved(tmp_path: Path) -> None:
-    (tmp_path / "real").mkdir()
-    (tmp_path / "link").symlink_to("real")
-    volume = Volume(str(tmp_path / "link"), "/x")
-    assert source_of(volume, [str(tmp_path)]) == str(tmp_path / "real")
-    with pytest.raises(CannotStartError, match="volume_roots"):
-        source_of(volume, [str(tmp_path / "link" / "below")])
-    with pytest.raises(CannotStartError, match="volume_roots"):
-        source_of(volume, [])
 
 
 @pytest.mark.parametrize(
@@ -249,8 +238,9 @@ def test_an_selinux_label_goes_on_a_volume_but_never_on_the_home(tmp_path, monke
 
     def binds(volume: Volume, own: str = "") -> list[str]:
         container = Container(image="a", volumes=(volume,), volume_roots=(str(tmp_path),))
-        launch = Launch(argv=(), container=container)
-        return create_request(launch, "k", mounts=mounts(container, own=own))["HostConfig"]["Binds"]
+        launch = with_volumes_ready(Launch(argv=(), container=container), print)
+        given = mounts(launch.container, own=own)
+        return create_request(launch, "k", mounts=given)["HostConfig"]["Binds"]
 
     assert binds(Volume("~/a", "/x", read_only=True, selinux="private")) == [
         f"{tmp_path}/a:/x:ro,Z"

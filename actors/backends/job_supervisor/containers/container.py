@@ -42,7 +42,7 @@ from actors.backends.job_supervisor.containers.meter import Meter, Usage
 from actors.backends.job_supervisor.containers.output_queue import OutputQueue
 from actors.backends.job_supervisor.containers.problems import NO_ANSWER, REMOVED, CannotStartError
 from actors.backends.job_supervisor.containers.upkeep import remove
-from actors.backends.job_supervisor.containers.volumes import provide_checkpoint
+from actors.backends.job_supervisor.containers.volumes import with_volumes_ready
 from actors.backends.job_supervisor.containers.work import copy_out
 from actors.backends.job_supervisor.runner import Left
 from actors.core.supervisor.log_record import STDERR
@@ -247,9 +247,8 @@ class Container:
         image = self._images.get(launch.container, self.note, lambda: self.is_given_up)
         if self.is_given_up:
             return False
-        if launch.checkpoint:
-            provide_checkpoint(launch.checkpoint)
-        self.id = self._handle.create(image, lambda: self.is_given_up)
+        launch = with_volumes_ready(launch, self.note)
+        self.id = self._handle.create(launch, image, lambda: self.is_given_up)
         self._ask(self._listener.starting)
         if self.is_given_up:
             return False

@@ -86,10 +86,11 @@ class Handle(Protocol):
     def find(self) -> Found | None:
         """Return the container's state, or None if there is no container."""
 
-    def create(self, image: Image, is_given_up: Callable[[], bool]) -> str:
+    def create(self, launch: Launch, image: Image, is_given_up: Callable[[], bool]) -> str:
         """Create the container with its input and files, and return its id.
 
-        None of its output is missed from then on. Raises CannotStartError.
+        `launch` has the checked volumes. None of the container's output is missed from then on.
+        Raises CannotStartError.
         """
 
     def start(self) -> None:

@@ -243,6 +243,8 @@ def _launch(launch: Launch, context: LaunchContext[_Keys, ContainerRules]) -> La
         entrypoint=keys.entrypoint,
         volumes=tuple([Volume(**volume) for volume in keys.volumes]),
         volume_roots=rules.volume_roots,
+        data=rules.data,
+        data_entries=rules.data_entries,
         ports=keys.ports,
         network=keys.network,
         tmpfs=keys.tmpfs,

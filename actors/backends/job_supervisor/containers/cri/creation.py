@@ -39,11 +39,7 @@ from actors.backends.job_supervisor.containers.environment import HOST_GATEWAY, 
 from actors.backends.job_supervisor.containers.problems import NOT_STARTED, CannotStartError, cannot
 from actors.backends.job_supervisor.containers.program import Program, program_of
 from actors.backends.job_supervisor.containers.shell import SHELL_LABEL, stop_signal
-from actors.backends.job_supervisor.containers.volumes import (
-    check_label,
-    first_directory,
-    source_of,
-)
+from actors.backends.job_supervisor.containers.volumes import first_directory
 from actors.backends.job_supervisor.containers.work import start_directory
 from actors.core.supervisor.attempt_mark import MARK_MOUNT, mark_of
 from actors.core.supervisor.supervisor_protocol import Container, Launch
@@ -136,12 +132,8 @@ def _check(launch: Launch, container: Container, setup: Setup, labels: dict[str,
 
 def _volumes(directories: Directories, launch: Launch, container: Container) -> Iterator[cri.Mount]:
     for volume in container.volumes:
-        if is_named := is_name(volume.source):
-            source = str(directories.volume(volume.source))
-        else:
-            source = source_of(volume, container.volume_roots)
-        if volume.selinux:
-            check_label(source)
+        is_named = is_name(volume.source)
+        source = str(directories.volume(volume.source)) if is_named else volume.source
         is_labelled = is_named or bool(volume.selinux) or volume.source == launch.checkpoint
         yield cri.Mount(volume.target, source, volume.read_only, is_labelled)
 

@@ -77,11 +77,11 @@ class CriHandle:
             image=state.labels.get(IMAGE_LABEL, ""),
         )
 
-    def create(self, image: Image, is_given_up: Callable[[], bool]) -> str:
+    def create(self, launch: Launch, image: Image, is_given_up: Callable[[], bool]) -> str:
         """Create the sandbox and the container."""
         try:
             with refusing(NOT_STARTED):
-                self._id = create(self._site, self._attempt, self._launch, image, is_given_up)
+                self._id = create(self._site, self._attempt, launch, image, is_given_up)
         except OSError as error:
             raise cannot("its directories can't be written", str(error)) from None
         self._file = LogFile(self._places.memory, self._log, is_inherited=False)

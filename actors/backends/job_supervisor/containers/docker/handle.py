@@ -99,9 +99,8 @@ class DockerHandle:
             image=labels.get(IMAGE_LABEL, ""),
         )
 
-    def create(self, image: Image, is_given_up: Callable[[], bool]) -> str:
+    def create(self, launch: Launch, image: Image, is_given_up: Callable[[], bool]) -> str:
         """Create the container, and attach to it. Podman already sets it up for that."""
-        launch = self._launch
         with self._client() as client, refusing(NOT_STARTED):
             self._id = create(client, self._daemon, self._attempt, launch, image)
             if launch.work is not None:

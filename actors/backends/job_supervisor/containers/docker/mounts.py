@@ -6,7 +6,6 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from actors.backends.job_supervisor.containers.problems import CannotStartError
-from actors.backends.job_supervisor.containers.volumes import check_label, source_of
 from actors.core.supervisor.supervisor_protocol import Container, Volume
 from actors.core.supervisor.volume import is_name
 
@@ -21,18 +20,15 @@ def mounts(container: Container, *, own: str = "") -> list[dict[str, Any]]:
     `own` is a directory that JobD made for the job, and that needs an SELinux label.
     """
     return [
-        _mount(
-            volume, container.volume_roots, "z" if volume.source == own else _LABELS[volume.selinux]
-        )
+        _mount(volume, "z" if volume.source == own else _LABELS[volume.selinux])
         for volume in container.volumes
     ]
 
 
-def _mount(volume: Volume, roots: Sequence[str], label: str) -> dict[str, Any]:
-    is_named = is_name(volume.source)
-    source = volume.source if is_named else source_of(volume, roots)
+def _mount(volume: Volume, label: str) -> dict[str, Any]:
+    source = volume.source
     mount = {
-        "Type": "volume" if is_named else "bind",
+        "Type": "volume" if is_name(source) else "bind",
         "Source": source,
         "Target": volume.target,
         "ReadOnly": volume.read_only,
@@ -45,7 +41,6 @@ def _mount(volume: Volume, roots: Sequence[str], label: str) -> dict[str, Any]:
             "colon; rename that directory",
             "volume",
         )
-    check_label(source)
     return mount | {"Label": label}
 
 

@@ -1,0 +1,173 @@
+"""Decide which paths of this machine a container may mount, and hide JobD's data in them.
+
+The job supervisor does this just before it creates a container. If that supervisor is from an
+earlier release, the node does it instead.
+"""
+
+from __future__ import annotations
+
+import os
+import shlex
+from collections.abc import Callable, Iterator
+from fnmatch import fnmatchcase
+from pathlib import Path, PurePosixPath
+from typing import Final
+
+from msgspec.structs import replace
+
+from actors.core.supervisor.supervisor_protocol import Container, Volume
+from actors.core.supervisor.volume import is_name, is_relative
+from actors.errors import InvalidInput
+
+_EMPTY: Final = "run/empty"  # in the data directory
+
+
+def with_checked_volumes(
+    container: Container, note: Callable[[str], None] = lambda _: None
+) -> Container:
+    """Return a container whose volumes have real paths, and show none of JobD's data.
+
+    `note` is told about each directory that is created. Blocks; raises InvalidInput.
+    """
+    volumes: list[Volume] = []
+    covers: list[Volume] = []
+    for volume in container.volumes:
+        if volume.is_own or is_name(volume.source):
+            volumes.append(volume)
+            continue
+        try:
+            source = _source_of(volume, container, note)
+            hidden = [path for path in _private_paths(container) if path.is_relative_to(source)]
+            if volume.selinux:
+                _check_label(source, has_data=bool(hidden))
+            covers += _covers(volume, source, hidden, container)
+        except OSError as error:
+            raise _refusal(volume, f"can't be used ({error.strerror}); {_remedy(error)}") from None
+        volumes.append(replace(volume, source=str(source)))
+    roots = (*container.volume_roots, *{cover.source for cover in covers})  # for old supervisors
+    return replace(container, volumes=(*volumes, *covers), volume_roots=roots)
+
+
+def _source_of(volume: Volume, container: Container, note: Callable[[str], None]) -> Path:
+    """Return the real path of a volume's source. Raises InvalidInput, OSError."""
+    if is_relative(volume.source):
+        raise _refusal(
+            volume,
+            "is a relative path, which a node can't resolve; use an absolute path, or submit the "
+            "file with `jobctl job create -f`, which resolves it",
+        )
+    given = os.path.expanduser(volume.source)  # noqa: PTH111 - Path's raises for an unknown user
+    if given.startswith("~"):
+        raise _refusal(volume, "names a user that this node doesn't have; use an absolute path")
+    try:
+        source = _real(given, strict=True)
+    except OSError as error:
+        _check_place(volume, nearest := _real(given), container)
+        if not (isinstance(error, FileNotFoundError) and _may_create(volume, nearest)):
+            raise
+        nearest.mkdir(parents=True, exist_ok=True)
+        note(f"created the directory {nearest} for the volume at {volume.target}")
+        source = _real(given, strict=True)
+    _check_place(volume, source, container)
+    return source
+
+
+def _may_create(volume: Volume, source: Path) -> bool:
+    """Return whether a missing source is a cache. Anywhere else, it is probably a typing error."""
+    place = Path.home() if volume.source.startswith("~/") else Path.home() / ".cache"
+    return not volume.read_only and source.is_relative_to(_real(place))
+
+
+def _check_place(volume: Volume, source: Path, container: Container) -> None:
+    if _is_private(source, container):
+        raise _refusal(
+            volume,
+            "belongs to the node's data directory, which no container may mount; use another "
+            "directory, such as ~/.cache, or a named volume",
+        )
+    if not any(source.is_relative_to(_real(root)) for root in container.volume_roots):
+        raise _refusal(
+            volume,
+            "is outside the directories that containers may mount on this node "
+            f"({', '.join(container.volume_roots) or 'none'}); on that node, run "
+            f"`sudo jobd install --share {shlex.quote(str(source))}`, or add the directory to "
+            "execution.container.volume_roots",
+        )
+
+
+def _is_private(source: Path, container: Container) -> bool:
+    if not container.data:  # the node is from an earlier release
+        return False
+    data, *elsewhere = _private_paths(container)
+    if any(map(source.is_relative_to, elsewhere)):
+        return True
+    if not source.is_relative_to(data):
+        return False
+    return source == data or _is_entry(source.relative_to(data).parts[0], container)
+
+
+def _private_paths(container: Container) -> Iterator[Path]:
+    """Yield the data directory, and then the entries that its owner has linked to other places."""
+    if container.data:
+        yield _real(container.data)
+        for entry in Path(container.data).iterdir():
+            if _is_entry(entry.name, container) and entry.is_symlink():
+                yield _real(entry)
+
+
+def _is_entry(name: str, container: Container) -> bool:
+    return any(fnmatchcase(name, pattern) for pattern in container.data_entries)
+
+
+def _check_label(source: Path, *, has_data: bool) -> None:
+    """Raise InvalidInput if a path must not get an SELinux label, which reaches all below it."""
+    if _real(Path.home()).is_relative_to(source):
+        raise InvalidInput(
+            f"an SELinux label on {source} would lock programs such as sshd out of the home "
+            "directory of the node's user; mount a directory below it"
+        )
+    if has_data:
+        raise InvalidInput(
+            f"an SELinux label on {source} would also apply to the node's data directory; mount a "
+            "directory that doesn't contain it"
+        )
+
+
+def _covers(
+    volume: Volume, source: Path, hidden: list[Path], container: Container
+) -> Iterator[Volume]:
+    """Yield an empty, read-only mount for each path in a volume that must be hidden.
+
+    A tmpfs wouldn't do: containerd has none, and Podman fills it with the files that it covers.
+    """
+    top = PurePosixPath(volume.target)
+    targets = map(PurePosixPath, (*(each.target for each in container.volumes), *container.tmpfs))
+    covered = [target for target in targets if top in target.parents]
+    for path in sorted(filter(Path.exists, hidden)):
+        target = top / path.relative_to(source)
+        if not any(map(target.is_relative_to, covered)):
+            covered.append(target)
+            empty = _real(container.data) / _EMPTY
+            empty.mkdir(exist_ok=True)
+            empty.chmod(0o555)
+            cover = str(empty) if path.is_dir() else os.devnull
+            yield Volume(cover, str(target), read_only=True, is_own=True)
+
+
+def _real(path: str | Path, *, strict: bool = False) -> Path:
+    return Path(os.path.realpath(path, strict=strict))  # `resolve` has no OSError for a loop
+
+
+def _remedy(error: OSError) -> str:
+    if isinstance(error, FileNotFoundError):
+        return "check the path, or create it on this node first"
+    if isinstance(error, PermissionError):
+        return (
+            "give the node's user access to it and to the directories above it, for example with "
+            "`sudo jobd install --share DIRECTORY` on that node"
+        )
+    return "check that path on this node"
+
+
+def _refusal(volume: Volume, problem: str) -> InvalidInput:
+    return InvalidInput(f"the volume's source {volume.source} {problem}")

@@ -1,0 +1,48 @@
+"""Volumes from the home directory of a node's user, which contains the node's data directory."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.integration.containers.test_containers import ended, lines
+from tests.integration.node_process import running
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture(scope="module")
+def home(tmp_path_factory):
+    return tmp_path_factory.mktemp("home")
+
+
+@pytest.fixture(scope="module")
+def node(engine, home):
+    environment = engine.environment | {"HOME": str(home)}
+    (home / "state").mkdir()
+    with running(home / "state" / "jobd", environment=environment) as node:
+        yield node
+
+
+def test_the_data_directory_is_refused(node, home):
+    (home / "link").symlink_to(node.data / "admin.token")
+    for source in ("~/state/jobd", "~/link"):
+        job = ended(node, "true", volumes=[f"{source}:/x:ro"])
+        assert job["reason"] == "volume"
+        assert "the node's data directory" in job["detail"]
+
+
+@pytest.mark.parametrize("mode", ["ro", "rw"])
+def test_a_volume_that_contains_the_data_directory_shows_it_empty(node, home, mode):
+    (home / "state" / "mine").touch()
+    script = "find /home/state ! -name jobd.log | sort; touch /home/state/jobd/a || echo closed"
+    script += "; touch /kept/a"
+    job = ended(node, script, volumes=[f"~:/home:{mode}"], checkpoint={"path": "/kept"})
+    assert job["state"] == "succeeded", job
+    assert lines(node, job) == ["/home/state", "/home/state/jobd", "/home/state/mine", "closed"]
+
+
+def test_a_cache_is_created_at_its_first_use(node, home):
+    job = ended(node, "echo weights > /c/model", volumes=["~/.cache/huggingface:/c"])
+    assert job["state"] == "succeeded", job
+    assert (home / ".cache/huggingface/model").read_text() == "weights\n"
+    assert any("created" in record["text"] for record in node.logs(job["id"]))
