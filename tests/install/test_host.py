@@ -25,11 +25,11 @@ def pc(tmp_path_factory):
     folder = tmp_path_factory.mktemp("host")
     with machines(folder, "cloud", "pc") as (cloud, pc):
         for machine in (cloud, pc):
-            shutil.copy(archive(folder), machine.root / "opt/jobd.zip")
-        cloud.run("python3 /opt/jobd.zip --public cloud")
+            shutil.copy(archive(folder), machine.root / "srv/release.zip")
+        cloud.run("python3 /srv/release.zip --public cloud")
         invite = re.search(r"jobdinvite_[\w-]+", cloud.run(f"{JOBCTL} invite --node"))[0]
         pc.run("umask 077; chmod 700 ~; mkdir -p sets/a; echo 42 > sets/a/x; touch y", user="ann")
-        command = pc.command(f"sudo python3 /opt/jobd.zip --join {invite}", user="ann")
+        command = pc.command(f"sudo python3 /srv/release.zip --join {invite}", user="ann")
         keyboard, terminal = pty.openpty()
         with os.fdopen(keyboard, "wb", buffering=0) as keys:
             with subprocess.Popen(command, stdin=terminal, stdout=terminal, stderr=terminal) as run:
@@ -62,16 +62,16 @@ def test_a_new_service_has_a_home_of_its_own(pc):
 
 def test_a_folder_is_shared_without_the_acl_package_and_closed_as_the_command_says(pc):
     pc.run("command -v setfacl", code=1)
-    assert job(pc, "cat /home/ann/sets/a/x") == "42"
-    job(pc, "ls /home/ann || cat /home/ann/y || touch /home/ann/sets/z", code=1)
+    assert job(pc, "cat ~ann/sets/a/x") == "42"
+    job(pc, "ls ~ann || cat ~ann/y || touch ~ann/sets/z", code=1)
     pc.run("mkdir -m 700 /srv/b '/srv/c d'; jobd install --share /srv/b --share '/srv/c d'")
-    roots = "- '~'\n    - /home/ann/sets\n    - /srv/b\n    - /srv/c d"
+    roots = f"- '~'\n    - {pc.run('echo ~ann')}/sets\n    - /srv/b\n    - /srv/c d"
     assert roots in pc.run("cat /etc/jobd.yaml")
     job(pc, "ls /srv/b '/srv/c d'")
     pc.run("apt-get update -qq && apt-get install -qq -y acl >/dev/null")
     for line in re.findall(r"^  (sudo setfacl .*)", pc.transcript, re.MULTILINE):
         pc.run(line, user="ann")
-    assert "jobd" not in pc.run("getfacl --recursive /home/ann")
+    assert "jobd" not in pc.run("getfacl --recursive ~ann")
 
 
 def test_a_file_system_without_acls_is_explained(pc):

@@ -34,11 +34,11 @@ def test_the_data_directory_is_refused(node, home):
 @pytest.mark.parametrize("mode", ["ro", "rw"])
 def test_a_volume_that_contains_the_data_directory_shows_it_empty(node, home, mode):
     (home / "state" / "mine").touch()
-    script = "find /home/state ! -name jobd.log | sort; touch /home/state/jobd/a || echo closed"
+    script = "find /h/state ! -name jobd.log | sort; touch /h/state/jobd/a || echo closed"
     script += "; touch /kept/a"
-    job = ended(node, script, volumes=[f"~:/home:{mode}"], checkpoint={"path": "/kept"})
+    job = ended(node, script, volumes=[f"~:/h:{mode}"], checkpoint={"path": "/kept"})
     assert job["state"] == "succeeded", job
-    assert lines(node, job) == ["/home/state", "/home/state/jobd", "/home/state/mine", "closed"]
+    assert lines(node, job) == ["/h/state", "/h/state/jobd", "/h/state/mine", "closed"]
 
 
 def test_a_cache_is_created_at_its_first_use(node, home):
