@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Final
 
 from actors.errors import ConfigError
 from jobd.api.views.diagnosis_views import Finding
@@ -10,6 +11,8 @@ from jobd.doctor.subject import Subject, ok, problem, warning
 from jobd.upgrade.overlay import DROPPING, read_settings
 from jobd.upgrade.state import State
 from jobd.upgrade.state_file import read_state, releases_folder
+
+_OUTCOMES: Final = {"failed": "failed", "rolled_back": "was rolled back"}
 
 
 def upgrades(subject: Subject) -> Iterator[Finding]:
@@ -30,6 +33,6 @@ def upgrades(subject: Subject) -> Iterator[Finding]:
             if listed := ", ".join(f"{key}={text}" for key, text in settings.items()):
                 place = folder / setup.overlay
                 yield ok("upgrades", f"the remote settings in {place} take precedence: {listed}")
-    if state.last is not None and state.last.state == "rolled_back":
-        message = f"the last remote {state.last.kind} was rolled back: {state.last.reason}"
+    if state.last is not None and state.last.state in _OUTCOMES:
+        message = f"the last remote change {_OUTCOMES[state.last.state]}: {state.last.reason}"
         yield warning("upgrades", message, "Fix the cause, and repeat the change.")

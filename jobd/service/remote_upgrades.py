@@ -8,8 +8,9 @@ from pathlib import Path
 
 from actors.model.codec import SCHEMA
 from jobd.config import Config
-from jobd.release.installed import lasting_program
+from jobd.release.installed import lasting_program, own_release, release_in
 from jobd.service.account import as_owner_of
+from jobd.upgrade.launcher import own_installation
 from jobd.upgrade.state import State
 from jobd.upgrade.state_file import forget_state, read_state, releases_folder
 
@@ -26,6 +27,19 @@ def launcher_command(config: Config) -> list[str]:
     if not config.node.remote_upgrades and _state(data).current.schema <= SCHEMA:
         return []
     return [str(lasting_program("python")), "-I", "-m", LAUNCHER, str(data)]
+
+
+def lost_extras(config: Config) -> Iterator[str]:
+    """Warn if this installation is about to replace a remote release that has more extras."""
+    data, own = Path(config.node.data), own_release()
+    state = _state(data)
+    stays = state.installation == own_installation().stamp and launcher_command(config)
+    if own is None or stays or not state.current.release or state.current.schema > SCHEMA:
+        return
+    remote = as_owner_of(data, partial(release_in, releases_folder(data) / state.current.release))
+    if remote is not None and (lost := sorted({*remote.extras} - {*own.extras})):
+        options = " ".join(f"--extra {extra}" for extra in lost)
+        yield f"Warning: the remote release had more extras. To keep them, install with {options}."
 
 
 def settle(config: Config, unit: Path | None) -> Iterator[str]:
