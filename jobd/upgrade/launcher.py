@@ -61,6 +61,8 @@ class _Host:
         return read_state(self._folder)
 
     def write(self, state: State) -> str:
+        if not self._folder.parent.exists():  # the first node creates it
+            return "there is no data directory"
         try:
             write_state(self._folder, state)
         except DataDirectory as error:
@@ -150,8 +152,7 @@ def _introduction(launch: Launch) -> str:
     if state.trial is not None:
         return f"{text}, for a trial of {state.trial.seconds:g} s"
     if state.last is not None and state.last.state == "rolled_back":
-        cause = state.last.reason.splitlines()[:1]
-        return f"{text}; the last change was rolled back: {''.join(cause)}"
+        return f"{text}; the last change was rolled back: {state.last.reason}"
     return text
 
 
