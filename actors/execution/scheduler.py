@@ -160,6 +160,14 @@ class Scheduler(StoreActor):
         """Whether a slot is in use, and the node can tell the cluster how its attempt ends."""
         return self._held.is_in_use and not self._is_cut_off
 
+    def has_holders(self, executor: str) -> bool:
+        """Return whether an attempt or a claim of a job type holds a slot."""
+        return self._held.has_holders(executor)
+
+    def may_claim_for(self, executor: str) -> bool:
+        """Return whether the claims of an executor are allowed."""
+        return executor in self._claim_as
+
     @property
     def conditions(self) -> tuple[str, ...]:
         """The reasons why some jobs can't be claimed, for the node's heartbeats."""

@@ -14,6 +14,7 @@ from typing import Final, cast
 
 from actors.backends.job_supervisor.endpoint import RUN_MODE, connect, peer_of, run_directory
 from actors.backends.job_supervisor.environment import base_environment
+from actors.backends.job_supervisor.origin import is_from_elsewhere
 from actors.core.supervisor.supervisor_protocol import (
     CAPABILITIES,
     EXEC_ACCEPTED,
@@ -110,9 +111,10 @@ class SupervisorClient(asyncio.Protocol):
     async def connect(self) -> Welcome:
         """Connect, starting a supervisor when none serves the data directory.
 
-        One that lacks a capability of this release, or uses another engine, is replaced if it holds
-        nothing. Raises Unavailable when none comes up in time, Conflict when it refuses this node
-        (a newer incarnation was there, or it speaks another version).
+        One that lacks a capability of this release, runs from another installation, or uses another
+        engine, is replaced if it holds nothing. Raises Unavailable when none comes up in time,
+        Conflict when it refuses this node (a newer incarnation was there, or it speaks another
+        version).
         """
         loop = asyncio.get_running_loop()
         deadline = loop.time() + _CONNECT_S
@@ -125,6 +127,7 @@ class SupervisorClient(asyncio.Protocol):
                     welcome = await self._greet(connection)
                     can = set(CAPABILITIES).issubset(welcome.capabilities)
                     is_current = can and welcome.engine == self._engine
+                    is_current = is_current and not is_from_elsewhere(pid)
                     if starts.count or is_current or not pid or not await self._is_idle():
                         return welcome
                     await self.close()

@@ -27,6 +27,7 @@ from actors.cluster.peer_door import PeerDoor
 from actors.cluster.seal_keys import SealKeys
 from actors.core.cluster.joining import reachable
 from actors.core.cluster.peers import Peers
+from actors.core.consensus.chain import Chain
 from actors.core.ownership.homes import Homes
 from actors.core.placement import Offer
 from actors.core.records import buckets
@@ -98,6 +99,7 @@ from jobd.node.wiring.inspector import NodeInspector
 from jobd.node.wiring.invited import is_out_of_reach
 from jobd.node.wiring.job_logs import start_job_logs
 from jobd.node.wiring.links import NodeLinks
+from jobd.node.wiring.old_supervisors import replace_old_supervisors
 from jobd.node.wiring.pipelines import start_pipelines
 from jobd.node.wiring.pools import start_pool_leases
 from jobd.node.wiring.port_keys import join_keys, open_keys
@@ -133,8 +135,7 @@ class Node:
         self, config: Config, directory: NodeDirectory, machine: LocalMachine | None = None
     ) -> None:
         self.machine = machine or LocalMachine(config, None, FORMATS, lambda: None)
-        self._config = config
-        self._directory = directory
+        self._config, self._directory = config, directory
         name = config.node.name or socket.gethostname().lower()
         slots = config.node.slots or len(os.sched_getaffinity(0))
         self._capacity = own_capacity(directory.node_id, name, slots, config.node.labels)
@@ -150,12 +151,7 @@ class Node:
         self._disk = open_disk(config, directory)
         self._topic_log = open_topic_log(directory.path)
         self.state = self._disk.recovered.state
-        recovered = self._disk.recovered
-        self._group = recovered.group.finish(
-            recovered.last_index,
-            directory.start(recovered.last_index),
-            durable_decisions=config.cluster.durable_decisions,
-        )
+        self._group = self._recovered_group()
         _warn_of_late_peers(config, self._group.epoch)
         directory.belong(self._group.epoch.cluster)  # a crash may have been between the two
         self.peers = Peers(directory.node_id)
@@ -164,6 +160,7 @@ class Node:
         )
         self._identities = Identities(directory, self.state, self._group, self._fail)
         self._saving = self.host.beside(self._identities.keep_saved())
+        self._upkeep: list[asyncio.Task[None]] = []
         self.links = self._make_links()
         self.metrics = NodeMetrics(self.state)
         self.metrics.registry.register(self.spans)
@@ -192,6 +189,14 @@ class Node:
             peers=self.peers,
         )
         self.gateway = self._make_gateway()
+
+    def _recovered_group(self) -> Chain:
+        recovered = self._disk.recovered
+        return recovered.group.finish(
+            recovered.last_index,
+            self._directory.start(recovered.last_index),
+            durable_decisions=self._config.cluster.durable_decisions,
+        )
 
     def _make_links(self) -> NodeLinks:
         return NodeLinks(
@@ -264,8 +269,14 @@ class Node:
         start_pool_leases(actors, state, self.peers.node, self._config.execution.pools)
         start_broadcasts(actors, self.host, state, self.peers, self._history)
         self._expose()
-        NodeUnderChange(self.host, actors, state).attach(self.machine)
+        self._follow_upgrades()
         self.gateway.changes.follow()
+
+    def _follow_upgrades(self) -> None:
+        node = NodeUnderChange(self.host, self._actors, self.state)
+        self.machine.attach(node)
+        works = (node.raise_level(self.machine), replace_old_supervisors(self.host, self._actors))
+        self._upkeep = [self.host.beside(work) for work in works]
 
     def _start_controllers(self, homes: Homes) -> None:
         actors, state = self._actors, self.state
@@ -521,6 +532,8 @@ class Node:
         Raises JobdError when it was to go on from a snapshot, and an actor is in the files still.
         """
         self.gateway.changes.close()
+        for task in self._upkeep:
+            task.cancel()
         self.links.close()
         self._identities.close()
         await asyncio.wait([self._saving], timeout=_SETTLE_S)

@@ -57,15 +57,10 @@ class NodeUnderChange:
         """Ask the machine not to sleep for a while."""
         self._host.tell(addresses.KEEP_AWAKE, StayAwake("a remote change"))
 
-    def attach(self, machine: LocalMachine) -> None:
-        """Become the node of a machine."""
-        machine.attach(self)
-        if machine.schema < SCHEMA:
-            self._host.beside(self._raise_level(machine))
-
-    async def _raise_level(self, machine: LocalMachine) -> None:
+    async def raise_level(self, machine: LocalMachine) -> None:
         """Have the agent advertise the release's own schema once the trial is confirmed."""
-        while self.level < SCHEMA:
+        is_held_back = machine.schema < SCHEMA
+        while is_held_back and self.level < SCHEMA:
             if machine.schema == SCHEMA:
                 self._host.tell(addresses.AGENT, RecordChanged())
             await asyncio.sleep(_LOOK_S)
