@@ -149,4 +149,5 @@ def test_no_change_strands_the_node_or_its_job(tmp_path, monkeypatch, as_user):
         print(pc.log())  # noqa: T201
         raise
     finally:
+        go.touch()
         pc.end()
