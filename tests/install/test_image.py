@@ -16,7 +16,8 @@ from tests.docs.pages import ROOT
 from tests.install.archives import archive
 from tests.integration.containers.engines import running_engine
 from tests.integration.node_process import until
-from tests.machines.machine import REGISTRIES, blank_root
+from tests.machines.machine import blank_root
+from tests.machines.registries import registries
 from tests.parts import need
 
 pytestmark = pytest.mark.timeout(900)
@@ -39,7 +40,7 @@ def registries(engine):
     need("docker", bool(shutil.which("socat")), "socat")
     options = ["--network=host"]
     with ExitStack() as undo:
-        for number, (host, port) in enumerate(REGISTRIES.items(), 1):
+        for number, (host, port) in enumerate(registries(blank_root()).items(), 1):
             address, path = f"127.0.1.{number}", engine.directory / f"relay{number}"
             listen = f"TCP-LISTEN:{port},bind={address},fork,backlog=128"
             for command in (

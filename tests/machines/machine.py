@@ -18,18 +18,13 @@ from pathlib import Path
 
 from tests.cluster.namespaces import namespaces
 from tests.integration.node_process import until
+from tests.machines.registries import registries
 from tests.parts import need
 
 PATIENCE_S = 600
 _PACKAGES = (
     "systemd,systemd-sysv,dbus,dbus-user-session,libpam-systemd,sudo,ca-certificates,python3"
 )
-REGISTRIES = {
-    "pypi.org": 443,
-    "files.pythonhosted.org": 443,
-    "registry.npmjs.org": 443,
-    "deb.debian.org": 80,
-}
 _CGROUPS = Path("/sys/fs/cgroup")
 
 
@@ -121,10 +116,10 @@ def machines(folder, *names, suite="trixie"):
     with ExitStack() as undo:
         network = undo.enter_context(namespaces(list(names)))
         hosts = {name: network.host(name) for name in names}
-        for registry, port in REGISTRIES.items():
+        for registry, port in registries(blank).items():
             hosts[registry] = network.add_outside_address()
             listen = f"TCP-LISTEN:{port},bind={hosts[registry]},fork,reuseaddr,backlog=128"
-            relay = subprocess.Popen(["socat", listen, f"TCP:{registry}:{port}"])
+            relay = subprocess.Popen(["socat", "-lf/dev/null", listen, f"TCP:{registry}:{port}"])
             undo.enter_context(relay)
             undo.callback(relay.terminate)
         booted = []
