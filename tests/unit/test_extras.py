@@ -1,3 +1,5 @@
+"""The table of extras agrees with pyproject.toml."""
+
 import tomllib
 from importlib.util import find_spec
 from pathlib import Path
