@@ -87,7 +87,7 @@ def test_an_installation_by_pip_is_taken_over(tmp_path):
         waits = (
             "sh -c 'touch /tmp/started; until [ -e /tmp/go ]; do sleep 0.2; done; echo survived'"
         )
-        job = pc.run(f"{JOBCTL} job create -o name -- {waits}")
+        job = pc.run(f"{JOBCTL} job create waits -o name -- {waits} 2>/dev/null")
         pc.wait_for("test -e /tmp/started")
         for name in ("actors", "jobd", "scripts"):
             shutil.copytree(CHECKOUT / name, pc.root / "srv/new" / name, ignore=NO_BUILDS)
