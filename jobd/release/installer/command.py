@@ -121,7 +121,7 @@ def _carry_out(archive: Archive, options: argparse.Namespace) -> int:
         folder = _install(archive, installation, options, runs_node=runs_node)
         code = 0
         if runs_node:
-            command = [program(folder, "jobd"), "install", *_node_options(options)]
+            command = [str(program(folder, "jobd")), "install", *_node_options(options)]
             code = _hand_over([*command, "--join"] if options.join else command, options.join)
         elif options.login:
             code = _hand_over([program(folder, "jobctl"), "login"], options.login)

@@ -33,7 +33,7 @@ def find_python(*, is_shared: bool) -> Path | None:
         if is_shared and why_not_shared(python):
             continue
         with suppress(InstallError):
-            probe = [python, "-I", "-c", _PROBE]
+            probe = [str(python), "-I", "-c", _PROBE]
             if run(probe, failure="", remedy="", timeout_s=_PROBE_S).strip() in SUPPORTED:
                 return python
     return None

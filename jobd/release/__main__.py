@@ -37,3 +37,7 @@ def _install(options: argparse.Namespace, arguments: Sequence[str]) -> int:
         with archive.open("rb") as file:
             archive_manifest(file)
         return subprocess.call([sys.executable, "-I", str(archive.absolute()), *arguments])  # noqa: S603
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))
