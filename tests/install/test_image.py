@@ -35,7 +35,7 @@ def import_base(engine, folder):
 
 
 @contextmanager
-def registries(engine):
+def relayed_registries(engine):
     """Relay the package registries into the engine's network. Yield the options of a build."""
     need("docker", bool(shutil.which("socat")), "socat")
     options = ["--network=host"]
@@ -57,7 +57,7 @@ def engine(tmp_path_factory):
     folder = tmp_path_factory.mktemp("image")
     with running_engine("docker") as engine:
         import_base(engine, folder)
-        with registries(engine) as options:
+        with relayed_registries(engine) as options:
             options += ["--build-arg=BASE=debian:test", "--build-arg=EXTRAS=s3 python"]
             options.append(f"--file={ROOT / 'scripts' / 'Dockerfile'}")
             command = ["docker", "build", "--tag=jobd", *options, archive(folder).parent]
