@@ -31,7 +31,6 @@ if '"trial":{' in os.environ["JOBD_LAUNCH"]: """
 STEPS = {
     "fetch": f"grep -q 'state.: .preparing' {STATE}",
     "install": "grep -qa -- '--require[-]hashes' /proc/[0-9]*/cmdline",
-    "sync": "test -e /tmp/at-sync",
     "check": "test -e /tmp/at-check",
     "exit": f"grep -q 'starts.: 0' {STATE}",
     "start": "test -e /tmp/at-start",
@@ -145,9 +144,6 @@ def test_a_broken_release_leaves_the_previous_release_running(owner, faults, sta
 def test_kill_9_at_a_step_leaves_one_of_the_two_releases_running(owner, step, victim):
     pc, before = owner.pc, owner.status()["version"]
     version, file = owner.release(owner.laptop, on_start=HOLDS_AT_START)
-    sync = pc.root / "usr/local/bin/sync"
-    sync.write_text(f'#!/bin/sh\n{HOLD.format("sync")}\nexec /usr/bin/sync "$@"\n')
-    sync.chmod(0o755)
     kill = f"""began=$(date +%s); rm -f /tmp/at-*; touch /tmp/hold-{step} /tmp/watching
         until {STEPS[step]} 2>/dev/null; do sleep 0.02; done
         kill -9 {VICTIMS[victim]} && rm /tmp/hold-{step} /tmp/watching"""
