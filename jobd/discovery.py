@@ -45,6 +45,13 @@ class LocalToken(str):
                 return True
         return place not in _places(data) and not is_loopback(place.rpartition(":")[0])
 
+    @property
+    def why_withheld(self) -> str:
+        """The reason not to send it to a listener that it isn't for."""
+        if is_starting_or_running(self._data) and not is_alive(self._data):
+            return "the node is starting or stopping"
+        return "the node has exited, and another process is listening there"
+
 
 def may_go(token: str | None, place: str) -> bool:
     """Return whether a token may be sent to HOST:PORT; one that came with an address may."""

@@ -25,7 +25,7 @@ from jobd.client.artifact import Writer
 from jobd.client.keys import curve_for, key_part, place_of
 from jobd.client.origin import Origin
 from jobd.client.session import Answer, Reading, Session, message_of
-from jobd.discovery import is_loopback, may_go
+from jobd.discovery import LocalToken, is_loopback
 
 IDLE_S: Final = limits.PEER_TIMEOUT_S * 0.6
 CONNECT_S: Final = 2.0
@@ -74,8 +74,8 @@ def probe(address: str, token: str) -> None:
     except OSError as error:
         why = "the request timed out" if isinstance(error, TimeoutError) else error.strerror
         raise unreachable(address, (why or str(error)).lower()) from None
-    if not may_go(token, place):
-        raise unreachable(address, "the node has exited, and another process is listening there")
+    if isinstance(token, LocalToken) and not token.is_for(place):
+        raise unreachable(address, token.why_withheld)
 
 
 def socket_of(

@@ -22,7 +22,7 @@ from jobd.cli.base.discovery import DEFAULT_URL, Found
 from jobd.cli.base.failure import Failure
 from jobd.cli.base.output import note
 from jobd.cli.base.server_events import Event, Parse, read_events
-from jobd.discovery import is_loopback, may_go
+from jobd.discovery import LocalToken, is_loopback
 from jobd.job_context import headers_of
 
 PREFIX: Final = "/api/v1"
@@ -150,12 +150,8 @@ class Client:
 
     def check_listener(self, node: SplitResult) -> None:
         """Raise Unreachable unless the token may go through a connection that has just opened."""
-        if not may_go(self._token, node.netloc):
-            raise Unreachable(
-                f"{node.scheme}://{node.netloc}",
-                "the node has exited, and another process is listening there",
-                may_hold=False,
-            )
+        if isinstance(token := self._token, LocalToken) and not token.is_for(node.netloc):
+            raise Unreachable(f"{node.scheme}://{node.netloc}", token.why_withheld, may_hold=False)
 
     def _pause(self) -> None:
         """Wait a moment, then look where the nodes are now; other ones than before are not they."""

@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from actors.errors import DataDirectory
+from jobd.cli.base.client import Client
 from jobd.cli.base.discovery import Given, discover
 from jobd.cli.base.failure import Failure
 from jobd.client.address import find_nodes
@@ -66,6 +67,17 @@ def test_without_a_token_nothing_is_sent_either(tmp_path: Path) -> None:
 def test_a_lock_proves_no_note_of_an_earlier_process(tmp_path: Path, alive: Path) -> None:
     (alive / "run" / "node.json").write_text('{"url": "http://127.0.0.1:10", "pid": 1}')
     assert not may_go(LocalToken("t", str(alive)), "127.0.0.1:10")
+
+
+def test_a_restarting_node_is_not_taken_for_another_process(alive: Path) -> None:
+    found = discover(Given(), {"JOBD_DATA": str(alive)})
+    client = Client(lambda: found)
+    (alive / "run" / "node.json").unlink()  # a node has no note while it starts or stops
+    with pytest.raises(Failure, match="the node is starting or stopping"):
+        client.check_listener(client.nodes[0])
+    (alive / "lock").write_text("0")
+    with pytest.raises(Failure, match="another process is listening there"):
+        client.check_listener(client.nodes[0])
 
 
 def test_it_goes_to_the_other_nodes_of_the_machine(tmp_path: Path, alive: Path) -> None:
