@@ -773,6 +773,8 @@ TRIAL_STARTS: Final = 3
 UPGRADE_STEP_S: Final = 1_800
 # The time in which a release has to check the configuration. The change then fails.
 CHANGE_CHECK_S: Final = 120
+# A node doesn't fetch a larger archive, and the upgrade fails.
+RELEASE_BYTES: Final = 256 << 20
 # With less free space in the data directory, an upgrade fails before it begins.
 UPGRADE_ROOM_BYTES: Final = 1 << 30
 # With less free space, any change fails before the node stops.
@@ -817,6 +819,7 @@ NODE_LOG_LINES: Final = 1_000
 # How long the checks of `jobctl node doctor` may take before the request fails (503).
 DOCTOR_S: Final = 45
 # How long jobctl waits for a node that is away during its upgrade or restart. It then exits (75).
+# It waits as long for a node to be ready after a rollback, and then reports the rollback anyway.
 NODE_CHANGE_AWAY_S: Final = 600
 # The time to send a request's body, after which the request gets Busy (429).
 BODY_TIMEOUT_S: Final = 30

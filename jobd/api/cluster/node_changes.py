@@ -13,6 +13,7 @@ from msgspec.structs import asdict, replace
 from actors.errors import InvalidInput
 from jobd.api.cluster.cluster import node_in_path
 from jobd.api.cluster.other_node import is_for_this_node, pass_on
+from jobd.api.gateway.node_view import awaited_by
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.query import ChangeQuery, ReadQuery
 from jobd.api.routing.route import Route
@@ -36,7 +37,8 @@ class SentRelease(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 class UpgradeBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The release to install, by default that of the node that receives this request.
 
-    `extras` are installed in addition to those that the node already has.
+    The default must not be older than the target's release. `extras` are installed in addition to
+    those that the node already has.
     """
 
     release: SentRelease | None = None
@@ -65,6 +67,7 @@ async def get_node_machine(call: Call[ReadQuery, None]) -> Reply:
             settings=status.settings,
             refusal=status.refusal,
             last_change=_shown(status.last),
+            waits_for=awaited_by(node),
         )
     )
 
@@ -75,8 +78,8 @@ async def upgrade_node(call: Call[ChangeQuery, UpgradeBody]) -> Reply:
     The node must have been installed with `--remote-upgrades`. If the new release doesn't rejoin
     the cluster, the node returns to the previous one. `GET /nodes/{id}/machine` shows the progress.
     """
-    node_in_path(call)
-    release = call.body.release or SentRelease(*await call.gateway.changes.offer_release())
+    node = node_in_path(call)
+    release = call.body.release or SentRelease(*await call.gateway.changes.offer_release(node))
     if not is_for_this_node(call):
         body = msgspec.json.encode(replace(call.body, release=release))
         return await pass_on(call, "upgrade_node", body=body)

@@ -27,6 +27,7 @@ from jobd.api.base.catch_up import CatchUp
 from jobd.api.gateway import releases
 from jobd.api.gateway.own_node import OwnNode
 from jobd.api.gateway.repeats import Repeats
+from jobd.api.views.node_views import NodeView
 from jobd.release.installed import read_manifest
 from jobd.upgrade.changes import Change, MachineStatus, Progress
 
@@ -50,9 +51,9 @@ class NodeChanges:
         """Return the node's release, its remote settings and its last change."""
         return self._own.machine.status()
 
-    async def offer_release(self) -> tuple[str, str]:
+    async def offer_release(self, target: NodeView) -> tuple[str, str]:
         """Return the digests of a file set with this node's release, and of the archive."""
-        return await releases.offer(self._own.files, self._own.release, self._node)
+        return await releases.offer(self._own.files, self._own.release, self._node, target)
 
     async def begin(self, change: Change, file_set: str = "") -> Progress | None:
         """Begin a change. Return None for an upgrade that would change nothing.

@@ -23,6 +23,8 @@ from jobd.config_sections.cluster import is_wildcard
 Role = Literal["voter", "worker"]
 
 OUTDATED: Final = "outdated"
+_NOT_READY: Final = "not_ready"
+_WAITS_FOR: Final = "waits for "
 _CONDITIONS: Final = {
     CLOCK_SKEW: "its clock is wrong, so it makes no decisions that depend on time",
     ENGINE_AWAY: (
@@ -50,7 +52,7 @@ def node_view(
     """Return the view of the node with this capacity; `waits_for` is why it takes no work yet."""
     entry = view.get(keys.session(capacity.node))
     session = entry.noun if entry is not None and entry.noun.incarnation == incarnation else None
-    shown = [Condition("not_ready", f"waits for {waits_for}")] if waits_for else []
+    shown = [Condition(_NOT_READY, _WAITS_FOR + waits_for)] if waits_for else []
     if read_only:
         shown.append(Condition("read_only", read_only))
     return NodeView(
@@ -64,6 +66,12 @@ def node_view(
         conditions=shown + _told(conditions),
         addresses=_reachable(addresses, _record(view, capacity.node)),
     )
+
+
+def awaited_by(node: NodeView) -> str:
+    """Return the `waits_for` of a node's view of itself."""
+    messages = (each.message for each in node.conditions if each.type == _NOT_READY)
+    return next(messages, "").removeprefix(_WAITS_FOR)
 
 
 def other_view(

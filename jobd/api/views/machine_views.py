@@ -32,7 +32,8 @@ class NodeMachine(msgspec.Struct, frozen=True, kw_only=True):
     """A node's release, the settings that were made remotely, and its last change.
 
     `digest` is the SHA-256 of the release's archive, and is empty if pip installed JobD. `refusal`
-    says why the node accepts no changes, and is empty if it accepts them.
+    says why the node accepts no changes, and is empty if it accepts them. `waits_for` says why
+    it takes no work yet, and is empty once it is ready.
     """
 
     node: str
@@ -43,3 +44,4 @@ class NodeMachine(msgspec.Struct, frozen=True, kw_only=True):
     settings: dict[str, str]
     refusal: str
     last_change: NodeChange | None
+    waits_for: str

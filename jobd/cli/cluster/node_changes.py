@@ -158,9 +158,10 @@ class _Node:
         if not begun:
             note(f"node/{machine['name']} already runs {_release(machine)}; nothing was changed")
         elif machine["last_change"]["state"] != "done":
+            waits = machine["waits_for"] and f"It is still waiting for {machine['waits_for']}. "
             raise Failure(
                 f"node/{machine['name']}: the {_standing(machine['last_change'])}",
-                remedy=f"The node runs {_release(machine)} with its previous settings. "
+                remedy=f"The node has kept its settings, and runs {_release(machine)}. {waits}"
                 f"`jobctl node logs {self._name}` shows its log.",
                 exit_code=failure.CHANGE_FAILED,
             )
@@ -179,20 +180,27 @@ class _Node:
                     remedy="`jobctl event list --type jobd:node:changed` shows each outcome.",
                     exit_code=failure.CONFLICT,
                 )
+            if last["state"] == "rolled_back":
+                return self._when_ready(machine)
             if last["state"] not in _UNDER_WAY:
                 return machine
             self._say(last["step"] or last["state"])
             time.sleep(_LOOK_S)
 
+    def _when_ready(self, machine: Any) -> Any:
+        """Wait for a node after its rollback. It may have to restart again, from a snapshot."""
+        deadline = time.monotonic() + limits.NODE_CHANGE_AWAY_S
+        while machine["waits_for"] and time.monotonic() < deadline:
+            self._say(f"rolled back; waiting for {machine['waits_for']}")
+            time.sleep(_LOOK_S)
+            if (now := self._unless_away()) is not None:
+                machine["waits_for"] = now["waits_for"]
+        return machine
+
     def _when_back(self) -> Any:
         """Return the machine. Both that node and the contacted node may be restarting."""
         deadline = time.monotonic() + limits.NODE_CHANGE_AWAY_S
-        while True:
-            try:
-                return self._client.wait(f"{self._path}/machine")
-            except (Unreachable, Refused) as error:
-                if error.status != 503:
-                    raise
+        while (machine := self._unless_away()) is None:
             if time.monotonic() >= deadline:
                 raise Failure(
                     f"node {self._name} has been away for {limits.NODE_CHANGE_AWAY_S} s "
@@ -202,6 +210,15 @@ class _Node:
                 )
             self._say("waiting for the node to return")
             time.sleep(_LOOK_S)
+        return machine
+
+    def _unless_away(self) -> Any:
+        try:
+            return self._client.wait(f"{self._path}/machine")
+        except (Unreachable, Refused) as error:
+            if error.status != 503:
+                raise
+        return None
 
     def _say(self, step: str) -> None:
         if step != self._said:

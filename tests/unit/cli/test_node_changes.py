@@ -21,6 +21,7 @@ from actors.model.node import NodeRecord
 from actors.model.session import Session
 from jobd.api.base.message import ApiReply
 from jobd.cli.cluster import node_changes
+from jobd.release.installed import Release
 from jobd.release.installer.manifest import MANIFEST, Manifest
 from jobd.upgrade.overlay import REMOTE_KEYS
 from tests.integration.node_process import until
@@ -102,6 +103,56 @@ def test_an_upgrade_needs_another_release(
     ran = jobctl("node", "upgrade", "n1", str(archive), "--extra", "s3")
     assert (ran.code, machine.begun) == (0, [])
     assert "nothing was changed" in ran.err
+
+
+@pytest.mark.parametrize(("own", "is_older"), [("9.9rc1", True), ("9.10", False), ("x", False)])
+def test_only_a_named_file_downgrades_a_node(
+    served: Facade, jobctl: Jobctl, tmp_path: Path, own: str, is_older: bool
+) -> None:
+    served.do(populate, served.node)  # n2 runs 9.9
+    changes, archive = served.node.gateway.changes, release(tmp_path)
+    changes._own = changes._own._replace(release=Release(archive, 1, "a" * 64, own, SCHEMA, ()))
+    answer = served.api("POST", "/nodes/n2/upgrade", {})
+    assert (answer.status, bool(served.node.asked)) == ((409, False) if is_older else (200, True))
+    if is_older:
+        assert "To downgrade it, name an archive" in jobctl("node", "upgrade", "n2").err
+        named = {"release": {"set": "a" * 64, "digest": "b" * 64}}
+        assert served.api("POST", "/nodes/n2/upgrade", named).status == 200
+
+
+@pytest.mark.limits(RELEASE_BYTES=10)
+def test_a_node_fetches_no_huge_file(
+    served: Facade, jobctl: Jobctl, machine: MemoryMachine, tmp_path: Path
+) -> None:
+    assert "RELEASE_BYTES" in jobctl("node", "upgrade", "n1", str(release(tmp_path))).err
+    assert not machine.archive.exists()
+    until(lambda: references(served) == 0)
+
+
+def test_a_rollback_is_reported_once_the_node_is_ready(
+    served: Facade, jobctl: Jobctl, machine: MemoryMachine, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def get_ready(self: object, step: str) -> None:
+        if step == "rolled back; waiting for its session":
+            served.node.ready = (True, "")
+
+    machine.ends_as, served.node.ready = "rolled_back", (False, "its session")
+    machine.now = replace(machine.now, extras=("s3",))
+    monkeypatch.setattr(node_changes._Node, "_say", get_ready)
+    ran = jobctl("node", "restart", "n1")
+    assert (ran.code, served.node.ready[0]) == (1, True)
+    assert "The node has kept its settings, and runs JobD 0.3.0 with s3. `jobctl" in ran.err
+
+
+@pytest.mark.limits(NODE_CHANGE_AWAY_S=0)
+def test_a_rollback_is_also_reported_if_the_node_never_gets_ready(
+    served: Facade, jobctl: Jobctl, machine: MemoryMachine
+) -> None:
+    machine.ends_as, served.node.ready = "rolled_back", (False, "a majority")
+    ran = jobctl("node", "restart", "n1")
+    assert ran.code == 1
+    assert "was rolled back" in ran.err
+    assert "It is still waiting for a majority." in ran.err
 
 
 def test_no_release_is_uploaded_for_a_node_that_refuses_it(
