@@ -11,6 +11,7 @@ import os
 import shlex
 import shutil
 import signal
+import socket
 import ssl
 import subprocess
 from contextlib import ExitStack, contextmanager
@@ -119,7 +120,8 @@ def machines(folder, *names, suite="trixie"):
         for registry, port in registries(blank).items():
             hosts[registry] = network.add_outside_address()
             listen = f"TCP-LISTEN:{port},bind={hosts[registry]},fork,reuseaddr,backlog=128"
-            relay = subprocess.Popen(["socat", "-lf/dev/null", listen, f"TCP:{registry}:{port}"])
+            target = f"TCP:{socket.gethostbyname(registry)}:{port}"  # not once for each connection
+            relay = subprocess.Popen(["socat", "-lf/dev/null", listen, target])
             undo.enter_context(relay)
             undo.callback(relay.terminate)
         booted = []
