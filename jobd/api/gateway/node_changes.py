@@ -17,7 +17,6 @@ from msgspec.structs import replace
 
 from actors.core.cluster.node_state import end_change
 from actors.core.files import references
-from actors.core.store.level import level_of
 from actors.core.store.txn import Txn
 from actors.errors import Conflict, JobdError
 from actors.model import keys
@@ -28,7 +27,6 @@ from jobd.api.gateway import releases
 from jobd.api.gateway.own_node import OwnNode
 from jobd.api.gateway.repeats import Repeats
 from jobd.api.views.node_views import NodeView
-from jobd.release.installed import read_manifest
 from jobd.upgrade.changes import Change, MachineStatus, Progress
 
 _LOOK_S: Final = 0.25
@@ -69,7 +67,7 @@ class NodeChanges:
                 return None
             if self._state.get(keys.file_set(file_set)) is None:
                 raise references.no_such_set(file_set)
-            fetch = partial(self._fetch, file_set, {*now.extras, *change.extras})
+            fetch = partial(self._fetch, file_set)
         with CatchUp():  # the work outlives the request and its token
             begun = self._own.machine.begin(change, fetch).last
             self.follow()
@@ -80,15 +78,13 @@ class NodeChanges:
             )
         return begun
 
-    async def _fetch(self, file_set: str, extras: set[str], path: Path) -> None:
+    async def _fetch(self, file_set: str, path: Path) -> None:
         def refer() -> Txn:
             checks, ops = references.gain(self._state, keys.node(self._node), [file_set])
             return Txn(checks, ops, now_ms=self._clock.now_ms())
 
         await self._writer.write(refer)
         await releases.save(self._own.files, file_set, path)
-        manifest = await asyncio.to_thread(read_manifest, path)
-        releases.check_release(manifest, extras, level_of(self._state))
 
     # -- the end of a change
 

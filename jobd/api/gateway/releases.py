@@ -1,9 +1,8 @@
-"""Carry a release's archive between nodes as a file set, and check that a node can use it."""
+"""Carry a release's archive between nodes as a file set."""
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Collection
 from contextlib import aclosing
 from pathlib import Path
 
@@ -13,7 +12,7 @@ from actors.files.node_files import NodeFiles
 from actors.folders.packing import pack, walk
 from jobd.api.views.node_views import NodeView
 from jobd.release.installed import Release
-from jobd.release.installer.manifest import ARCHIVE_COPY, Manifest
+from jobd.release.installer.manifest import ARCHIVE_COPY
 
 
 async def offer(
@@ -72,18 +71,3 @@ async def save(files: NodeFiles, file_set: str, path: Path) -> None:
         raise ReadOnly(
             f"can't write {path}: {error.strerror}", remedy="Check the node's disk."
         ) from None
-
-
-def check_release(release: Manifest, extras: Collection[str], level: int) -> None:
-    """Raise unless a release has these extras and can run in the cluster."""
-    if unknown := sorted(set(extras) - set(release.extras)):
-        raise InvalidInput(
-            f"JobD {release.version} has no extra {', '.join(unknown)}",
-            remedy=f"Its extras are: {', '.join(release.extras) or 'none'}.",
-        )
-    if release.schema < level:
-        raise Conflict(
-            f"JobD {release.version} is too old for this cluster: it reads schema version "
-            f"{release.schema}, but the cluster uses version {level}",
-            remedy="Send a newer release. Only a restored backup can take a cluster back.",
-        )

@@ -41,9 +41,9 @@ def machine(served: Facade, monkeypatch: pytest.MonkeyPatch) -> MemoryMachine:
     return node.machine
 
 
-def release(folder: Path, schema: int = SCHEMA) -> Path:
+def release(folder: Path) -> Path:
     with zipfile.ZipFile(folder / "jobd-9.zip", "w") as archive:
-        archive.writestr(MANIFEST, Manifest("9", schema, ("s3",)).encode())
+        archive.writestr(MANIFEST, Manifest("9", SCHEMA, ("s3",)).encode())
     return folder / "jobd-9.zip"
 
 
@@ -79,19 +79,6 @@ def test_a_release_is_referenced_until_its_upgrade_ends(
     assert b"was rolled back: it exited with code 3" in jobctl("node", "config", "n1").out
 
 
-@pytest.mark.parametrize(
-    ("schema", "extra", "said"),
-    [(SCHEMA, "s4", "JobD 9 has no extra s4"), (SCHEMA - 1, "s3", "too old for this cluster")],
-)
-def test_a_release_that_the_node_cannot_use_fails(
-    jobctl: Jobctl, machine: MemoryMachine, tmp_path: Path, schema: int, extra: str, said: str
-) -> None:
-    file = str(release(tmp_path, schema))
-    ran = jobctl("node", "upgrade", "n1", file, "--extra", extra, "-o", "json")
-    assert (ran.code, json.loads(ran.out)["last_change"]["state"]) == (1, "failed")
-    assert said in ran.err
-
-
 def test_an_upgrade_needs_another_release(
     jobctl: Jobctl, machine: MemoryMachine, tmp_path: Path
 ) -> None:
@@ -124,7 +111,9 @@ def test_only_a_named_file_downgrades_a_node(
 def test_a_node_fetches_no_huge_file(
     served: Facade, jobctl: Jobctl, machine: MemoryMachine, tmp_path: Path
 ) -> None:
-    assert "RELEASE_BYTES" in jobctl("node", "upgrade", "n1", str(release(tmp_path))).err
+    ran = jobctl("node", "upgrade", "n1", str(release(tmp_path)), "-o", "json")
+    assert (ran.code, json.loads(ran.out)["last_change"]["state"]) == (1, "failed")
+    assert "RELEASE_BYTES" in ran.err
     assert not machine.archive.exists()
     until(lambda: references(served) == 0)
 
