@@ -275,8 +275,8 @@ class Node:
     def _follow_upgrades(self) -> None:
         node = NodeUnderChange(self.host, self._actors, self.state)
         self.machine.attach(node)
-        works = (node.raise_level(self.machine), replace_old_supervisors(self.host, self._actors))
-        self._upkeep = [self.host.beside(work) for work in works]
+        replacing = replace_old_supervisors(self.host, self._actors, self._directory.path)
+        self._upkeep = list(map(self.host.beside, (node.raise_level(self.machine), replacing)))
 
     def _start_controllers(self, homes: Homes) -> None:
         actors, state = self._actors, self.state

@@ -1,26 +1,36 @@
 """Replace the job supervisors of an earlier installation once they are idle.
 
 A supervisor that was busy during an upgrade would otherwise keep its code, and its environment on
-the disk, until the node's next start. A pool's supervisor waits for that start.
+the disk, until the node's next start. A pool's supervisor waits for that start. A release that was
+rolled back may also leave a supervisor that hangs, and whose lock keeps out every other supervisor.
 """
 
 from __future__ import annotations
 
 import asyncio
+import logging
+import os
+import signal
+from contextlib import suppress
+from pathlib import Path
 from typing import Final
 
 from actors import addresses
+from actors.backends.job_supervisor.endpoint import may_hold_attempts, run_directory
 from actors.backends.job_supervisor.origin import is_from_elsewhere
+from actors.backends.job_supervisor.spool import attempt_of
 from actors.core.spec.job_types import JOB_TYPES
 from actors.execution.supervisor_link import LinkLost, Reach, Unreached
 from actors.runtime import LoopHost
+from jobd.dev.process_tree import holds
 from jobd.node.wiring.actors import PinnedActors
 
+_log: Final = logging.getLogger(__name__)
 _LOOK_S: Final = 30.0
 _SETTLE_S: Final = 0.5
 
 
-async def replace_old_supervisors(host: LoopHost, actors: PinnedActors) -> None:
+async def replace_old_supervisors(host: LoopHost, actors: PinnedActors, data: Path) -> None:
     """Connect again to each idle supervisor from elsewhere, which makes the client replace it."""
 
     def idle_pid(executor: str) -> int | None:
@@ -29,7 +39,8 @@ async def replace_old_supervisors(host: LoopHost, actors: PinnedActors) -> None:
 
     while True:
         await asyncio.sleep(_LOOK_S)
-        for executor in JOB_TYPES:
+        for executor, job_type in JOB_TYPES.items():
+            await _kill_if_silent(actors, executor, data / job_type.directory)
             pid = idle_pid(executor)
             if pid is None or not await asyncio.to_thread(is_from_elsewhere, pid):
                 continue
@@ -40,3 +51,26 @@ async def replace_old_supervisors(host: LoopHost, actors: PinnedActors) -> None:
             is_safe = idle_pid(executor) == pid and not may_claim
             message = LinkLost() if is_safe else Reach(is_reached=True)
             host.tell(addresses.supervisor(executor), message)
+
+
+async def _kill_if_silent(actors: PinnedActors, executor: str, data: Path) -> None:
+    """Kill a supervisor from elsewhere that doesn't answer, unless it has attempts."""
+
+    def is_silent() -> bool:
+        return actors[addresses.supervisor(executor)].instance is None
+
+    pid = await asyncio.to_thread(_without_attempts, data) if is_silent() else None
+    if pid is not None and is_silent():
+        _log.warning("killing the %s supervisor of another release, which hangs", executor)
+        with suppress(OSError):
+            os.kill(pid, signal.SIGKILL)
+
+
+def _without_attempts(data: Path) -> int | None:
+    """Return the supervisor in a folder, if it is from elsewhere and its spool is empty."""
+    with suppress(OSError):
+        if may_hold_attempts(data) and not any(attempt_of(e.name) for e in data.glob("spool/*")):
+            lock = {str(run_directory(data.resolve()) / "jobs.lock")}
+            pids = (int(entry.name) for entry in Path("/proc").glob("[0-9]*"))
+            return next((pid for pid in pids if holds(pid, lock) and is_from_elsewhere(pid)), None)
+    return None

@@ -12,6 +12,7 @@ from actors.backends.topic_log import journal
 from actors.core.storage import image, log_format
 from actors.core.store.level import level_of
 from actors.core.store.state import State
+from actors.core.supervisor import supervisor_protocol
 from actors.execution.agent import RecordChanged
 from actors.execution.keep_awake import StayAwake
 from actors.model.codec import SCHEMA
@@ -30,6 +31,7 @@ FORMATS: Final = {
     "the history": history.VERSION,
     "the job logs": job_log_archive.VERSION,
     "the topics": journal.FORMAT,
+    "the messages to job supervisors": supervisor_protocol.VERSION,  # they outlive a rollback
 }
 _LOOK_S: Final = 1.0
 
