@@ -155,7 +155,8 @@ def start(
 
     launch = take_launch()
     overlay = read_overlay(launch.overlay if launch else None)
-    config = configuration.load(config_file, os.environ, _flags(options), overlay)
+    load = partial(configuration.load, config_file, dict(os.environ), _flags(options), overlay)
+    config = load()
     with permanent_imports():
         from jobd.node import boot
         from jobd.node.telemetry import logs
@@ -163,7 +164,7 @@ def start(
     logs.configure(config.log.level, config.log.format)
     token = partial(_join_token, join_token, join_token_file)
     invite = _invite(join, has_token=bool(join_token or join_token_file))
-    boot.run(config, boot.Options(stop_jobs, () if invite else join, token, invite, launch))
+    boot.run(config, boot.Options(stop_jobs, () if invite else join, token, invite, launch, load))
 
 
 @cli.command()

@@ -14,6 +14,7 @@ import os
 import signal
 import sys
 from collections.abc import Callable, Coroutine, Sequence
+from functools import partial
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
@@ -51,7 +52,7 @@ from jobd.node.wiring.links import NODE_TYPES
 from jobd.node.wiring.node import Node
 from jobd.node.wiring.port_keys import open_keys
 from jobd.node.wiring.snapshots import install_arrived
-from jobd.node.wiring.upgrades import FORMATS
+from jobd.node.wiring.upgrades import FORMATS, check_next_start
 from jobd.tls import FIXED_NAME
 from jobd.upgrade.launch import Launch
 from jobd.upgrade.machine import LocalMachine
@@ -74,7 +75,8 @@ class Options(NamedTuple):
     With `stop_jobs`, the node cancels its running jobs before it stops. `join` lists nodes of the
     cluster to join, and `token` returns the join token. It is called only if the node does join,
     because its file may be gone at later starts. An `invite` replaces both, and is called in the
-    same way. `launch` comes from the launcher, if there is one.
+    same way. `launch` comes from the launcher, if there is one. `reload` loads the configuration
+    again.
     """
 
     stop_jobs: bool = False
@@ -82,6 +84,7 @@ class Options(NamedTuple):
     token: Callable[[], str] = str
     invite: Callable[[], NodeInvite] | None = None
     launch: Launch | None = None
+    reload: Callable[[], Config] = Config
 
 
 def run(config: Config, options: Options) -> None:
@@ -136,7 +139,8 @@ async def _main(config: Config, directory: NodeDirectory, options: Options) -> N
     install_arrived(directory.path)
     if not await _before(stopping, _enter(config, directory, options)):
         return
-    machine = LocalMachine(config, options.launch, FORMATS, stop)
+    check = partial(check_next_start, config, options.reload)
+    machine = LocalMachine(config, options.launch, FORMATS, stop, check)
     while True:
         install_arrived(directory.path)
         config = await _serve(config, directory, machine, stopping, stop_jobs=options.stop_jobs)

@@ -55,6 +55,7 @@ class LocalMachine:
     """Implements `Machine` for the life of a node's process. Without a `launch`, it refuses.
 
     `formats` are those of the node's files, and `stop` makes the node exit without its jobs.
+    `check_return` blocks, and raises JobdError if the node couldn't start again as it is.
     """
 
     def __init__(
@@ -63,11 +64,13 @@ class LocalMachine:
         launch: Launch | None,
         formats: dict[str, int],
         stop: Callable[[], None],
+        check_return: Callable[[], None] = lambda: None,
     ) -> None:
         self._folder = releases_folder(Path(config.node.data))
         self._launch = launch
         self._formats = formats
         self._stop = stop
+        self._check_return = check_return
         self._refusal = _refusal(config, launch, self._folder)
         self._state = State() if launch is None else launch.state
         self._settings = overlay.read_settings(launch.overlay if launch else None)
@@ -176,12 +179,14 @@ class LocalMachine:
         self, change: Change, work: Preparation, settings: dict[str, str], fetch: Fetch | None
     ) -> None:
         await self._save(self._state)
+        await work.check_return(self._check_return)
         if change.kind == "upgrade":
             assert fetch is not None, "an upgrade has an archive"
             await work.install(change.digest, sorted({*self._extras, *change.extras}), fetch)
         if change.set or change.unset:
             await work.configure(settings)
         await work.check(self._formats)
+        await work.check_return(self._check_return)  # an installation takes a while
 
     async def _restart(self) -> None:
         _log.info("restarting for a trial; running jobs continue")

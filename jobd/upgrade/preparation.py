@@ -37,7 +37,7 @@ class Preparation:
     """The work for one change. Methods raise JobdError or OSError, and name their `step`."""
 
     def __init__(self, launch: Launch, level: Callable[[], int]) -> None:
-        self.step = "starting"
+        self.step = "recording the change"
         self.detail = ""
         self.setup = replace(launch.state.current, schema=SCHEMA)
         self._launch = launch
@@ -81,6 +81,11 @@ class Preparation:
         launch = replace(self._launch, state=State(current=self.setup))
         launch = replace(launch, checks_only=True, formats=formats)
         await run_step(launch.arguments, launch.environment, limits.CHANGE_CHECK_S)
+
+    async def check_return(self, check: Callable[[], None]) -> None:
+        """Check that a rollback would be able to start the node."""
+        self._enter("checking that the node could return")
+        await asyncio.to_thread(check)
 
     def _enter(self, step: str) -> None:
         self.step, self.detail = step, ""

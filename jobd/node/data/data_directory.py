@@ -76,7 +76,7 @@ class NodeDirectory:
             _make(path)
             (path / "run").mkdir(mode=0o700, exist_ok=True)
             (path / "run").chmod(0o700)
-            _check_writable(path)
+            check_writable(path)
             lock_fd = _lock(path)
             (path / "run" / "node.json").unlink(missing_ok=True)  # a killed process's
         except OSError as error:
@@ -237,8 +237,8 @@ def _replace(path: Path, content: bytes, sync: bool, mode: int) -> None:
             os.close(directory)
 
 
-def _check_writable(path: Path) -> None:
-    """All of it, before any of it is changed: a part may be another user's."""
+def check_writable(path: Path) -> None:
+    """Raise DataDirectory if an entry can't be written, such as a file that root has left."""
     for entry in path.iterdir():
         if not os.access(entry, os.W_OK):
             raise _unusable(path, f"{entry.name} is not writable")

@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Callable
+from contextlib import suppress
+from pathlib import Path
 from typing import Final
 
 from actors import addresses
@@ -13,12 +16,16 @@ from actors.core.storage import image, log_format
 from actors.core.store.level import level_of
 from actors.core.store.state import State
 from actors.core.supervisor import supervisor_protocol
+from actors.errors import ConfigError
 from actors.execution.agent import RecordChanged
 from actors.execution.keep_awake import StayAwake
 from actors.model.codec import SCHEMA
 from actors.runtime import LoopHost
+from jobd.config import Config
 from jobd.node.data import data_directory
+from jobd.node.data.link_keys import LinkKeys
 from jobd.node.wiring.actors import PinnedActors
+from jobd.tls.contexts import CertificateFiles
 from jobd.upgrade.machine import LocalMachine
 
 # The versions of a node's files. Other releases compare them by these names, so never rename them.
@@ -34,6 +41,27 @@ FORMATS: Final = {
     "the messages to job supervisors": supervisor_protocol.VERSION,  # they outlive a rollback
 }
 _LOOK_S: Final = 1.0
+
+
+def check_next_start(running: Config, reload: Callable[[], Config]) -> None:
+    """Raise JobdError for a fault of the machine that shows only at a start. Blocks.
+
+    Such a fault would fail a trial, and then keep the previous release from starting too.
+    """
+    is_edited = True
+    with suppress(ConfigError):  # its message could quote the owner's file
+        is_edited = reload() != running
+    if is_edited:
+        raise ConfigError(
+            "the configuration file has been edited since the node started, and a rollback "
+            "couldn't undo a mistake in it",
+            remedy="Restart the service on the machine, or undo the edit.",
+        )
+    data, tls = Path(running.node.data), running.http.tls
+    data_directory.check_writable(data)
+    LinkKeys(data).own()
+    if tls.cert:
+        CertificateFiles(Path(tls.cert), Path(tls.key)).load()
 
 
 class NodeUnderChange:

@@ -11,7 +11,7 @@ import json
 import os
 import shutil
 import zipfile
-from functools import wraps
+from functools import partial, wraps
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -21,6 +21,7 @@ import uvloop
 from actors.errors import Conflict, DataDirectory, Forbidden
 from actors.model.codec import SCHEMA
 from jobd import config as configuration
+from jobd.node.wiring.upgrades import check_next_start
 from jobd.upgrade import machine as module
 from jobd.upgrade.changes import Change
 from jobd.upgrade.launch import Launch
@@ -50,12 +51,18 @@ def on_loop(test):
 
 
 class Pc:
-    def __init__(self, data, state=None, *, allowed=True, has_launcher=True):
+    def __init__(
+        self, data, state=None, *, allowed=True, has_launcher=True, text="node: {slots: 2}"
+    ):
         self.data, self.folder, self.has_stopped = data, releases_folder(data), False
         self.node = SimpleNamespace(level=SCHEMA, waits_for="", stay_awake=lambda: None)
         flags = {"node.data": str(data), "node.remote_upgrades": allowed}
         launch = Launch(str(self.folder), ("true",), state or State()) if has_launcher else None
-        self.machine = LocalMachine(configuration.load(None, {}, flags), launch, {}, self.stop)
+        self.file = data / "jobd.yaml"
+        self.file.write_text(text)
+        load = partial(configuration.load, self.file, {}, flags)
+        check = partial(check_next_start, config := load(), load)
+        self.machine = LocalMachine(config, launch, {}, self.stop, check)
         self.machine.attach(self.node)
 
     def stop(self):
@@ -122,6 +129,31 @@ async def test_an_upgrade_keeps_the_extras_and_records_a_trial(pc):
 async def test_a_release_that_does_not_fit_changes_nothing(pc, options, words):
     pc.upgrade(**options)
     assert words in await pc.failure()
+
+
+@pytest.mark.parametrize("text", ["http: {bind: '127.0.0.1:1'}", "node: {key_of_next_year: 1}"])
+@on_loop
+async def test_an_edit_that_no_node_has_started_with_blocks_changes(pc, text):
+    pc.file.write_text(text)
+    pc.upgrade()
+    assert "has been edited since the node started" in await pc.failure()
+    pc.file.write_text("node: {slots: 2}  # as before")
+    pc.machine.begin(Change("2", "restart"))
+    await eventually(lambda: pc.has_stopped)
+
+
+@on_loop
+async def test_an_entry_that_would_keep_the_node_from_starting_blocks_changes(pc):
+    pc.upgrade(fault=f"pathlib.Path('{pc.data}/stray').symlink_to('nowhere')")
+    assert "stray is not writable" in await pc.failure()
+
+
+@on_loop
+async def test_a_lost_certificate_blocks_changes(pc):
+    tls = f"{{cert: {pc.data}/gone.pem, key: {pc.data}/gone.key}}"
+    pc = Pc(pc.data, text=f"http: {{public: '127.0.0.1:8443', tls: {tls}}}")
+    pc.machine.begin(Change("1", "restart"))
+    assert "gone.pem" in await pc.failure()
 
 
 @pytest.mark.limits(UPGRADE_STEP_S=0.2)
