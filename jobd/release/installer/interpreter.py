@@ -34,9 +34,16 @@ def find_python(*, is_shared: bool) -> Path | None:
             continue
         with suppress(InstallError):
             probe = [str(python), "-I", "-c", _PROBE]
-            if run(probe, failure="", remedy="", timeout_s=_PROBE_S).strip() in SUPPORTED:
-                return python
+            version = run(probe, failure="", remedy="", timeout_s=_PROBE_S).strip()
+            if version in SUPPORTED:
+                return _with_version(python, version)
     return None
+
+
+def _with_version(python: Path, version: str) -> Path:
+    """Prefer a name like `python3.13`. The packages won't fit once `python3` is a later version."""
+    named = python.with_name(f"python{version}")
+    return named if named.exists() and named.samefile(python) else python
 
 
 def _candidates() -> Iterator[Path]:
