@@ -84,7 +84,7 @@ def voters(subject: Subject) -> Iterator[Finding]:
         return
     cluster = subject.running.cluster
     others = [m for m in cluster.members if m.role == "voter" and m.id != cluster.node]
-    silent = [member for member in others if not member.alive]
+    silent = [member for member in others if not member.alive or member.heard_ms is None]
     report = warning if cluster.reachable else problem
     for member in silent:
         yield report("voters", *_silence_of(member))

@@ -126,6 +126,12 @@ def test_a_closed_port_of_a_voter_is_told_from_a_link_that_fails(subject):
     assert failing.startswith("warning: no contact with the voter cloud, although")
 
 
+def test_a_voter_that_has_not_answered_since_the_start_is_not_in_contact(subject):
+    cloud = SimpleNamespace(id="c", name="cloud", role="voter", address="")
+    cloud.alive, cloud.heard_ms = True, None  # not suspected yet
+    assert "no contact" in only(network.voters(subject(members=[cloud], reachable=False)))
+
+
 @pytest.mark.parametrize(
     ("check", "running", "expected"),
     [
