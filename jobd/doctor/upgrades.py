@@ -34,5 +34,8 @@ def upgrades(subject: Subject) -> Iterator[Finding]:
                 place = folder / setup.overlay
                 yield ok("upgrades", f"the remote settings in {place} take precedence: {listed}")
     if state.last is not None and state.last.state in _OUTCOMES:
-        message = f"the last remote change {_OUTCOMES[state.last.state]}: {state.last.reason}"
-        yield warning("upgrades", message, "Fix the cause, and repeat the change.")
+        cause, *output = state.last.reason.split("\n")
+        reason = " … ".join([cause, *output[-1:]])
+        message = f"the last remote change {_OUTCOMES[state.last.state]}: {reason}"
+        remedy = "Fix the cause, and repeat the change. `jobctl node config NODE` shows more."
+        yield warning("upgrades", message, remedy)

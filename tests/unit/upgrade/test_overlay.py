@@ -11,7 +11,7 @@ from jobd.doctor.subject import Subject
 from jobd.doctor.upgrades import upgrades
 from jobd.upgrade.changes import Change
 from jobd.upgrade.overlay import REMOTE_KEYS, changed, encoded, read_overlay
-from jobd.upgrade.state import Setup, State
+from jobd.upgrade.state import Setup, State, rolled_back
 from jobd.upgrade.state_file import releases_folder, write_state
 
 ONLY_THE_OWNER = {
@@ -104,3 +104,10 @@ def test_the_doctor_lists_settings_that_only_a_later_release_knows(tmp_path):
     release, settings = (finding.message for finding in upgrades(Subject(config, {})))
     assert release.endswith(str(folder / "9.0"))
     assert settings.endswith(f"{folder / 'settings-1.json'} take precedence: node.future=1")
+
+
+def test_the_doctor_gives_the_cause_of_a_rollback_in_one_line(tmp_path):
+    reason = "the node exited with code 1 during its trial. Its last output was:\nfirst\nlast"
+    write_state(releases_folder(tmp_path), rolled_back(State(), reason))
+    (finding,) = upgrades(Subject(configuration.load(None, {}, {"node.data": str(tmp_path)}), {}))
+    assert finding.message.endswith("Its last output was: … last")
