@@ -358,9 +358,11 @@ class NodeAgent(StoreActor):
         yield from self._drain()
 
     def changed(self, change: Change) -> Effects:
-        """Renew the session if it has ended, and carry out a drain."""
+        """Renew the session if it has ended, raise the level, and carry out a drain."""
         if change.key == self._key:
             return self._renew()
+        if change.key.startswith(keys.SESSIONS):  # this node may be alone now, and get no ticks
+            return self._raise_level()
         if change.key == keys.LEVEL:
             check_level(self.view)
         return self._drain() if change.key == keys.node(self._node) else None

@@ -5,17 +5,23 @@ from __future__ import annotations
 import msgspec
 import pytest
 
+from actors import addresses
 from actors.core.cluster.joining import JoinCluster, admit
+from actors.core.cluster.peers import Peers
 from actors.core.cluster.session import end_session, open_session
 from actors.core.store import level as levels
 from actors.core.store.level import check_level, holding_back, level_of, not_yet, raise_level
 from actors.core.store.state import State
 from actors.core.store.txn import Committed, Conflict, Txn
 from actors.errors import DataDirectory
+from actors.execution.agent import NodeAgent
 from actors.model import codec
 from actors.model.codec import encode
 from actors.model.node import NodeRecord
 from actors.model.session import Session
+from actors.runtime import SimHost
+from actors.store.replica import Nudge
+from tests.unit.pools.holder import Replica
 
 NOW = 1_790_000_000_000
 
@@ -90,6 +96,29 @@ def test_it_stops_waiting_for_a_node_that_is_removed() -> None:
     state = asleep()
     commit(state, Txn((), (("node/pc", None), ("session/pc", None))))
     commit(state, raise_level(state, ("a",), NOW))
+    assert level_of(state) == 2
+
+
+@pytest.mark.parametrize("is_removed", [True, False])
+def test_it_rises_when_a_voter_is_left_alone(is_removed: bool) -> None:
+    """A node that is alone gets no ticks from its failure detector."""
+    state, host = State(), SimHost(1)
+    come(state, "pc", 1, 1, worker=True, remote_upgrades=is_removed)
+    agent = NodeAgent(
+        state,
+        peers=Peers("a"),
+        describe=lambda: NodeRecord("a", level=2),
+        next_incarnation=lambda: 1,
+        job_types=(),
+    )
+    host.spawn(lambda: Replica(state), addresses.REPLICA)
+    host.spawn(lambda: agent, addresses.AGENT)
+    host.run_for(0.1)
+    assert level_of(state) == 1
+    removal = Txn((), (("node/pc", None), ("session/pc", None)))
+    commit(state, removal if is_removed else end_session(state, "pc", "left", NOW))
+    host.tell(addresses.REPLICA, Nudge())
+    host.run_for(0.1)
     assert level_of(state) == 2
 
 
