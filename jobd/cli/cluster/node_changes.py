@@ -242,10 +242,12 @@ def _standing(change: dict[str, Any]) -> str:
 def _lines(machine: dict[str, Any]) -> list[str]:
     last = machine["last_change"]
     settings = [f"{key}={value}" for key, value in sorted(machine["settings"].items())] or ["none"]
+    standing, *output = (_standing(last) if last else "none").split("\n")
     rows = [
         ("release", _release(machine)),
         ("remote changes", machine["refusal"] or "allowed"),
-        ("last change", _standing(last) if last else "none"),
+        ("last change", standing),
+        *(("", f"| {line}") for line in output),
         *(("" if number else "settings", text) for number, text in enumerate(settings)),
     ]
     return aligned(rows)

@@ -72,11 +72,12 @@ def test_a_release_is_referenced_until_its_upgrade_ends(
     assert machine.begun[0].digest == hashlib.sha256(archive.read_bytes()).hexdigest()
     assert (references(served), ended(served)) == (1, [])
 
-    served.do(machine.end, "rolled_back", "it exited with code 3")
+    served.do(machine.end, "rolled_back", "it exited with code 3:\nno disk")
     (event,) = until(lambda: ended(served))
     assert (event["kind"], event["state"], references(served)) == ("upgrade", "rolled_back", 0)
     assert served.api("GET", "/nodes/n1").json["last_change"]["state"] == "rolled_back"
-    assert b"was rolled back: it exited with code 3" in jobctl("node", "config", "n1").out
+    shown = jobctl("node", "config", "n1").out
+    assert re.search(rb"was rolled back: it exited with code 3:\n +\| no disk\n", shown)
 
 
 def test_an_upgrade_needs_another_release(
