@@ -250,8 +250,9 @@ def test_a_lost_response_to_the_start_does_not_block_the_output(engine: Engine, 
     """After such an error, the thread inspects the container before it reads any output."""
     key, opened = "attempt/j/0/1", open_engine(engine.host, "owner", tmp_path)
     container = Container(image=IMAGE, command=("sh", "-c", "yes $(seq 99) | head -c 30000000"))
-    handle = opened.handle(key, Launch(argv=(), container=container), mock.Mock())
-    handle.create(opened.find_image(IMAGE), bool)
+    launch = Launch(argv=(), container=container)
+    handle = opened.handle(key, launch, mock.Mock())
+    handle.create(launch, opened.find_image(IMAGE), bool)
     handle.start()
     until(lambda: not handle.find().is_running)
     opened.clear(key)
