@@ -219,7 +219,8 @@ class Containerd(Engine):
     def stop(self):
         with suppress(CriError):
             for name in self.containers():
-                self.remove(name)
+                with suppress(KeyError):  # a job supervisor has just removed it
+                    self.remove(name)
         Docker(self.directory / "builder").stop()
         super().stop()
 
