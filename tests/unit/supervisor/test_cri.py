@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import json
 import random
-import socket
 import sys
-from contextlib import suppress
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, suppress
 from types import SimpleNamespace
 
+import grpc
 import pytest
 
 from actors.backends.cri import messages as cri
@@ -27,6 +29,7 @@ from actors.errors import ConfigError
 from jobd import config
 from jobd.doctor.containers import containers
 from jobd.doctor.subject import Subject
+from tests.unit.limits.lowering import lowered
 from tests.unit.limits.reaching import states
 
 STATE = cri.ContainerState(2, 2**62, exit_code=-1, reason="né", labels={"a": "", "b": "c" * 200})
@@ -120,15 +123,28 @@ def test_a_relative_target_needs_only_one_mount():
     assert mounts("jobd/work") == ["jobd/work"]
 
 
-@pytest.mark.limits(CRI_PULL_S=0.05)
-def test_a_pull_that_never_finishes_fails(tmp_path):
-    with socket.socket(socket.AF_UNIX) as silent:
-        silent.bind(str(tmp_path / "s"))
-        silent.listen()
-        engine = CriEngine(str(tmp_path / "s"), "owner", tmp_path)
-        with pytest.raises(CannotStartError, match="can reach the registry") as raised:
-            engine.pull(Container(image="a"), lambda _: True)
-    assert states("CRI_PULL_S", str(raised.value))
+@pytest.mark.limits("CRI_PULL_S")
+def test_a_pull_that_never_finishes_fails_and_the_next_pull_succeeds(tmp_path):
+    def pull_image(request, context):
+        is_reachable.wait()
+        return b""
+
+    is_reachable, server = threading.Event(), grpc.server(ThreadPoolExecutor(2))
+    methods = {"PullImage": grpc.unary_unary_rpc_method_handler(pull_image)}
+    service = grpc.method_handlers_generic_handler("runtime.v1.ImageService", methods)
+    server.add_generic_rpc_handlers([service])
+    server.add_insecure_port(f"unix:{tmp_path}/s")
+    server.start()
+    engine = CriEngine(str(tmp_path / "s"), "owner", tmp_path)
+    with ExitStack() as undo:
+        undo.callback(lambda: server.stop(None).wait())
+        undo.callback(is_reachable.set)
+        with lowered(CRI_PULL_S=0.05):
+            with pytest.raises(CannotStartError, match="can reach the registry") as raised:
+                engine.pull(Container(image="a"), lambda _: True)
+            assert states("CRI_PULL_S", str(raised.value))
+        is_reachable.set()
+        engine.pull(Container(image="a"), lambda _: True)
 
 
 @pytest.mark.parametrize(
