@@ -39,10 +39,13 @@ def shareable(text: str, layout: Layout, environment: Mapping[str, str]) -> Path
     try:
         folder = Path(os.path.realpath(os.path.expanduser(text), strict=True))  # noqa: PTH111
         cause = "" if text and folder.is_dir() else "it is not a folder"
+        str(folder).encode()  # the configuration has to name it
+    except UnicodeEncodeError:
+        cause = "its path isn't valid UTF-8"
     except (OSError, ValueError) as error:
         cause = str(getattr(error, "strerror", error))
     if cause:
-        raise ConfigError(f"{text!r} can't be shared: {cause}", remedy="Name an existing folder.")
+        raise ConfigError(f"{text!r} can't be shared: {cause}", remedy="Name another folder.")
     if danger := _danger(folder, layout):
         raise ConfigError(
             f"{folder} can't be shared, because it {danger}",

@@ -37,7 +37,9 @@ def share(folder: Path, data: Path, config: Path, say: Callable[[str], None]) ->
         undo.pop_all()
     if needs_lists and (closed := _open_contents(folder, user.pw_uid)):
         say(f"Warning: {closed} of its files and folders can't get an ACL for {user.pw_name}.")
-    say(f"Jobs can read it, and containers can mount it with -v {shlex.quote(f'{folder}:/data')}.")
+    option = f"-v {shlex.quote(f'{folder}:/data')}"
+    how = "`source` and `target` in a spec's `volumes`" if ":" in str(folder) else option
+    say(f"Jobs can read it, and containers can mount it with {how}.")
     parents = [str(path) for path in opened if path != folder]
     if parents:
         say(

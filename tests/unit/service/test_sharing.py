@@ -64,10 +64,12 @@ def test_a_folder_is_shared_by_its_real_path(home, layout, monkeypatch):
         ("~/missing", "No such file"),
         ("/dev/null", "not a folder"),
         ("", "can't be shared"),
+        ("~/caf\udce9", "isn't valid UTF-8"),
     ],
 )
 def test_other_folders_are_refused(home, layout, text, cause):
     (home / "etc").symlink_to("/etc")
+    (home / "caf\udce9").mkdir()
     with pytest.raises(ConfigError, match=cause):
         shareable(text, layout, {})
 
@@ -116,6 +118,14 @@ def test_the_service_can_read_a_shared_folder_and_nothing_else(home, data):
         assert not any(os.access(each, os.R_OK) for each in (home, secret))
         assert not os.access(folder, os.W_OK)
     assert any(f"setfacl --remove user:nobody {home} " in line for line in said)
+
+
+@pytest.mark.parametrize(("name", "has_option"), [("a b", True), ("12:00", False)])
+def test_only_an_option_that_works_is_suggested(home, name, has_option):
+    (home / name).mkdir()
+    said = []
+    sharing.share(home / name, home, Path("/etc/jobd.yaml"), said.append)
+    assert (" -v " in "".join(said)) == has_option
 
 
 def test_without_acls_a_folder_must_be_readable_already(home, data, monkeypatch):
