@@ -45,7 +45,9 @@ def with_checked_volumes(
             raise _refusal(volume, f"can't be used ({error.strerror}); {_remedy(error)}") from None
         volumes.append(replace(volume, source=str(source)))
     roots = (*container.volume_roots, *{cover.source for cover in covers})  # for old supervisors
-    return replace(container, volumes=(*volumes, *covers), volume_roots=roots)
+    taken = {PurePosixPath(cover.target) for cover in covers}
+    tmpfs = {at: size for at, size in container.tmpfs.items() if PurePosixPath(at) not in taken}
+    return replace(container, volumes=(*volumes, *covers), volume_roots=roots, tmpfs=tmpfs)
 
 
 def _source_of(volume: Volume, container: Container, note: Callable[[str], None]) -> Path:
@@ -138,10 +140,10 @@ def _covers(
 ) -> Iterator[Volume]:
     """Yield an empty, read-only mount for each path in a volume that must be hidden.
 
-    A tmpfs wouldn't do: containerd has none, and Podman fills it with the files that it covers.
+    Another volume hides a path too, but a tmpfs doesn't: Podman copies the covered files into it.
     """
     top = PurePosixPath(volume.target)
-    targets = map(PurePosixPath, (*(each.target for each in container.volumes), *container.tmpfs))
+    targets = (PurePosixPath(each.target) for each in container.volumes)
     covered = [target for target in targets if top in target.parents]
     for path in sorted(filter(Path.exists, hidden)):
         target = top / path.relative_to(source)

@@ -32,6 +32,7 @@ GAPS = {
         "test_ulimits_hold_inside": "has no ulimits",
         "test_a_port_that_is_not_published_is_not_the_jobs": "has no `network: none`",
         "test_a_tmpfs_has_its_size_and_is_open_to_any_user": "has no tmpfs",
+        "test_a_tmpfs_gets_no_copy_of_the_data": "has no tmpfs",
         "test_containers_of_a_network_find_each_other": "has no named networks",
         "test_an_absolute_target_is_open_to_any_user": "can't change a folder of the image",
         "test_a_pause_is_noticed": "doesn't report pauses",

@@ -46,3 +46,13 @@ def test_a_cache_is_created_at_its_first_use(node, home):
     assert job["state"] == "succeeded", job
     assert (home / ".cache/huggingface/model").read_text() == "weights\n"
     assert any("created" in record["text"] for record in node.logs(job["id"]))
+
+
+def test_a_tmpfs_gets_no_copy_of_the_data(node, home):
+    """Podman fills a tmpfs with the files that it covers."""
+    (home / "disk/old/backups").mkdir(parents=True)
+    (home / "disk/old/backups/secret").touch()
+    (node.data / "backups").symlink_to(home / "disk/old/backups")
+    for path in ("/d/old", "/d/old/backups"):
+        job = ended(node, "find /d/old", volumes=["~/disk:/d"], tmpfs={path: "1MiB"})
+        assert lines(node, job) == ["/d/old", "/d/old/backups"], job
