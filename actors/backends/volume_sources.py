@@ -91,9 +91,9 @@ def _check_place(volume: Volume, source: Path, container: Container) -> None:
         raise _refusal(
             volume,
             "is outside the directories that containers may mount on this node "
-            f"({', '.join(container.volume_roots) or 'none'}); on that node, run "
-            f"`sudo jobd install --share {shlex.quote(str(source))}`, or add the directory to "
-            "execution.container.volume_roots",
+            f"({', '.join(container.volume_roots) or 'none'}); add it to "
+            "execution.container.volume_roots on that node. For a service, `jobd install --share "
+            f"{shlex.quote(str(source))}` does that",
         )
 
 
@@ -165,8 +165,8 @@ def _remedy(error: OSError) -> str:
         return "check the path, or create it on this node first"
     if isinstance(error, PermissionError):
         return (
-            "give the node's user access to it and to the directories above it, for example with "
-            "`sudo jobd install --share DIRECTORY` on that node"
+            "give the node's user access to it and to the directories above it. For a system "
+            "service, `sudo jobd install --share DIRECTORY` does that"
         )
     return "check that path on this node"
 

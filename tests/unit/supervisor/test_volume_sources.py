@@ -49,7 +49,7 @@ def test_a_source_is_resolved_and_must_be_in_a_root(home):
     (home / "link").symlink_to("real")
     assert mounted("~/link:/x", "name:/y") == {"/x": f"{home}/real", "/y": "name"}
     for roots in (["~/link/below"], []):
-        assert f"jobd install --share {home}/real`" in refusal("~/link:/x", roots=roots)
+        assert f"service, `jobd install --share {home}/real`" in refusal("~/link:/x", roots=roots)
 
 
 @pytest.mark.parametrize(
