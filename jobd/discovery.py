@@ -13,9 +13,11 @@ from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from itertools import chain
 from pathlib import Path
-from typing import Any, NamedTuple, Self
+from typing import Any, Final, NamedTuple, Self
 
 from actors.errors import DataDirectory
+
+SYSTEM_DATA: Final = Path("/var/lib/jobd")  # of the system service
 
 
 class LocalToken(str):
@@ -112,6 +114,11 @@ def local_nodes(env: Mapping[str, str], *, strict: bool = False) -> Iterator[Loc
             )
         if not stranger and (node := node_in(place)) is not None:
             yield node
+
+
+def has_node(env: Mapping[str, str]) -> bool:
+    """Return whether this machine seems to run a node, even if this user can't use that node."""
+    return os.path.isdir(SYSTEM_DATA) or any(local_nodes(env))  # noqa: PTH112 - Path may raise
 
 
 def noted_places(folder: Path) -> list[Path]:

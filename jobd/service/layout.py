@@ -12,6 +12,7 @@ from msgspec.structs import replace
 from actors.errors import ConfigError
 from jobd import config as configuration
 from jobd.config import Config, NodeSection
+from jobd.discovery import SYSTEM_DATA
 from jobd.user_folders import config_folder, state_folder
 
 UNIT: Final = "jobd.service"
@@ -52,7 +53,7 @@ class Layout(NamedTuple):
 SYSTEM: Final = Layout(
     is_system=True,
     config=Path("/etc/jobd.yaml"),
-    default_data=Path("/var/lib/jobd"),
+    default_data=SYSTEM_DATA,
     unit=Path("/etc/systemd/system", UNIT),
     polkit_rule=Path("/etc/polkit-1/rules.d/50-jobd.rules"),
     old_polkit_rule=Path("/etc/polkit-1/localauthority/50-local.d/jobd.pkla"),

@@ -19,7 +19,7 @@ from jobd.cli.base.failure import CONFLICT, NOT_FOUND, USAGE, Failure
 from jobd.cli.base.output import note
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.follow import ENDED, WAIT_S
-from jobd.discovery import is_loopback, local_nodes
+from jobd.discovery import has_node, is_loopback
 
 _HOST: Final = "127.0.0.1"
 _LAST_PORT: Final = 65_535
@@ -146,7 +146,7 @@ def listening(
 ) -> Iterator[list[tuple[socket.socket, int]]]:
     """Give a local listener for each port of a job. Raises Failure if a chosen port is taken."""
     # A job on this machine needs its port for itself, even if it has not opened that port yet.
-    may_run_here = is_loopback(client.nodes[0].hostname or "") or any(local_nodes(os.environ))
+    may_run_here = is_loopback(client.nodes[0].hostname or "") or has_node(os.environ)
     with ExitStack() as stack:
         listeners = []
         for each in forwards:

@@ -147,15 +147,18 @@ def test_a_server_whose_spec_is_hidden_keeps_its_port_on_this_machine(served, jo
     assert (ran.code, f"127.0.0.1:{port} ".encode() in ran.out) == (0, False), ran.err
 
 
-@pytest.mark.parametrize("has_node", [False, True])
+@pytest.mark.parametrize("node", [None, "own", "service"])
 def test_a_job_keeps_its_port_on_a_machine_that_has_a_node_but_uses_another(
-    tmp_path, monkeypatch, has_node
+    tmp_path, monkeypatch, node
 ):
     monkeypatch.chdir(tmp_path)
     monkeypatch.delenv("XDG_RUNTIME_DIR", raising=False)
-    if has_node:
+    monkeypatch.setattr("jobd.discovery.SYSTEM_DATA", tmp_path / "service")
+    if node == "service":
+        (tmp_path / "service").mkdir()  # only its own user can look into it
+    if node == "own":
         (tmp_path / "jobd-data/run").mkdir(parents=True)
         (tmp_path / "jobd-data/run/node.json").write_text('{"url": "http://127.0.0.1:1"}')
     client, port = Client(lambda: Found("given", ("https://cloud.invalid",), "token")), free_port()
     with listening(client, {"type": "command"}, [Forward(port)]) as ((listener, _),):
-        assert (listener.getsockname()[1] == port) != has_node
+        assert (listener.getsockname()[1] == port) == (node is None)
