@@ -43,7 +43,7 @@ class NewInvite(msgspec.Struct, frozen=True, omit_defaults=True):
     """A new invite. A replay contains only its id, so revoke that id and create another.
 
     `install_line` is a shell command that installs this node's release on another machine and uses
-    the invite there. It is null if pip installed this node, or if it has no public listener.
+    the invite there. It is absent if pip installed this node, or if it has no public listener.
     """
 
     id: str
