@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import time
-from contextlib import closing
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import Any, Final
 
@@ -21,6 +22,7 @@ from jobd.cli.cluster.node_names import node_id
 _LOOK_S: Final = 0.3
 _KINDS: Final = {"upgrade": "upgrade", "config": "change of settings", "restart": "restart"}
 _UNDER_WAY: Final = ("preparing", "trial")
+_NO_ROUTE: Final = "no such route"  # the response of 0.1.0 and 0.2.0
 
 
 @click.command()
@@ -143,12 +145,14 @@ class _Node:
 
     def machine(self) -> Any:
         """Return its release, its remote settings and its last change."""
-        return self._client.get(f"{self._path}/machine")
+        with _explaining_an_old_node():
+            return self._client.get(f"{self._path}/machine")
 
     def change(self, kind: str, body: dict[str, Any] | None, form: str) -> None:
         """Make a change and report its outcome. Raises Failure unless it succeeds."""
         try:
-            begun = self._client.submit(f"{self._path}/{kind}", body=body).json["change"]
+            with _explaining_an_old_node():
+                begun = self._client.submit(f"{self._path}/{kind}", body=body).json["change"]
             machine = self._outcome(begun) if begun else self.machine()
         except KeyboardInterrupt:
             note(f"jobctl: the {_KINDS[kind]} continues if it has begun. {self._to_see}")
@@ -216,7 +220,9 @@ class _Node:
         try:
             return self._client.wait(f"{self._path}/machine")
         except (Unreachable, Refused) as error:
-            if error.status != 503:
+            if error.cause == _NO_ROUTE:  # the client has failed over to an old node
+                self._client.prefer(self._client.nodes[-1])
+            elif error.status != 503:
                 raise
         return None
 
@@ -224,6 +230,19 @@ class _Node:
         if step != self._said:
             note(f"jobctl: {self._name}: {step}")
         self._said = step
+
+
+@contextmanager
+def _explaining_an_old_node() -> Iterator[None]:
+    try:
+        yield
+    except Refused as error:
+        if error.cause == _NO_ROUTE:
+            error.remedy = (
+                "The node that jobctl contacts may be older than JobD 0.3.0. "
+                "Upgrade it on its machine, or contact another node."
+            )
+        raise
 
 
 def _release(machine: dict[str, Any]) -> str:

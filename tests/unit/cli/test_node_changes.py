@@ -20,6 +20,7 @@ from actors.model.level import Level
 from actors.model.node import NodeRecord
 from actors.model.session import Session
 from jobd.api.base.message import ApiReply
+from jobd.cli.base.client import Client, Refused
 from jobd.cli.cluster import node_changes
 from jobd.release.installed import Release
 from jobd.release.installer.manifest import MANIFEST, Manifest
@@ -195,6 +196,23 @@ def test_a_repeated_request_begins_one_change_and_each_end_is_announced(
     assert [restart("a"), restart("a"), restart("b")] == [202, 200, 202]
     until(lambda: len(ended(served)) == 2)
     assert [event["change"] for event in ended(served)] == [each.id for each in machine.begun]
+
+
+def test_a_contacted_node_that_lacks_the_routes_is_explained_or_waited_out(
+    jobctl: Jobctl, machine: MemoryMachine, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """While the contacted node restarts, jobctl turns to another node, which may run 0.2.0."""
+    request, unknown = Client.request, ["restart", "machine"]
+
+    def as_of_0_2_0(client: Client, method: str, path: str, **more: object) -> object:
+        if unknown and path.endswith(unknown[0]):
+            del unknown[0]
+            raise Refused(404, {"type": "urn:jobd:problem:not_found", "detail": "no such route"})
+        return request(client, method, path, **more)
+
+    monkeypatch.setattr(Client, "request", as_of_0_2_0)
+    assert "Upgrade it on its machine" in jobctl("node", "restart", "n1").err
+    assert (jobctl("node", "restart", "n1").code, unknown) == (0, [])
 
 
 class Failing:
