@@ -6,7 +6,7 @@ L1  The program has no double quote, backslash, backtick, `!`, `$` or `%`. Betwe
 L2  The new machine can't verify the node's certificate yet, so it trusts only the digest. It reads
     no more than the archive's size, and the download carries no part of the invite.
 L3  An installation that stops halfway may have used up the invite, after which the node refuses
-    the download. The line then runs the installed copy of the archive, if that has the digest.
+    the download. The line then runs an installed copy of the archive that has the digest.
 """
 
 from __future__ import annotations
@@ -24,40 +24,40 @@ LOGIN_NOTES: Final = (
     "On Windows, replace python3 with py. The line installs code that this cluster supplies.",
     "If JobD is already installed there, `jobctl login INVITE` is enough.",
 )
-_SYSTEM_COPY: Final = "/usr/local/jobd/release.zip"
-_USER_COPY: Final = "~/.local/share/jobd/release.zip"
+_COPIES: Final = "'/usr/local/jobd/release.zip','~/.local/share/jobd/release.zip'"
 _TIMEOUT_S: Final = 60
 
 
 def join_line(release: Release, address: str, invite: str) -> str:
     """Return the line for a new node. The node at HOST:PORT `address` serves the release."""
-    program = _program(release, address, _SYSTEM_COPY)
-    return f'sudo python3 -I -c "{program}" --join {invite} --remote-upgrades'
+    return f'sudo python3 -I -c "{_program(release, address)}" --join {invite} --remote-upgrades'
 
 
 def login_line(release: Release, address: str, invite: str) -> str:
     """Return the line for a person's machine."""
-    return f'python3 -I -c "{_program(release, address, _USER_COPY)}" --login {invite}'
+    return f'python3 -I -c "{_program(release, address)}" --login {invite}'
 
 
-def _program(release: Release, address: str, installed_copy: str) -> str:
+def _program(release: Release, address: str) -> str:
     statements = (
-        "import hashlib,http.client as h,pathlib as P,ssl,subprocess,sys,tempfile",
+        "import hashlib,http.client as h,os.path as o,pathlib as P,ssl,subprocess,sys,tempfile",
         "sys.tracebacklimit=0",
-        f"d='{release.digest}'",
-        f"c=h.HTTPSConnection('{address}',timeout={_TIMEOUT_S},"
-        "context=ssl._create_unverified_context())",
+        f"a,d='{address}','{release.digest}'",
+        "sys.excepthook=lambda t,e,_:sys.exit("
+        "f'The download from {a} failed: {e}. Check that node and its firewall.')",
+        f"c=h.HTTPSConnection(a,timeout={_TIMEOUT_S},context=ssl._create_unverified_context())",
         "c.request('GET','/install/'+d)",
         "r=c.getresponse()",
-        f"k=P.Path('{installed_copy}').expanduser()",
-        f"b=k.read_bytes() if r.status==404 and k.exists() else r.read({release.size})",
-        "hashlib.sha256(b).hexdigest()==d or sys.exit({"
+        f"k=filter(o.isfile,map(o.expanduser,[{_COPIES}]))",
+        f"b=[P.Path(f).read_bytes() for f in k] if r.status==404 else [r.read({release.size})]",
+        "sys.excepthook=sys.__excepthook__",
+        "b=[x for x in b if hashlib.sha256(x).hexdigest()==d] or sys.exit({"
         "200:'The download has the wrong SHA-256, so nothing was run.',"
         "404:'This line is used up or outdated. Ask for a new invite.'"
         "}.get(r.status,f'HTTP error {r.status}. Try again later.'))",
         "t=tempfile.TemporaryDirectory()",  # it is private, and removes itself at exit
         "p=P.Path(t.name,'jobd.zip')",
-        "p.write_bytes(b)",
+        "p.write_bytes(b[0])",
         "sys.exit(subprocess.call([sys.executable,'-I',p,*sys.argv[1:]]))",
     )
     return ";".join(statements)

@@ -6,6 +6,7 @@ import ast
 import hashlib
 import json
 import os
+import re
 import shlex
 import shutil
 import socket
@@ -17,13 +18,16 @@ from pathlib import Path
 import pytest
 
 from jobd.dev.free_port import free_port
+from jobd.release.installed import release_in
 from jobd.release.installer.manifest import Manifest
+from jobd.release.line import join_line, login_line
 from tests.integration.access.conftest import public_node
 from tests.parts import need
 from tests.unit.access.certificates import Ca
 
 pytestmark = pytest.mark.slow
 
+PUBLIC = "JOBD_CFG_HTTP__PUBLIC"
 INSTALLER = """\
 import json, os, sys
 print(json.dumps([sys.argv[1:], os.stat(os.path.dirname(sys.argv[0])).st_mode & 0o777]))
@@ -66,7 +70,7 @@ def cloud(tmp_path_factory, archive):
     own.issue("jobs.example.org")
     node.program = ("-c", AS_INSTALLED.format(str(archive.parent)))
     node.environment |= {
-        "JOBD_CFG_HTTP__PUBLIC": f"{loopback()}:{free_port()}",
+        PUBLIC: f"{loopback()}:{free_port()}",
         "JOBD_CFG_HTTP__TLS__CERT": str(own.files.chain),
         "JOBD_CFG_HTTP__TLS__KEY": str(own.files.key),
     }
@@ -139,7 +143,7 @@ def test_one_altered_byte_stops_the_line(invited, archive, paste):
 
 
 def test_a_used_line_runs_only_an_installed_copy_of_the_archive(
-    invited, archive, jobctl, paste, tmp_path
+    cloud, invited, archive, jobctl, paste, tmp_path
 ):
     assert jobctl("login", invited["invite"]).code == 0
     used_up = "This line is used up or outdated. Ask for a new invite.\n"
@@ -151,3 +155,14 @@ def test_a_used_line_runs_only_an_installed_copy_of_the_archive(
     assert paste(invited["install_line"]).stderr == used_up
     shutil.copy(archive, copy)
     assert paste(invited["install_line"]).returncode == 3
+    for_node = join_line(release_in(archive.parent), cloud.environment[PUBLIC], "used")
+    assert paste(for_node.removeprefix("sudo ")).returncode == 3
+
+
+def test_a_line_names_the_address_that_it_cannot_reach(archive, paste):
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        address = f"127.0.0.1:{closed.getsockname()[1]}"
+        done = paste(login_line(release_in(archive.parent), address, "unused"))
+    assert done.returncode == 1
+    assert re.fullmatch(f"The download from {address} failed: .*refused.*firewall.*\n", done.stderr)
