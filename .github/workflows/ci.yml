@@ -24,7 +24,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [quick, slow, lowest, upgrade]
+        stage: [quick, slow, ui, lowest, upgrade]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
@@ -35,3 +35,4 @@ jobs:
       - run: scripts/test "$STAGE"
         env:
           STAGE: ${{ matrix.stage }}
+          JOBD_REQUIRE: ${{ matrix.stage == 'ui' && 'browser' || '' }} # the runner has Chromium
