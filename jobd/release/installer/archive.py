@@ -17,7 +17,7 @@ from .manifest import archive_manifest
 
 BASE_LOCK: Final = "requirements.lock"
 DEFAULT_INDEX: Final = "default-index.txt"
-_REMEDY: Final = "Download or build it again."
+DAMAGE_REMEDY: Final = "Download or build the release again."
 
 
 def extra_lock(extra: str) -> str:
@@ -40,7 +40,7 @@ class Archive:
         try:
             return self._members.read(name)
         except (KeyError, zipfile.BadZipFile, zlib.error) as error:
-            raise InstallError(f"the release is damaged: {error}", _REMEDY) from None
+            raise InstallError(f"the release is damaged: {error}", DAMAGE_REMEDY) from None
 
     def checked_extras(self, extras: Iterable[str]) -> tuple[str, ...]:
         """Return the names in order. Raises InstallError unless the release offers them all."""
@@ -79,5 +79,5 @@ class Archive:
     def _wheel(self) -> bytes:
         content = self.read(self.wheel)
         if not zipfile.is_zipfile(io.BytesIO(content)):
-            raise InstallError(f"the release is damaged: {self.wheel} is no wheel", _REMEDY)
+            raise InstallError(f"the release is damaged: {self.wheel} is no wheel", DAMAGE_REMEDY)
         return content

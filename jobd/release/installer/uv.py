@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import os
+import re
 import sys
 import zipfile
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
 
+from .archive import DAMAGE_REMEDY
 from .failure import InstallError
 from .index import Sources
 from .interpreter import SUPPLIED, SUPPORTED, find_python
@@ -16,6 +18,11 @@ from .programs import program, run, say
 from .uv_wheel import NETWORK_REMEDY
 
 _LOCK: Final = ".lock"  # every user may write to it, and could block uv with it
+_REMEDIES: Final = {
+    "Hash mismatch": "A download was damaged or altered. Repeat the command.",
+    r"Failed to \w+\W+jobd[-_]cluster": DAMAGE_REMEDY,
+    "has no usable wheels": "That package has no wheel for this machine. Install JobD with pip.",
+}
 
 
 class Uv:
@@ -57,8 +64,9 @@ class Uv:
         try:
             self._run(arguments, "can't install the packages", NETWORK_REMEDY)
         except InstallError as error:
-            if "Hash mismatch" in error.cause:
-                error.remedy = "A download was damaged or altered. Repeat the command."
+            if error.remedy == NETWORK_REMEDY:
+                fitting = (text for sign, text in _REMEDIES.items() if re.search(sign, error.cause))
+                error.remedy = next(fitting, NETWORK_REMEDY)
             raise
         (folder / _LOCK).unlink(missing_ok=True)
 
