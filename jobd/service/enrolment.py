@@ -44,12 +44,6 @@ def enrol(plan: Plan, invite: NodeInvite | None, *, home: Path | None) -> None:
     and OSError.
     """
     data = plan.data
-    if invite and has_served(data):
-        raise DataDirectory(
-            f"{data} already belongs to a cluster, so this node can't join another cluster",
-            remedy=f"Run `jobd uninstall`, move {data} and its configuration file elsewhere, "
-            "and repeat this command.",
-        )
     with ExitStack() as undo:
         user = None if home is None else _user_with_home(home, undo)
         try:

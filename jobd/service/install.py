@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from actors.core.security.invite_text import NodeInvite
-from actors.errors import ConfigError, Unavailable
+from actors.errors import ConfigError, DataDirectory, Unavailable
 from actors.model.ids import NAME_RE
 from jobd.cli.base.client import Client
 from jobd.cli.base.findings import print_findings
@@ -62,7 +62,13 @@ class Options(NamedTuple):
 def install(layout: Layout, systemd: Systemd | None, options: Options, say: Say) -> None:
     """Install or update the service. Repeating this restarts the node. Raises JobdError."""
     data, invite = Path(layout.load_config().node.data), options.invite
-    if invite and has_joined(data) and has_served(data):
+    if invite and has_served(data):
+        if not has_joined(data):
+            raise DataDirectory(
+                f"{data} already belongs to a cluster, so this node can't join another cluster",
+                remedy=f"Run `jobd uninstall`, move {data} and its configuration file elsewhere, "
+                "and repeat this command.",
+            )
         say(f"The node in {data} already belongs to a cluster, so the invite was not used.")
         invite = None
     plan = make_plan(

@@ -13,6 +13,7 @@ import pytest
 
 from jobd.release.installed import release_in
 from jobd.release.installer.interpreter import SUPPLIED
+from jobd.service.layout import user_layout
 from tests.install.archives import archive, environment
 from tests.install.mirror import conda_python, python_download, serving, wheels
 from tests.integration.access.conftest import public_node
@@ -107,6 +108,12 @@ def test_failures_leave_the_earlier_release(laptop, mirror, tmp_path):
     assert "Choose from cri, " in laptop.install(new, "--extra", "s4", code=1)
     cut = archive(tmp_path, version="7.2", broken_wheel=True)
     assert "the release is damaged" in laptop.install(cut, code=1)
+    invalid = archive(
+        tmp_path,
+        version="7.2",
+        edit_wheel=lambda files: files.pop("jobd_cluster-7.2.dist-info/WHEEL"),
+    )
+    assert laptop.install(invalid, code=1).endswith("Download or build the release again.\n")
     empty = archive(tmp_path, version="7.2", edit_wheel=lambda files: files.pop("jobd/config.py"))
     with laptop.start(sys.executable, empty, "--login") as process:
         assert "the new JobD doesn't start" in process.communicate()[0]
@@ -198,6 +205,24 @@ def node(tmp_path_factory):
 def line_of(node):
     made = node.call("POST", "/invites", {"name": "ann", "scopes": ["admin"]})
     return shlex.split(made["install_line"])
+
+
+def test_the_line_of_an_older_cluster_keeps_a_newer_jobd(node, laptop, tmp_path):
+    laptop.install(archive(tmp_path, version="0.10"))
+    said = laptop.run(sys.executable, *line_of(node)[1:])
+    assert "Keeping JobD 0.10" in said and "Logged in" in said
+    assert laptop.environments() == ["0.10"]
+    laptop.install(archive(tmp_path, version="0.9"))  # without an invite, this is a rollback
+    assert laptop.version() == "0.9"
+
+
+def test_a_login_keeps_the_release_of_the_user_s_node(node, laptop, tmp_path):
+    laptop.install(archive(tmp_path, version="0.1"))
+    unit = user_layout({"HOME": str(laptop.home)}).unit
+    unit.parent.mkdir(parents=True)
+    unit.write_text(f'ExecStart="{laptop.root}/current/bin/jobd" start')
+    assert "Logged in" in laptop.run(sys.executable, *line_of(node)[1:])
+    assert laptop.environments() == ["0.1"]
 
 
 @pytest.mark.parametrize("version", ["3.8", "3.10"])

@@ -65,6 +65,12 @@ def test_five_steps_lead_to_the_first_job(tmp_path):
             "jobctl run --node pc -t python /srv/job.py", user="ann"
         )
 
+        # A line that can't work leaves a node's release alone.
+        shutil.copy(archive(tmp_path, version="7.1"), cloud.root / "srv")
+        for invite in (join.split()[-2], join.split()[-2][:-9], login.split()[-1]):
+            assert "unchanged" in cloud.run(f"python3 /srv/jobd-7.1.zip --join {invite}", code=1)
+        assert "7.1" not in cloud.run("jobd --version")
+
         removal = re.findall(r"(?m)^  (sudo rm .*)", pc.run("sudo jobd uninstall", user="ann"))
         pc.run(*removal, user="ann")
         assert pc.run("find /usr/local -name 'job*'") == ""

@@ -73,7 +73,7 @@ def main(path: Path, arguments: Sequence[str]) -> int:
     parser = make_parser(path.name)
     options = parser.parse_args(arguments)
     check_options(parser, options)
-    return reporting_failures(lambda: _carry_out(Archive(path.read_bytes()), options))
+    return reporting_failures(lambda: _carry_out(Archive(path.read_bytes()), options, arguments))
 
 
 def reporting_failures(work: Callable[[], int]) -> int:
@@ -105,7 +105,7 @@ def _leave_foreign_home() -> None:
             os.environ.pop(name, None)
 
 
-def _carry_out(archive: Archive, options: argparse.Namespace) -> int:
+def _carry_out(archive: Archive, options: argparse.Namespace, arguments: Sequence[str]) -> int:
     if options.environment:
         build_environment(archive, options.environment.absolute(), options.extra)
         return 0
@@ -116,15 +116,22 @@ def _carry_out(archive: Archive, options: argparse.Namespace) -> int:
             f"root and the service can't share {SYSTEM.root}: {reason}",
             "Give that folder to root, set its mode to 755, and repeat the command.",
         )
+    if not runs_node and installation.has_user_service():
+        say("Keeping the installed JobD, which runs your node. To upgrade it, leave out --login.")
+        return _log_in(installation.root / "current", options.login)
+    # Whoever pastes a line wants to use its invite, and not to roll back to the cluster's release.
+    if (options.join or options.login) and (newer := installation.newer_than(archive)):
+        copy, version = newer
+        say(f"Keeping JobD {version}, which is newer than {archive.manifest.version}.")
+        return _hand_over([sys.executable, "-I", copy, *arguments], None)
     archive.checked_extras(options.extra)
     with locked(installation.root):
         folder = _install(archive, installation, options, runs_node=runs_node)
-        code = 0
         if runs_node:
             command = [str(program(folder, "jobd")), "install", *_node_options(options)]
             code = _hand_over([*command, "--join"] if options.join else command, options.join)
-        elif options.login:
-            code = _hand_over([program(folder, "jobctl"), "login"], options.login)
+        else:
+            code = _log_in(folder, options.login)
     if notice := installation.path_notice():
         say(f"\n{notice}")
     return code
@@ -141,12 +148,7 @@ def _install(
         folder = folder.with_name(f"{folder.name}-repaired")  # never touch the current environment
     build_environment(archive, folder, extras, is_shared=installation is SYSTEM)
     if runs_node:
-        run(
-            [program(folder, "jobd"), "install", "--dry-run", *_node_options(options)],
-            failure=f"JobD {archive.manifest.version} can't run a node with these settings",
-            remedy="The commands and the service are unchanged.",
-            environment=without_python_settings(),
-        )
+        _rehearse(folder, archive.manifest.version, options)
     installation.switch_to(folder)
     say(f"Installed jobd and jobctl {archive.manifest.version} in {installation.commands}.")
     if previous is None and (notice := installation.pip_notice(archive, extras)):
@@ -154,6 +156,26 @@ def _install(
     if previous != folder:
         installation.clean(keep=[folder, previous])
     return folder
+
+
+def _rehearse(folder: Path, version: str, options: argparse.Namespace) -> None:
+    """Raise InstallError if `jobd install` would reject the settings or the invite."""
+    words, invite = _node_options(options), options.join or ""
+    if os.path.isfile(invite):  # noqa: PTH113 - Path may raise
+        words, invite = [*words, f"--join={invite}"], ""
+    elif invite not in ("", "-"):  # stdin can be read only once
+        words.append("--join=-")
+    run(
+        [program(folder, "jobd"), "install", "--dry-run", *words],
+        failure=f"JobD {version} can't run a node with these settings",
+        remedy="The commands and the service are unchanged.",
+        environment=without_python_settings(),
+        stdin=invite,
+    )
+
+
+def _log_in(folder: Path, invite: str | None) -> int:
+    return _hand_over([program(folder, "jobctl"), "login"], invite) if invite else 0
 
 
 def _node_options(options: argparse.Namespace) -> list[str]:

@@ -20,7 +20,8 @@ from typing import Final, NamedTuple
 from .archive import Archive
 from .cleaning import remove_unused
 from .environment import sync
-from .manifest import ARCHIVE_COPY, environment_manifest
+from .failure import InstallError
+from .manifest import ARCHIVE_COPY, archive_manifest, environment_manifest
 from .programs import program, say
 
 COMMANDS: Final = ("jobd", "jobctl")
@@ -45,6 +46,24 @@ class Installation(NamedTuple):
         except FileNotFoundError:
             return None
         return self.root / name
+
+    def has_user_service(self) -> bool:
+        """Return whether this user's service runs a node from this installation."""
+        config = Path(os.environ.get("XDG_CONFIG_HOME") or Path.home() / ".config")
+        with suppress(OSError):
+            unit = (config / "systemd" / "user" / "jobd.service").read_bytes()
+            # The unit may escape characters of the home folder.
+            return b"/share/jobd/current/" in unit and (self.root / "current").exists()
+        return False
+
+    def newer_than(self, archive: Archive) -> tuple[Path, str] | None:
+        """Return the installed archive and its version, if that version is later."""
+        copy = self.root / ARCHIVE_COPY
+        with suppress(InstallError):  # nothing is installed
+            version = archive_manifest(copy).version
+            if _numbers(version) > _numbers(archive.manifest.version):
+                return copy, version
+        return None
 
     def kept_extras(self, archive: Archive) -> set[str]:
         """Return the installed extras that a release still offers."""
@@ -133,6 +152,11 @@ def user_installation() -> Installation:
     """Return this user's installation, which has the same place on every operating system."""
     local = Path.home() / ".local"
     return Installation(local / "share" / "jobd", local / "bin")
+
+
+def _numbers(version: str) -> list[int]:
+    """Return the numbers of a version, without a suffix such as `rc1`."""
+    return [int(number) for number in re.findall(r"\d+", re.split(r"[^\d.]", version)[0])]
 
 
 def _link(path: Path, target: Path) -> None:

@@ -33,6 +33,7 @@ def run(
     environment: Mapping[str, str] | None = None,
     cwd: Path | None = None,
     timeout_s: float | None = None,
+    stdin: str = "",
 ) -> str:
     """Return a program's output. Raises InstallError with `failure` and its errors.
 
@@ -42,7 +43,7 @@ def run(
     try:
         done = subprocess.run(  # noqa: S603
             [str(word) for word in command],
-            stdin=subprocess.DEVNULL,
+            input=stdin,
             capture_output=True,
             encoding="utf-8",
             errors="replace",
