@@ -23,7 +23,7 @@ from jobd.service.enrolment import enrol, has_joined, has_served
 from jobd.service.layout import SYSTEM_USER, Layout
 from jobd.service.local_node import drained_by_uninstall, running_node, why_not_ready
 from jobd.service.plan import Plan, make_plan
-from jobd.service.remote_upgrades import lost_extras, settle
+from jobd.service.remote_upgrades import replaced_release, settle
 from jobd.service.sharing import share
 from jobd.service.systemd import Systemd
 from jobd.service.wsl import is_under_wsl, windows_steps
@@ -89,7 +89,7 @@ def install(layout: Layout, systemd: Systemd | None, options: Options, say: Say)
             remedy="Stop the node with SIGTERM or Ctrl-C, and repeat this command.",
         )
     _set_up(layout, plan, invite, say)
-    for line in lost_extras(plan.config):
+    for line in replaced_release(plan.config):
         say(line)
     client = None
     if systemd is None:

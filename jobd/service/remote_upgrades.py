@@ -7,6 +7,7 @@ from functools import partial
 from pathlib import Path
 
 from actors.model.codec import SCHEMA
+from jobd import __version__
 from jobd.config import Config
 from jobd.release.installed import lasting_program, own_release, release_in
 from jobd.service.account import as_owner_of
@@ -29,15 +30,18 @@ def launcher_command(config: Config) -> list[str]:
     return [str(lasting_program("python")), "-I", "-m", LAUNCHER, str(data)]
 
 
-def lost_extras(config: Config) -> Iterator[str]:
-    """Warn if this installation is about to replace a remote release that has more extras."""
+def replaced_release(config: Config) -> Iterator[str]:
+    """Say that this installation is about to replace a remote release, which may be newer."""
     data, own = Path(config.node.data), own_release()
     state = _state(data)
     stays = state.installation == own_installation().stamp and launcher_command(config)
-    if own is None or stays or not state.current.release or state.current.schema > SCHEMA:
+    if stays or not state.current.release or state.current.schema > SCHEMA:
         return
     remote = as_owner_of(data, partial(release_in, releases_folder(data) / state.current.release))
-    if remote is not None and (lost := sorted({*remote.extras} - {*own.extras})):
+    if remote is None:
+        return
+    yield f"JobD {__version__} replaces the remote release {remote.version}."
+    if own is not None and (lost := sorted({*remote.extras} - {*own.extras})):
         options = " ".join(f"--extra {extra}" for extra in lost)
         yield f"Warning: the remote release had more extras. To keep them, install with {options}."
 
