@@ -2,42 +2,14 @@
 
 import json
 import os
-import subprocess
-import textwrap
-from pathlib import Path
 
 import pytest
 
 from tests.integration.access.conftest import invite_of, public_node
 from tests.parts import need
+from tests.windows.laptop import Laptop
 
 GREETING = "grüße, 世界"  # not in the legacy code page of Windows
-
-
-class Laptop:
-    """A Windows user who works in a folder."""
-
-    def __init__(self, folder, profile):
-        self.folder, self.profile = folder, profile
-        self._python = Path(os.environ["JOBD_WINDOWS_PYTHON"])
-        self._wine = {name: os.environ[name] for name in ("PATH", "WINEPREFIX", "WINEDEBUG")}
-
-    def run(self, program, *arguments, stdin="", status=0):
-        """Return the standard output, or the standard error if a failure is expected."""
-        file = self._python / ("python.exe" if program == "python" else f"Scripts/{program}.exe")
-        # Wine resets USERPROFILE for the first process, so only a child can get another one.
-        start = "import os, subprocess, sys; os.environ['USERPROFILE'] = sys.argv[1]"
-        start += "; sys.exit(subprocess.call(sys.argv[2:]))"
-        python = ["wine", self._python / "python.exe", "-c", start, f"Z:{self.profile}"]
-        done = subprocess.run(
-            [*python, f"Z:{file}", *arguments],
-            input=textwrap.dedent(stdin).encode(),
-            capture_output=True,
-            cwd=self.folder,
-            env=self._wine | {"LANG": "C.UTF-8"},
-        )
-        assert done.returncode == status, done.stderr.decode(errors="replace")
-        return (done.stderr if status else done.stdout).decode()
 
 
 @pytest.fixture(scope="module")
