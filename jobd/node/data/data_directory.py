@@ -240,7 +240,8 @@ def _replace(path: Path, content: bytes, sync: bool, mode: int) -> None:
 def check_writable(path: Path) -> None:
     """Raise DataDirectory if an entry can't be written, such as a file that root has left."""
     for entry in path.iterdir():
-        if not os.access(entry, os.W_OK):
+        is_usable = entry.name == _LOST_AND_FOUND or os.access(entry, os.W_OK)
+        if not is_usable and os.path.lexists(entry):  # a running node renames temporary files
             raise _unusable(path, f"{entry.name} is not writable")
 
 

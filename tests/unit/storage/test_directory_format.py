@@ -9,8 +9,15 @@ from pathlib import Path
 import pytest
 
 from actors.errors import DataDirectory
-from jobd.node.data.data_directory import FORMAT, NodeDirectory, filling, new_node_id
+from jobd.node.data.data_directory import (
+    FORMAT,
+    NodeDirectory,
+    check_writable,
+    filling,
+    new_node_id,
+)
 from tests.parts import need
+from tests.unit.ordinary_user import without_root
 
 
 def test_the_format_before_is_taken_over(tmp_path: Path) -> None:
@@ -46,3 +53,15 @@ def test_jobs_of_another_user_may_pass_into_a_restored_directory_of_root(tmp_pat
     with filling(tmp_path / "data", new_id=new_node_id()):
         pass
     assert (tmp_path / "data").stat().st_mode & 0o777 == 0o711
+
+
+def test_the_top_of_a_disk_can_be_a_data_directory(top: Path) -> None:
+    top.chmod(0o777)
+    (top / "lost+found").mkdir(mode=0o500)
+    with without_root():
+        NodeDirectory.open(top, new_id="a").close()
+
+
+def test_a_file_that_a_running_node_has_just_renamed_is_no_fault(tmp_path, monkeypatch) -> None:
+    monkeypatch.setattr(Path, "iterdir", lambda path: [path / ".peers.json.new"])
+    check_writable(tmp_path)
