@@ -21,10 +21,11 @@ from actors.execution.agent import RecordChanged
 from actors.execution.keep_awake import StayAwake
 from actors.model.codec import SCHEMA
 from actors.runtime import LoopHost
+from actors.runtime.hosts.clock import SystemClock
 from jobd.config import Config
 from jobd.node.data import data_directory
-from jobd.node.data.link_keys import LinkKeys
 from jobd.node.wiring.actors import PinnedActors
+from jobd.node.wiring.port_keys import open_keys
 from jobd.tls.contexts import CertificateFiles
 from jobd.upgrade.machine import LocalMachine
 
@@ -59,7 +60,7 @@ def check_next_start(running: Config, reload: Callable[[], Config]) -> None:
         )
     data, tls = Path(running.node.data), running.http.tls
     data_directory.check_writable(data)
-    LinkKeys(data).own()
+    open_keys(data, running.cluster, SystemClock())
     if tls.cert:
         CertificateFiles(Path(tls.cert), Path(tls.key)).load()
 
