@@ -222,6 +222,7 @@ def test_a_login_keeps_the_release_of_the_user_s_node(node, laptop, tmp_path):
     unit.parent.mkdir(parents=True)
     unit.write_text(f'ExecStart="{laptop.root}/current/bin/jobd" start')
     assert "Logged in" in laptop.run(sys.executable, *line_of(node)[1:])
+    assert "Leave out --login" in laptop.install(archive(tmp_path), "--extra=s3", code=1)
     assert laptop.environments() == ["0.1"]
 
 

@@ -117,6 +117,11 @@ def _carry_out(archive: Archive, options: argparse.Namespace, arguments: Sequenc
             "Give that folder to root, set its mode to 755, and repeat the command.",
         )
     if not runs_node and installation.has_user_service():
+        if options.extra:
+            raise InstallError(
+                "--login keeps the JobD that runs your node, so it can't add an extra",
+                "Leave out --login to install this release and the extra for that node.",
+            )
         say("Keeping the installed JobD, which runs your node. To upgrade it, leave out --login.")
         return _log_in(installation.root / "current", options.login)
     # Whoever pastes a line wants to use its invite, and not to roll back to the cluster's release.
