@@ -10,9 +10,12 @@ from pathlib import Path
 
 
 def signal_family(session: int, number: int, spared: Collection[int] = ()) -> bool:
-    """Signal a session's processes and their descendants. Return whether there were any."""
+    """Signal a session's processes and their descendants. Return whether there were any.
+
+    Parents come first, or a shell could outlive its child and go on to its next command.
+    """
     children: dict[int, list[int]] = defaultdict(list)
-    found: list[int] = []
+    parents: dict[int, int] = {}  # of the session's processes
     for path in Path("/proc").iterdir():
         with suppress(OSError, ValueError):  # it is no process, or has just ended
             pid = int(path.name)
@@ -20,11 +23,14 @@ def signal_family(session: int, number: int, spared: Collection[int] = ()) -> bo
                 (path / "stat").read_bytes().rsplit(b")")[-1].split()[:4]
             )
             if state != b"Z":
-                (found if int(its_session) == session else children[int(parent)]).append(pid)
+                children[int(parent)].append(pid)
+                if int(its_session) == session:
+                    parents[pid] = int(parent)
+    found = [pid for pid, parent in parents.items() if parent not in parents]
     for pid in found:  # the list grows meanwhile
         found += children[pid]
     is_any = False
-    for pid in set(found).difference(spared):
+    for pid in dict.fromkeys(pid for pid in found if pid not in spared):
         with suppress(OSError):
             os.kill(pid, number)
             is_any = True
