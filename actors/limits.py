@@ -656,7 +656,8 @@ FILE_REREAD_FILES: Final = 2_000
 FILE_MISSING: Final = 8_192
 # A transfer between nodes that makes no progress for this long fails.
 FILE_SILENT_S: Final = 600
-# The share of the data directory's file system that file sets may use. Spare sets are then deleted.
+# The default share of the disk for file sets (`storage.files.max_percent`). Spare sets are then
+# deleted.
 FILES_DISK_PERCENT: Final = 50
 
 # -- containers
@@ -733,10 +734,12 @@ AUDIT_KEEP_BYTES: Final = 1024 * 1024 * 1024
 # Older files of the audit trail are deleted, and the deletion is recorded.
 AUDIT_KEEP_S: Final = 365 * 24 * 3600
 
-# The disk usage above which the oldest job logs are deleted.
-DISK_LOGS_PERCENT: Final = 85
-# The disk usage above which new work is rejected with ReadOnly.
+# The disk usage at which new work is rejected with ReadOnly, unless `storage.min_free` is set.
 DISK_PERCENT: Final = 95
+# The largest default of `storage.min_free`. A disk with more free space always takes new work.
+DISK_FLOOR_BYTES: Final = 10 * 1024**3
+# The free space, as a multiple of `storage.min_free`, at which caches and old job logs are deleted.
+DISK_LOW_FLOORS: Final = 3
 
 # -- servers
 # Requests and connections that wait for servers at one node. Further ones are rejected with Busy.

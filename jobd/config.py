@@ -17,6 +17,7 @@ from typing import Annotated, Any, Final, Literal, NamedTuple, TypeVar, get_args
 
 import msgspec
 
+from actors import limits
 from actors.core.security.url_policy import parse_networks
 from actors.core.spec.quantity import DURATION_PATTERN, SIZE_PATTERN, duration_ms, size
 from actors.core.supervisor.container_rules import ContainerRules, Injection
@@ -59,6 +60,7 @@ _ENGINE: Final = _form(
     "a socket such as unix:///var/run/docker.sock or cri+unix:///run/containerd/containerd.sock",
 )
 _SIZE: Final = _form(SIZE_PATTERN, "a size such as 256MiB")
+_FLOOR: Final = _form(f"auto|{SIZE_PATTERN}", "a size such as 10GiB, or auto")
 _DURATION: Final = _form(DURATION_PATTERN, "a duration such as 10m")
 
 
@@ -103,11 +105,24 @@ class HistorySection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
         return int(self.retention.removesuffix("d"))
 
 
+class FilesSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """storage.files: the share of the disk that the files and artifacts of jobs may take."""
+
+    max_percent: Annotated[int, msgspec.Meta(ge=1, le=100)] = limits.FILES_DISK_PERCENT
+
+
 class StorageSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """storage: the engine of the image, and the history."""
 
     engine: Literal["sqlite", "rocksdb", "memory"] = "sqlite"
     history: HistorySection = HistorySection()
+    files: FilesSection = FilesSection()
+    min_free: Annotated[str, _FLOOR] = "auto"
+
+    @property
+    def min_free_bytes(self) -> int | None:
+        """The free space at which the node stops accepting work. None depends on the disk."""
+        return None if self.min_free == "auto" else size(self.min_free) or 0
 
 
 class LogSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):

@@ -9,15 +9,17 @@ import errno
 import os
 import sqlite3
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Final
 
-from actors import limits
 from actors.core.storage.ports import DiskUsage
+from actors.core.text.sizes import size_text
 from actors.errors import JobdError, ReadOnly, StorageFailed
 
 NO_ROOM: Final = frozenset({errno.ENOSPC, errno.EDQUOT, errno.EFBIG})
+# Holds `storage.min_free` in a data directory. Job supervisors outlive their node and its settings.
+MIN_FREE: Final = "run/min_free"
 _CHUNK: Final = 1 << 20
 
 
@@ -44,19 +46,28 @@ def refusal(what: str, error: OSError) -> JobdError:
 
 
 def disk_usage(path: Path) -> DiskUsage:
-    """Return how full the file system of a path is. Raises OSError."""
+    """Return how full the file system of a path in a data directory is. Raises OSError."""
     found = os.statvfs(path)
     used = (found.f_blocks - found.f_bfree) * found.f_frsize
-    return DiskUsage(used, used + found.f_bavail * found.f_frsize)
+    return DiskUsage(used, used + found.f_bavail * found.f_frsize, _min_free_bytes(path))
+
+
+def _min_free_bytes(path: Path) -> int | None:
+    for folder in (path, *path.parents):
+        with suppress(OSError):
+            content = (folder / MIN_FREE).read_bytes()
+            return int(content) if content.isdigit() else None
+    return None
 
 
 def check_room(path: Path, size_bytes: int) -> None:
     """Raise OSError unless the disk of a path can spare this much for the files of a job."""
-    if size_bytes and size_bytes > (spare_bytes := disk_usage(path).spare_bytes):
+    if size_bytes and size_bytes > (disk := disk_usage(path)).spare_bytes:
         raise OSError(
             errno.ENOSPC,
-            f"{size_bytes} more bytes are needed, but the node's disk can spare only "
-            f"{max(0, spare_bytes)} and stay below {limits.DISK_PERCENT}% (DISK_PERCENT)",
+            f"the files need another {size_text(size_bytes)}, but the node's disk has "
+            f"{size_text(disk.free_bytes)} free, and files must leave "
+            f"{size_text(disk.free_bytes - disk.spare_bytes)} (1.2 times storage.min_free)",
         )
 
 

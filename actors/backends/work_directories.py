@@ -166,7 +166,7 @@ def write_files(entries: Sequence[FileEntry], top: Path, read: Read, check: Chec
 
     def progress(size_bytes: int) -> None:
         check()
-        check_room(top, size_bytes)  # others use the disk meanwhile
+        check_room(top.parent, size_bytes)  # others use the disk meanwhile
 
     check_room(top.parent, sum(entry.size_bytes for entry in entries))
     unpack(entries, top, read, progress=progress)

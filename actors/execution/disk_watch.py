@@ -1,7 +1,7 @@
 """The actor that keeps the disk from filling up, by deleting old data and then rejecting work.
 
-When usage reaches `DISK_LOGS_PERCENT`, it has spare copies of file sets evicted, and then the
-oldest job logs deleted, until usage falls below that. At `DISK_PERCENT`, the replica rejects new
+At `DISK_LOW_FLOORS` times the floor, it has spare copies of file sets evicted, and then the
+oldest job logs deleted, until usage falls below that. At the floor, the replica rejects new
 work, but running jobs can still finish and deletions still succeed, which they couldn't on a
 completely full disk. Every check tests both thresholds again, so the node recovers once there is
 free space.
@@ -14,7 +14,7 @@ from typing import Final
 
 import msgspec
 
-from actors import addresses, limits
+from actors import addresses
 from actors.core.storage.ports import DiskUsage
 from actors.execution.run_log import MakeRoom
 from actors.files.messages import EvictFiles
@@ -72,13 +72,13 @@ class DiskWatch(ThreadActor):
 
     def _look(self) -> Iterator[Effect]:
         try:
-            used, total = self._usage()
+            disk = self._usage()
         except FileNotFoundError:
             self._on_gone()
             return
         yield After(_LOOK_EVERY_S, _Look(), key="look")
-        yield Tell(addresses.REPLICA, Room(used * 100 < total * limits.DISK_PERCENT))
-        self._over_bytes = max(0, used + 1 - total * limits.DISK_LOGS_PERCENT // 100)
+        yield Tell(addresses.REPLICA, Room(not disk.is_full))
+        self._over_bytes = disk.excess_bytes
         if self._over_bytes and not self._is_evicting:
             self._is_evicting = True
             yield Ask(addresses.FILES, EvictFiles(self._over_bytes), tag=None)

@@ -213,9 +213,9 @@ class Holdings:
         if size_bytes > usage.budget_bytes:
             raise TooLarge(
                 f"the files need {size_text(size_bytes)}, but node {self._peers.node} keeps at "
-                f"most {size_text(usage.budget_bytes)} of files, which is "
-                f"{limits.FILES_DISK_PERCENT}% of its disk (the fixed limit FILES_DISK_PERCENT)",
-                remedy="Leave some files out, or give the node a larger disk.",
+                f"most {size_text(usage.budget_bytes)} of files, which is their share of its disk "
+                "(storage.files.max_percent)",
+                remedy="Leave some files out, raise that setting, or give the node a larger disk.",
             )
         if size_bytes and size_bytes > usage.room_bytes:
             await self.evict(size_bytes - usage.room_bytes)

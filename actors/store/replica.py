@@ -139,7 +139,7 @@ class ConsensusReplica(LoopActor):
             return "the disk is full"
         if self._has_room:
             return None
-        return f"{limits.DISK_PERCENT}% or more of the disk's space is in use"
+        return "the disk's free space is below storage.min_free"
 
     def group_status(self) -> GroupStatus:
         """Return the state of consensus."""

@@ -90,7 +90,7 @@ class Serving:
             )
 
     def _no_room(self) -> ReadOnly:
-        is_full = f"is at least {limits.DISK_PERCENT}% full (DISK_PERCENT)"
+        is_full = "has less free space than storage.min_free"
         share = f"their share of {limits.TOPICS_DISK_PERCENT}% (TOPICS_DISK_PERCENT)"
         if self._local.has_room():
             return ReadOnly(

@@ -9,10 +9,10 @@ import subprocess
 from collections.abc import Iterator
 from typing import Final
 
-from actors import limits
 from actors.backends.disk import disk_usage
 from actors.backends.wsl import is_wsl
 from actors.core.cluster.heartbeat import CLOCK_SKEW
+from actors.core.text.sizes import size_text
 from jobd.api.views.diagnosis_views import Finding
 from jobd.doctor.subject import Subject, ok, problem, warning
 
@@ -30,13 +30,13 @@ def disk(subject: Subject) -> Iterator[Finding]:
         remedy = f"Make {subject.user} the owner of {data}, or choose another data directory."
         yield problem("disk", f"{subject.user} can't write to {place}", remedy)
         return
-    used, total = disk_usage(place)
-    percent = 100 * used // max(total, 1)
-    fact = f"the disk of {data} is {percent}% full, with {(total - used) / 2**30:.1f} GiB free"
-    remedy = f"Free up space until the disk is less than {limits.DISK_LOGS_PERCENT}% full."
-    if percent >= limits.DISK_PERCENT or subject.has_condition("read_only"):
+    usage = disk_usage(place)._replace(min_free_bytes=subject.config.storage.min_free_bytes)
+    percent = 100 * usage.used // max(usage.total, 1)
+    fact = f"the disk of {data} is {percent}% full, with {size_text(usage.free_bytes)} free"
+    remedy = f"Free up space until more than {size_text(usage.low_bytes)} is free."
+    if usage.is_full or subject.has_condition("read_only"):
         yield problem("disk", f"{fact}, so the node rejects new work", remedy)
-    elif percent >= limits.DISK_LOGS_PERCENT:
+    elif usage.excess_bytes:
         yield warning("disk", f"{fact}, so the node deletes old job logs early", remedy)
     else:
         yield ok("disk", fact)

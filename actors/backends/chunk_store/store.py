@@ -54,9 +54,18 @@ _Edge = tuple[str, int]  # a child's digest and size
 
 
 class DiskChunks:
-    """The `ChunkStore` of a data directory. `disk` measures its file system."""
+    """The `ChunkStore` of a data directory. `disk` measures its file system.
 
-    def __init__(self, directory: Path, disk: Callable[[Path], DiskUsage] = disk_usage) -> None:
+    The chunks may take `max_percent` of that file system.
+    """
+
+    def __init__(
+        self,
+        directory: Path,
+        disk: Callable[[Path], DiskUsage] = disk_usage,
+        max_percent: int = limits.FILES_DISK_PERCENT,
+    ) -> None:
+        self._max_percent = max_percent
         self._directory = directory
         self._disk = disk
         self._reader = ChunkReader(directory)
@@ -343,7 +352,7 @@ class DiskChunks:
         """Return how much space the chunks take, and how much they may take."""
         with refusing(_FAILED):
             disk = self._disk(self._directory.parent)
-        budget_bytes = disk.total * limits.FILES_DISK_PERCENT // 100
+        budget_bytes = disk.total * self._max_percent // 100
         return ChunkUsage(self._used_bytes, budget_bytes, disk.spare_bytes)
 
     # -- deleting

@@ -47,9 +47,8 @@ class DiskInbox:
     @refusing("the copies of results")
     def receive(self, message: CopyPieces) -> PiecesCopied:
         """Add each piece that continues its copy, and return where the copies end."""
-        used, total = self._usage()
-        if used * 100 >= total * limits.DISK_LOGS_PERCENT:  # a copy would displace other logs
-            raise ReadOnly(f"its disk is at least {limits.DISK_LOGS_PERCENT} % full")
+        if self._usage().excess_bytes:  # a copy would displace other logs
+            raise ReadOnly("its disk is low on space")
         if sum(piece.size_bytes for piece in message.pieces) != len(message.data):
             raise InvalidInput("the sizes of the pieces don't match their data")
         positions, start = [], 0

@@ -19,13 +19,14 @@ class Share:
 
     @property
     def is_disk_full(self) -> bool:
-        """Whether DISK_PERCENT of the disk are in use."""
-        return self._exceeds(self._seen.used, limits.DISK_PERCENT)
+        """Whether the disk's free space is down to its floor."""
+        return self._seen._replace(used=self._seen.used + self._added).is_full
 
     @property
     def has_room(self) -> bool:
         """Whether topics are within their share, and the disk is not full."""
-        return not (self.is_disk_full or self._exceeds(self._topics, limits.TOPICS_DISK_PERCENT))
+        share_bytes = self._seen.total * limits.TOPICS_DISK_PERCENT / 100
+        return not (self.is_disk_full or 0 < share_bytes <= self._topics + self._added)
 
     def look(self, topics_bytes: int) -> None:
         """Ask the file system. Raises OSError."""
@@ -34,6 +35,3 @@ class Share:
     def add(self, size: int) -> None:
         """Count bytes that were written."""
         self._added += size
-
-    def _exceeds(self, used: int, percent: int) -> bool:
-        return 0 < self._seen.total * percent <= (used + self._added) * 100

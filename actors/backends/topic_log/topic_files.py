@@ -86,7 +86,7 @@ class TopicFiles:
         size = sum(len(write.batches) for write in writes)
         if size and self._share.is_disk_full:
             raise ReadOnly(
-                f"{limits.DISK_PERCENT}% or more of the disk's space is in use",
+                "the disk's free space is below storage.min_free",
                 remedy="Free space, or lower a topic's retention; writes resume by themselves.",
             )
         with self._store.drafting() as draft:
@@ -137,7 +137,7 @@ class TopicFiles:
         return self._share.has_room
 
     def is_disk_full(self) -> bool:
-        """Return whether DISK_PERCENT of the disk are in use."""
+        """Return whether the disk's free space is down to its floor."""
         return self._share.is_disk_full
 
     # -- reads

@@ -179,18 +179,47 @@ class LogPage(NamedTuple):
 
 
 class DiskUsage(NamedTuple):
-    """A file system as `df` counts it.
+    """A file system as `df` counts it, and the thresholds that follow from its floor.
 
-    `total` is the bytes in use plus those free for this user.
+    `total` is the bytes in use plus those free for this user. `min_free_bytes` is the setting
+    `storage.min_free`, if the node has it.
     """
 
     used: int
     total: int
+    min_free_bytes: int | None = None
+
+    @property
+    def free_bytes(self) -> int:
+        """The space that this user can still write."""
+        return self.total - self.used
+
+    @property
+    def floor_bytes(self) -> int:
+        """The free space at which the node stops accepting work."""
+        if self.min_free_bytes is not None:
+            return self.min_free_bytes
+        return min(self.total * (100 - limits.DISK_PERCENT) // 100, limits.DISK_FLOOR_BYTES)
+
+    @property
+    def is_full(self) -> bool:
+        """Whether the floor has been reached. A file system that reports no size is never full."""
+        return self.total > 0 and self.free_bytes <= self.floor_bytes
 
     @property
     def spare_bytes(self) -> int:
         """The room for the files of jobs, which must not be why the node stops accepting work."""
-        return self.total * (limits.DISK_PERCENT - 1) // 100 - self.used
+        return self.free_bytes - self.floor_bytes * 6 // 5
+
+    @property
+    def low_bytes(self) -> int:
+        """The free space at which the node starts to delete old data."""
+        return self.floor_bytes * limits.DISK_LOW_FLOORS
+
+    @property
+    def excess_bytes(self) -> int:
+        """How much must be deleted until the disk is no longer low on space."""
+        return max(0, self.low_bytes + 1 - self.free_bytes) if self.total else 0
 
 
 class SupervisorPort(Protocol):

@@ -7,7 +7,7 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
-from actors import addresses
+from actors import addresses, limits
 from actors.backends.chunk_store import DiskChunks
 from actors.core.cluster.peers import Peers
 from actors.core.store.view import View
@@ -21,9 +21,9 @@ from jobd.node.wiring.actors import PinnedActors
 FILES: Final = "files"  # in a data directory, and in a backup
 
 
-def open_chunks(data: Path) -> DiskChunks:
+def open_chunks(data: Path, max_percent: int = limits.FILES_DISK_PERCENT) -> DiskChunks:
     """Return the chunk store of a data directory."""
-    return DiskChunks(data / FILES)
+    return DiskChunks(data / FILES, max_percent=max_percent)
 
 
 def marked_sets(data: Path) -> set[str]:

@@ -33,6 +33,7 @@ from actors.core.placement import Offer
 from actors.core.records import buckets
 from actors.core.security.sealing import Vault
 from actors.core.server.stopping import Served
+from actors.core.storage.disk_users import DiskUser
 from actors.core.storage.ports import DiskUsage
 from actors.core.store.level import level_of
 from actors.core.timing.ageing import Ageing
@@ -90,6 +91,7 @@ from jobd.node.wiring.capacity import own_capacity
 from jobd.node.wiring.cluster import Callbacks, start_cluster, start_replica
 from jobd.node.wiring.diagnostics import NodeDiagnostics
 from jobd.node.wiring.disk import open_disk
+from jobd.node.wiring.disk_space import set_floor
 from jobd.node.wiring.execution import start_execution, supervisor_ports
 from jobd.node.wiring.files import open_chunks, start_files
 from jobd.node.wiring.gpus import gpu_probe
@@ -136,6 +138,8 @@ class Node:
     ) -> None:
         self.machine = machine or LocalMachine(config, None, FORMATS, lambda: None)
         self._config, self._directory = config, directory
+        set_floor(directory.path, config.storage.min_free_bytes)
+        self._disk_users: list[DiskUser] = []  # each part adds its own when it starts
         name = config.node.name or socket.gethostname().lower()
         slots = config.node.slots or len(os.sched_getaffinity(0))
         self._capacity = own_capacity(directory.node_id, name, slots, config.node.labels)
@@ -174,7 +178,7 @@ class Node:
         self._artifacts = Artifacts(directory.path / "artifacts")
         self._ports = supervisor_ports(self.host, directory, config.execution)
         self._probe = gpu_probe(self.host)
-        self._chunks = open_chunks(directory.path)
+        self._chunks = open_chunks(directory.path, config.storage.files.max_percent)
         copied_bytes = config.node.copied_artifacts_bytes
         self.files = NodeFiles(self.host, self.state, self.peers, self._chunks, copied_bytes)
         self._history = HistoryProcess(self.host, directory, config)

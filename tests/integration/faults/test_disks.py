@@ -83,7 +83,7 @@ def test_a_nearly_full_disk_takes_nothing_new_and_lets_what_runs_end(small_disk:
         with pytest.raises(Refused) as caught:
             node.submit(cmd="true")
         assert (caught.value.status, caught.value.body["title"]) == (503, "Read-only")
-        assert "95% or more of the disk's space" in caught.value.body["detail"]
+        assert "storage.min_free" in caught.value.body["detail"]
         (small_disk / "go").touch()
         assert node.ended(runs)["state"] == "succeeded"
         time.sleep(1.5)

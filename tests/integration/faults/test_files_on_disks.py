@@ -23,7 +23,7 @@ def test_files_that_do_not_fit_are_refused_and_leave_nothing(small_disk):  # noq
         large, small = (upload(node, {"zeros": bytes(mib << 20)}) for mib in (60, 5))
         job = node.ended(node.submit(cmd="true", files=[large]))
         assert (job["state"], job["reason"]) == ("failed", "files")
-        assert "DISK_PERCENT" in job["detail"]
+        assert "min_free" in job["detail"]
         succeeded(node, node.submit(cmd="true", files=[small]))
         until(lambda: not glob.glob("work/*/*", root_dir=node.data))  # noqa: PTH207 - they vanish
         assert shutil.disk_usage(small_disk).used < 40 << 20

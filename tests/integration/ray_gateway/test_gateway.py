@@ -74,7 +74,7 @@ def leaving(holder, directory, script):
 
 def test_artifacts_do_not_fill_the_disk_of_the_node(holder, tmp_path, monkeypatch):
     seen = shrink_disk(monkeypatch, tmp_path, 4_000_000)
-    assert "DISK_PERCENT" in leaving(holder, tmp_path, "head -c 5000000 /dev/zero > out")
+    assert "min_free" in leaving(holder, tmp_path, "head -c 5000000 /dev/zero > out")
     assert max(seen) < 3_800_000
     assert [path.name for path in tmp_path.iterdir()] == [ENTRIES]
 

@@ -106,19 +106,19 @@ def put(host: SimHost, *, grows: bool) -> Any:
 
 
 def test_below_the_marks_nothing_happens(host: SimHost, disk: Disk) -> None:
-    disk.others = TOTAL * limits.DISK_LOGS_PERCENT // 100 - 6 * LOG_BYTES
+    disk.others = TOTAL * 85 // 100 - 6 * LOG_BYTES
     host.run_for(10.0)
     assert logs(disk) == [0, 1, 2, 3, 4]
     assert isinstance(put(host, grows=True), Committed)
 
 
-@pytest.mark.limits("DISK_LOGS_PERCENT")
+@pytest.mark.limits("DISK_LOW_FLOORS")
 def test_the_oldest_logs_go_until_there_is_room(host: SimHost, disk: Disk) -> None:
-    disk.others = TOTAL * limits.DISK_LOGS_PERCENT // 100 - 3 * LOG_BYTES
+    disk.others = TOTAL * 85 // 100 - 3 * LOG_BYTES
     host.run_for(10.0)
     assert logs(disk) == [3, 4], "three would fit but for their headers"
-    used, total = disk.usage()
-    assert used * 100 < total * limits.DISK_LOGS_PERCENT
+    used, total, _ = disk.usage()
+    assert used * 100 < total * 85
     assert isinstance(put(host, grows=True), Committed)
 
 
@@ -133,7 +133,7 @@ def test_spare_file_sets_go_before_any_log(host: SimHost, disk: Disk) -> None:
             return [Reply(context.reply, freed)]
 
     host.spawn(Files, addresses.FILES)
-    disk.others = TOTAL * limits.DISK_LOGS_PERCENT // 100 - 4 * LOG_BYTES
+    disk.others = TOTAL * 85 // 100 - 4 * LOG_BYTES
     host.run_for(10.0)
     assert (Files.spare_bytes, logs(disk)) == (0, [0, 1, 2, 3, 4])
     disk.others += 2 * LOG_BYTES
@@ -146,7 +146,7 @@ def test_what_is_new_is_refused_while_there_is_little_room(host: SimHost, disk: 
     disk.others = TOTAL * limits.DISK_PERCENT // 100
     host.run_for(10.0)
     assert logs(disk) == [], "none of them is worth a full disk"
-    with pytest.raises(ReadOnly, match="95% or more of the disk's space is in use"):
+    with pytest.raises(ReadOnly, match="free space is below"):
         put(host, grows=True)
     assert isinstance(put(host, grows=False), Committed), "what runs may end"
     disk.others -= 1

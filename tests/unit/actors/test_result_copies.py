@@ -228,7 +228,7 @@ def test_a_job_that_is_deleted_during_its_copy_leaves_nothing(worker, voter):
 
 def test_a_voter_with_a_nearly_full_disk_refuses_copies(worker, voter):
     worker.end(ATTEMPT, 1)
-    voter.used_percent = limits.DISK_LOGS_PERCENT
+    voter.used_percent = 85
     with pytest.raises(ReadOnly):
         worker.send(voter)
 

@@ -201,7 +201,7 @@ async def test_a_voter_that_is_away_or_full_is_passed_over_until_too_few_are_lef
         await a.upload(first := make(1))
         assert a.holders(first.summary.digest) == {"n1", "n3"}
         c.link.is_cut = True
-        sizes = r"need [\d.]+ MiB, but node n2 keeps at most 1\.0 MiB of files, which is 50% of"
+        sizes = r"need [\d.]+ MiB, but node n2 keeps at most 1\.0 MiB of files, which is their"
         with pytest.raises(TooLarge, match=sizes):
             await a.upload(second := make(2))
         b.link.is_cut = True

@@ -234,7 +234,7 @@ async def test_files_that_would_fill_the_disk_are_refused_before_any_is_written(
         digest = await it.store(repeated("zeros", bytes(MIB), 10), data=bytes(MIB))
         seen = shrink_disk(monkeypatch, tmp_path, 10 * MIB)
         problem = await it.prepare(0, needing(set=digest))
-        assert f"{10 * MIB} more bytes" in problem and "DISK_PERCENT" in problem
+        assert "another 10.0 MiB" in problem and "min_free" in problem
         assert max(seen) == 0
         shrink_disk(monkeypatch, tmp_path, 20 * MIB)
         assert await it.prepare(1, needing(set=digest)) == ""

@@ -33,12 +33,12 @@ def docker(root):
 
 
 def test_docker_refuses_them_only_if_its_volumes_are_on_that_disk(work, tmp_path):
-    with pytest.raises(CannotStartError, match="DISK_PERCENT"):
+    with pytest.raises(CannotStartError, match="min_free"):
         copy_in(docker(tmp_path), "c", work, bool)
     copy_in(docker("/proc"), "c", work, bool)
     copy_in(docker(tmp_path / "in a virtual machine"), "c", work, bool)
 
 
 def test_containerd_refuses_them(work, tmp_path):
-    with pytest.raises(CannotStartError, match="DISK_PERCENT"):
+    with pytest.raises(CannotStartError, match="min_free"):
         file_mounts(tmp_path, work, [], bool)

@@ -93,7 +93,7 @@ def test_a_fill_stops_when_others_use_up_the_room(tmp_path, monkeypatch):
         return piece
 
     entries = [FileEntry("a", "file", 15 * len(piece), (digest_of(piece),) * 15)]
-    with pytest.raises(ReadOnly, match="DISK_PERCENT"):
+    with pytest.raises(ReadOnly, match="min_free"):
         WorkDirectories(tmp_path / "work").fill(OPEN, entries, None, read)
     assert max(seen) < 19 * len(piece)
 

@@ -55,7 +55,7 @@ def fetch(api, directory):
 
 def test_artifacts_do_not_fill_the_disk_of_the_node(tmp_path, monkeypatch):
     seen = shrink_disk(monkeypatch, tmp_path, 15 * len(PIECE))
-    with pytest.raises(OSError, match="DISK_PERCENT"):
+    with pytest.raises(OSError, match="min_free"):
         fetch(Exec(), tmp_path)
     assert max(seen) < 0.95 * 15 * len(PIECE)
     assert not list(tmp_path.iterdir())

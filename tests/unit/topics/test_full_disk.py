@@ -30,6 +30,6 @@ def test_a_disk_that_another_program_filled_is_not_blamed_on_topics(
         Client(door.address, token=door.token) as client,
     ):
         client.streams.create("orders")
-        with pytest.raises(ReadOnly, match="disk is at least 95% full") as raised:
+        with pytest.raises(ReadOnly, match="disk has less free space than") as raised:
             client.streams.produce("orders", [{"data": 1}])
     assert "share" not in raised.value.message
