@@ -37,7 +37,6 @@ from jobd.cli.specs.documents import (
 )
 from jobd.cli.specs.job_spec import (
     ARGV,
-    TYPES,
     SpecCommand,
     make_spec,
     name_of,
@@ -58,41 +57,10 @@ Examples:
 """
 
 
-def _only(_ctx: click.Context, _option: click.Parameter, files: tuple[str, ...]) -> str | None:
-    if len(files) > 1:
-        raise click.BadParameter("this command takes one file; use `jobctl apply` for several")
-    return files[0] if files else None
-
-
 @click.command(cls=SpecCommand, epilog=_EXAMPLES)
 @click.argument("name", required=False)
 @click.argument("words", nargs=-1, metavar="[COMMAND | -- ARGV… | IMAGE]")
-@click.option(
-    "-f",
-    "--file",
-    multiple=True,
-    callback=_only,
-    metavar="FILE|-",
-    help="Read the spec from a YAML or JSON file, or from stdin with `-`.",
-)
-@click.option(
-    "-t",
-    "--type",
-    "type_",
-    type=TYPES,
-    default="command",
-    show_default=True,
-    help="The type of job.",
-)
-@click.option(
-    "--module", metavar="FILE|NAME", help="The file or stored module that a JavaScript job runs."
-)
 @spec_options
-@click.option(
-    "--idempotency-key",
-    metavar="KEY",
-    help="Repeating the command with the same key within 24 hours doesn't create a second job.",
-)
 @click.option(
     "--wait", is_flag=True, help="Wait for the job to finish and exit with its exit code."
 )
@@ -105,8 +73,6 @@ def create(
     name: str | None,
     words: tuple[str, ...],
     file: str | None,
-    type_: str,
-    module: str | None,
     idempotency_key: str | None,
     wait: bool,
     follow: bool,
@@ -123,20 +89,20 @@ def create(
     body: Any
     before = before_get(options["get"] if wait or follow else ())
     if file is not None:
-        _check_alone(ctx, (*options, "name", "type_", "module"))
+        _check_alone(ctx, (*options, "name"))
         body = read_job_file(session, file)
     else:
-        named = _name_given(ctx, name)
-        spec = make_spec(named, type_, words, ctx.meta[ARGV], module=module, **options)
+        spec = make_spec(_name_given(ctx, name), words, ctx.meta[ARGV], **options)
         body = settle(session, spec, Path.cwd())
-    _check_is_job(body, waits=wait or follow)
+    if (noun := _noun_of(body)) != "job" and (wait or follow):
+        raise Failure(
+            f"this creates a {noun}, so there is no job to wait for",
+            remedy="Leave out --wait and --follow.",
+            exit_code=USAGE,
+        )
     if wait or follow:
         outlive_output()
-    try:
-        made = _submit(session, body, idempotency_key)
-    except Refused as e:
-        e.file = file
-        raise
+    made = _submit(session, body, idempotency_key, file)
     note_warnings(None, made.get("warnings", ()))
     if made.get("defined"):
         _print_defined(form, made)
@@ -151,17 +117,7 @@ def create(
 @click.command(cls=ShellCommand, context_settings={"allow_interspersed_args": False})
 @click.argument("words", nargs=-1, metavar="[--] CMD…")
 @click.option("--name", help="The job's name.  [default: the program's name]")
-@click.option("--image", help="Run the command in a container from this image.")
-@click.option(
-    "-t",
-    "--type",
-    "type_",
-    type=click.Choice(["command", "python", "wasm"]),
-    default="command",
-    show_default=True,
-    help="With `python` or `wasm`, CMD is a script or a module on this machine, which is sent "
-    "along with the job.",
-)
+@click.option("-d", "--detach", is_flag=True, help="Print the job's id and exit without waiting.")
 @click.option(
     "--interactive",
     is_flag=True,
@@ -176,19 +132,14 @@ def create(
     help="Forward a port of this machine to a port of the job while it runs. Repeatable.",
 )
 @spec_options
-@click.option(
-    "--idempotency-key",
-    metavar="KEY",
-    help="Repeating the command with the same key within 24 hours doesn't create a second job.",
-)
 @click.pass_context
 def run(
     ctx: click.Context,
     /,
     words: tuple[str, ...],
     name: str | None,
-    image: str | None,
-    type_: str,
+    file: str | None,
+    detach: bool,
     interactive: bool,
     forwards: tuple[Forward, ...],
     idempotency_key: str | None,
@@ -206,42 +157,39 @@ def run(
     without waiting for the job to stop.
     """
     session = ctx.ensure_object(Session)
-    argv = ctx.meta[ARGV]
-    if words and argv is not None:  # the command had begun, so these dashes are its own
-        words, argv = (*words, "--", *argv), None
-    if image is not None and type_ != "command":
-        raise Failure(f"--image can't be combined with -t {type_}", exit_code=USAGE)
-    if name is None:
-        name = name_of(words or argv or [(image or "").rpartition("/")[2].partition(":")[0]])
-    if image is not None:
-        options["ports"] = _with_forwarded(options["ports"], forwards)
-    spec = make_spec(
-        name,
-        type_ if image is None else "container",
-        words if image is None else (image, *words),
-        argv,
-        module=None,
-        **options,
-    )
-    if spec.get("trigger", {}).keys() & {"cron", "every", "event"}:
+    if detach and (interactive or forwards):
         raise Failure(
-            "`jobctl run` can't create a schedule or a trigger",
-            remedy="Use `jobctl job create` instead.",
+            "--detach can't be combined with --interactive or --forward",
+            remedy="Connect to the job later, with `jobctl job exec` or `jobctl job forward`.",
             exit_code=USAGE,
         )
+    if file is None:
+        spec = _spec_to_run(name, words, ctx.meta[ARGV], forwards, options)
+    else:
+        _check_alone(ctx, (*options, "name", "words", "interactive", "forwards"))
+        spec = {}
     if interactive:
         spec["interactive"] = True
     check_forwards(spec, forwards)
     outlive_output()
     client, before = session.client, before_get(options["get"])
     with listening(client, spec, forwards) as listeners:
-        job_id = _submit(session, settle(session, spec, Path.cwd()), idempotency_key)["id"]
+        body = settle(session, spec, Path.cwd()) if file is None else _job_in(session, file)
+        made = _submit(session, body, idempotency_key, file)
+        job_id = made["id"]
+        if detach:
+            note_warnings(None, made.get("warnings", ()))
+            click.echo(job_id)
+            return
         with cancelling_on_interrupt(client, job_id), forwarding_to(client, job_id, listeners):
             ended = (
                 interact(client, job_id) if interactive else follow_log(client, job_id, attempt=1)
             )
     get_after_end(client, ended, before)
-    exit_as(ended, was_followed=True)
+    try:
+        exit_as(ended, was_followed=True)
+    finally:
+        _suggest_runs(words, ended)
 
 
 @click.command()
@@ -277,6 +225,55 @@ def batch(session: Session, files: tuple[str, ...], idempotency_key: str | None,
         )
 
 
+def _spec_to_run(
+    name: str | None,
+    words: Sequence[str],
+    argv: Sequence[str] | None,
+    forwards: Sequence[Forward],
+    options: dict[str, Any],
+) -> dict[str, Any]:
+    """Return the spec that the arguments of `jobctl run` describe. Raises Failure."""
+    image = options["image"]
+    if image is None and options["type_"] == "container" and words:
+        image, *words = words
+    if words and argv is not None:  # the command had begun, so these dashes are its own
+        words, argv = (*words, "--", *argv), None
+    if name is None:
+        source = image or options["module"] or ""
+        name = name_of(words or argv or [source.rpartition("/")[2].partition(":")[0]])
+    if image is not None or options["type_"] == "container":
+        options = options | {"image": image, "ports": _with_forwarded(options["ports"], forwards)}
+    spec = make_spec(name, words, argv, **options)
+    if spec.get("trigger", {}).keys() & {"cron", "every", "event"}:
+        raise _not_for_run()
+    return spec
+
+
+def _job_in(session: Session, file: str) -> bytes:
+    """Return the spec in a file. Raises Failure unless it describes a job that runs once."""
+    body = read_job_file(session, file)
+    if _noun_of(body) != "job":
+        raise _not_for_run()
+    return body
+
+
+def _not_for_run() -> Failure:
+    return Failure(
+        "`jobctl run` can't create a schedule or a trigger",
+        remedy="Use `jobctl job create` instead.",
+        exit_code=USAGE,
+    )
+
+
+def _suggest_runs(words: Sequence[str], ended: dict[str, Any]) -> None:
+    """Point to `jobctl runs` if a job's missing program is one of that group's commands."""
+    if words and f"{words[0]!r} was not found" in (ended.get("detail") or ""):
+        from jobd.cli.pipelines.run import runs
+
+        if words[0] in runs.commands:
+            note(f"  Did you mean `jobctl runs {words[0]}`, for pipeline runs?")
+
+
 def _with_forwarded(ports: Sequence[str], forwards: Sequence[Forward]) -> list[str]:
     """Return a container's published ports, plus each forwarded port that isn't among them."""
     from actors.core.supervisor.published_port import published_port
@@ -305,8 +302,11 @@ def _check_alone(ctx: click.Context, parameters: Iterable[str]) -> None:
         raise Failure("-f reads the whole spec from the file", exit_code=USAGE)
 
 
-def _check_is_job(body: Any, *, waits: bool) -> None:
-    """Raise Failure when a spec is of no job, or one to wait for defines what starts jobs later."""
+def _noun_of(body: Any) -> str:
+    """Return whether a job's spec creates a job, a schedule or a trigger.
+
+    Raises Failure for another kind of spec.
+    """
     text = body if isinstance(body, bytes) else json.dumps(body).encode()
     document = Document("-", 1, text)
     if (kind := kind_of(document)) != "job":
@@ -316,15 +316,9 @@ def _check_is_job(body: Any, *, waits: bool) -> None:
             exit_code=INVALID_SPEC,
         )
     try:
-        noun = noun_of(document)
-    except (InvalidSpec, TooLarge):  # the node says where it makes no sense
-        return
-    if waits and noun != "job":
-        raise Failure(
-            f"this creates a {noun}, so there is no job to wait for",
-            remedy="Leave out --wait and --follow.",
-            exit_code=USAGE,
-        )
+        return noun_of(document)
+    except (InvalidSpec, TooLarge):  # the node reports the spec's problems
+        return "job"
 
 
 def _name_given(ctx: click.Context, name: str | None) -> str:
@@ -349,11 +343,12 @@ def _print_defined(form: str, made: dict[str, Any]) -> None:
         print_one(form, made, name=made["defined"])
 
 
-def _submit(session: Session, body: Any, key: str | None) -> dict[str, Any]:
+def _submit(session: Session, body: Any, key: str | None, file: str | None) -> dict[str, Any]:
     headers = YAML if isinstance(body, bytes) else {}
     try:
         return dict(session.client.submit("/jobs", body=body, headers=headers, key=key).json)
     except Refused as refusal:
+        refusal.file = file
         said = [each["message"] for each in refusal.problems if each["path"] == "$.interactive"]
         if any(message.startswith("unknown") for message in said):
             raise too_old("interactive jobs") from None

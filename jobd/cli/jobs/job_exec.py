@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from itertools import pairwise
 from typing import Any, Final
 from urllib.parse import urlencode
 
@@ -36,8 +35,7 @@ class ShellCommand(SpecCommand):
                 raise
         except click.BadParameter as error:
             is_type = error.param is not None and "-t" in error.param.opts
-            names_type = not {("-t", "js"), ("-t", "container")}.isdisjoint(pairwise(own))
-            if not is_type or names_type or {"-ti", "-i", "--interactive"}.isdisjoint(own):
+            if not is_type or {"-ti", "-i", "--interactive"}.isdisjoint(own):
                 raise
         if self.name == "run":
             cause, remedy = "-t means --type in jobctl", "Use `jobctl run --interactive` instead."

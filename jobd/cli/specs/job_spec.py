@@ -35,7 +35,37 @@ def with_slashes(
     return tuple(path.replace(os.sep, "/") for path in paths)
 
 
+def _only(_ctx: click.Context, _option: click.Parameter, files: tuple[str, ...]) -> str | None:
+    if len(files) > 1:
+        raise click.BadParameter("this command takes one file; use `jobctl apply` for several")
+    return files[0] if files else None
+
+
 _OPTIONS: Final = (
+    click.option(
+        "-f",
+        "--file",
+        multiple=True,
+        callback=_only,
+        metavar="FILE|-",
+        help="Read the spec from a YAML or JSON file, or from stdin with `-`.",
+    ),
+    click.option(
+        "-t",
+        "--type",
+        "type_",
+        type=TYPES,
+        default="command",
+        show_default=True,
+        help="The type of job. With `python` or `wasm`, the command is a script or a module on "
+        "this machine, which is sent along with the job.",
+    ),
+    click.option("--image", help="Run the command in a container from this image."),
+    click.option(
+        "--module",
+        metavar="FILE|NAME",
+        help="The file or stored module that a JavaScript job runs.",
+    ),
     click.option(
         "-v",
         "--volume",
@@ -53,6 +83,7 @@ _OPTIONS: Final = (
         help="Publish a container port on the node, by default on any free port. Repeatable.",
     ),
     click.option(
+        "-e",
         "--env",
         "environment",
         multiple=True,
@@ -140,6 +171,11 @@ _OPTIONS: Final = (
     ),
     click.option("--tasks", type=int, help="Split the job into this many numbered tasks."),
     click.option("--parallelism", type=int, help="How many tasks may run at the same time."),
+    click.option(
+        "--idempotency-key",
+        metavar="KEY",
+        help="Repeating the command with the same key within 24 hours doesn't create a second job.",
+    ),
 )
 
 
@@ -167,7 +203,7 @@ class SpecCommand(click.Command):
 
 
 def spec_options(command: _F) -> _F:
-    """Add the options of a job's spec to a command."""
+    """Add the options that `run` and `job create` share."""
     for option in reversed(_OPTIONS):
         command = option(command)
     return command
@@ -175,20 +211,25 @@ def spec_options(command: _F) -> _F:
 
 def make_spec(
     name: str,
-    type_: str,
     words: Sequence[str],
     argv: Sequence[str] | None,
     *,
+    type_: str,
+    image: str | None,
     module: str | None,
     **options: Any,
 ) -> dict[str, Any]:
     """Return the spec that options make, the words before `--`, and `argv`, those behind it."""
+    if image is not None:
+        if type_ not in ("command", "container"):
+            raise Failure(f"--image can't be combined with -t {type_}", exit_code=USAGE)
+        type_, words = "container", (image, *words)
     spec = {"name": name, "type": type_, **what_runs(type_, words, argv, module)}
     if type_ != "container" and (options["volumes"] or options["ports"]):
         raise Failure(
             "-v and -p are only for containers",
-            remedy="Name an image, with --image for `jobctl run` or -t container for `jobctl job "
-            "create`. If the option belongs to your command, put the command after --.",
+            remedy="Name an image with --image. If the option belongs to your command, put the "
+            "command after --.",
             exit_code=USAGE,
         )
     retry = options["retry"]

@@ -56,6 +56,11 @@ def test_missing_program_says_so(jobctl: Jobctl) -> None:
     assert "/no/such/program" in ran.err
 
 
+def test_run_list_suggests_runs_list(jobctl: Jobctl) -> None:
+    assert "Did you mean `jobctl runs list`" in jobctl("run", "list").err.splitlines()[-1]
+    assert "Did you mean" not in jobctl("run", "no-such-program").err
+
+
 def test_any_bytes_and_long_lines_come_through(jobctl: Jobctl, tmp_path: Path) -> None:
     wanted = b"\xff\x00\x1b[31m\n" + b"x" * 3_000_000 + b"\r\n" + b"no newline at the end"
     file = tmp_path / "bytes"

@@ -23,10 +23,6 @@ def test_the_flags_of_docker_get_a_hint(jobctl, flags, command, hint):
     assert (code, "there is no -it" in err, hint in err) == (64, True, True), err
 
 
-def test_a_type_that_run_lacks_is_not_taken_for_the_flags_of_docker(jobctl):
-    assert "'js' is not one of" in jobctl("run", "--interactive", "-t", "js", "a.js").err
-
-
 @pytest.mark.parametrize("command", ["exec {}", "forward {} 80"])
 def test_the_error_for_a_job_that_has_ended_leads_to_the_cause(served, jobctl, command):
     job_id = served.api("POST", "/jobs", COMMAND | {"interactive": True}).json["id"]
