@@ -56,9 +56,8 @@ def changed(settings: Mapping[str, str], change: Change) -> dict[str, str]:
             raise InvalidInput(_not_remote(key), remedy=_instead_of(key))
         if key in change.set and key in change.unset:
             raise InvalidInput(f"{key} is both set and unset", remedy="Give the key only once.")
-    after = {
-        key: text for key, text in {**settings, **change.set}.items() if key not in change.unset
-    }
+    after = {key: text for key, text in settings.items() if key not in change.unset}
+    after |= {key: ",".join(map(str.strip, text.split(","))) for key, text in change.set.items()}
     if len(encoded(after)) > limits.OVERLAY_BYTES:
         raise InvalidInput(
             f"the remote settings would exceed {limits.OVERLAY_BYTES} bytes (OVERLAY_BYTES)",

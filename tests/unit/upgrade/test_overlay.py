@@ -74,6 +74,14 @@ def test_a_mistake_is_rejected_with_a_remedy(key, text, words):
     assert words in refused.value.remedy
 
 
+def test_spaces_around_a_comma_belong_to_no_item():
+    settings = setting("execution.gpu.ignored_programs", "obs, Web Content ,mpv")
+    settings = setting("node.labels", "room=study, disk=ssd", settings)
+    config = configuration.load(None, {}, {}, configuration.Overlay("the test", settings))
+    assert config.execution.gpu.ignored_programs == ("obs", "Web Content", "mpv")
+    assert config.node.labels == {"room": "study", "disk": "ssd"}
+
+
 @pytest.mark.limits("OVERLAY_BYTES")
 def test_the_settings_are_bounded_and_can_be_unset():
     large = setting("execution.gpu.ignored_programs", "x" * (limits.OVERLAY_BYTES - 50))
