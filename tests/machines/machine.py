@@ -139,6 +139,7 @@ def machines(folder, *names, suite="trixie"):
 def _install_tools():
     if not (shutil.which("systemd-nspawn") and shutil.which("socat")):
         install = "apt-get install -qq -y --no-install-recommends systemd-container socat"
+        install += " -o DPkg::Lock::Timeout=300"
         subprocess.run(f"apt-get update -qq && {install}", shell=True, check=True)
 
 
