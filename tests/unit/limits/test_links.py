@@ -79,6 +79,9 @@ def test_watches() -> None:
         await eventually(lambda: first.got)
         host.spawn(lambda: later, "jobd://a/later")
         await eventually(lambda: cluster.link.peers["a"].watched)
+        await cluster.host.stop("/porter")
+        await eventually(lambda: later.got)
+        assert later.got[0].reason == first.got[0].reason
 
     run(scenario)
 
