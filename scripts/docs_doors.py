@@ -299,5 +299,5 @@ def _commands(
     for name, command in sorted(group.commands.items()):
         if isinstance(command, click.Group):
             yield from _commands(command, (*path, name))
-        else:
+        elif not command.hidden:
             yield (*path, name), command

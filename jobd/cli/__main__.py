@@ -18,19 +18,18 @@ from jobd.cli.base.failure import CANCELLED, USAGE, Failure
 from jobd.cli.base.output import note, note_problems
 from jobd.cli.base.session import Session
 from jobd.cli.base.stdio import exit_code_of, streams
-from jobd.cli.commands import Commands
+from jobd.cli.commands import Commands, Jobctl
 from jobd.cli.completion import COMPLETE_VARIABLE
 
 
 def _print_version(ctx: click.Context, param: click.Parameter, wanted: bool) -> None:
     if wanted and not ctx.resilient_parsing:
-        import jobd
-
-        click.echo(f"jobctl {jobd.__version__}")
+        ctx.invoke(cli.commands["version"])
         ctx.exit()
 
 
 @click.group(
+    cls=Jobctl,
     commands=Commands(),
     context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100},
 )
@@ -120,7 +119,7 @@ def _say_usage(error: click.ClickException) -> None:
 
 
 def _elsewhere(verb: str) -> list[str]:
-    """Where a verb is that was looked for without its noun: `jobctl logs`."""
+    """Where a verb is that was looked for without its noun: `jobctl cancel`."""
     return [
         f"jobctl {noun} {verb}"
         for noun, group in cli.commands.items()

@@ -4,51 +4,123 @@ from __future__ import annotations
 
 from collections import UserDict
 from collections.abc import Iterator
+from copy import copy
 from importlib import import_module
 from typing import Any, Final
 
 import click
 
-ENTRY_POINTS: Final = {
-    "actor": "jobd.cli.cluster.actor:actor",
-    "api": "jobd.cli.api:api",
-    "apply": "jobd.cli.apply.apply:apply",
-    "audit": "jobd.cli.access.audit:audit",
-    "backup": "jobd.cli.cluster.backup:backup",
-    "broadcast": "jobd.cli.broadcast:broadcast",
-    "cluster": "jobd.cli.cluster.cluster:cluster",
-    "completion": "jobd.cli.completion:completion",
-    "context": "jobd.cli.access.context:context",
-    "dev": "jobd.cli.cluster.dev:dev",
-    "diff": "jobd.cli.apply.apply:diff",
-    "event": "jobd.cli.triggers.event:event",
-    "gpu": "jobd.cli.cluster.gpu:gpu",
-    "hook": "jobd.cli.triggers.hook:hook",
-    "import": "jobd.cli.importers.import_:import_",
-    "invite": "jobd.cli.access.invite:invite",
-    "job": "jobd.cli.jobs.job:job",
-    "kv": "jobd.cli.kv:kv",
-    "login": "jobd.cli.access.invite:login",
-    "module": "jobd.cli.jobs.module:module",
-    "node": "jobd.cli.cluster.node:node",
-    "pipeline": "jobd.cli.pipelines.pipeline:pipeline",
-    "plan": "jobd.cli.apply.apply:plan",
-    "pool": "jobd.cli.cluster.pool:pool",
-    "run": "jobd.cli.jobs.job_create:run",
-    "runs": "jobd.cli.pipelines.run:runs",
-    "schedule": "jobd.cli.triggers.schedule:schedule",
-    "secret": "jobd.cli.access.secret:secret",
-    "sql": "jobd.cli.sql:sql",
-    "status": "jobd.cli.cluster.node:status",
-    "store": "jobd.cli.cluster.store:store",
-    "stream": "jobd.cli.streams.stream:stream",
-    "token": "jobd.cli.access.token:token",
-    "top": "jobd.cli.cluster.top:top",
-    "trigger": "jobd.cli.triggers.trigger:trigger",
-    "ui": "jobd.cli.ui:ui",
-    "validate": "jobd.cli.apply.apply:validate",
-    "why": "jobd.cli.why:why",
+# The sections of `jobctl --help`, with each command's entry point and summary.
+_SECTIONS: Final = {
+    "Run jobs": {
+        "run": ("jobs.job_create:run", "Run a command as a job and stream its output."),
+        "ps": ("jobs.job:list_", "List jobs, newest first. Short for `job list`."),
+        "logs": ("jobs.job_results:logs", "Show a job's log. Short for `job logs`."),
+        "get": ("jobs.job:get", "Show a job and its output. Short for `job get`."),
+        "exec": ("jobs.job_exec:exec_", "Run a command in a running job. Short for `job exec`."),
+        "job": ("jobs.job:job", "Create, inspect and cancel jobs."),
+        "gpu": ("cluster.gpu:gpu", "List GPUs, pause them, and check whether a job would fit."),
+        "top": ("cluster.top:top", "Show a live view of nodes, slots, the queue and jobs."),
+        "ui": ("ui:ui", "Open the admin UI in your browser."),
+    },
+    "Automate": {
+        "apply": ("apply.apply:apply", "Create or update resources from spec files."),
+        "validate": ("apply.apply:validate", "Check spec files without contacting a node."),
+        "plan": ("apply.apply:plan", "Preview how jobs and pipelines would run."),
+        "diff": (
+            "apply.apply:diff",
+            "Compare spec files with the jobs and pipelines in the cluster.",
+        ),
+        "schedule": ("triggers.schedule:schedule", "Manage schedules."),
+        "pipeline": ("pipelines.pipeline:pipeline", "Define and run pipelines."),
+        "runs": ("pipelines.run:runs", "Inspect, cancel, approve and rerun pipeline runs."),
+        "trigger": (
+            "triggers.trigger:trigger",
+            "Manage triggers for events, webhooks, streams and servers.",
+        ),
+        "hook": (
+            "triggers.hook:hook",
+            "Manage hooks, which send webhooks or start jobs on events.",
+        ),
+        "event": ("triggers.event:event", "Emit, list and follow events."),
+        "broadcast": ("broadcast:broadcast", "Run a job on every node and combine the outputs."),
+        "import": (
+            "importers.import_:import_",
+            "Convert another scheduler's configuration to JobD specs.",
+        ),
+        "why": ("why:why", "Trace a job or a pipeline run back to its original cause."),
+    },
+    "Work with data": {
+        "stream": (
+            "streams.stream:stream",
+            "Manage topics, and produce and consume their records.",
+        ),
+        "kv": ("kv:kv", "Read and write the key-value store."),
+        "secret": ("access.secret:secret", "Manage the secrets that jobs use."),
+        "module": (
+            "jobs.module:module",
+            "Manage stored JavaScript modules, which jobs can run by name.",
+        ),
+        "sql": ("sql:sql", "Query the history of jobs, runs and events with SQL."),
+    },
+    "Manage the cluster": {
+        "status": (
+            "cluster.node:status",
+            "Show the node's status and the number of jobs in each state.",
+        ),
+        "node": ("cluster.node:node", "List, troubleshoot, upgrade, configure and drain nodes."),
+        "cluster": ("cluster.cluster:cluster", "Show the cluster's status and manage its members."),
+        "pool": (
+            "cluster.pool:pool",
+            "Show the Ray and Kubernetes clusters in which jobs can run.",
+        ),
+        "backup": ("cluster.backup:backup", "Create, verify and restore backups."),
+    },
+    "Manage access": {
+        "login": ("access.invite:login", "Log in to a cluster with an invite."),
+        "invite": ("access.invite:invite", "Invite a person or a node to the cluster."),
+        "context": ("access.context:context", "Manage saved cluster connections."),
+        "token": ("access.token:token", "Create, list and revoke API tokens."),
+        "audit": ("access.audit:audit", "Show the audit trail, newest record first."),
+    },
+    "Other commands": {
+        "api": ("api:api", "Send a request to the HTTP API and print the response body."),
+        "actor": ("cluster.actor:actor", "Inspect the actors inside a node."),
+        "store": ("cluster.store:store", "Migrate, export or import the state of a stopped node."),
+        "dev": ("cluster.dev:dev", "Simulate failures in a cluster started with `jobd dev`."),
+        "completion": ("completion:completion", "Print a shell completion script for jobctl."),
+        "version": ("version:version", "Show the version of jobctl."),
+    },
 }
+ENTRY_POINTS: Final = {
+    name: f"jobd.cli.{place}"
+    for section in _SECTIONS.values()
+    for name, (place, _) in section.items()
+}
+# Other names for a group's commands. Every `list` is also called `ls`.
+_ALIASES: Final = {
+    "cluster": {"add": "promote"},
+    "job": {"get": "describe", "why": "explain"},
+    "pipeline": {"trigger": "run"},
+    "schedule": {"fire": "run"},
+}
+
+
+class Jobctl(click.Group):
+    """The top-level command, whose help is grouped by task."""
+
+    def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        """List the commands without importing them."""
+        width = max(map(len, ENTRY_POINTS))
+        for title, section in _SECTIONS.items():
+            with formatter.section(title):
+                formatter.write_dl(
+                    [(name.ljust(width), summary) for name, (_, summary) in section.items()]
+                )
+
+    def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
+        """Return the command that has this name or alias."""
+        return super().get_command(ctx, "ps" if cmd_name == "ls" else cmd_name)
 
 
 class Commands(UserDict[str, click.Command]):
@@ -58,6 +130,7 @@ class Commands(UserDict[str, click.Command]):
         module, _, attribute = ENTRY_POINTS[name].partition(":")
         command: click.Command = getattr(import_module(module), attribute)
         _say_whole(command)
+        _add_aliases(command)
         self.data[name] = command
         return command
 
@@ -80,3 +153,17 @@ def _say_whole(command: click.Command) -> None:
         first, dot, _ = text.partition(". ")
         each.short_help = each.short_help or first + dot.strip()
         _say_whole(each)
+
+
+def _add_aliases(group: click.Command) -> None:
+    """Add each alias as a hidden command, and mention it in the help of the original."""
+    if not isinstance(group, click.Group):
+        return
+    aliases = {"list": "ls"} | _ALIASES.get(group.name or "", {})
+    for name, command in list(group.commands.items()):
+        _add_aliases(command)
+        if (alias := aliases.get(name)) and alias not in group.commands:
+            hidden = copy(command)
+            hidden.name, hidden.hidden = alias, True
+            group.add_command(hidden)
+            command.short_help = f"{command.short_help}  [alias: {alias}]"

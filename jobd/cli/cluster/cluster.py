@@ -7,7 +7,7 @@ from typing import Any, Final
 import click
 
 from jobd.cli.base.complete import NODE
-from jobd.cli.base.failure import Failure
+from jobd.cli.base.failure import CONFLICT, Failure
 from jobd.cli.base.output import (
     Column,
     heard,
@@ -126,6 +126,24 @@ def remove(session: Session, references: tuple[str, ...]) -> None:
             f"A removed node had the key for these secrets: {', '.join(exposed)}",
             "  Unless you wipe its disk, give them new values with `jobctl secret put`.",
         )
+
+
+@cluster.command()
+@click.argument("reference", metavar="NODE", type=NODE)
+@pass_session
+def demote(session: Session, reference: str) -> None:
+    """Demote a voter to a worker.
+
+    The node must be up. The change of voters starts a new epoch.
+    """
+    node = session.client.get(f"/nodes/{node_id(session, reference)}")
+    if node["state"] != "up":
+        raise Failure(
+            f"node/{reference} isn't up, so it can't continue as a worker",
+            remedy=f"If it is gone for good, run `jobctl cluster remove {reference}`.",
+            exit_code=CONFLICT,
+        )
+    click.get_current_context().invoke(remove, references=(reference,))
 
 
 def _exposed_secrets(session: Session) -> list[str]:
@@ -250,7 +268,7 @@ def _lines(body: dict[str, Any]) -> list[str]:
         f"mode       {body['mode']}, epoch {body['epoch']} of {body['cluster'] or 'no cluster id'}",
         f"quorum     {quorums['slow']} of {quorums['voters']} voters"
         f" (fast path {quorums['fast']}), {may_fail} may fail; reachable: {reach}",
-        f"leader     {names.get(body['leader'], body['leader'])} (coordinates recovery)",
+        f"recovery   coordinated by {names.get(body['leader'], body['leader'])}",
         f"commands   {consensus['executed']} executed; {consensus['fast']} fast,"
         f" {consensus['slow']} slow, {consensus['recovered']} recovered by this node",
         (

@@ -119,6 +119,13 @@ def test_a_node_is_asked_to_join_by_a_token(jobctl: Jobctl) -> None:
     assert jobctl("cluster", "token", "list").out.count(b"\n") == 1
 
 
+def test_only_a_voter_that_is_up_is_demoted(jobctl: Jobctl) -> None:
+    lost = jobctl("cluster", "demote", "name-n3")
+    assert (lost.code, "`jobctl cluster remove name-n3`" in lost.err) == (76, True)
+    assert jobctl("cluster", "remove", "name-n3").code == 0
+    assert "continues as a worker" in jobctl("cluster", "demote", "name-n2").err
+
+
 def test_members_are_removed(jobctl: Jobctl) -> None:
     assert "node/name-n3 removed" in jobctl("cluster", "remove", "name-n3").err
     assert b"warning" in jobctl("cluster").out

@@ -187,6 +187,9 @@ LOCAL = {
     "backup restore": "an empty data directory",
     "backup verify": "files only",
     "cluster members": "get_cluster, its members alone",
+    **dict.fromkeys(["exec", "get", "logs", "ps"], "short for a command of `job`"),
+    "cluster demote": "get_node, then remove_member",
+    "version": "this installation",
     "completion": "prints a script",
     "context add": "a file of the user",
     "context delete": "a file of the user",
@@ -216,6 +219,8 @@ LOCAL = {
 def leaves(group: click.Group, path: str = "") -> set[str]:
     found: set[str] = set()
     for name, command in group.commands.items():
+        if command.hidden:  # an alias
+            continue
         if isinstance(command, click.Group):
             found |= leaves(command, f"{path}{name} ")
         if not isinstance(command, click.Group) or command.invoke_without_command:
