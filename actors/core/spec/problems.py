@@ -75,7 +75,9 @@ class Problems:
         listed = self.listed(place)
         if len(listed) == SPEC_PROBLEMS:
             listed.append(Problem("$", 0, 0, f"validation stopped after {SPEC_PROBLEMS} problems"))
-        raise InvalidSpec(listed, remedy=f"`docs/reference/{page}.md` lists every key.")
+        raise InvalidSpec(
+            listed, remedy=f"`docs/reference/{page}.md` in the JobD repository lists every key."
+        )
 
 
 def format_path(path: Path) -> str:
