@@ -20,6 +20,7 @@ from jobd.api.routing.route import Route
 from jobd.http.refusals import REFUSED
 
 _CONTINUE: Final = b"HTTP/1.1 100 Continue\r\n\r\n"
+_PROGRESS_BYTES: Final = 64 * 1024  # a caller with a token gets a new timeout for each such part
 _AGAIN: Final = "check the connection, and send the request again"
 
 
@@ -57,14 +58,19 @@ class Bodies:
         self._size_bytes -= len(body)
 
     async def _read(self, request: web.Request, route: Route, pieces: list[bytes]) -> None:
+        loop, progress_bytes = asyncio.get_running_loop(), 0
         try:
             async with (
-                asyncio.timeout(limits.BODY_TIMEOUT_S),
+                asyncio.timeout(limits.BODY_TIMEOUT_S) as timeout,
                 aclosing(stream_body(request, route)) as arriving,
             ):
                 async for piece in arriving:
                     self._take(len(piece))
                     pieces.append(piece)
+                    progress_bytes += len(piece)
+                    if progress_bytes >= _PROGRESS_BYTES and route.scope != "public":
+                        progress_bytes = 0
+                        timeout.reschedule(loop.time() + limits.BODY_TIMEOUT_S)
         except TimeoutError:
             raise Busy(
                 f"the request body took longer than {limits.BODY_TIMEOUT_S} s to arrive",

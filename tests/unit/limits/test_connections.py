@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import time
 from contextlib import closing
 from http.client import HTTPConnection, HTTPSConnection
 
@@ -35,6 +36,21 @@ def test_a_body_that_stalls(node, path, content_type) -> None:
     refused("BODY_TIMEOUT_S", send_headers).advises("send the request again")
     with lowered(BODY_TIMEOUT_S=60):
         node.submit()
+
+
+@pytest.mark.slow
+@pytest.mark.limits(BODY_TIMEOUT_S=2)
+def test_a_body_on_a_slow_link_may_take_longer_than_the_timeout(node) -> None:
+    def slowly():
+        for _ in range(12):
+            yield b" " * 65536
+            time.sleep(0.2)
+        yield b'{"name": "slow", "type": "command", "cmd": "true"}'
+
+    with closing(HTTPConnection("127.0.0.1", node.port, timeout=60)) as slow:
+        headers = {"Authorization": f"Bearer {node.token}", "Content-Type": "application/json"}
+        slow.request("POST", "/api/v1/jobs", slowly(), headers)
+        assert slow.getresponse().status == 202
 
 
 @pytest.mark.limits(TLS_CONNECTIONS=1)
