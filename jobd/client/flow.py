@@ -100,7 +100,7 @@ def until(
     deadline = math.inf if timeout_s is None else time.monotonic() + timeout_s
     while True:
         left_s = max(0.0, deadline - time.monotonic())
-        found: S = yield replace(ask(min(_WAIT_S, left_s)), deadline=deadline)
+        found: S = yield replace(ask(min(_WAIT_S, left_s)), deadline=deadline, awaits_end=True)
         if found.state in states:
             return found
         if time.monotonic() >= deadline:

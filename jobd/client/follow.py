@@ -31,7 +31,7 @@ class Follow:
         after: str = "",
         ends_with: str | None = None,
     ) -> None:
-        self.operation = operation
+        self.operation = msgspec.structs.replace(operation, awaits_end=ends_with is not None)
         self.is_over = False
         self._kinds = kinds
         self._after = after

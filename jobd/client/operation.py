@@ -48,6 +48,7 @@ class Operation(msgspec.Struct, Generic[T], frozen=True):
     is_read: bool = False
     writer: Writer | None = None  # takes the pieces that come before the answer
     deadline: float = math.inf  # the monotonic time at which the caller's own timeout ends
+    awaits_end: bool = False  # it waits for work that continues while the network is down
 
 
 def operation(

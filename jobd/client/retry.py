@@ -12,6 +12,7 @@
 7. After a node without a quorum has answered a long poll, the next poll goes to another node.
 8. A job can outlive its node's restart. So a job's own client renews its deadline for as long as
    there is no node or no quorum, unless the caller has chosen an address or a timeout.
+9. So does any client that waits for a job or follows its log, unless it was given a timeout.
 """
 
 from __future__ import annotations
@@ -56,7 +57,9 @@ def nodes_and_timeout(
 ) -> tuple[Nodes, float]:
     """Return the nodes and the timeout of a client that was created with these arguments."""
     is_default = address is None and timeout_s is None
-    nodes = Nodes(partial(find_nodes, address, token), is_default=is_default)
+    nodes = Nodes(
+        partial(find_nodes, address, token), is_default=is_default, is_patient=timeout_s is None
+    )
     return nodes, _TIMEOUT_S if timeout_s is None else timeout_s
 
 
@@ -75,7 +78,10 @@ class Nodes:
     shown goes with each read, and the next one waits until it has that.
     """
 
-    def __init__(self, locate: Callable[[], Target], *, is_default: bool = False) -> None:
+    def __init__(
+        self, locate: Callable[[], Target], *, is_default: bool = False, is_patient: bool = False
+    ) -> None:
+        self.is_patient = is_patient
         self._locate = locate
         self.reached = False  # whether any of them ever answered
         self._use(locate(), ())
@@ -190,7 +196,10 @@ class Retry:
         pause_s = self._pause_s(moves)
         if not self._may_try(error):
             raise self._final(error)
-        is_awaited = self._nodes.are_awaited and time.monotonic() < self._operation.deadline
+        outlasts = self._nodes.is_patient and self._operation.awaits_end
+        is_awaited = (
+            self._nodes.are_awaited or outlasts
+        ) and time.monotonic() < self._operation.deadline
         if is_awaited and isinstance(error, ActorUnavailable | NoQuorum):
             self._deadline = time.monotonic() + pause_s + self._timeout_s
             if self._failures == self._nodes.count:

@@ -27,7 +27,7 @@ from jobd.api.table import operations
 from jobd.client.address import GIVEN, Target
 from jobd.client.flow import mint_key, until
 from jobd.client.operation import Operation, nothing, operation
-from jobd.client.retry import Nodes, Retry
+from jobd.client.retry import Nodes, Retry, nodes_and_timeout
 
 REFUSED = ActorUnavailable("refused", maybe_executed=False)
 LOST = ActorUnavailable("lost", maybe_executed=True)
@@ -135,6 +135,17 @@ def test_only_a_job_s_default_client_waits_for_its_node_without_a_deadline(monke
 def test_a_job_waits_for_its_node_only_until_the_timeout_of_a_wait(timeout_s, waits) -> None:
     nodes = Nodes(lambda: Target(("a",), "jobd_job.a.0.1_secret", GIVEN), is_default=True)
     retry = Retry(next(until((), lambda _: LOOK, "job", timeout_s)), nodes, 0)
+    with nullcontext() if waits else pytest.raises(ActorUnavailable):
+        retry.after(LOST, "a")
+
+
+@pytest.mark.parametrize(
+    ("of_client", "of_wait", "waits"), [(None, None, True), (30, None, False), (None, 0, False)]
+)
+def test_a_wait_outlasts_an_outage_unless_it_has_a_timeout(of_client, of_wait, waits) -> None:
+    nodes, _ = nodes_and_timeout("a:1", "jobd_a_secret", of_client)
+    nodes.reached = True
+    retry = Retry(next(until((), lambda _: LOOK, "job", of_wait)), nodes, 0)
     with nullcontext() if waits else pytest.raises(ActorUnavailable):
         retry.after(LOST, "a")
 
