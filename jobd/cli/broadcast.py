@@ -30,7 +30,7 @@ from jobd.cli.base.output import (
 )
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.watch import Screen
-from jobd.cli.jobs.follow import leaving_on_interrupt
+from jobd.cli.jobs.leaving import staying_with
 from jobd.cli.pipelines.run_follow import exit_as_run
 from jobd.cli.specs.broadcast_spec import broadcast_options, make_broadcast
 from jobd.cli.specs.job_spec import ARGV, YAML, SpecCommand
@@ -184,7 +184,7 @@ def _follow(client: Client, group_id: str, form: str) -> None:
     is_live = form in ("table", "wide") and sys.stdout.isatty()
     nodes: dict[str, Any] = {}
     with (
-        leaving_on_interrupt(group_id, "broadcast"),
+        staying_with(client, group_id, "broadcast"),
         Screen() if is_live else nullcontext() as screen,
     ):
         for event, _, data in client.stream(f"/broadcast/{group_id}/stream", {}):

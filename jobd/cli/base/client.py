@@ -2,14 +2,17 @@
 
 Any node of a cluster can serve a request. If a node is unreachable or temporarily unavailable, the
 request goes to the next one. A request that may have been received is repeated only if it is a read
-or has an idempotency key, so that nothing happens twice.
+or has an idempotency key, so that nothing happens twice. Within `client.outage.waiting()`, such
+requests are repeated for as long as the network is down.
 """
 
 from __future__ import annotations
 
 import http.client
 import json
+import math
 import os
+import ssl
 import time
 from collections.abc import Callable, Iterator
 from contextlib import closing, suppress
@@ -20,6 +23,7 @@ from actors.model.ids import make_id
 from jobd.cli.base import failure, transport
 from jobd.cli.base.discovery import DEFAULT_URL, Found
 from jobd.cli.base.failure import Failure
+from jobd.cli.base.outage import QUIET_S, Outage
 from jobd.cli.base.output import note
 from jobd.cli.base.server_events import Event, Parse, read_events
 from jobd.discovery import LocalToken, is_loopback
@@ -30,8 +34,7 @@ YAML: Final = {"Content-Type": "application/yaml"}
 TIMEOUT_S: Final = 90.0  # above the longest wait of the API
 STREAM_TIMEOUT_S: Final = 45.0  # three heartbeats
 PATIENCE_S: Final = 60.0  # how long a node that was there may be away
-QUIET_S: Final = 3.0  # of waiting before it is explained
-PAUSE_S: Final = 0.2
+KEY_LIFE_S: Final = 600.0  # after this, the cluster may have forgotten a key that we generated
 HURRY_S: Final = 10.0  # of a node that may be frozen, while there are others to ask
 _REMEDIES: Final = {  # where the node's own is for those who write HTTP
     "unauthenticated": (
@@ -39,12 +42,15 @@ _REMEDIES: Final = {  # where the node's own is for those who write HTTP
         "in its data directory."
     ),
 }
+_CHECK_NETWORK: Final = "Check your network connection, and that the node is still running."
+_PIECE_BYTES: Final = 64 * 1024
 _JSON: Final = "application/json"
 _LAST: Final = 2**31 - 1  # above every k of a revision
 _CUT_OFF: Final = "has no contact with a majority of the voters"
 _NOT_NOW: Final = {
     "actor_unavailable",
     "busy",
+    "in_flight",
     "mailbox_full",
     "no_quorum",
     "outcome_unknown",
@@ -102,6 +108,7 @@ class Client:
         self._cut_off: set[str] = set()  # the nodes of which the user was told so
         self._has_warned = False  # of a token in clear
         self._idle: dict[str, list[http.client.HTTPConnection]] = {}  # of transfers, by node
+        self.outage = Outage()
         self._go(locate())
 
     def _go(self, found: Found) -> None:
@@ -112,18 +119,23 @@ class Client:
     def _meet(self) -> None:
         """Check that a node answers, and ask it for the others if it is the only one known.
 
-        Raises Unreachable.
+        Raises Unreachable if no node has ever answered.
         """
         if self._others is not None:
             return
         self._others = []
-        if len(self._nodes) > 1 or self.ca:  # the addresses that nodes show serve no TLS
-            self.request("GET", "/healthz")
-            return
         try:
-            shown = self.get("/nodes")["items"]
+            if len(self._nodes) > 1 or self.ca:  # the addresses that nodes show serve no TLS
+                self.request("GET", "/healthz")
+                return
+            shown = self.request("GET", "/nodes").json["items"]
         except Refused:  # a token that may not look, or a node that can't just now
             return
+        except Unreachable as e:
+            if self._reached:
+                return
+            e.may_hold = False  # the caller's own request hasn't been sent
+            raise
         known = {node.netloc for node in self._nodes}
         self._others = [url for url in other_urls(self._nodes[0], shown) if url.netloc not in known]
         self._nodes += self._others
@@ -155,7 +167,7 @@ class Client:
 
     def _pause(self) -> None:
         """Wait a moment, then look where the nodes are now; other ones than before are not they."""
-        time.sleep(PAUSE_S)
+        time.sleep(self.outage.pause_s)
         with suppress(Failure):
             found = self._locate()
             if found.source == self._source and len(found.urls) == 1:
@@ -185,6 +197,7 @@ class Client:
         for left in reversed(range(len(self._nodes))):
             hurry = left and repeatable and not waits
             timeout_s = min(HURRY_S, self._timeout_s) if hurry else self._timeout_s
+            timeout_s = min(timeout_s, self.outage.left_s + HURRY_S)
             try:
                 return self._ask(method, target, body, sent, timeout_s)
             except (Unreachable, Refused) as e:
@@ -215,17 +228,35 @@ class Client:
     ) -> Answer:
         try:
             response = self._send(connection, method, target, body, headers)
+            has_length = response.chunked or response.length is not None
             answer = Answer(response.status, response.headers, response.read())
         except (OSError, http.client.HTTPException) as e:
-            raise Unreachable(self.url, transport.why(e)) from None
-        self._reached = True
+            raise self._lost(transport.why(e)) from None
+        if not (has_length or answer.body):  # `http.client` accepts headers that were cut short
+            raise self._lost("the response is incomplete")
         if answer.status >= 400:
-            raise refusal_of(answer.status, answer.body)
+            refusal = refusal_of(answer.status, answer.body)
+            if self._reached and refusal.is_from_proxy:
+                raise self._lost(f"a proxy responds with {refusal.cause}")
+            self._reached = True
+            raise refusal
+        self._reached = True
+        self.outage.end()
         return answer
+
+    def _lost(self, why: str) -> Unreachable:
+        remedy = _CHECK_NETWORK if self._reached else transport.START_A_NODE
+        return Unreachable(self.url, why, remedy=remedy)
 
     def get(self, path: str, **query: Any) -> Any:
         """Return the JSON of a GET; what is None or () is left out, an empty text is not."""
-        return self.request("GET", path, query=query).json
+        while True:
+            try:
+                return self.request("GET", path, query=query).json
+            except Unreachable as e:
+                if not (self._reached and self.outage.is_waited_out(e.cause)):
+                    raise
+            self._pause()
 
     def find(self, path: str) -> dict[str, Any] | None:
         """Return the JSON of a GET, None where there is nothing."""
@@ -244,12 +275,16 @@ class Client:
         Raises Unreachable at once where no node ever answered.
         """
         if key is None:  # an empty one is the caller's mistake, which the node refuses
-            key = make_id(time.time_ns() // 1_000_000, int.from_bytes(os.urandom(10), "big"))
+            key = new_key()
         headers = {**more.pop("headers", {}), "Idempotency-Key": key}
         self._meet()
         return self._patiently(
-            lambda: self.request("POST", path, body=body, headers=headers, **more)
+            lambda: self.request("POST", path, body=body, headers=headers, **more), KEY_LIFE_S
         )
+
+    def deliver(self, method: str, path: str, body: Any) -> Answer:
+        """Send a write that is safe to repeat without an idempotency key."""
+        return self._patiently(lambda: self.request(method, path, body=body))
 
     def transfer(self, method: str, path: str, body: Any = None) -> Answer:
         """Send one of the many requests of a file transfer, which are all safe to repeat.
@@ -269,7 +304,11 @@ class Client:
                 raise
 
         self._meet()
-        return self._patiently(send)
+        try:
+            return self._patiently(send)
+        except Unreachable as e:
+            e.remedy += " The next transfer of these files resumes where this one stopped."
+            raise
 
     def _ask_again(
         self,
@@ -286,8 +325,11 @@ class Client:
             connection = self._connect(self._timeout_s)
         try:
             answer = self._exchange(connection, method, target, body, headers)
-        except BaseException:
+        except BaseException as e:
             connection.close()
+            with suppress(IndexError):  # each of the others could take a whole timeout to fail
+                while isinstance(e, Unreachable):
+                    idle.pop().close()
             raise
         # Without a socket, it would reconnect without our checks.
         if connection.sock is not None and self._idle.get(node.netloc) is idle:
@@ -312,7 +354,7 @@ class Client:
         while True:
             try:
                 self._meet()
-                return self.get(path, **query)
+                return self.request("GET", path, query=query).json
             except (Unreachable, Refused) as e:
                 if isinstance(e, Refused) and e.code not in _NOT_NOW and e.status < 500:
                     raise
@@ -320,7 +362,7 @@ class Client:
 
     def read(self, path: str, query: dict[str, Any]) -> Answer:
         """Return the answer of a GET that may find the node restarting."""
-        if self._reached:
+        if self._reached or "wait" in query:  # a long poll is too slow to show that a node is there
             self._meet()
         answer = self._patiently(lambda: self.request("GET", path, query=query))
         if "wait" in query and self._is_cut_off(answer.headers):
@@ -361,20 +403,21 @@ class Client:
                     after = event[1] or after
                     if heartbeats or event[0] != "heartbeat":
                         yield event
-                lost = Unreachable(self.url, "the stream ended")
+                lost = self._lost("the stream ended")
             except Unreachable as e:
                 lost = e
             except (OSError, http.client.HTTPException) as e:
-                lost = Unreachable(self.url, transport.why(e))
+                lost = self._lost(transport.why(e))
             except Refused as e:
-                if e.code not in _NOT_NOW:
+                if e.code not in _NOT_NOW and not e.is_from_proxy:
                     raise
                 lost = Unreachable(self.url, e.cause)
             self._next_node()
             failures += 1
             if failures < len(self._nodes):
                 continue
-            if not self._reached or time.monotonic() - since > PATIENCE_S:
+            is_early = time.monotonic() - since <= PATIENCE_S
+            if not (self._reached and (self.outage.is_waited_out(lost.cause) or is_early)):
                 raise lost
             self._pause()
 
@@ -389,28 +432,44 @@ class Client:
                 raise refusal_of(response.status, response.read())
             self._reached = True
             is_cut_off = self._is_cut_off(response.headers)
+            if not is_cut_off:
+                self.outage.end()
             yield from read_events(response, parse)
             if is_cut_off:
                 raise Unreachable(self.url, f"it {_CUT_OFF}")
         finally:
             connection.close()
 
-    def _patiently(self, send: Callable[[], Answer]) -> Answer:
-        deadline = time.monotonic() + PATIENCE_S
-        unknown: Refused | None = None  # it may hold, whatever is said later
+    def _patiently(self, send: Callable[[], Answer], at_most_s: float = math.inf) -> Answer:
+        """Repeat a request for PATIENCE_S after its first failure, or throughout an outage."""
+        last_s = time.time() + at_most_s  # unlike monotonic time, this passes while a laptop sleeps
+        since_s: float | None = None
+        unknown: Unreachable | Refused | None = None  # it may hold, whatever is said later
         told = False
         while True:
             try:
                 return send()
             except (Unreachable, Refused) as e:
-                again = self._reached and (isinstance(e, Unreachable) or e.code in _NOT_NOW)
-                unknown = e if isinstance(e, Refused) and e.may_hold else unknown
-                if not again or time.monotonic() > deadline:
-                    raise (unknown if again else None) or e from None
-                if not told and time.monotonic() > deadline - PATIENCE_S + QUIET_S:
-                    note(f"{e.cause}; trying again for up to {PATIENCE_S:.0f} s")
+                if not (self._reached and (isinstance(e, Unreachable) or e.code in _NOT_NOW)):
+                    raise
+                error = e
+            if error.may_hold and not isinstance(unknown, Refused):
+                unknown = error
+            if isinstance(error, Unreachable) and self.outage.is_waited_out(error.cause):
+                since_s = None
+            else:
+                since_s = since_s or time.monotonic()
+                waited_s = time.monotonic() - since_s
+                if waited_s >= PATIENCE_S or not self.outage.left_s:
+                    break
+                if not told and waited_s >= QUIET_S:
+                    note(f"{error.cause}; trying again for up to {PATIENCE_S:.0f} s")
                     told = True
             self._pause()
+            if time.time() > last_s:
+                break
+        error.may_hold = unknown is not None
+        raise unknown if isinstance(unknown, Refused) else error
 
     def _connect(self, timeout_s: float) -> http.client.HTTPConnection:
         node = self._nodes[0]
@@ -420,7 +479,8 @@ class Client:
             is_exposed = transport.is_readable_on_the_way(connection)
         except OSError as e:
             connection.close()
-            remedy = transport.remedy(e, node, self.ca)
+            is_network = self._reached and not isinstance(e, ssl.SSLCertVerificationError)
+            remedy = _CHECK_NETWORK if is_network else transport.remedy(e, node, self.ca)
             raise Unreachable(self.url, transport.why(e), may_hold=False, remedy=remedy) from None
         try:
             self.check_listener(node)
@@ -443,7 +503,12 @@ class Client:
         body: bytes | None,
         headers: dict[str, str],
     ) -> http.client.HTTPResponse:
-        connection.request(method, target, body, self.headers | headers)
+        if body and len(body) > _PIECE_BYTES:  # on a slow link, each piece gets the whole timeout
+            pieces = (body[i : i + _PIECE_BYTES] for i in range(0, len(body), _PIECE_BYTES))
+            length = {"Content-Length": str(len(body))}
+            connection.request(method, target, pieces, self.headers | headers | length)
+        else:
+            connection.request(method, target, body, self.headers | headers)
         return connection.getresponse()
 
 
@@ -462,8 +527,14 @@ class Refused(Failure):
         )
         self.status = status
         self.may_hold = self.code in ("outcome_unknown", "timeout")
+        self.is_from_proxy = status in (502, 503, 504) and not cause
         self.problems: list[dict[str, Any]] = problem.get("errors", [])
         self.file: str | None = None  # that the places of the problems are in
+
+
+def new_key() -> str:
+    """Return a new idempotency key in the form of an id."""
+    return make_id(time.time_ns() // 1_000_000, int.from_bytes(os.urandom(10), "big"))
 
 
 def refusal_of(status: int, body: bytes) -> Refused:

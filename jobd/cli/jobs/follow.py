@@ -7,13 +7,9 @@ jobctl waits for it and resumes after the last record that it received.
 from __future__ import annotations
 
 import base64
-import os
-import signal
+import math
 import sys
-import threading
 import time
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
 from typing import Any, BinaryIO, Final
 
 from jobd.cli.base import failure
@@ -25,20 +21,6 @@ from jobd.cli.base.stdio import output_is_lost
 
 PAGE_LINES: Final = 500  # the most that a node gives at once
 WAIT_S: Final = 30  # of one long poll; the node's limit is above
-_LEFT: Final = {  # by noun
-    "broadcast": (
-        "jobctl: broadcast {0} continues in the background\n  Run `jobctl broadcast get -w {0}` "
-        "to follow it again."
-    ),
-    "job": (
-        "jobctl: job {0} continues in the background\n  Run `jobctl job logs -f {0}` to follow it "
-        "again."
-    ),
-    "run": (
-        "jobctl: run {0} continues in the background\n  Run `jobctl runs graph -w {0}` to follow "
-        "it again."
-    ),
-}
 ENDED: Final = frozenset(("succeeded", "failed", "cancelled", "expired"))
 
 
@@ -138,7 +120,7 @@ def wait_for(
 
     Meanwhile a terminal is told how it stands.
     """
-    with telling_why(client, job_id):
+    with client.outage.waiting(deadline_s=deadline or math.inf), telling_why(client, job_id):
         return _wait_for(client, job_id, until, deadline)
 
 
@@ -173,65 +155,6 @@ def exit_as(*ended: dict[str, Any], was_followed: bool = False) -> None:
             if exited and len(ended) == 1:
                 note(f"  `jobctl job logs {job['id']}` shows its log.")
     raise SystemExit(next(filter(None, codes), 0))
-
-
-@contextmanager
-def cancelling_on_interrupt(client: Client, job_id: str) -> Iterator[None]:
-    """Ctrl-C cancels the job and goes on following it; once more leaves it.
-
-    The handler does not raise the first time, so a record that is being read is not torn.
-    """
-
-    def cancel() -> None:
-        try:
-            client.request("POST", f"/jobs/{job_id}/cancel", body={"reason": "interrupted"})
-        except Failure as e:
-            note(f"jobctl: the job could not be cancelled: {e.cause}")
-
-    def interrupted(signum: int, frame: object) -> None:
-        signal.signal(signal.SIGINT, signal.default_int_handler)
-        note(f"jobctl: cancelling job {job_id}; press Ctrl-C again to exit without waiting")
-        threading.Thread(target=cancel, daemon=True).start()
-
-    before = signal.signal(signal.SIGINT, interrupted)
-    try:
-        with _leaving_when_killed(_LEFT["job"].format(job_id)):
-            yield
-    finally:
-        signal.signal(signal.SIGINT, before)
-
-
-@contextmanager
-def leaving_on_interrupt(id_: str, noun: str = "job") -> Iterator[None]:
-    """Ctrl-C leaves a job or a run, saying how to come back to it."""
-    left = _LEFT[noun].format(id_)
-    try:
-        with _leaving_when_killed(left):
-            yield
-    except KeyboardInterrupt:
-        note(*left.splitlines())
-        raise
-
-
-@contextmanager
-def _leaving_when_killed(left: str) -> Iterator[None]:
-    """Print what keeps running before a signal such as that of `timeout` ends jobctl."""
-
-    def killed(signum: int, frame: object) -> None:
-        with suppress(OSError):  # past the stream, which may be in the middle of a write
-            os.write(sys.stderr.fileno(), f"{left}\n".encode())
-        signal.signal(signum, signal.SIG_DFL)
-        os.kill(os.getpid(), signum)
-
-    deadly = (signal.SIGTERM,) if sys.platform == "win32" else (signal.SIGTERM, signal.SIGHUP)
-    ours = [each for each in deadly if signal.getsignal(each) == signal.SIG_DFL]  # not nohup's
-    for each in ours:
-        signal.signal(each, killed)
-    try:
-        yield
-    finally:
-        for each in ours:
-            signal.signal(each, signal.SIG_DFL)
 
 
 def _write(to: BinaryIO, data: bytes) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shlex
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
@@ -11,21 +12,16 @@ import click
 from click.core import ParameterSource
 
 from actors.errors import InvalidSpec, TooLarge
-from jobd.cli.base.client import YAML, Refused
+from jobd.cli.base.client import YAML, Refused, Unreachable, new_key
 from jobd.cli.base.failure import INVALID_SPEC, SERVER_ERROR, USAGE, Failure, too_old
 from jobd.cli.base.output import note, note_warnings, output_option, print_items, print_one
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.stdio import outlive_output
-from jobd.cli.jobs.follow import (
-    cancelling_on_interrupt,
-    exit_as,
-    follow_log,
-    leaving_on_interrupt,
-    wait_for,
-)
+from jobd.cli.jobs.follow import exit_as, follow_log, wait_for
 from jobd.cli.jobs.job_exec import ShellCommand, interact
 from jobd.cli.jobs.job_files import before_get, get_after_end
 from jobd.cli.jobs.job_forward import FORWARD, Forward, check_forwards, forwarding_to, listening
+from jobd.cli.jobs.leaving import advising_on_signal, cancelling_on_interrupt, staying_with
 from jobd.cli.specs.documents import (
     Document,
     check,
@@ -173,7 +169,7 @@ def run(
     check_forwards(spec, forwards)
     outlive_output()
     client, before = session.client, before_get(options["get"])
-    with listening(client, spec, forwards) as listeners:
+    with client.outage.waiting(), listening(client, spec, forwards) as listeners:
         body = settle(session, spec, Path.cwd()) if file is None else _job_in(session, file)
         made = _submit(session, body, idempotency_key, file)
         job_id = made["id"]
@@ -181,7 +177,11 @@ def run(
             note_warnings(None, made.get("warnings", ()))
             click.echo(job_id)
             return
-        with cancelling_on_interrupt(client, job_id), forwarding_to(client, job_id, listeners):
+        with (
+            staying_with(client, job_id, has_results=before is not None),
+            cancelling_on_interrupt(client, job_id),
+            forwarding_to(client, job_id, listeners),
+        ):
             ended = (
                 interact(client, job_id) if interactive else follow_log(client, job_id, attempt=1)
             )
@@ -287,7 +287,7 @@ def _see_end(
 ) -> None:
     """Wait for a new job, or follow its log, and exit as it did."""
     client = session.client
-    with leaving_on_interrupt(job_id):
+    with staying_with(client, job_id, has_results=before is not None):
         ended = follow_log(client, job_id, attempt=1) if follow else wait_for(client, job_id)
     get_after_end(client, ended, before)
     if form != "table" and not follow:
@@ -345,10 +345,23 @@ def _print_defined(form: str, made: dict[str, Any]) -> None:
 
 def _submit(session: Session, body: Any, key: str | None, file: str | None) -> dict[str, Any]:
     headers = YAML if isinstance(body, bytes) else {}
+    key = new_key() if key is None else key
+    advice = (
+        "jobctl: the job may have been created; `jobctl job list` shows whether it was",
+        f"  Repeat the command with `--idempotency-key {shlex.quote(key)}` to continue without "
+        "creating a second job.",
+    )
     try:
-        return dict(session.client.submit("/jobs", body=body, headers=headers, key=key).json)
+        with advising_on_signal(advice):
+            return dict(session.client.submit("/jobs", body=body, headers=headers, key=key).json)
+    except Unreachable as error:
+        if error.may_hold:
+            note(*advice)
+        raise
     except Refused as refusal:
         refusal.file = file
+        if refusal.may_hold:
+            note(*advice)
         said = [each["message"] for each in refusal.problems if each["path"] == "$.interactive"]
         if any(message.startswith("unknown") for message in said):
             raise too_old("interactive jobs") from None

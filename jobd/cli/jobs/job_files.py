@@ -18,6 +18,7 @@ from jobd.cli.base.options import cursor_option, limit_option
 from jobd.cli.base.output import Column, note, output_option, print_items
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.job_results import task_option
+from jobd.cli.jobs.leaving import staying_for_results
 from jobd.cli.specs.job_spec import with_slashes
 from jobd.files.sizes import files_text
 
@@ -119,15 +120,15 @@ def get_after_end(client: Client, job: dict[str, Any], before: Before | None) ->
         return
     again = f"Run `jobctl job download {job['id']}` to try the download again."
     try:
-        unmatched = fetch_files(client, job["id"], before.paths, Path(), before=before)
-    except KeyboardInterrupt:
-        note(f"jobctl: the download was interrupted. {again}")
-        raise
+        with staying_for_results(client, job["id"]):
+            unmatched = fetch_files(client, job["id"], before.paths, Path(), before=before)
     except Failure as failure:
         failure.remedy = f"{failure.remedy} {again}".strip()
         if job["state"] == "succeeded":
             raise
-        note(f"jobctl: {failure.cause}")
+        note(
+            f"jobctl: {failure.cause}", *([] if failure.exit_code == NOT_FOUND else [f"  {again}"])
+        )
     else:
         for path in unmatched:
             note(f"jobctl: warning: the job left no file that matches {path!r}")

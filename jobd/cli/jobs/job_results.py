@@ -12,7 +12,8 @@ from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
 from jobd.cli.base.options import cursor_option, limit_option
 from jobd.cli.base.output import Column, age, output_option, print_items, write_bytes
 from jobd.cli.base.session import Session, pass_session
-from jobd.cli.jobs.follow import follow_log, leaving_on_interrupt, print_log
+from jobd.cli.jobs.follow import follow_log, print_log
+from jobd.cli.jobs.leaving import staying_with
 from jobd.cli.triggers.event import print_events, tail_events
 
 _SHOWN_BYTES: Final = 4_000
@@ -75,7 +76,7 @@ def logs(
         raise Failure(
             "-f with --tail can follow only one task: choose it with --task", exit_code=USAGE
         )
-    with leaving_on_interrupt(job_id):
+    with staying_with(session.client, job_id):
         follow_log(
             session.client, job_id, attempt=attempt or 0, task=task, since=since, tail=tail or 0
         )

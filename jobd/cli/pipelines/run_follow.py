@@ -9,7 +9,8 @@ import click
 from jobd.cli.base.client import Answer, Client, Refused
 from jobd.cli.base.failure import CANCELLED, OUT_OF_TIME
 from jobd.cli.base.output import coloured, note
-from jobd.cli.jobs.follow import WAIT_S, leaving_on_interrupt
+from jobd.cli.jobs.follow import WAIT_S
+from jobd.cli.jobs.leaving import staying_with
 from jobd.cli.pipelines.run_graph import COLOURS
 
 ENDED_RUN: Final = frozenset(("succeeded", "succeeded_with_warnings", "failed", "cancelled"))
@@ -33,7 +34,7 @@ follow_option = click.option(
 
 def see_run_end(client: Client, run_id: str, begun: Answer, *, follows: bool) -> dict[str, Any]:
     """Return a run once it has ended; `follows` tells of its steps since `begun`, the answer."""
-    with leaving_on_interrupt(run_id, "run"):
+    with staying_with(client, run_id, "run"):
         try:
             if follows:
                 _follow_run(client, run_id, after=begun.headers["X-JobD-Revision"])

@@ -1,0 +1,111 @@
+"""Stay with a job through a bad network, and say how to get back to it if jobctl leaves anyway."""
+
+from __future__ import annotations
+
+import os
+import signal
+import sys
+import threading
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, suppress
+from typing import Final
+
+from jobd.cli.base.client import Client, Refused
+from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
+from jobd.cli.base.output import note
+
+_FOLLOW: Final = {"broadcast": "broadcast get -w", "job": "job logs -f", "run": "runs graph -w"}
+
+
+@contextmanager
+def staying_with(
+    client: Client, id_: str, noun: str = "job", *, has_results: bool = False
+) -> Iterator[None]:
+    """Wait out outages while following a job, a run or a broadcast."""
+    advice = [
+        f"jobctl: {noun} {id_} continues in the background",
+        f"  Run `jobctl {_FOLLOW[noun]} {id_}` to follow it again.",
+        *([_how_to_fetch(id_)] if has_results else []),
+    ]
+    try:
+        with client.outage.waiting(advice), advising_on_signal(advice):
+            yield
+    except Refused as refusal:
+        if refusal.exit_code not in (NOT_FOUND, USAGE):
+            note(*advice)
+        raise
+
+
+@contextmanager
+def staying_for_results(client: Client, job_id: str) -> Iterator[None]:
+    """Wait out outages while downloading the results of a job."""
+    advice = [
+        f"jobctl: job {job_id} has finished, but its download is incomplete",
+        _how_to_fetch(job_id),
+    ]
+    with client.outage.waiting(advice), advising_on_signal(advice):
+        yield
+
+
+def _how_to_fetch(job_id: str) -> str:
+    return f"  Run `jobctl job download {job_id}` in this folder to fetch its results."
+
+
+@contextmanager
+def cancelling_on_interrupt(client: Client, job_id: str) -> Iterator[None]:
+    """Let the first Ctrl-C cancel the job, and the second one exit.
+
+    The handler does not raise the first time, so a record that is being read is not torn.
+    """
+    delivered = threading.Event()
+
+    def cancel() -> None:
+        try:
+            client.deliver("POST", f"/jobs/{job_id}/cancel", {"reason": "interrupted"})
+            delivered.set()
+        except Failure as e:
+            note(f"jobctl: the job could not be cancelled: {e.cause}")
+
+    def interrupted(signum: int, frame: object) -> None:
+        signal.signal(signal.SIGINT, signal.default_int_handler)
+        note(f"jobctl: cancelling job {job_id}; press Ctrl-C again to exit without waiting")
+        threading.Thread(target=cancel, daemon=True).start()
+
+    before = signal.signal(signal.SIGINT, interrupted)
+    try:
+        yield
+    except KeyboardInterrupt:
+        if not delivered.is_set():
+            note(
+                "jobctl: no node has confirmed the cancellation",
+                f"  Run `jobctl job cancel {job_id}` to stop the job.",
+            )
+        raise
+    finally:
+        signal.signal(signal.SIGINT, before)
+
+
+@contextmanager
+def advising_on_signal(advice: Sequence[str]) -> Iterator[None]:
+    """Print these lines if Ctrl-C, a hangup or a program such as `timeout` ends jobctl."""
+
+    def killed(signum: int, frame: object) -> None:
+        with suppress(OSError):  # past the stream, which may be in the middle of a write
+            os.write(sys.stderr.fileno(), "".join(f"{line}\n" for line in advice).encode())
+        signal.signal(signum, signal.SIG_DFL)
+        os.kill(os.getpid(), signum)
+
+    deadly = (signal.SIGTERM,) if sys.platform == "win32" else (signal.SIGTERM, signal.SIGHUP)
+    ours = [each for each in deadly if signal.getsignal(each) == signal.SIG_DFL]  # not nohup's
+    if threading.current_thread() is not threading.main_thread():
+        ours = []
+    for each in ours:
+        signal.signal(each, killed)
+    try:
+        yield
+    except KeyboardInterrupt:
+        note(*advice)
+        raise
+    finally:
+        for each in ours:
+            signal.signal(each, signal.SIG_DFL)
