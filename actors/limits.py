@@ -740,6 +740,16 @@ DISK_PERCENT: Final = 95
 DISK_FLOOR_BYTES: Final = 10 * 1024**3
 # The free space, as a multiple of `storage.min_free`, at which caches and old job logs are deleted.
 DISK_LOW_FLOORS: Final = 3
+# An image or another item that was used this recently is deleted only if the disk is nearly full.
+DISK_GRACE_S: Final = 3600
+# The space that a node holds back, and releases when its disk is full. A small disk has less.
+DISK_RESERVE_BYTES: Final = 64 * 1024 * 1024
+# Items in a response of `jobctl node disk` or `node prune`. Smaller items are only counted.
+DISK_ITEMS: Final = 1_000
+# How long a node waits to list one kind of item, or to delete one item. It then reports a problem.
+DISK_STEP_S: Final = 45
+# How long `jobctl node prune` may take before the request fails. The deletions continue.
+DISK_REQUEST_S: Final = 75
 
 # -- servers
 # Requests and connections that wait for servers at one node. Further ones are rejected with Busy.

@@ -8,7 +8,7 @@ import json
 import os
 import socket
 from collections.abc import Iterable, Mapping
-from contextlib import closing
+from contextlib import closing, suppress
 from importlib.util import find_spec
 from pathlib import Path
 from typing import Any, Final
@@ -18,6 +18,7 @@ from actors.model.extras import CRI
 
 PODMAN_SOCKET: Final = "/run/podman/podman.sock"
 _ANSWER_S: Final = 5.0
+_NOT_DOCKER: Final = "it does not speak the Docker API"
 _PING: Final = b"GET /_ping HTTP/1.0\r\nHost: engine\r\n\r\n"
 # Both ends of HTTP/2 begin with their settings. So the node needs no gRPC to see a server.
 _SETTINGS: Final = b"\4"
@@ -66,18 +67,33 @@ async def find_engine(addresses: Iterable[str]) -> str | None:
 
 def describe_engine(path: str) -> dict[str, Any]:
     """Return how the engine at a socket describes itself. Blocks; raises OSError."""
+    described = call_engine(path, "GET", "/info", _ANSWER_S)
+    if not isinstance(described, dict):
+        raise OSError(_NOT_DOCKER)
+    return described
+
+
+def call_engine(path: str, method: str, target: str, timeout_s: float) -> Any:
+    """Send a request of the Docker API, and return the response's JSON. Blocks; raises OSError."""
     with closing(http.client.HTTPConnection("engine")) as connection:
         connection.sock = socket.socket(socket.AF_UNIX)
-        connection.sock.settimeout(_ANSWER_S)
+        connection.sock.settimeout(timeout_s)
         connection.sock.connect(path)
         try:
-            connection.request("GET", "/info")
+            connection.request(method, target)
             with connection.getresponse() as response:
-                if response.status != 200:
-                    raise OSError(f"it responded with HTTP status {response.status}")
-                return dict(json.load(response))
-        except (http.client.HTTPException, TypeError, ValueError):
-            raise OSError("it does not speak the Docker API") from None
+                body = response.read()
+            if response.status not in (200, 204):
+                raise OSError(f"it responded with HTTP status {response.status}{_message(body)}")
+            return json.loads(body or b"null")
+        except (http.client.HTTPException, ValueError):
+            raise OSError(_NOT_DOCKER) from None
+
+
+def _message(body: bytes) -> str:
+    with suppress(LookupError, TypeError, ValueError):
+        return f": {json.loads(body)['message']}"
+    return ""
 
 
 async def _answers(address: str) -> bool:

@@ -55,6 +55,7 @@ class NodeReport(NamedTuple):
     offers: dict[str, Offer] = {}
     conditions: tuple[str, ...] = ()
     pools: dict[str, PoolRoom] = {}
+    details: dict[str, str] = {}
 
 
 class Detector(StoreActor):
@@ -177,7 +178,8 @@ class Detector(StoreActor):
             revision=self.view.revision,
             executed=report.executed,
             recorded=report.recorded,
-            conditions=(*self._peers.conditions(self._node), *report.conditions),
+            conditions=(*self._peers.conditions(self._node), *report.conditions, *report.details),
+            details=report.details,
             addresses=report.addresses,
             version=report.version,
             zone_data=ZONE_DATA,

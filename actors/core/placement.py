@@ -33,6 +33,11 @@ from actors.model.spec import JobSpec
 
 Shape = tuple[object, ...]
 
+# The conditions of a node that keep jobs off it. `heartbeat.py` has the other conditions.
+DISK_FULL: Final = "disk_full"
+READ_ONLY: Final = "read_only"  # its writes fail, for example because of a quota
+ENGINE_DISK_FULL: Final = "engine_disk_full"  # only containers are affected
+
 _KEEP_AFTER_MS: Final = 60_000
 
 
@@ -141,13 +146,15 @@ class PoolRoom(msgspec.Struct, frozen=True, kw_only=True):
 class NodeRoom(NamedTuple):
     """What a node has free, its cards included.
 
-    `own_slots` are by executor (P2), and the `pools` that it holds are by name (P7).
+    `own_slots` are by executor (P2), and the `pools` that it holds are by name (P7). Its
+    `conditions` are by name too, each with its message.
     """
 
     capacity: NodeCapacity
     cards: tuple[CardRoom, ...] = ()
     own_slots: Mapping[str, Slots] = {}
     pools: Mapping[str, PoolRoom] = {}
+    conditions: Mapping[str, str] = {}
 
     @property
     def node(self) -> str:
@@ -176,7 +183,7 @@ class NodeRoom(NamedTuple):
         if used := own.get(spec.type):
             own, slots = {**own, spec.type: Slots(used.total, used.free - slots)}, 0
         left = now.with_free(now.slots_free - slots, now.free - spec.resources)
-        return NodeRoom(left, beside(self.cards, gpus), own, self.pools)
+        return NodeRoom(left, beside(self.cards, gpus), own, self.pools, self.conditions)
 
 
 class Reason(NamedTuple):
@@ -209,7 +216,7 @@ class Placed(msgspec.Struct, frozen=True):
 def feasible(spec: JobSpec, room: NodeRoom) -> list[Reason]:
     """Return the reasons why a node can't start a job now. The list is empty if it can."""
     node = room.capacity
-    reasons = _wrong_node(spec, node)
+    reasons = _wrong_node(spec, node) + _out_of_space(spec, room)
     if (name := spec.placement.pool) is not None:
         if (pool := room.pools.get(name)) is None:
             return [Reason("executor", f"does not hold pool {name}", True)]
@@ -238,6 +245,7 @@ def fits(spec: JobSpec, room: NodeRoom) -> bool:
         room.slots_for(spec).free <= 0
         or spec.resources.beyond(node.free)
         or _wrong_node(spec, node)
+        or (room.conditions and _out_of_space(spec, room))
     ):
         return False
     return spec.gpu is None or choose(spec.gpu, room.cards) is not None
@@ -319,7 +327,7 @@ def _keep(spec: JobSpec, rooms: Iterable[NodeRoom]) -> NodeRoom | None:
         if spec.gpu is None or any(reason.permanent for reason in feasible(spec, room)):
             continue
         kept = keep(spec.gpu, room.cards)
-        if kept is not None:
+        if kept is not None and not _out_of_space(spec, room):
             found.append((kept.lacking_bytes, room.node, room.less(spec, kept.grants, 0)))
     return min(found)[2] if found else None
 
@@ -341,6 +349,13 @@ def _wrong_node(spec: JobSpec, node: NodeCapacity) -> list[Reason]:
             text = f"needs label {label}={wanted}, has {node.labels.get(label, 'none')}"
             reasons.append(Reason("label", text, True))
     return reasons
+
+
+def _out_of_space(spec: JobSpec, room: NodeRoom) -> list[Reason]:
+    message = room.conditions.get(DISK_FULL) or room.conditions.get(READ_ONLY)
+    if not message and spec.executor == "container":
+        message = room.conditions.get(ENGINE_DISK_FULL)
+    return [Reason("disk", message, False)] if message else []
 
 
 def shape_of(spec: JobSpec) -> Shape:

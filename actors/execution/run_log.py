@@ -204,7 +204,8 @@ class RunLog(ThreadActor):
                 _log.warning(
                     "the disk is filling up: deleted the logs of the %d oldest attempts", gone
                 )
-        return None
+        assert context.reply is not None, "MakeRoom is an ask"
+        return [Reply(context.reply)]
 
     def on_stop(self) -> None:
         """Release the files."""

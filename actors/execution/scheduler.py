@@ -24,6 +24,7 @@ import msgspec
 
 from actors import addresses
 from actors.core import job
+from actors.core.cluster.disk_conditions import disk_conditions
 from actors.core.cluster.peers import Peers
 from actors.core.cluster.pool_lease import attempts_in
 from actors.core.gpu.admission import beside, choose
@@ -43,6 +44,7 @@ from actors.core.scheduling.pending import Pending
 from actors.core.scheduling.room import ClaimTurns, Room, Taken, cordoned, room_beside
 from actors.core.scheduling.slot_table import SlotTable
 from actors.core.scheduling.waiting import WaitingWork, record_of, spec_of, work_of
+from actors.core.storage.disk_users import Disks
 from actors.core.store.extension import ViewAfter
 from actors.core.store.txn import Committed, Result, Txn
 from actors.core.store.view import Change, View
@@ -67,6 +69,12 @@ _HOLDERS: Final = (keys.FILE_SETS, keys.NODES, keys.SESSIONS)  # say whether fil
 
 class CardsChanged(msgspec.Struct, frozen=True):
     """A measurement has found that this node's GPUs have changed."""
+
+
+class DisksMeasured(msgspec.Struct, frozen=True):
+    """The latest measurement of this node's disks."""
+
+    disks: Disks
 
 
 class AttemptsWait(msgspec.Struct, frozen=True):
@@ -114,6 +122,7 @@ class Scheduler(StoreActor):
         self._are_cards_withheld = False
         self._claim_as: dict[str, ClaimsAllowed] = {}  # by executor
         self._conditions: dict[str, str] = {}  # by executor: why it can start nothing
+        self._disk_conditions: dict[str, str] = {}
         self._is_cut_off = False
         self._epochs: dict[str, int] = {}  # by pool
         self._held = SlotTable(slots, total.slots_total, offers, add_slot)
@@ -149,7 +158,9 @@ class Scheduler(StoreActor):
             ready=self._may_claim,
         )
         held = self._held
-        room = room_beside(total, self._cards(), taken, held.offers, held.pools)
+        room = room_beside(
+            total, self._cards(), taken, held.offers, held.pools, self._disk_conditions
+        )
         if not self._are_cards_withheld:
             return room
         whole = [GpuGrant(each.card.uuid, 0, exclusive=True) for each in room.cards]
@@ -337,6 +348,13 @@ class Scheduler(StoreActor):
         """Claim work that waited for a GPU, and ask the slots with GPUs whether they must yield."""
         holders = [self._held.slot_of(key) for key, taken in self._held.taken.items() if taken.gpus]
         return [*[Tell(addresses.slot(slot), Look()) for slot in holders], *self.decide()]
+
+    @handles(DisksMeasured)
+    def disks_measured(self, message: DisksMeasured, context: Context) -> Effects:
+        """Stop claiming while a disk is full, and resume when it has space again."""
+        before = self._disk_conditions
+        self._disk_conditions = disk_conditions(message.disks, self._total.name)
+        return self.decide() if before.keys() - self._disk_conditions.keys() else None
 
     @handles(CardsWithheld)
     def cards_withheld(self, message: CardsWithheld, context: Context) -> Effects:

@@ -13,6 +13,7 @@ from functools import partial
 from typing import Any, Final, Literal, TypeVar
 
 from actors import addresses, limits
+from actors.core.cluster.node_names import name_of
 from actors.core.cluster.peers import Peers
 from actors.core.files import holders
 from actors.core.files.listing import Summary
@@ -209,10 +210,10 @@ class Holdings:
 
     async def make_room(self, size_bytes: int) -> None:
         """Evict sets until this many more bytes fit. Raises TooLarge, ReadOnly."""
-        usage = await self._usage()
+        usage, node = await self._usage(), name_of(self._view, self._peers.node)
         if size_bytes > usage.budget_bytes:
             raise TooLarge(
-                f"the files need {size_text(size_bytes)}, but node {self._peers.node} keeps at "
+                f"the files need {size_text(size_bytes)}, but node {node} keeps at "
                 f"most {size_text(usage.budget_bytes)} of files, which is their share of its disk "
                 "(storage.files.max_percent)",
                 remedy="Leave some files out, raise that setting, or give the node a larger disk.",
@@ -221,10 +222,16 @@ class Holdings:
             await self.evict(size_bytes - usage.room_bytes)
             usage = await self._usage()
             if size_bytes > usage.room_bytes:
+                rule = (
+                    "leave 1.2 times storage.min_free on its disk"
+                    if usage.room_bytes == usage.spare_bytes
+                    else "stay within storage.files.max_percent of its disk"
+                )
                 raise ReadOnly(
-                    f"the files need another {size_text(size_bytes)}, but node {self._peers.node} "
-                    f"has room for only {size_text(max(0, usage.room_bytes))}",
-                    remedy="Free some space on its disk, or delete jobs that have large artifacts.",
+                    f"the files need another {size_text(size_bytes)}, but node {node} has room for "
+                    f"only {size_text(max(0, usage.room_bytes))}, because files must {rule}",
+                    remedy=f"Free some space on its disk (see `jobctl node disk {node}`), or "
+                    "delete jobs that have large artifacts.",
                 )
 
     async def spare_disk(self, size_bytes: int) -> None:

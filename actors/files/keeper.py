@@ -13,7 +13,7 @@ from typing import ClassVar, Final
 from actors.core.cluster.peers import Peers
 from actors.core.store.view import Change, View
 from actors.errors import Cancelled, JobdError
-from actors.files.messages import CopySet, EvictFiles, ReadChunks, RunFileTask
+from actors.files.messages import CopySet, ReadChunks, RunFileTask
 from actors.files.node_files import NodeFiles
 from actors.files.upkeep import Upkeep
 from actors.model import keys
@@ -110,12 +110,6 @@ class FileKeeper(StoreActor):
     def copy_set(self, message: CopySet, context: Context) -> Effects:
         """Fetch and hold a set for the node that received it."""
         self._answer(lambda: self._files.copy(message.digest), context.reply)
-        return None
-
-    @handles(EvictFiles)
-    def evict(self, message: EvictFiles, context: Context) -> Effects:
-        """Free space on a filling disk, and answer with the number of bytes freed."""
-        self._answer(lambda: self._files.holdings.evict(message.size_bytes), context.reply)
         return None
 
     def _answer(

@@ -22,12 +22,6 @@ class RunFileTask(msgspec.Struct, frozen=True):
     work: Callable[[NodeFiles], Awaitable[object]]
 
 
-class EvictFiles(msgspec.Struct, frozen=True):
-    """Evict sets until this many bytes are free. Answered with the number of bytes freed."""
-
-    size_bytes: int
-
-
 # -- between nodes
 
 

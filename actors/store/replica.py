@@ -15,6 +15,7 @@ from typing import Final
 import msgspec
 
 from actors import addresses, limits
+from actors.core.cluster.node_names import name_of
 from actors.core.consensus.group import (
     Alive,
     Apply,
@@ -187,7 +188,8 @@ class ConsensusReplica(LoopActor):
         little_room = grows and not self._has_room
         if not little_room and (self._full_since is None or self._may_probe()):
             return None
-        return ReadOnly(f"{self.read_only}: the node is read-only", remedy="free some space")
+        remedy = f"free some space; see `jobctl node disk {name_of(self._state, self._node)}`"
+        return ReadOnly(f"{self.read_only}: the node is read-only", remedy=remedy)
 
     def _may_probe(self) -> bool:
         """While the disk is full, let one transaction through each second to see if it still is."""

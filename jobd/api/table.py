@@ -18,6 +18,7 @@ from jobd.api.cluster import (
     health,
     join_tokens,
     node_changes,
+    node_disk,
 )
 from jobd.api.files import file_sets
 from jobd.api.history import sql
@@ -83,6 +84,7 @@ ROUTES: Final[tuple[Route, ...]] = (
     *audit_trail.ROUTES,
     *cluster.ROUTES,
     *diagnostics.ROUTES,
+    *node_disk.ROUTES,
     *node_changes.ROUTES,
     *gpus.ROUTES,
     *pools.ROUTES,

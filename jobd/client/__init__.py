@@ -60,6 +60,7 @@ from jobd.api.triggers.triggers import (
 )
 from jobd.api.views.cluster_views import ClusterView, ConsensusView, Member, QuorumView
 from jobd.api.views.diagnosis_views import Diagnosis, Finding, NodeLogLine
+from jobd.api.views.disk_views import DiskItemView, DiskReport, DiskView
 from jobd.api.views.fire_views import CronPreview, PreviewedFire
 from jobd.api.views.job_views import (
     ArtifactView,
@@ -124,6 +125,9 @@ __all__ = [
     "Delivery",
     "DeliveryView",
     "Diagnosis",
+    "DiskItemView",
+    "DiskReport",
+    "DiskView",
     "Downloaded",
     "DrainView",
     "Emitted",

@@ -22,6 +22,7 @@ from jobd.api.gateway import NodeStatus
 from jobd.api.triggers.events import Emitted, EventPageView, EventView
 from jobd.api.views.cluster_views import ClusterView
 from jobd.api.views.diagnosis_views import Diagnosis, NodeLog, NodeLogLine
+from jobd.api.views.disk_views import DiskReport
 from jobd.api.views.machine_views import BegunChange, NodeChange, NodeMachine
 from jobd.api.views.node_views import ActorView, DrainMode, NodeView
 from jobd.client.flow import Flow, Items, mint_key, pages
@@ -148,6 +149,36 @@ class NodeVerbs(Verbs[C]):
         """Run the checks of `jobd doctor` on a node. Raises NotFound, NodeUnreachable."""
         params, takes_s = {"id": node}, limits.DOCTOR_S
         return operation("diagnose_node", reads_as(Diagnosis), params=params, takes_s=takes_s)
+
+    @verb
+    def node_disk(self, node: str) -> Operation[DiskReport]:
+        """Return a node's free space, and the items that fill its disks. Raises NodeUnreachable."""
+        params, takes_s = {"id": node}, limits.DISK_REQUEST_S
+        return operation("get_node_disk", reads_as(DiskReport), params=params, takes_s=takes_s)
+
+    @verb
+    def prune_node(
+        self,
+        node: str,
+        *,
+        volumes: Sequence[str] = (),
+        images: Sequence[str] = (),
+        folders: Sequence[str] = (),
+        dry_run: bool = False,
+    ) -> Operation[DiskReport]:
+        """Delete the named items on a node, or else all unused items that can be recreated.
+
+        The result lists the deleted `items`. Check its `problems` for items that had to stay.
+        """
+        asked = {"volumes": volumes, "images": images, "folders": folders, "dry_run": dry_run}
+        return operation(
+            "prune_node",
+            reads_as(DiskReport),
+            params={"id": node},
+            body=json_of(asked),
+            again="once",
+            takes_s=limits.DISK_REQUEST_S,
+        )
 
     @verb
     def node_logs(

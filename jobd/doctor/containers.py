@@ -19,6 +19,7 @@ from actors.backends.engine_address import is_cri, socket_of
 from actors.backends.gpu.probe import has_driver
 from actors.model.extras import CRI
 from jobd.api.views.diagnosis_views import Finding
+from jobd.doctor.host import engine_disk
 from jobd.doctor.subject import Subject, group_name, ok, problem, warning
 
 
@@ -49,6 +50,7 @@ def containers(subject: Subject) -> Iterator[Finding]:
             yield ok("containers", f"engine {engine.get('ServerVersion', '')} responds at {path}")
             if has_driver(subject.environment):
                 yield _toolkit(subject, engine)
+            yield from engine_disk(subject, address)
             return
     yield from failures or [_missing(named)]
 
@@ -63,7 +65,10 @@ def _cri(subject: Subject, address: str) -> Iterator[Finding]:
     else:
         from jobd.doctor.containerd import containerd  # it imports the extra
 
-        yield from containerd(path, has_gpus=has_driver(subject.environment))
+        findings = list(containerd(path, has_gpus=has_driver(subject.environment)))
+        yield from findings
+        if all(each.status != "problem" for each in findings):  # otherwise it may hang
+            yield from engine_disk(subject, address)
 
 
 def _missing(named: str) -> Finding:

@@ -7,11 +7,16 @@ import os
 import shutil
 import subprocess
 from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path
 from typing import Final
 
 from actors.backends.disk import disk_usage
+from actors.backends.disk_users.engine import open_store, with_engine
 from actors.backends.wsl import is_wsl
 from actors.core.cluster.heartbeat import CLOCK_SKEW
+from actors.core.placement import READ_ONLY
+from actors.core.storage.ports import DiskUsage
 from actors.core.text.sizes import size_text
 from jobd.api.views.diagnosis_views import Finding
 from jobd.doctor.subject import Subject, ok, problem, warning
@@ -24,22 +29,46 @@ _INHIBIT_S: Final = 15.0  # the first request may have to start polkit
 
 def disk(subject: Subject) -> Iterator[Finding]:
     """Check that the node can write to its data directory, and that the disk has space."""
-    data = subject.data
-    place = next(path for path in (data, *data.parents) if os.access(path, os.F_OK))
+    data, place = subject.data, _place(subject)
     if not os.access(place, os.W_OK | os.X_OK):
         remedy = f"Make {subject.user} the owner of {data}, or choose another data directory."
         yield problem("disk", f"{subject.user} can't write to {place}", remedy)
         return
-    usage = disk_usage(place)._replace(min_free_bytes=subject.config.storage.min_free_bytes)
+    usage = _usage(subject)
+    is_full = usage.is_full or subject.has_condition(READ_ONLY)
+    yield _space(data, usage, "rejects new work" if is_full else "")
+
+
+def engine_disk(subject: Subject, address: str) -> Iterator[Finding]:
+    """Check the disk of the container engine at an address, if the engine has its own."""
+    with suppress(OSError):  # the check of the engine itself reports that
+        root = open_store(address, subject.data).root()
+        if usage := with_engine(_usage(subject), _place(subject), root).engine:
+            yield _space(root, usage, "starts no containers" if usage.is_full else "")
+
+
+def _place(subject: Subject) -> Path:
+    """Return the data directory, or the folder in which it will be created."""
+    return next(path for path in (subject.data, *subject.data.parents) if os.access(path, os.F_OK))
+
+
+def _usage(subject: Subject) -> DiskUsage:
+    min_free_bytes = subject.config.storage.min_free_bytes
+    return disk_usage(_place(subject))._replace(min_free_bytes=min_free_bytes)
+
+
+def _space(directory: Path, usage: DiskUsage, refusal: str) -> Finding:
     percent = 100 * usage.used // max(usage.total, 1)
-    fact = f"the disk of {data} is {percent}% full, with {size_text(usage.free_bytes)} free"
-    remedy = f"Free up space until more than {size_text(usage.low_bytes)} is free."
-    if usage.is_full or subject.has_condition("read_only"):
-        yield problem("disk", f"{fact}, so the node rejects new work", remedy)
-    elif usage.excess_bytes:
-        yield warning("disk", f"{fact}, so the node deletes old job logs early", remedy)
-    else:
-        yield ok("disk", fact)
+    fact = f"the disk of {directory} is {percent}% full, with {size_text(usage.free_bytes)} free"
+    remedy = (
+        f"Free up space until more than {size_text(usage.low_bytes)} is free. "
+        "`jobctl node disk NODE` shows what you can delete."
+    )
+    if refusal:
+        return problem("disk", f"{fact}, so the node {refusal}", remedy)
+    if usage.excess_bytes:
+        return warning("disk", f"{fact}, so the node deletes old data early", remedy)
+    return ok("disk", fact)
 
 
 def clock(subject: Subject) -> Iterator[Finding]:

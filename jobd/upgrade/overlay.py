@@ -43,8 +43,10 @@ REMOTE_KEYS: Final = (
     "node.labels",
     "node.slots",
     "node.wait_when_away",
+    "storage.files.max_percent",
     "storage.history.parquet",
     "storage.history.retention",
+    "storage.min_free",
 )
 DROPPING: Final = "To drop all remote settings, delete that file and restart the node."
 

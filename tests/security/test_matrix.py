@@ -184,6 +184,8 @@ SCOPE_OF: Final = {
         "delete_secret",
         "configure_node",
         "diagnose_node",
+        "get_node_disk",
+        "prune_node",
         "get_node_logs",
         "get_node_machine",
         "restart_node",

@@ -94,6 +94,10 @@ class Cri:
         request = cri.ImageRequest(cri.ImageName(name), verbose=True)
         return self._call("ImageStatus", request, cri.ImageStatus)
 
+    def images(self) -> tuple[cri.Image, ...]:
+        """Return all images."""
+        return self._call("ListImages", Message(), cri.Images).items
+
     def pull(self, request: cri.PullRequest, goes_on: Callable[[], bool], timeout_s: float) -> None:
         """Pull an image, unless `goes_on` returns False before the pull has finished."""
         deadline_s = monotonic() + timeout_s - _PROGRESS_S  # containerd has timeouts of its own

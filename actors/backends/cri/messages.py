@@ -111,6 +111,13 @@ class Image(Message, frozen=True):
     id: Annotated[str, 1] = ""
     tags: Annotated[tuple[str, ...], 2] = ()
     digests: Annotated[tuple[str, ...], 3] = ()
+    size_bytes: Annotated[int, 4] = 0
+
+
+class Images(Message, frozen=True):
+    """A list of images."""
+
+    items: Annotated[tuple[Image, ...], 1] = ()
 
 
 class ImageStatus(Message, frozen=True):

@@ -69,10 +69,10 @@ def _is_in_use(path: Path) -> bool:
             fcntl.flock(mark, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:
         return True
-    return _has_process(path) or _unused_s(path) < PYTHON_INSTALL_S  # it may still be installing
+    return has_process(path) or _unused_s(path) < PYTHON_INSTALL_S  # it may still be installing
 
 
-def _has_process(path: Path) -> bool:
+def has_process(path: Path) -> bool:
     """Return whether the interpreter runs. Jobs of release 0.2.0 hold no lock."""
     for file in Path("/proc").glob("[0-9]*/cmdline"):
         with suppress(OSError):

@@ -15,8 +15,10 @@ from actors.model.gpu import Card
 
 # Conditions: what keeps a node from all that it could do.
 CLOCK_SKEW: Final = "clock_skew"  # its clock is off: it decides nothing that depends on time
+DISK_LOW: Final = "disk_low"  # it deletes caches and old logs early
 ENGINE_AWAY: Final = "engine_away"  # its container engine doesn't answer any more
 ISOLATED: Final = "isolated"  # no majority of voters is in contact: it starts nothing new
+NOT_READY: Final = "not_ready"  # it has not finished starting
 
 
 class Heartbeat(msgspec.Struct, frozen=True, kw_only=True):
@@ -29,7 +31,7 @@ class Heartbeat(msgspec.Struct, frozen=True, kw_only=True):
     `gpus` are its cards, of which `Attempt.gpus` says what is held. `offers` are by executor.
     Release 0.1.0 sends and reads only `script_slots`, the offer of the executor `js`.
     `linked` lists the nodes to which the sender can forward requests, and `pools` the pools that it
-    holds.
+    holds. `details` has the messages of those `conditions` whose text varies.
     """
 
     node: str
@@ -50,6 +52,7 @@ class Heartbeat(msgspec.Struct, frozen=True, kw_only=True):
     offers: dict[str, Offer] = {}
     linked: tuple[str, ...] = ()
     pools: dict[str, PoolRoom] = {}
+    details: dict[str, str] = {}
 
     @property
     def all_offers(self) -> dict[str, Offer]:

@@ -15,6 +15,7 @@ import msgspec
 from actors import limits
 from actors.core import placement
 from actors.core.cluster.absence import obstacles, recorded_room
+from actors.core.cluster.heartbeat import NOT_READY
 from actors.core.cluster.node_names import with_node_names
 from actors.core.cluster.pool_lease import is_adopted, node_of
 from actors.core.cluster.restore import is_former
@@ -250,6 +251,10 @@ def _on_nodes(
             text += f": {extra.remedy}"
         reasons.append(_reason("executor", text))
     elif all(node["reasons"] for node in lacking):
+        suitable = [node for node in lacking if not _never_fits(node)]
+        reasons += _full_disks(suitable)
+        if reasons and len(reasons) == len(suitable):
+            return reasons, lacking
         forever = all(map(_never_fits, lacking))
         text = (
             "no node meets the job's requirements"
@@ -258,6 +263,14 @@ def _on_nodes(
         )
         reasons.append(_reason("no_node" if forever else "no_room", text))
     return reasons, lacking
+
+
+def _full_disks(nodes: Iterable[dict[str, Any]]) -> Iterator[dict[str, Any]]:
+    for node in nodes:
+        for reason in node["reasons"]:
+            if reason["code"] == "disk":
+                text = f"waiting for space on node {node['name']}: {reason['message']}"
+                yield _reason("disk", text, node=node["node"])
 
 
 def _never_fits(node: dict[str, Any]) -> bool:
@@ -373,6 +386,8 @@ def _node(view: View, spec: JobSpec, node: NodeRoom) -> dict[str, Any]:
         if reason.code == "gpu" and not reason.permanent:
             told, more = _until_gpus(view, spec, node)
             message, data = message + told, data | more
+        elif reason.code == NOT_READY and NOT_READY in node.conditions:
+            message += f": it {node.conditions[NOT_READY]}"
         elif reason.code in ("slots", *spec.resources.kinds) and not reason.permanent:
             holders = _holders(view, node.node, reason.code)
             message += f" (held by {_names(holders)})" if holders else ""

@@ -51,6 +51,7 @@ def room_beside(
     held: Collection[Taken],
     offers: Mapping[str, Offer] = {},
     pools: Mapping[str, PoolRoom] = {},
+    conditions: Mapping[str, str] = {},
 ) -> NodeRoom:
     """Return what a node has free beside what is held of it."""
     free = total.total - Resources.sum([taken.resources for taken in held])
@@ -59,7 +60,9 @@ def room_beside(
     for name, offer in offers.items():
         shared += (used := executors.count(name))
         own[name] = Slots(offer.slots, offer.slots - used)
-    return NodeRoom(total.with_free(shared, free), card_rooms(cards, grants), own, pools)
+    return NodeRoom(
+        total.with_free(shared, free), card_rooms(cards, grants), own, pools, conditions
+    )
 
 
 class Room:
@@ -110,7 +113,9 @@ class Room:
         assert heartbeat is not None, "it brought the capacity"
         held = self._held.get(node, {}).values()
         total = said._replace(cordoned=cordoned(self._view, node))
-        return room_beside(total, heartbeat.gpus, held, heartbeat.all_offers, heartbeat.pools)
+        return room_beside(
+            total, heartbeat.gpus, held, heartbeat.all_offers, heartbeat.pools, heartbeat.details
+        )
 
 
 class ClaimTurns:

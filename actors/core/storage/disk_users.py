@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from typing import Final, Protocol
+from collections.abc import Callable, Mapping, Sequence
+from typing import NamedTuple, Protocol
 
 import msgspec
 
-# The kinds of items that a node deletes by itself when it runs low on space, in this order.
-CLEANING_ORDER: Final = ("tree", "files", "environment", "image", "folder", "logs")
+from actors.core.storage.ports import DiskUsage
+from actors.model.spec import JobSpec
+
+RunningJobs = Callable[[], Mapping[str, JobSpec]]  # the jobs that run on this machine now, by id
 
 
 class DiskItem(msgspec.Struct, frozen=True, kw_only=True):
@@ -27,6 +29,26 @@ class DiskItem(msgspec.Struct, frozen=True, kw_only=True):
     is_expendable: bool = False
     kept_for: str = ""
     is_in_engine: bool = False
+
+
+class Disks(NamedTuple):
+    """The disk of the data directory, and that of the container engine if it has its own.
+
+    An engine that neither has its own disk nor `is_shared` keeps its data out of the node's sight.
+    """
+
+    data: DiskUsage
+    engine: DiskUsage | None = None
+    is_shared: bool = False
+
+    @property
+    def is_low(self) -> bool:
+        """Whether either disk is low on space."""
+        return any(disk.excess_bytes for disk in (self.data, self.engine) if disk is not None)
+
+    def of(self, item: DiskItem) -> DiskUsage | None:
+        """Return the disk on which deleting an item frees space."""
+        return self.engine if item.is_in_engine and not self.is_shared else self.data
 
 
 class DiskUser(Protocol):

@@ -14,7 +14,7 @@ from msgspec.structs import replace
 
 from actors.core.security.audit import AuditDraft, AuditRecord, Head, Verdict
 from actors.core.security.audit_port import AuditPage
-from actors.errors import JobdError
+from actors.errors import JobdError, ReadOnly
 
 SUBJECT_CHARS: Final = 256  # the rest of a longer path is cut off
 
@@ -56,19 +56,31 @@ class recorded:  # noqa: N801 - a context manager
 
     What was broken off, by its caller or by a fault, has the outcome `unknown`. `by_anybody`: it
     needs no credential, so what fails is counted as a refusal: else anybody could fill the trail.
-    What is `counted` would fill it, too.
+    What is `counted` would fill it, too. The record of a change that `frees_space` may wait in
+    memory until the disk has room for it.
     """
 
     def __init__(
-        self, audit: Audit, draft: AuditDraft, *, by_anybody: bool = False, counted: bool = False
+        self,
+        audit: Audit,
+        draft: AuditDraft,
+        *,
+        by_anybody: bool = False,
+        counted: bool = False,
+        frees_space: bool = False,
     ) -> None:
         self._audit = audit
         self._draft = draft
         self._by_anybody = by_anybody
         self._counted = counted
+        self._frees_space = frees_space
 
     def __enter__(self) -> None:
-        self._audit.admit()
+        try:
+            self._audit.admit()
+        except ReadOnly:
+            if not self._frees_space:
+                raise
 
     def __exit__(self, _: object, error: BaseException | None, __: object) -> None:
         outcome = "ok" if error is None else "unknown"

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Any, Final, Literal
 
 from msgspec.structs import replace
 
-from actors.core.cluster.heartbeat import CLOCK_SKEW, ENGINE_AWAY, ISOLATED, Heartbeat
+from actors.core.cluster.heartbeat import CLOCK_SKEW, ENGINE_AWAY, ISOLATED, NOT_READY, Heartbeat
 from actors.core.cluster.node_state import running_on
-from actors.core.placement import NodeCapacity
+from actors.core.placement import READ_ONLY, NodeCapacity
 from actors.core.store.level import wake_or_remove
 from actors.core.store.view import View
 from actors.model import keys
@@ -23,7 +24,6 @@ from jobd.config_sections.cluster import is_wildcard
 Role = Literal["voter", "worker"]
 
 OUTDATED: Final = "outdated"
-_NOT_READY: Final = "not_ready"
 _WAITS_FOR: Final = "waits for "
 _CONDITIONS: Final = {
     CLOCK_SKEW: "its clock is wrong, so it makes no decisions that depend on time",
@@ -48,13 +48,12 @@ def node_view(
     role: Role = "voter",
     executed: int = 0,
     conditions: tuple[str, ...] = (),
+    of_disks: Mapping[str, str] = {},
 ) -> NodeView:
     """Return the view of the node with this capacity; `waits_for` is why it takes no work yet."""
     entry = view.get(keys.session(capacity.node))
     session = entry.noun if entry is not None and entry.noun.incarnation == incarnation else None
-    shown = [Condition(_NOT_READY, _WAITS_FOR + waits_for)] if waits_for else []
-    if read_only:
-        shown.append(Condition("read_only", read_only))
+    details = condition_details(waits_for, read_only, of_disks)
     return NodeView(
         **_placed(view, capacity.node, session, capacity),
         version=__version__,
@@ -63,14 +62,22 @@ def node_view(
         uptime_s=round(uptime_s, 3),
         heard_ms=0,
         executed=executed,
-        conditions=shown + _told(conditions),
+        conditions=_told((*details, *conditions), details),
         addresses=_reachable(addresses, _record(view, capacity.node)),
     )
 
 
+def condition_details(
+    waits_for: str, read_only: str | None, of_disks: Mapping[str, str]
+) -> dict[str, str]:
+    """Return the conditions whose messages only the node itself can write."""
+    found = {NOT_READY: waits_for and _WAITS_FOR + waits_for, **of_disks, READ_ONLY: read_only}
+    return {name: message for name, message in found.items() if message}
+
+
 def awaited_by(node: NodeView) -> str:
     """Return the `waits_for` of a node's view of itself."""
-    messages = (each.message for each in node.conditions if each.type == _NOT_READY)
+    messages = (each.message for each in node.conditions if each.type == NOT_READY)
     return next(messages, "").removeprefix(_WAITS_FOR)
 
 
@@ -101,7 +108,7 @@ def other_view(
         uptime_s=None,
         heard_ms=heard_ms,
         executed=heartbeat.executed if heartbeat is not None else 0,
-        conditions=_told(heartbeat.conditions if heartbeat is not None else ()),
+        conditions=_told(heartbeat.conditions, heartbeat.details) if heartbeat is not None else [],
         addresses=_reachable(addresses, record),
     )
 
@@ -169,5 +176,6 @@ def _taken(heartbeat: Heartbeat | None) -> NodeCapacity:
     return heartbeat.capacity.with_free(0, Resources())
 
 
-def _told(conditions: tuple[str, ...]) -> list[Condition]:
-    return [Condition(name, _CONDITIONS.get(name, name)) for name in conditions]
+def _told(conditions: tuple[str, ...], details: Mapping[str, str]) -> list[Condition]:
+    messages = {**_CONDITIONS, **details}
+    return [Condition(name, messages.get(name, name)) for name in conditions]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Awaitable, Callable, Collection, Iterable
 from contextlib import AbstractContextManager
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
@@ -17,6 +17,7 @@ from jobd.api.base.event_tail import EventTail
 from jobd.api.gateway import NodeStatus, StagedBackup
 from jobd.api.views.cluster_views import ClusterView
 from jobd.api.views.diagnosis_views import Diagnosis, NodeLogLine
+from jobd.api.views.disk_views import DiskReport
 from jobd.api.views.node_views import NodeView
 from jobd.release.installed import Release
 from jobd.upgrade.changes import Machine
@@ -27,8 +28,20 @@ if TYPE_CHECKING:
 ModuleCheck = Callable[[str, dict[str, Any]], Awaitable[str]]  # given its name and its code
 
 
+class NodeDisk(Protocol):
+    """The contents of this node's disks."""
+
+    async def report(self) -> DiskReport:
+        """List the contents."""
+
+    async def prune(self, named: Collection[tuple[str, str]], *, dry_run: bool) -> DiskReport:
+        """Delete the items with these kinds and names, or else the spare ones. Raises Busy."""
+
+
 class Diagnostics(Protocol):
     """The tools with which an admin troubleshoots this node."""
+
+    disk: NodeDisk
 
     async def diagnose(self, node: NodeView, cluster: ClusterView) -> Diagnosis:
         """Run the checks of `jobd doctor`. Raises Unavailable if they hang."""

@@ -5,8 +5,9 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
-from actors.core.cluster.heartbeat import ENGINE_AWAY
+from actors.core.cluster.heartbeat import DISK_LOW, ENGINE_AWAY
 from actors.core.job import output_of, text_of_output
+from actors.core.placement import ENGINE_DISK_FULL
 from actors.core.scheduling.explain import explain
 from actors.core.scheduling.waiting import spec_of
 from actors.core.store.view import View
@@ -100,7 +101,7 @@ def _held_by_the_node(gateway: Gateway) -> list[dict[str, Any]]:
     return [
         {"code": held.type, "message": held.message}
         for held in gateway.node().conditions
-        if held.type != ENGINE_AWAY  # other jobs start
+        if held.type not in (DISK_LOW, ENGINE_AWAY, ENGINE_DISK_FULL)  # other jobs start
     ]
 
 

@@ -95,6 +95,7 @@ class Route:
     repeatable: bool = False  # a repeat under one Idempotency-Key replays the first response
     confidential: bool = False  # its body or its response holds a secret
     counted: bool = False  # it is so frequent that the audit trail only counts its repeats
+    frees_space: bool = False  # it works on a full disk, and its audit record is written later
     command: str = ""  # a query parameter with a command line, which the audit trail records
     etag: bool = False  # its response has the object's revision
     conditional: bool = False  # takes If-Match
@@ -187,7 +188,13 @@ async def perform(route: Route, gateway: Gateway, clock: Clock, request: Request
             await _check_narrow(route, gateway, clock, request, catch_up)
         if route.is_audited:
             draft = audit_draft(route, request, clock())
-            with recorded(gateway.audit, draft, by_anybody=by_anybody, counted=route.counted):
+            with recorded(
+                gateway.audit,
+                draft,
+                by_anybody=by_anybody,
+                counted=route.counted,
+                frees_space=route.frees_space,
+            ):
                 call = await _call(route, gateway, clock, request)
                 validity.check()
                 change = _change(route, call, catch_up)

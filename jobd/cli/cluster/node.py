@@ -27,7 +27,7 @@ from jobd.cli.base.output import (
 )
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.watch import watch, watch_option
-from jobd.cli.cluster import node_changes
+from jobd.cli.cluster import node_changes, node_disk
 from jobd.cli.cluster.node_names import node_id
 
 _GIB: Final = 2**30
@@ -82,7 +82,13 @@ def node() -> None:
     """List, troubleshoot, upgrade, configure and drain nodes."""
 
 
-for _command in (node_changes.upgrade, node_changes.config, node_changes.restart):
+for _command in (
+    node_changes.upgrade,
+    node_changes.config,
+    node_changes.restart,
+    node_disk.disk,
+    node_disk.prune,
+):
     node.add_command(_command)
 
 

@@ -60,15 +60,15 @@ class NodeAudit:
 
     def admit(self) -> None:
         """Let a change pass that can be recorded. Raises ReadOnly, Busy."""
-        if self._failure:
-            raise ReadOnly(
-                f"the audit trail can't be written: {self._failure}",
-                remedy="free up space on the data directory's disk; writes resume automatically",
-            )
         if len(self._waiting) >= limits.AUDIT_QUEUE:
             raise Busy(
                 f"{limits.AUDIT_QUEUE} records are waiting to be written to the audit trail "
                 "(AUDIT_QUEUE)"
+            )
+        if self._failure:
+            raise ReadOnly(
+                f"the audit trail can't be written: {self._failure}",
+                remedy="free up space with `jobctl node prune`; writes resume automatically",
             )
 
     def note(self, draft: AuditDraft) -> None:

@@ -10,6 +10,7 @@ from pathlib import Path
 from actors import addresses, limits
 from actors.core.scheduling.pool_report import PoolReport
 from actors.errors import Unavailable
+from jobd.api.gateway.own_node import NodeDisk
 from jobd.api.views.cluster_views import ClusterView
 from jobd.api.views.diagnosis_views import Diagnosis, NodeLogLine
 from jobd.api.views.node_views import NodeView
@@ -29,7 +30,9 @@ class NodeDiagnostics:
         log_folder: Path,
         actors: PinnedActors,
         pools: Callable[[], list[PoolReport]],
+        disk: NodeDisk,
     ) -> None:
+        self.disk = disk
         self._config = config
         self._log_folder = log_folder
         self._actors = actors

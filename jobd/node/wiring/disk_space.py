@@ -2,13 +2,38 @@
 
 from __future__ import annotations
 
+import asyncio
+import os
+from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
+from typing import Any, Final
 
+from actors import addresses, limits
+from actors.backends.container_engine import engine_sockets, find_engine, lacks_extra
 from actors.backends.disk import MIN_FREE, disk_usage
+from actors.backends.disk_reserve import Reserve
+from actors.backends.disk_users.directories import OldLogs, OtherData
+from actors.backends.disk_users.engine import Images, Volumes, open_store, with_engine
+from actors.backends.disk_users.environments import Environments
+from actors.core.job.work import load_job
+from actors.core.storage.disk_users import Disks, DiskUser
+from actors.core.store.view import View
 from actors.core.text.sizes import size_text
-from actors.errors import ConfigError
-from jobd.node.data.data_directory import write_atomically
+from actors.errors import AskTimeout, Busy, ConfigError
+from actors.execution.disk_cleaner import DiskCleaner, Outcome
+from actors.execution.disk_watch import DiskWatch
+from actors.execution.run_log import MakeRoom
+from actors.model import keys
+from actors.model.spec import JobSpec
+from actors.runtime import LoopHost
+from jobd.api.views.disk_views import DiskReport, disk_report
+from jobd.node.data.data_directory import NodeDirectory, write_atomically
+from jobd.node.wiring.actors import PinnedActors
+
+_COVERED: Final = ("containers", "files", "joblogs", "python", "trees")  # by users of their own
+_FIND_ENGINE_S: Final = 5.0
 
 
 def set_floor(data: Path, min_free_bytes: int | None) -> None:
@@ -24,3 +49,110 @@ def set_floor(data: Path, min_free_bytes: int | None) -> None:
         if (data / MIN_FREE).read_bytes() == content:
             return  # the disk may be full
     write_atomically(data / MIN_FREE, content)
+
+
+class DiskSpace:
+    """Implements `NodeDisk`, and cleans the disks when they are low. `users` may still grow."""
+
+    def __init__(
+        self, host: LoopHost, view: View, directory: NodeDirectory, users: list[DiskUser]
+    ) -> None:
+        data = directory.path
+        self._host = host
+        self._loop = asyncio.get_running_loop()
+        self._directory = directory
+        self._running = partial(_running_jobs, view, directory.node_id)
+        self._reserve = Reserve(data)
+        self._users = users
+        users.append(Environments(data / "python/environments", self._running))
+        users.append(OldLogs(data / "joblogs", lambda n: host.ask(addresses.RUN_LOG, MakeRoom(n))))
+        self._manual: list[DiskUser] = [OtherData(data, _COVERED)]
+        self._cleaner = DiskCleaner(host.clock, self._measure, users, self._manual)
+        self._engine_root: Path | None = None
+        self._tasks: dict[str, asyncio.Task[Any]] = {}  # at most one of each kind runs
+        self._is_open = False
+
+    def start(self, actors: PinnedActors, engine: str, on_gone: Callable[[], None]) -> None:
+        """Start to watch the disks. `engine` is the configured address, if there is one."""
+        watch = partial(DiskWatch, self._measure, self._measured, on_gone)
+        self._tasks["engine"] = self._host.beside(self._start(engine_sockets(engine, os.environ)))
+        actors.spawn(addresses.DISK_WATCH, watch)
+
+    def close(self) -> None:
+        """Stop cleaning, and give the reserve back."""
+        self._is_open = False
+        for task in self._tasks.values():
+            task.cancel()
+        self._reserve.release()
+
+    async def _start(self, sockets: Sequence[str]) -> None:
+        """Wait for an engine. Cleaning waits for the first try, so that images go before logs."""
+        while True:
+            address = await find_engine(sockets)
+            if address is not None and not lacks_extra(address):
+                with suppress(OSError):
+                    await self._add_engine(address)
+            self._is_open = True
+            if self._engine_root is not None:
+                return
+            await asyncio.sleep(_FIND_ENGINE_S)
+
+    async def _add_engine(self, address: str) -> None:
+        data = self._directory.path
+        store = await asyncio.to_thread(open_store, address, data)
+        self._engine_root = await asyncio.to_thread(store.root)
+        self._users.append(Images(store, data / "containers/images", self._running))
+        self._manual.append(Volumes(store, self._running))
+
+    def _measure(self) -> Disks:
+        self._directory.check_in_place()
+        data = self._directory.path
+        return with_engine(disk_usage(data), data, self._engine_root)
+
+    def _measured(self, disks: Disks) -> None:
+        self._reserve.adjust(disks.data)
+        self._loop.call_soon_threadsafe(self._clean, disks)
+
+    def _clean(self, disks: Disks) -> None:
+        if self._is_open and not self._runs("clean") and self._cleaner.is_due(disks):
+            self._tasks["clean"] = asyncio.ensure_future(self._cleaner.clean())
+
+    def _runs(self, kind: str) -> bool:
+        return kind in self._tasks and not self._tasks[kind].done()
+
+    async def report(self) -> DiskReport:
+        """List the contents of the disks. Concurrent requests share one listing."""
+        if not self._runs("listing"):
+            self._tasks["listing"] = asyncio.ensure_future(self._cleaner.survey())
+        return await self._reported("listing")
+
+    async def prune(self, named: Collection[tuple[str, str]], *, dry_run: bool) -> DiskReport:
+        """Delete items, even if the client leaves meanwhile. Raises Busy, AskTimeout."""
+
+        async def work() -> Outcome:
+            if not dry_run and (await asyncio.to_thread(self._measure)).data.is_full:
+                await asyncio.to_thread(self._reserve.release)
+            return await self._cleaner.prune(named, dry_run=dry_run)
+
+        if self._runs("prune"):
+            raise Busy("another prune is still running on the node", remedy="Try again later.")
+        self._tasks["prune"] = asyncio.ensure_future(work())
+        return await self._reported("prune")
+
+    async def _reported(self, kind: str) -> DiskReport:
+        try:
+            async with asyncio.timeout(limits.DISK_REQUEST_S):
+                outcome = await asyncio.shield(self._tasks[kind])
+                return disk_report(await asyncio.to_thread(self._measure), *outcome)
+        except TimeoutError:
+            raise AskTimeout(
+                f"the {kind} did not finish within {limits.DISK_REQUEST_S} s (DISK_REQUEST_S)",
+                remedy="It continues on the node. Check the result with `jobctl node disk`.",
+            ) from None
+
+
+def _running_jobs(view: View, node: str) -> dict[str, JobSpec]:
+    attempts = view.scan(keys.ATTEMPTS)
+    own = (key for key, entry in attempts if entry.noun.node == node and not entry.noun.pool)
+    jobs = (load_job(view, keys.attempt_parts(key)[0]) for key in own)
+    return {job.job_id: job.spec for job in jobs if job is not None}

@@ -23,7 +23,7 @@ from actors.model.spec import JobSpec
 from actors.runtime import Clock
 from jobd import __version__
 from jobd.api.gateway import NodeStatus
-from jobd.api.gateway.node_view import node_view
+from jobd.api.gateway.node_view import condition_details, node_view
 from jobd.api.views.node_views import NodeView
 from jobd.config import Config
 from jobd.node.data.data_directory import NodeDirectory
@@ -108,7 +108,13 @@ class NodeInspector:
             role="voter" if peers.node in group.epoch.nodes else "worker",
             executed=group.index,
             conditions=(*peers.conditions(peers.node), *self.scheduler.conditions),
+            of_disks=self.scheduler.room.conditions,
         )
+
+    def details(self) -> dict[str, str]:
+        """Return the `details` for this node's heartbeats."""
+        agent, replica = self._actors[addresses.AGENT], self._actors[addresses.REPLICA]
+        return condition_details(agent.waits_for, replica.read_only, self.scheduler.room.conditions)
 
     def load(self) -> Load:
         """Return how busy the cluster is."""

@@ -34,15 +34,14 @@ from actors.core.records import buckets
 from actors.core.security.sealing import Vault
 from actors.core.server.stopping import Served
 from actors.core.storage.disk_users import DiskUser
-from actors.core.storage.ports import DiskUsage
 from actors.core.store.level import level_of
 from actors.core.timing.ageing import Ageing
 from actors.core.timing.cluster_clock import ClusterClock
 from actors.errors import DataDirectory, JobdError, StorageFailed
 from actors.execution.agent import ClaimsForbidden, Leave
-from actors.execution.disk_watch import DiskWatch
 from actors.execution.gpus import Gpus
 from actors.files.node_files import NodeFiles
+from actors.files.spare_sets import SpareSets
 from actors.history.audit_trail import AuditTrail
 from actors.history.load_series import LoadSeries
 from actors.history.recorder import History
@@ -91,7 +90,7 @@ from jobd.node.wiring.capacity import own_capacity
 from jobd.node.wiring.cluster import Callbacks, start_cluster, start_replica
 from jobd.node.wiring.diagnostics import NodeDiagnostics
 from jobd.node.wiring.disk import open_disk
-from jobd.node.wiring.disk_space import set_floor
+from jobd.node.wiring.disk_space import DiskSpace, set_floor
 from jobd.node.wiring.execution import start_execution, supervisor_ports
 from jobd.node.wiring.files import open_chunks, start_files
 from jobd.node.wiring.gpus import gpu_probe
@@ -181,18 +180,22 @@ class Node:
         self._chunks = open_chunks(directory.path, config.storage.files.max_percent)
         copied_bytes = config.node.copied_artifacts_bytes
         self.files = NodeFiles(self.host, self.state, self.peers, self._chunks, copied_bytes)
+        self._space = DiskSpace(self.host, self.state, directory, self._disk_users)
         self._history = HistoryProcess(self.host, directory, config)
-        self._inspector = NodeInspector(
+        self._inspector = self._make_inspector()
+        self.gateway = self._make_gateway()
+
+    def _make_inspector(self) -> NodeInspector:
+        return NodeInspector(
             self._actors,
             self.state,
             self._disk.store,
-            directory,
-            name=name,
-            config=config,
+            self._directory,
+            name=self._capacity.name,
+            config=self._config,
             clock=self.host.clock,
             peers=self.peers,
         )
-        self.gateway = self._make_gateway()
 
     def _recovered_group(self) -> Chain:
         recovered = self._disk.recovered
@@ -237,7 +240,7 @@ class Node:
             actors, state, self.peers, data, self._artifacts, self._config.execution.pools
         )
         actors.spawn(addresses.PEER_DOOR, lambda: PeerDoor(self.gateway.past.forget))
-        actors.spawn(addresses.DISK_WATCH, lambda: DiskWatch(self._disk_usage, self._is_gone))
+        self._space.start(actors, self._config.execution.container.address, self._is_gone)
         self.host.entities(
             addresses.task_set(""),
             lambda address: TaskSet(state, keys.last(address), homes),
@@ -291,6 +294,7 @@ class Node:
         )
         self._start_topics()
         start_files(actors, self.host, state, self.peers, self.files)
+        self._disk_users.append(SpareSets(self.state, self.peers, self.files, self._clock))
         start_pipelines(actors, self.host, state, self.peers, homes)
         start_hooks(
             actors,
@@ -354,6 +358,7 @@ class Node:
             offers={name: Offer(slots.total) for name, slots in room.own_slots.items()},
             conditions=self._inspector.scheduler.conditions,
             pools=dict(room.pools),
+            details=self._inspector.details(),
         )
 
     def _describe(self) -> NodeRecord:
@@ -475,7 +480,7 @@ class Node:
                 machine=self.machine,
                 release=own_release(),
                 diagnostics=NodeDiagnostics(
-                    self._config, self._directory.run, self._actors, inspector.pools
+                    self._config, self._directory.run, self._actors, inspector.pools, self._space
                 ),
             ),
         )
@@ -502,10 +507,6 @@ class Node:
 
     def _storage_failed(self, error: StorageFailed) -> None:
         self._loop.call_soon_threadsafe(self._fail, error)
-
-    def _disk_usage(self) -> DiskUsage:
-        self._directory.check_in_place()
-        return disk_usage(self._directory.path)
 
     def _is_gone(self) -> None:
         error = DataDirectory(
@@ -559,6 +560,7 @@ class Node:
             _log.warning("%s", late)
         else:
             await asyncio.to_thread(self._topic_log.close)
+        self._space.close()
         with suppress(TimeoutError, JobdError):  # unsynced chunks are only sent again
             await asyncio.wait_for(self.files.close(), _SHUTDOWN_S)
         await self._fetch.close()

@@ -16,6 +16,7 @@ from pathlib import Path
 from actors.backends.cri import messages as cri
 from actors.backends.cri.client import Cri, CriError, info_of
 from actors.backends.job_supervisor.containers.engine import ATTEMPT_LABEL, name_of
+from tests.cluster.disk import small_disk
 from tests.docs.pages import ROOT
 from tests.integration.node_process import until
 from tests.parts import need
@@ -307,7 +308,7 @@ ENGINES = {"docker": Docker, "podman": Podman, "containerd": Containerd}
 
 
 @contextmanager
-def running_engine(name: str) -> Iterator[Engine]:
+def running_engine(name: str, disk_mib: int = 0) -> Iterator[Engine]:
     kind = ENGINES[name]
     missing = [program for program in (*kind.programs, *PROGRAMS) if not shutil.which(program)]
     need(
@@ -316,6 +317,8 @@ def running_engine(name: str) -> Iterator[Engine]:
     # Podman refuses a directory as long as pytest's.
     engine = kind(Path(tempfile.mkdtemp(prefix="engine-")))
     try:
+        if disk_mib:
+            small_disk(engine.directory / "data", disk_mib)
         engine.start()
         yield engine
     finally:

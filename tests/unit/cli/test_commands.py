@@ -17,6 +17,8 @@ COMMANDS = {
     "cancel_job": "job cancel",
     "commit_batch": "stream commit",
     "cordon_node": "node cordon",
+    "get_node_disk": "node disk",
+    "prune_node": "node prune",
     "diagnose_node": "node doctor",
     "get_node_logs": "node logs",
     "get_node_machine": "node config",

@@ -613,6 +613,14 @@ async def configure_node(a: Node, b: Node) -> None:
 
 
 @case
+async def prune_node(a: Node, b: Node) -> None:
+    joined(a, "n4")
+    b.host.routes["n4"] = Elsewhere("n4", b.asked)
+    await b.ask("prune_node", {"dry_run": True}, id="n4")
+    assert b.asked
+
+
+@case
 async def restart_node(a: Node, b: Node) -> None:
     joined(a, "n4")
     b.host.routes["n4"] = Elsewhere("n4", b.asked)

@@ -1,8 +1,11 @@
 """The floor of free space, and the thresholds that follow from it."""
 
+from pathlib import Path
+
 import pytest
 
 from actors.backends.disk import check_room
+from actors.backends.disk_reserve import Reserve
 from actors.core.storage.ports import DiskUsage
 from actors.errors import ConfigError
 from jobd.node.wiring.disk_space import set_floor
@@ -35,3 +38,17 @@ def test_the_setting_reaches_every_writer_in_the_data_directory(tmp_path, monkey
     check_room(tmp_path / "work/attempt", 80 * MIB)
     with pytest.raises(ConfigError, match="more than a quarter"):
         set_floor(tmp_path, 26 * MIB)
+
+
+@pytest.mark.limits(DISK_RESERVE_BYTES=MIB)
+def test_half_of_the_reserve_is_kept_for_the_prune(tmp_path):
+    def held_bytes():
+        files = (each for each in Path("/proc/self/fd").iterdir() if each.exists())
+        return sum(e.stat().st_blocks * 512 for e in files if e.readlink().parent == tmp_path)
+
+    reserve = Reserve(tmp_path)
+    for used, held in ((GIB, 0), (0, MIB), (GIB, MIB // 2), (GIB, MIB // 2), (0, MIB)):
+        reserve.adjust(DiskUsage(used, GIB))
+        assert held_bytes() == held
+    reserve.release()
+    assert held_bytes() == 0

@@ -33,7 +33,7 @@ from actors.errors import (
     TooLarge,
 )
 from actors.files import peer_chunks
-from actors.files.messages import ChunkData, EvictFiles, RunFileTask
+from actors.files.messages import ChunkData, RunFileTask
 from actors.folders.archives import tar_pieces, tar_size
 from actors.folders.packing import Packed, pack, walk
 from actors.folders.unpacking import unpack
@@ -394,7 +394,7 @@ async def test_a_filling_disk_evicts_spare_copies_but_none_that_the_voters_need(
         for node in nodes:
             await node.files.fetch(digest)
         pass_time(nodes, limits.FILE_PIN_S + 1)
-        freed = [await node.host.ask(addresses.FILES, EvictFiles(MIB)) for node in nodes]
+        freed = [await node.files.holdings.evict(MIB) for node in nodes]
         assert [each > 3 * MIB for each in freed] == [True, False, False, True]
         assert nodes[0].holders(digest) == {"n2", "n3"}
 

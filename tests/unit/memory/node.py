@@ -60,6 +60,7 @@ from jobd.api.gateway.gateway import Gateway
 from jobd.api.gateway.node_view import node_view
 from jobd.api.gateway.own_node import OwnNode
 from jobd.api.views.diagnosis_views import Diagnosis
+from jobd.api.views.disk_views import DiskReport
 from jobd.api.views.node_views import NodeView
 from jobd.tunnel.tickets import Tickets
 from tests.unit.memory.audit import MemoryAudit
@@ -99,8 +100,18 @@ class Dropped(LoopActor):
         return [Reply(context.reply, EventPage((), gap=self.upto > 0, upto=place, floor=place))]
 
 
+class NoDisk:
+    async def report(self):
+        return DiskReport([], [], 0, [])
+
+    async def prune(self, named, *, dry_run):
+        return await self.report()
+
+
 class NothingToReport:
     """The diagnostics of a node that has no machine and no log."""
+
+    disk = NoDisk()
 
     async def diagnose(self, node, cluster):
         return Diagnosis([])

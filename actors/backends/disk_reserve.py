@@ -1,0 +1,48 @@
+"""Hold some space back, because even deleting data takes a few writes.
+
+The reserve is a file without a name. So no backup copies it, and a node that exits leaves the space
+for its next start.
+"""
+
+from __future__ import annotations
+
+import os
+import threading
+from contextlib import suppress
+from pathlib import Path
+
+from actors import limits
+from actors.core.storage.ports import DiskUsage
+
+
+class Reserve:
+    """The reserve of a directory's file system, if that supports it. Any thread may use it."""
+
+    def __init__(self, directory: Path) -> None:
+        self._directory = directory
+        self._lock = threading.Lock()
+        self._fd: int | None = None
+        self._size_bytes = 0
+
+    def adjust(self, disk: DiskUsage) -> None:
+        """Fill the reserve if there is room, and give half of it back if there is almost none.
+
+        The program that filled the disk may take that half too, so the rest waits for `release`.
+        """
+        whole = min(limits.DISK_RESERVE_BYTES, disk.floor_bytes // 2)
+        with self._lock, suppress(OSError):
+            if self._size_bytes < whole < disk.spare_bytes:
+                if self._fd is None:
+                    self._fd = os.open(self._directory, os.O_TMPFILE | os.O_RDWR, 0o600)
+                os.posix_fallocate(self._fd, 0, whole)
+                self._size_bytes = whole
+            elif self._fd is not None and disk.free_bytes < whole // 2 < self._size_bytes:
+                os.ftruncate(self._fd, whole // 2)
+                self._size_bytes = whole // 2
+
+    def release(self) -> None:
+        """Give all of the space back."""
+        with self._lock:
+            if self._fd is not None:
+                os.close(self._fd)
+            self._fd, self._size_bytes = None, 0

@@ -1,0 +1,72 @@
+"""Measure directories, and report the parts of the data directory that have no other user."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import stat
+from collections.abc import Awaitable, Callable, Collection
+from contextlib import suppress
+from pathlib import Path
+from typing import Final
+
+from actors.core.storage.disk_users import DiskItem
+from actors.errors import Conflict
+
+_WORTH_LISTING_BYTES: Final = 2**20
+
+
+def size_of(top: Path) -> int:
+    """Return the space of the readable files in a tree. Hard links share their file's space."""
+    size_bytes, left = 0, [str(top)]
+    while left:
+        path = left.pop()
+        with suppress(OSError):
+            status = os.lstat(path)
+            if stat.S_ISDIR(status.st_mode):
+                left += [entry.path for entry in os.scandir(path)]
+            else:
+                size_bytes += status.st_blocks * 512 // max(status.st_nlink, 1)
+    return size_bytes
+
+
+class OldLogs:
+    """Implements `DiskUser` for the logs of finished attempts. `shrink` deletes the oldest."""
+
+    def __init__(self, directory: Path, shrink: Callable[[int], Awaitable[object]]) -> None:
+        self._directory = directory
+        self._shrink = shrink
+
+    async def items(self) -> list[DiskItem]:
+        """List all logs as one item."""
+        size_bytes = await asyncio.to_thread(size_of, self._directory)
+        item = DiskItem(kind="logs", name="jobs", size_bytes=size_bytes, is_expendable=True)
+        return [item] if size_bytes else []
+
+    async def delete(self, item: DiskItem, wanted_bytes: int) -> None:
+        """Delete the oldest logs."""
+        await self._shrink(wanted_bytes)
+
+
+class OtherData:
+    """Implements `DiskUser` for the entries of a data directory, except the `covered` ones."""
+
+    def __init__(self, data: Path, covered: Collection[str]) -> None:
+        self._data = data
+        self._covered = covered
+
+    async def items(self) -> list[DiskItem]:
+        """List the larger entries."""
+        return await asyncio.to_thread(self._items)
+
+    def _items(self) -> list[DiskItem]:
+        return [
+            DiskItem(kind="data", name=entry.name, size_bytes=size_bytes, kept_for="the node")
+            for entry in self._data.iterdir()
+            if entry.name not in self._covered
+            and (size_bytes := size_of(entry)) >= _WORTH_LISTING_BYTES
+        ]
+
+    async def delete(self, item: DiskItem, wanted_bytes: int) -> None:
+        """Refuse, because each entry has its own retention."""
+        raise Conflict("the node needs it")

@@ -1,0 +1,79 @@
+"""The images and volumes of Docker or Podman."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+from urllib.parse import quote
+
+from actors import limits
+from actors.backends.container_engine import call_engine, describe_engine
+from actors.backends.disk_users.engine_store import Stored
+
+
+class DockerStore:
+    """Implements `EngineStore`. It forces nothing, so the engine protects whatever is in use."""
+
+    has_own_volumes = True
+
+    def __init__(self, socket: str) -> None:
+        self._socket = socket
+
+    def _call(self, method: str, target: str) -> Any:
+        try:
+            return call_engine(self._socket, method, target, limits.DISK_REQUEST_S)
+        except OSError as error:
+            raise OSError(f"the container engine failed: {error.strerror or error}") from None
+
+    def _containers(self) -> Iterator[tuple[str, dict[str, Any]]]:
+        for each in self._call("GET", "/containers/json?all=1"):
+            yield f"container {(each['Names'] or [each['Id']])[0].lstrip('/')}", each
+
+    def root(self) -> Path:
+        """Return the engine's data directory."""
+        if not (root := describe_engine(self._socket).get("DockerRootDir")):
+            raise OSError("the engine doesn't name its data directory")
+        return Path(root)
+
+    def images(self) -> list[Stored]:
+        """List the images."""
+        users = {_bare(each["ImageID"]): user for user, each in self._containers()}
+        return [
+            Stored(
+                _bare(each["Id"]),
+                each["Size"],
+                users.get(_bare(each["Id"]), ""),
+                tuple(tag for tag in each.get("RepoTags") or () if "<none>" not in tag),
+            )
+            for each in self._call("GET", "/images/json")
+        ]
+
+    def remove_image(self, image: Stored) -> None:
+        """Delete an image, which goes with its last tag."""
+        for name in image.tags or [image.id]:
+            self._call("DELETE", f"/images/{quote(name, safe='/:@')}")
+
+    def volumes(self) -> list[Stored]:
+        """List the volumes."""
+        users = {
+            mount.get("Name"): user
+            for user, each in self._containers()
+            for mount in each.get("Mounts") or ()
+        }
+        return [
+            Stored(
+                each["Name"],
+                max(0, (each.get("UsageData") or {}).get("Size", 0)),  # -1 if it is unknown
+                users.get(each["Name"], ""),
+            )
+            for each in self._call("GET", "/system/df?type=volume").get("Volumes") or ()
+        ]
+
+    def remove_volume(self, name: str) -> None:
+        """Delete a volume."""
+        self._call("DELETE", f"/volumes/{quote(name, safe='')}")
+
+
+def _bare(image_id: str) -> str:
+    return image_id.removeprefix("sha256:")

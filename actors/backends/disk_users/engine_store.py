@@ -1,0 +1,40 @@
+"""The port to the images and volumes of a container engine.
+
+The node calls the engine itself, because its job supervisor may be older, or unable to start on a
+full disk. All methods block, and raise OSError.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import NamedTuple, Protocol
+
+
+class Stored(NamedTuple):
+    """An image or a volume. `user` names a container that needs it."""
+
+    id: str
+    size_bytes: int
+    user: str = ""
+    tags: tuple[str, ...] = ()
+
+
+class EngineStore(Protocol):
+    """An engine's storage."""
+
+    has_own_volumes: bool  # otherwise they are in the node's data directory
+
+    def root(self) -> Path:
+        """Return the engine's data directory."""
+
+    def images(self) -> list[Stored]:
+        """List the images. Layers that several images share count for each of them."""
+
+    def remove_image(self, image: Stored) -> None:
+        """Delete an image with all of its tags."""
+
+    def volumes(self) -> list[Stored]:
+        """List the volumes, which takes as long as `du` does."""
+
+    def remove_volume(self, name: str) -> None:
+        """Delete a volume."""

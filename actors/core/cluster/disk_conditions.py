@@ -1,0 +1,26 @@
+"""The conditions that a node reports about its disks."""
+
+from __future__ import annotations
+
+from actors.core.cluster.heartbeat import DISK_LOW
+from actors.core.placement import DISK_FULL, ENGINE_DISK_FULL
+from actors.core.storage.disk_users import Disks
+from actors.core.text.sizes import size_text
+
+
+def disk_conditions(disks: Disks, node: str) -> dict[str, str]:
+    """Return the conditions of the node with this name, each with its message."""
+    found: dict[str, str] = {}
+    for disk, which, full, work in (
+        (disks.data, "its disk", DISK_FULL, "jobs"),
+        (disks.engine, "its container engine's disk", ENGINE_DISK_FULL, "containers"),
+    ):
+        if disk is None or not disk.excess_bytes:
+            continue
+        fact = f"{which} has {size_text(disk.free_bytes)} free"
+        floor = size_text(disk.floor_bytes)
+        if disk.is_full:
+            found[full] = f"{fact} and needs more than {floor} to start {work}"
+        else:
+            found.setdefault(DISK_LOW, f"{fact}, and no {work} will start below {floor}")
+    return {name: f"{text}; see `jobctl node disk {node}`" for name, text in found.items()}

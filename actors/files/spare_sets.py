@@ -1,0 +1,53 @@
+"""Report the space that file sets take on this node, and free the spare ones."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Final
+
+from actors import limits
+from actors.core.cluster.peers import Peers
+from actors.core.files import holders
+from actors.core.storage.disk_users import DiskItem
+from actors.core.store.view import View
+from actors.files.node_files import NodeFiles
+from actors.runtime import Clock
+
+_SETS_PER_STEP: Final = 200
+
+
+class SpareSets:
+    """Implements `DiskUser`. Sets share chunks, so the split between the items is an estimate."""
+
+    def __init__(self, view: View, peers: Peers, files: NodeFiles, clock: Clock) -> None:
+        self._view = view
+        self._peers = peers
+        self._files = files
+        self._clock = clock
+
+    async def items(self) -> list[DiskItem]:
+        """List the sets that may be evicted as one item, and all other sets as another."""
+        view, peers, files, now_ms = self._view, self._peers, self._files, self._clock.now_ms()
+        marked = await files.threads.run(files.store.marked)
+        spare = needed = 0
+        for number, (digest, used_ms) in enumerate(marked.items()):
+            if number % _SETS_PER_STEP == 0:
+                await asyncio.sleep(0)
+            if (record := holders.record_of(view, digest)) is None:
+                continue
+            is_idle = now_ms - used_ms > limits.FILE_PIN_S * 1000
+            if is_idle and holders.release(view, digest, peers.node, peers.voters(), now_ms):
+                spare += record.size_bytes
+            else:
+                needed += record.size_bytes
+        used = (await files.threads.run(files.store.usage)).used_bytes
+        kept = used * needed // max(used, spare + needed, 1)
+        found = (
+            DiskItem(kind="files", name="spare", size_bytes=used - kept, is_spare=True),
+            DiskItem(kind="files", name="needed", size_bytes=kept, kept_for="the cluster"),
+        )
+        return [item for item in found if item.size_bytes]
+
+    async def delete(self, item: DiskItem, wanted_bytes: int) -> None:
+        """Evict the least recently used sets."""
+        await self._files.holdings.evict(wanted_bytes)

@@ -1,0 +1,75 @@
+"""Handlers for /nodes/{id}/disk and /nodes/{id}/prune: repair a full disk from anywhere."""
+
+from __future__ import annotations
+
+from typing import Annotated, Final
+
+import msgspec
+from msgspec import Meta
+
+from actors import limits
+from jobd.api.cluster.other_node import is_for_this_node, pass_on
+from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.query import ChangeQuery, ReadQuery
+from jobd.api.routing.route import Route
+from jobd.api.views.disk_views import DiskReport
+
+_Name = Annotated[str, Meta(min_length=1, max_length=512)]
+_Names = Annotated[tuple[_Name, ...], Meta(max_length=32)]
+
+
+class PruneBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """The items to delete. `folders` are kept working directories, by the ids of their jobs."""
+
+    volumes: _Names = ()
+    images: _Names = ()
+    folders: _Names = ()
+    dry_run: bool = False
+
+
+async def get_node_disk(call: Call[ReadQuery, None]) -> Reply:
+    """Return the free space on a node's disks, and the items that take space there."""
+    if not is_for_this_node(call):
+        return await pass_on(call, "get_node_disk", takes_s=limits.DISK_REQUEST_S)
+    return Reply(await call.gateway.diagnostics.disk.report())
+
+
+async def prune_node(call: Call[ChangeQuery, PruneBody]) -> Reply:
+    """Delete the named items on a node. Without names, delete all spare items that are unused.
+
+    This works on a full disk. The response lists the deleted items. A named item that is missing or
+    in use appears in `problems`, and the other items are still deleted.
+    """
+    asked = call.body
+    if not is_for_this_node(call):
+        body = msgspec.json.encode(asked)
+        return await pass_on(call, "prune_node", body=body, takes_s=limits.DISK_REQUEST_S)
+    kinds = {"folder": asked.folders, "volume": asked.volumes, "image": asked.images}
+    named = [(kind, name) for kind, names in kinds.items() for name in names]
+    return Reply(await call.gateway.diagnostics.disk.prune(named, dry_run=asked.dry_run))
+
+
+ROUTES: Final = (
+    Route(
+        "GET",
+        "/nodes/{id}/disk",
+        "admin",
+        get_node_disk,
+        "List the contents of a node's disks",
+        query=ReadQuery,
+        returns=DiskReport,
+        errors=("node_unreachable",),
+    ),
+    Route(
+        "POST",
+        "/nodes/{id}/prune",
+        "admin",
+        prune_node,
+        "Free space on a node's disks",
+        body=PruneBody,
+        example={"volumes": ["hf"], "dry_run": True},
+        returns=DiskReport,
+        frees_space=True,
+        errors=("node_unreachable",),
+    ),
+)

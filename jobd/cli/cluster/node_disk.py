@@ -1,0 +1,104 @@
+"""`jobctl node disk` and `jobctl node prune`: see what fills a node's disks, and free space."""
+
+from __future__ import annotations
+
+import sys
+from typing import Any, Final
+
+import click
+
+from actors.core.text.sizes import size_text
+from jobd.cli.base.complete import NODE
+from jobd.cli.base.output import (
+    Column,
+    age,
+    note,
+    output_option,
+    print_lines,
+    print_one,
+    table_lines,
+)
+from jobd.cli.base.session import Session, pass_session
+from jobd.cli.cluster.node_names import node_id
+
+_DISKS: Final[tuple[Column, ...]] = (
+    ("DISK", lambda disk: disk["name"]),
+    ("SIZE", lambda disk: size_text(disk["total_bytes"])),
+    ("FREE", lambda disk: size_text(disk["free_bytes"])),
+    ("CLEANS BELOW", lambda disk: size_text(disk["low_bytes"])),
+    ("STOPS BELOW", lambda disk: size_text(disk["floor_bytes"])),
+)
+_ITEMS: Final[tuple[Column, ...]] = (
+    ("KIND", lambda item: item["kind"]),
+    ("NAME", lambda item: item["name"]),
+    ("SIZE", lambda item: size_text(item["size_bytes"])),
+    ("USED", lambda item: age(item["used_at"])),
+    ("IN USE BY", lambda item: item["in_use_by"]),
+    ("DELETE WITH", lambda item: _deleted_with(item)),
+)
+
+
+@click.command()
+@click.argument("reference", metavar="NODE", type=NODE)
+@output_option
+@pass_session
+def disk(session: Session, reference: str, form: str) -> None:
+    """Show what takes space on a node's disks.
+
+    To delete an item, use `jobctl node prune`.
+    """
+    report = session.client.get(f"/nodes/{node_id(session, reference)}/disk")
+    lines = [*table_lines(_DISKS, report["disks"]), "", *table_lines(_ITEMS, report["items"])]
+    _print(form, reference, report, lines)
+
+
+@click.command()
+@click.argument("reference", metavar="NODE", type=NODE)
+@click.option("--volume", "volumes", multiple=True, metavar="NAME", help="Delete this volume.")
+@click.option("--image", "images", multiple=True, metavar="NAME", help="Delete this image.")
+@click.option(
+    "--folder", "folders", multiple=True, metavar="JOB_ID", help="Delete this job's kept folders."
+)
+@click.option("--dry-run", is_flag=True, help="Only show what would be deleted.")
+@output_option
+@pass_session
+def prune(session: Session, reference: str, form: str, **asked: Any) -> None:
+    """Free space on a node, even if its disk is full.
+
+    By default, this deletes everything that is unused and can be recreated, such as pulled images,
+    Python environments and spare copies of files. If you name items, it deletes only those. The
+    exit code is 1 if an item is missing, is in use, or can't be deleted.
+    """
+    path = f"/nodes/{node_id(session, reference)}/prune"
+    report = session.client.request("POST", path, body=asked).json
+    verb = "would delete" if asked["dry_run"] else "deleted"
+    lines = [
+        f"{verb} {item['kind']} {item['name']} ({size_text(item['size_bytes'])})"
+        for item in report["items"]
+    ]
+    _print(form, reference, report, lines or [f"{verb} nothing"])
+    for each in report["disks"]:
+        fact = f"the {each['name']} disk has {size_text(each['free_bytes'])} free"
+        if each["free_bytes"] <= each["floor_bytes"]:
+            floor = size_text(each["floor_bytes"])
+            fact += f" and needs more than {floor}; see `jobctl node disk {reference}`"
+        note(fact)
+    sys.exit(1 if report["problems"] else 0)
+
+
+def _print(form: str, reference: str, report: dict[str, Any], lines: list[str]) -> None:
+    if form in ("table", "wide"):
+        more = [f"and {report['omitted']} smaller items"] if report["omitted"] else []
+        print_lines([*lines, *more])
+    else:
+        print_one(form, report, name=f"node/{reference}")
+    for problem in report["problems"]:
+        note(f"jobctl: {problem}")
+
+
+def _deleted_with(item: dict[str, Any]) -> str:
+    if item["in_use_by"]:
+        return ""
+    if item["spare"]:
+        return "prune"
+    return f"prune --{item['kind']}" if item["kind"] in ("volume", "image", "folder") else ""

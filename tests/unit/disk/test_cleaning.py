@@ -1,0 +1,135 @@
+"""Automatic cleaning and `prune` on a disk of 1,000 bytes, which is low at 150 and full at 50."""
+
+import asyncio
+import time
+from contextlib import closing
+from types import SimpleNamespace
+
+import pytest
+
+from actors.core.storage.disk_users import DiskItem, Disks
+from actors.core.storage.ports import DiskUsage
+from actors.core.store.state import State
+from actors.errors import AskTimeout, Busy, Conflict
+from actors.execution.disk_cleaner import DiskCleaner
+from actors.runtime.hosts.clock import SystemClock
+from jobd.api.views.disk_views import disk_report
+from jobd.node.data.data_directory import NodeDirectory
+from jobd.node.wiring.disk_space import DiskSpace
+
+
+def item(kind, name="a", size_bytes=10, **more):
+    return DiskItem(kind=kind, name=name, size_bytes=size_bytes, **more)
+
+
+LOGS = item("logs", is_expendable=True)
+IMAGE = item("image", is_spare=True, is_in_engine=True)
+FILES = item("files", is_spare=True)
+FOLDER = item("folder", is_expendable=True)
+BUSY = item("image", "busy", is_spare=True, kept_for="job 7")
+PRECIOUS = [item("volume"), item("image", "mine, mine:2"), item("folder", "results"), BUSY]
+
+
+class Disk:
+    def __init__(self, free, *items, engine=None, is_shared=True):
+        self.free, self.left, self.deleted = free, list(items), []
+        self.measure = lambda: Disks(DiskUsage(1000 - self.free, 1000), engine, is_shared)
+        self.users = [self]
+        self.cleaner = DiskCleaner(SystemClock(), self.measure, self.users)
+
+    async def items(self):
+        return self.left
+
+    async def delete(self, item, wanted_bytes):
+        if item.name == "taken":
+            raise Conflict("a job is using it")
+        self.left.remove(item)
+        self.deleted.append(item)
+        self.free += item.size_bytes
+
+    def clean(self):
+        asyncio.run(self.cleaner.clean())
+        return self.deleted
+
+    def prune(self, *named, dry_run=False):
+        return asyncio.run(self.cleaner.prune(named, dry_run=dry_run))
+
+
+class Hanging:
+    async def items(self):
+        await asyncio.Event().wait()
+
+
+@pytest.mark.limits("DISK_LOW_FLOORS")
+@pytest.mark.parametrize(("free", "count"), [(151, 0), (150, 1), (115, 4), (0, 7)])
+def test_cleaning_deletes_in_order_and_only_as_much_as_it_must(free, count):
+    tree, newer = item("tree", is_spare=True), item("image", "b", is_spare=True, used_ms=1)
+    order = [tree, FILES, item("environment", is_spare=True), IMAGE, newer, FOLDER, LOGS]
+    assert Disk(free, *PRECIOUS, *reversed(order)).clean() == order[:count]
+
+
+@pytest.mark.limits("DISK_GRACE_S")
+def test_an_image_that_was_just_used_stays_while_it_can_and_costs_no_log():
+    recent = item("image", size_bytes=200, is_spare=True, used_ms=int(time.time() * 1000))
+    assert Disk(61, recent, LOGS).clean() == []
+    assert Disk(60, recent, LOGS).clean() == [recent]
+
+
+def test_only_items_on_a_low_disk_are_deleted():
+    assert Disk(500, IMAGE, LOGS, engine=DiskUsage(99, 100), is_shared=False).clean() == [IMAGE]
+    assert Disk(0, IMAGE, LOGS, engine=DiskUsage(0, 100), is_shared=False).clean() == [LOGS]
+    assert Disk(0, IMAGE, LOGS, is_shared=False).clean() == [LOGS]
+
+
+def test_a_disk_that_stays_low_is_listed_again_only_when_it_loses_space():
+    disk = Disk(100)
+    assert disk.cleaner.is_due(disk.measure())
+    disk.clean()
+    assert not disk.cleaner.is_due(disk.measure())
+    disk.free -= 10
+    assert disk.cleaner.is_due(disk.measure())
+
+
+def test_a_plain_prune_deletes_only_what_can_be_recreated():
+    disk = Disk(500, FILES, IMAGE, FOLDER, LOGS, *PRECIOUS)
+    assert disk.prune(dry_run=True) == ([IMAGE, FILES], []) and not disk.deleted
+    assert disk.prune() == ([IMAGE, FILES], []) and disk.deleted == [IMAGE, FILES]
+
+
+def test_a_prune_with_names_deletes_only_those_and_explains_each_refusal():
+    disk = Disk(500, IMAGE, *PRECIOUS, item("image", "taken"))
+    names = ("docker.io/library/mine:latest", "mine:2", "busy", "taken", "typo")
+    assert disk.prune(("volume", "a"), *[("image", name) for name in names]).problems == [
+        "the node has no image typo",
+        "image busy is in use by job 7",
+        "image taken was not deleted: a job is using it",
+    ]
+    assert disk.deleted == PRECIOUS[:2]
+
+
+@pytest.mark.limits(DISK_STEP_S=0.01)
+def test_a_user_that_hangs_does_not_stop_the_others():
+    disk = Disk(0, IMAGE)
+    disk.users.insert(0, Hanging())
+    deleted, (problem,) = disk.prune()
+    assert deleted == [IMAGE] and "DISK_STEP_S" in problem
+
+
+@pytest.mark.limits(DISK_REQUEST_S=0.01)
+def test_a_slow_prune_continues_and_excludes_another(tmp_path):
+    async def run(directory):
+        host = SimpleNamespace(clock=SystemClock())
+        with closing(DiskSpace(host, State(), directory, [Hanging()])) as space:
+            with pytest.raises(AskTimeout, match="DISK_REQUEST_S"):
+                await space.prune([], dry_run=False)
+            with pytest.raises(Busy, match="another prune"):
+                await space.prune([], dry_run=False)
+
+    with closing(NodeDirectory.open(tmp_path, new_id="n")) as directory:
+        asyncio.run(run(directory))
+
+
+@pytest.mark.limits(DISK_ITEMS=2)
+def test_a_report_lists_the_largest_items_and_counts_the_rest():
+    report = disk_report(Disk(0).measure(), [item("volume", "v", n) for n in range(5)], [])
+    assert ([each.size_bytes for each in report.items], report.omitted) == ([4, 3], 3)

@@ -1,0 +1,53 @@
+"""A prune never takes the environment of a job that is running, starting or installing."""
+
+import asyncio
+import fcntl
+import os
+from types import SimpleNamespace
+
+import pytest
+
+from actors.backends.disk_users.environments import Environments
+from actors.errors import Conflict
+
+
+@pytest.fixture
+def root(tmp_path):
+    for name in ("a", "cache", "interpreters"):
+        (tmp_path / "0" / name).mkdir(parents=True)
+    for name in ("a/ready", "a.lock"):
+        (tmp_path / "0" / name).touch()
+    return tmp_path
+
+
+def listed(root, running=dict):
+    return {item.name: item for item in asyncio.run(Environments(root, running).items())}
+
+
+def delete(root, item):
+    asyncio.run(Environments(root, dict).delete(item, 0))
+
+
+def test_unused_environments_and_the_cache_are_deleted(root):
+    for item in listed(root).values():
+        delete(root, item)
+    assert [each.name for each in root.glob("0/*") if each.is_dir()] == ["interpreters"]
+
+
+@pytest.mark.parametrize(("lock", "name"), [("a/ready", "a"), ("a.lock", "a"), ("a.lock", "cache")])
+def test_the_locks_of_interpreters_and_installers_are_respected(root, lock, name):
+    item = listed(root)[f"0/{name}"]
+    with (root / "0" / lock).open() as file:
+        fcntl.flock(file, fcntl.LOCK_SH)
+        assert listed(root)[item.name].kept_for
+        with pytest.raises(Conflict):
+            delete(root, item)
+
+
+def test_a_job_that_is_starting_keeps_its_environment(root):
+    os.utime(root / "0/a/ready", (1, 1))
+    item = listed(root)["0/a"]
+    os.utime(root / "0/a/ready")
+    with pytest.raises(Conflict):
+        delete(root, item)
+    assert listed(root, lambda: {"7": SimpleNamespace(type="python")})["0/a"].kept_for == "job 7"
