@@ -184,7 +184,7 @@ def test_what_reads_the_store_is_made_as_a_read() -> None:
     routes = operations()
     assert all(issubclass(routes[name].query, ReadQuery) for name in reads)
     assert {name for name in others if not routes[name].changes} == {
-        *("get_status", "get_cluster", "diagnose_node"),  # what this node knows
+        *("get_status", "get_cluster", "diagnose_node", "get_node_disk"),  # what this node knows
         *("stream_events", "stream_logs", "tail_topic"),  # what comes
         *("plan_job", "run_query", "validate_pipeline"),
     }
