@@ -27,7 +27,7 @@ Progress = Callable[[int], object]  # receives each number of bytes done; raise 
 
 _IS_WINDOWS: Final = os.name == "nt"
 # Without O_NONBLOCK, opening would wait forever if a FIFO had taken the file's place.
-_READ_FLAGS: Final = os.O_RDONLY | sum(
+READ_FLAGS: Final = os.O_RDONLY | sum(
     getattr(os, name, 0) for name in ("O_NOFOLLOW", "O_NONBLOCK", "O_BINARY")
 )
 SPECIAL: Final = "it isn't a regular file, a folder or a link"
@@ -102,7 +102,7 @@ class Packed:
         if digest not in self._places:
             raise InvalidInput(f"the file set {self.summary.digest} has no chunk {digest}")
         source, index = self._places[digest]
-        with _reading(source), _open(source) as file:
+        with reading(source), _open(source) as file:
             file.seek(index * limits.FILE_CHUNK_BYTES)
             data = file.read(limits.FILE_CHUNK_BYTES)
         if digest_of(data) != digest:
@@ -121,7 +121,7 @@ def walk(
     `keep(path, is_folder)` filters the contents of a folder. With `skipped`, a folder or an entry
     that can't be read is added to that list instead of being an error. Raises InvalidInput.
     """
-    with _reading(str(source)):
+    with reading(str(source)):
         top = Found(str(source), target.strip("/"), source.lstat())
     if not is_folder(top.stat):
         yield top._replace(path=top.path or source.name)
@@ -143,11 +143,11 @@ def _children(
     prefix = f"{folder.path}/" if folder.path else ""
     notes, strict = [] if skipped is None else skipped, skipped is None
     children: list[os.DirEntry[str]] = []
-    with skipping(folder.path, notes, strict=strict or not folder.path), _reading(folder.source):
+    with skipping(folder.path, notes, strict=strict or not folder.path), reading(folder.source):
         children = list(os.scandir(folder.source))
     for each in children:
         path, status = prefix + each.name, None
-        with skipping(path, notes, strict=strict), _reading(each.path):
+        with skipping(path, notes, strict=strict), reading(each.path):
             # On Windows, the status that comes with a folder's listing may be out of date.
             status = os.lstat(each.path)
         if status is not None and (keep is None or keep(path, is_folder(status))):
@@ -194,7 +194,7 @@ def pack(
     for each in files:
         if progress is not None:
             progress(0)  # so that the caller can cancel among empty files
-        with skipping(each.path, skipped, strict=strict), _reading(each.source):
+        with skipping(each.path, skipped, strict=strict), reading(each.source):
             entries.append(_file(each, store, cache, progress))
     return Packed(entries, skipped, {each.path: each.source for each in files})
 
@@ -218,7 +218,7 @@ def skipping(path: str, skipped: list[Skipped], *, strict: bool) -> Iterator[Non
 
 def link_of(found: Found) -> FileEntry:
     """Return the entry of a link. Raises InvalidInput if a set can't contain it."""
-    with _reading(found.source):
+    with reading(found.source):
         target = os.readlink(found.source)  # noqa: PTH115 - a Path would normalize the target
     if _IS_WINDOWS:
         target = target.replace("\\", "/")
@@ -236,7 +236,7 @@ def _file(
             cache.put(found, chunks)
     elif progress is not None:
         progress(found.stat.st_size)
-    return FileEntry(found.path, "file", found.stat.st_size, chunks, _is_executable(found))
+    return FileEntry(found.path, "file", found.stat.st_size, chunks, is_executable(found))
 
 
 def _read(found: Found, store: Store | None, progress: Progress | None) -> tuple[str, ...]:
@@ -271,7 +271,8 @@ def _version(status: os.stat_result) -> tuple[int, ...]:
     return status.st_dev, status.st_ino, status.st_size, status.st_mtime_ns
 
 
-def _is_executable(found: Found) -> bool:
+def is_executable(found: Found) -> bool:
+    """Return whether a file is executable. On Windows, scripts are."""
     if not _IS_WINDOWS:
         return bool(found.stat.st_mode & stat.S_IXUSR)
     with _open(found.source) as file:
@@ -279,11 +280,12 @@ def _is_executable(found: Found) -> bool:
 
 
 def _open(source: str) -> BufferedReader:
-    return open(os.open(source, _READ_FLAGS), "rb")  # noqa: PTH123 - it opens a descriptor
+    return open(os.open(source, READ_FLAGS), "rb")  # noqa: PTH123 - it opens a descriptor
 
 
 @contextmanager
-def _reading(source: str) -> Iterator[None]:
+def reading(source: str) -> Iterator[None]:
+    """Turn an OSError into InvalidInput that names its file, or else `source`."""
     try:
         yield
     except OSError as error:

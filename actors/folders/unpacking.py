@@ -34,7 +34,7 @@ _NOT_ON_WINDOWS: Final = re.compile(
     re.IGNORECASE,
 )
 _CONTINUE_FLAGS: Final = os.O_WRONLY | getattr(os, "O_NOFOLLOW", 0) | getattr(os, "O_BINARY", 0)
-_CREATE_FLAGS: Final = os.O_WRONLY | os.O_CREAT | os.O_EXCL | getattr(os, "O_BINARY", 0)
+CREATE_FLAGS: Final = os.O_WRONLY | os.O_CREAT | os.O_EXCL | getattr(os, "O_BINARY", 0)
 
 
 class ChangedMeanwhile(Conflict):
@@ -73,7 +73,7 @@ def unpack(
             place = directory / entry.path
             writer.write(entry)
     except OSError as error:
-        raise _refusal(place, error) from error
+        raise write_error(place, error) from error
 
 
 def check_windows_names(entries: Iterable[FileEntry]) -> None:
@@ -97,7 +97,8 @@ def in_the_way(place: Path) -> Conflict:
     )
 
 
-def _refusal(place: Path, error: OSError) -> JobdError:
+def write_error(place: Path, error: OSError) -> JobdError:
+    """Return the error for a path that can't be written."""
     message = f"can't write {place}: {error.strerror or error}"
     if error.errno in (errno.ENOSPC, errno.EDQUOT):
         return ReadOnly(message, remedy="Free some disk space, then try again.")
@@ -169,7 +170,7 @@ class _Writer:
         started = self._present.started.get(entry.path)
         if started == 0:
             partial.unlink(missing_ok=True)
-        flags = _CONTINUE_FLAGS if started else _CREATE_FLAGS
+        flags = _CONTINUE_FLAGS if started else CREATE_FLAGS
         descriptor = os.open(partial, flags, 0o777 if entry.is_executable else 0o666)
         with open(descriptor, "wb") as file:  # noqa: PTH123 - it opens a descriptor
             if started:

@@ -18,7 +18,7 @@ from actors.folders.packing import Found
 from jobd.files.cache_files import cache_of, save
 
 # A file may change again without getting a new time if its file system has a coarse clock.
-_SETTLED_NS: Final = 2_000_000_000
+SETTLED_NS: Final = 2_000_000_000
 
 _Version = tuple[int, int, int, int]
 _Known = dict[str, tuple[_Version, tuple[str, ...]]]
@@ -32,7 +32,7 @@ class DigestFile:
         self._file = cache_of("digests") / name
         self._known: _Known = {}
         self._current: _Known = {}
-        self._settled_ns = time.time_ns() - _SETTLED_NS
+        self._settled_ns = time.time_ns() - SETTLED_NS
         with suppress(OSError, ValueError):
             self._known = msgspec.msgpack.decode(self._file.read_bytes(), type=_Known)
 

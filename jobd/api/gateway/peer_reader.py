@@ -53,7 +53,7 @@ _AGAIN_S: Final = 1.0  # until a lost link is looked at again
 _RELINK_S: Final = 0.3  # the other link of two nodes that both dialled is there at once
 _WAKE_CREDIT: Final = 2  # wake-ups that may be under way: further ones are one
 
-_AWAY: Final = (ActorDied, ActorUnavailable, AskTimeout, Busy, DeadLetter)
+AWAY: Final = (ActorDied, ActorUnavailable, AskTimeout, Busy, DeadLetter)
 
 
 class PeerReader:
@@ -125,7 +125,7 @@ class PeerReader:
             except ActorUnavailable:
                 await asyncio.sleep(_RELINK_S)
                 return await self._host.ask(address, message, timeout_s=READ_S)
-        except _AWAY as error:
+        except AWAY as error:
             raise NodeUnreachable.at(node, what, str(error)) from error
 
     def forget(self, job_id: str) -> None:
@@ -151,7 +151,7 @@ class PeerReader:
         address = f"jobd://{node}{addresses.API}"
         try:
             value = await self._host.ask(address, request, timeout_s=READ_S + takes_s)
-        except _AWAY as error:
+        except AWAY as error:
             raise NodeUnreachable.at(node, "it", str(error)) from error
         return _accepted(ApiReply.of(value))
 
@@ -172,7 +172,7 @@ class PeerReader:
                         begun = True
                         yield piece
                 break
-            except _AWAY as error:
+            except AWAY as error:
                 if begun or again or not isinstance(error, ActorUnavailable):
                     raise NodeUnreachable.at(node, "the file", str(error)) from error
                 again = True
