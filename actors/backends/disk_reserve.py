@@ -1,7 +1,7 @@
 """Hold some space back, because even deleting data takes a few writes.
 
-The reserve is a file without a name. So no backup copies it, and a node that exits leaves the space
-for its next start.
+Normally the reserve is a file without a name, which takes no space in a copy of the data directory
+or after the node has exited. On a low disk it gets a name, so that it is there for the next start.
 """
 
 from __future__ import annotations
@@ -16,10 +16,10 @@ from actors.core.storage.ports import DiskUsage
 
 
 class Reserve:
-    """The reserve of a directory's file system, if that supports it. Any thread may use it."""
+    """The reserve at a path, if its file system supports that. Any thread may use it."""
 
-    def __init__(self, directory: Path) -> None:
-        self._directory = directory
+    def __init__(self, path: Path) -> None:
+        self._path = path
         self._lock = threading.Lock()
         self._fd: int | None = None
         self._size_bytes = 0
@@ -33,15 +33,24 @@ class Reserve:
         with self._lock, suppress(OSError):
             if self._size_bytes < whole < disk.spare_bytes:
                 if self._fd is None:
-                    self._fd = os.open(self._directory, os.O_TMPFILE | os.O_RDWR, 0o600)
+                    self._fd = os.open(self._path.parent, os.O_TMPFILE | os.O_RDWR, 0o600)
                 os.posix_fallocate(self._fd, 0, whole)
                 self._size_bytes = whole
             elif self._fd is not None and disk.free_bytes < whole // 2 < self._size_bytes:
                 os.ftruncate(self._fd, whole // 2)
                 self._size_bytes = whole // 2
+            if self._fd is not None and disk.excess_bytes:
+                # Only with a `src_dir_fd`, which is unused here, does Python follow the link.
+                os.link(f"/proc/self/fd/{self._fd}", self._path, src_dir_fd=self._fd)
 
     def release(self) -> None:
         """Give all of the space back."""
+        self.close()
+        with suppress(OSError):
+            self._path.unlink()
+
+    def close(self) -> None:
+        """Give the space back, unless the next start may need it."""
         with self._lock:
             if self._fd is not None:
                 os.close(self._fd)

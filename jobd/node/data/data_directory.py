@@ -43,6 +43,7 @@ REPLACE_NODE: Final = (
 )
 _NONCE_BITS: Final = 63
 _UNFINISHED: Final = "restore not finished"
+RESERVE: Final = "run/reserve"  # space that the last process has saved for this start
 _LOST_AND_FOUND: Final = "lost+found"
 _LOOK_S: Final = 0.1
 # A file system that is not there yet, or not now.
@@ -79,6 +80,7 @@ class NodeDirectory:
             check_writable(path)
             lock_fd = _lock(path)
             (path / "run" / "node.json").unlink(missing_ok=True)  # a killed process's
+            (path / RESERVE).unlink(missing_ok=True)
         except OSError as error:
             unusable = _unusable(path, error.strerror or str(error))
             if error.errno in _NOT_MOUNTED:

@@ -29,7 +29,7 @@ from actors.model import keys
 from actors.model.spec import JobSpec
 from actors.runtime import LoopHost
 from jobd.api.views.disk_views import DiskReport, disk_report
-from jobd.node.data.data_directory import NodeDirectory, write_atomically
+from jobd.node.data.data_directory import RESERVE, NodeDirectory, write_atomically
 from jobd.node.wiring.actors import PinnedActors
 
 _COVERED: Final = ("containers", "files", "joblogs", "python", "trees")  # by users of their own
@@ -62,7 +62,8 @@ class DiskSpace:
         self._loop = asyncio.get_running_loop()
         self._directory = directory
         self._running = partial(_running_jobs, view, directory.node_id)
-        self._reserve = Reserve(data)
+        self._reserve = Reserve(data / RESERVE)
+        self._reserve.release()  # a node that restarts in place may have left it
         self._users = users
         users.append(Environments(data / "python/environments", self._running))
         users.append(OldLogs(data / "joblogs", lambda n: host.ask(addresses.RUN_LOG, MakeRoom(n))))
@@ -79,11 +80,11 @@ class DiskSpace:
         actors.spawn(addresses.DISK_WATCH, watch)
 
     def close(self) -> None:
-        """Stop cleaning, and give the reserve back."""
+        """Stop cleaning."""
         self._is_open = False
         for task in self._tasks.values():
             task.cancel()
-        self._reserve.release()
+        self._reserve.close()
 
     async def _start(self, sockets: Sequence[str]) -> None:
         """Wait for an engine. Cleaning waits for the first try, so that images go before logs."""

@@ -122,6 +122,17 @@ def test_a_full_disk_is_told_nothing_is_lost_and_the_node_resumes(small_disk: Pa
             assert node.job(job_id)["state"] == "scheduled"
 
 
+def test_a_node_starts_again_on_a_disk_that_has_no_byte_free(small_disk: Path) -> None:
+    with running(small_disk / "data") as node:
+        node.ended(node.submit(cmd="true"))
+        fill(small_disk).rename(small_disk / "first")
+        until(lambda: node.call("GET", "/status")["read_only"])
+        node.kill()
+        fill(small_disk)
+        node.start()
+        assert node.call("GET", f"/nodes/{node.call('GET', '/status')['node']}/disk")["items"]
+
+
 @pytest.mark.parametrize("directory", ["log", "events"])
 def test_a_failed_sync_ends_the_node_with_its_reason_and_nothing_is_lost(
     tmp_path: Path, directory: str

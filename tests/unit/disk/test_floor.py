@@ -46,9 +46,9 @@ def test_half_of_the_reserve_is_kept_for_the_prune(tmp_path):
         files = (each for each in Path("/proc/self/fd").iterdir() if each.exists())
         return sum(e.stat().st_blocks * 512 for e in files if e.readlink().parent == tmp_path)
 
-    reserve = Reserve(tmp_path)
+    reserve = Reserve(tmp_path / "reserve")
     for used, held in ((GIB, 0), (0, MIB), (GIB, MIB // 2), (GIB, MIB // 2), (0, MIB)):
         reserve.adjust(DiskUsage(used, GIB))
         assert held_bytes() == held
     reserve.release()
-    assert held_bytes() == 0
+    assert held_bytes() == 0 and not list(tmp_path.iterdir())
