@@ -2,32 +2,44 @@
 
 A wall clock jumps forward when it is set or its machine wakes from sleep. Nobody could read the
 retained data meanwhile, and the new time may be wrong: a clock set to 2099 would expire everything.
-So a forward jump is ignored for as long as the process runs, and a backward jump cancels it.
+So a forward jump is ignored until the machine has been awake for another day, and a backward jump
+cancels it. If it were ignored for good, each night's sleep would lengthen every retention period.
+Only a jump that is too long for a sleep is ignored for as long as the process runs.
 """
 
 from __future__ import annotations
 
+from collections import deque
 from typing import Final
 
 from actors.core.timing.cluster_clock import OwnClock
 
 _LEAP_MS: Final = 1_000  # NTP slews; more at once is a step of the clock or a sleep
+_IGNORED_MS: Final = 86_400_000
+_LONGEST_SLEEP_MS: Final = 365 * 86_400_000
 
 
 class Ageing:
-    """A clock without its leaps since the first look: a cluster's time should be known by then."""
+    """A clock without its recent leaps. The cluster's time should be known at the first reading."""
 
     def __init__(self, clock: OwnClock) -> None:
         self._clock = clock
         self._ahead_ms: int | None = None  # of the wall clock before the monotonic one
+        self._leaps: deque[tuple[int, int]] = deque()  # the monotonic time and the size of each
         self.leapt_ms = 0
 
     def now_ms(self) -> int:
         """Return the time by which ages are told, in Unix milliseconds."""
-        now_ms = self._clock.now_ms()
-        ahead_ms = now_ms - int(self._clock.monotonic_s() * 1000)
+        now_ms, awake_ms = self._clock.now_ms(), int(self._clock.monotonic_s() * 1000)
+        ahead_ms = now_ms - awake_ms
         leap_ms = ahead_ms - self._ahead_ms if self._ahead_ms is not None else 0
+        self._ahead_ms = ahead_ms
         if abs(leap_ms) >= _LEAP_MS:
             self.leapt_ms = max(0, self.leapt_ms + leap_ms)
-        self._ahead_ms = ahead_ms
+            if not self.leapt_ms:
+                self._leaps.clear()
+            elif 0 < leap_ms <= _LONGEST_SLEEP_MS:
+                self._leaps.append((awake_ms, leap_ms))
+        while self._leaps and awake_ms - self._leaps[0][0] >= _IGNORED_MS:
+            self.leapt_ms = max(0, self.leapt_ms - self._leaps.popleft()[1])
         return now_ms - self.leapt_ms

@@ -40,6 +40,27 @@ def test_a_leap_makes_nothing_older() -> None:
     assert ageing.now_ms() <= began_ms + 30_000
 
 
+def test_the_nights_of_a_sleeping_machine_do_not_add_up() -> None:
+    clock = SimClock()
+    ageing = Ageing(clock)
+    ageing.now_ms()
+    for _ in range(365):
+        clock.step_ms += DAY_MS // 2
+        assert DAY_MS // 2 <= clock.now_ms() - ageing.now_ms() <= DAY_MS
+        clock.elapsed_s += 12 * 3600
+
+
+@pytest.mark.parametrize(("leap_ms", "ignored_ms"), [(21 * DAY_MS, 0), (YEARS_MS, YEARS_MS)])
+def test_a_leap_counts_after_a_day_unless_no_sleep_is_that_long(leap_ms, ignored_ms) -> None:
+    clock = SimClock()
+    ageing = Ageing(clock)
+    ageing.now_ms()
+    clock.step_ms = leap_ms
+    for hours, behind_ms in ((0, leap_ms), (23, leap_ms), (24, ignored_ms)):
+        clock.elapsed_s = hours * 3600
+        assert clock.now_ms() - ageing.now_ms() == behind_ms
+
+
 @pytest.fixture
 def host(tmp_path: Path) -> SimHost:
     """A node with one ended attempt, whose machine believes to be in 1970."""
