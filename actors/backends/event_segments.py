@@ -369,8 +369,8 @@ class EventSegments:
         oldest_ms = now_ms - self._max_age_ms
         dropped: list[_Segment] = []
         try:
-            if self._active.end > _HEADER_BYTES and self._newest_ms < oldest_ms:
-                self._roll()
+            if self._active.end > _HEADER_BYTES and self._begins_before(self._active, oldest_ms):
+                self._roll()  # or a trickle of events would keep its oldest ones for months
             total = sum(segment.end for segment in self._segments)
             while len(self._segments) > 1 and (
                 total > self._max_bytes or self._begins_before(self._segments[1], oldest_ms)

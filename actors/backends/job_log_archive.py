@@ -28,6 +28,7 @@ from actors.backends.job_supervisor.spool import (
 
 VERSION: Final = 1
 _SEGMENT_BYTES: Final = 16 * 1024 * 1024
+_SEGMENT_MS: Final = 86_400_000  # a segment is kept until its newest log is too old
 _ENTRY: Final = struct.Struct("<III")  # body length, crc32c of header and body, header length
 _MAX_HEADER: Final = 4096
 _HEADER_FILE: Final = "header"  # of a large log
@@ -97,6 +98,7 @@ class Archive:
                     self._enter(log)
         self._segment = segments[-1][0] + 1 if segments else 0  # never behind a torn tail
         self._fd, self._size = self._open_segment(self._segment), 0
+        self._begun_ms = 0  # when the first log of the current segment ended
 
     def close(self) -> None:
         """Release the files."""
@@ -144,8 +146,11 @@ class Archive:
     def pack(self, log: Archived, body: bytes) -> None:
         """Append a small log to the current segment."""
         header = _header(log)
-        if self._size >= _SEGMENT_BYTES:
+        is_old = self._size > 0 and log.ended_ms - self._begun_ms >= _SEGMENT_MS
+        if is_old or self._size >= _SEGMENT_BYTES:
             self._next_segment()
+        if not self._size:
+            self._begun_ms = log.ended_ms
         start = self._size
         checked = header + body
         entry = _ENTRY.pack(len(body), google_crc32c.value(checked), len(header)) + checked

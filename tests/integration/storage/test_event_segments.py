@@ -184,3 +184,12 @@ def test_after_a_failed_sync_it_refuses_further_use(log: EventSegments, disk: Fa
     disk.heal()
     with pytest.raises(StorageFailed):
         log.append(events(1003, 1))
+
+
+def test_a_trickle_of_events_expires_although_it_fills_no_segment(tmp_path: Path) -> None:
+    log = EventSegments.open(tmp_path / "events", max_age_s=100)
+    for revision in range(1_000, 100_000, 1_000):  # one every ten seconds
+        log.append(events(revision, 1, each=1))
+        log.prune(revision * 10)
+        assert min(revision // 1_000, 11) <= len(everything(log)) <= 23
+    log.close()

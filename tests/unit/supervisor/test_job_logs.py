@@ -274,3 +274,13 @@ def test_it_goes_on_after_a_new_segment_was_refused(
     shutil.rmtree(tmp_path / "spool")
     assert (text_of(logs, "first"), text_of(logs, "second")) == (b"1\n", b"2\n")
     logs.close()
+
+
+def test_a_trickle_of_logs_expires_although_it_fills_no_segment(tmp_path: Path) -> None:
+    logs, gone = JobLogs(tmp_path), 0
+    for day in range(30):
+        archived(tmp_path, logs, f"j{day}", b"text\n", ended_ms=day * 86_400_000)
+        gone += logs.prune(day * 86_400_000, keep_s=7 * 86_400, keep_bytes=10**12)
+    assert gone == 22
+    assert text_of(logs, "j22") == b"text\n"
+    logs.close()
