@@ -67,6 +67,7 @@ _SWITCH_INTERVAL_S: Final = 0.0005
 _YOUNG_OBJECTS: Final = 10_000
 _YOUNG_ROUNDS: Final = 3  # then it looks at their survivors: fewer rounds, a shorter pause
 _STOP_JOBS_S: Final = 30.0
+_RELEASED_S: Final = 150.0  # until then, the deadlines of its requests may refer to a stopped node
 
 
 class Options(NamedTuple):
@@ -146,8 +147,15 @@ async def _main(config: Config, directory: NodeDirectory, options: Options) -> N
         config = await _serve(config, directory, machine, stopping, stop_jobs=options.stop_jobs)
         if signalled.is_set():
             return
-        gc.unfreeze()  # the stopped node is garbage
+        loop.call_later(_RELEASED_S, _free_stopped_node)
         stopping.clear()  # a snapshot has arrived: it goes on from that
+
+
+def _free_stopped_node() -> None:
+    """Collect the frozen objects too. They include the stopped node, with its whole state."""
+    gc.unfreeze()
+    gc.collect()
+    gc.freeze()
 
 
 async def _enter(config: Config, directory: NodeDirectory, options: Options) -> None:

@@ -1,0 +1,34 @@
+"""A worker restarts in place whenever it wakes from sleep, so its earlier state must be freed."""
+
+from tests.integration.node_process import NodeProcess, until
+
+# The first node acts as if a snapshot had arrived. The second skips ahead, a minute at a time.
+_PROGRAM = """
+import asyncio, runpy, sys, time, weakref
+from jobd.node import boot
+
+sys.modules["uvloop"] = None  # its timers don't use `time.monotonic`
+
+async def restart(config, directory, node, *addresses):
+    boot._announce = skip
+    weakref.finalize(node, print, "the first node is freed", file=sys.stderr).atexit = False
+    node.arrived.set_result(None)
+
+async def skip(*arguments):
+    for minutes in range(5):
+        time.monotonic = lambda: time.perf_counter() + 60 * minutes
+        await asyncio.sleep(0.1)
+
+boot._announce = restart
+runpy.run_module("jobd", run_name="__main__")
+"""
+
+
+def test_the_stopped_node_is_freed(tmp_path):
+    node = NodeProcess(tmp_path / "data")
+    node.program = ("-c", _PROGRAM)
+    try:
+        node.launch()
+        until(lambda: "the first node is freed" in node.log())
+    finally:
+        node.end()
