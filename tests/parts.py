@@ -18,6 +18,7 @@ PARTS = frozenset(
     | {"conda", "wine"}  # of scripts/test-elsewhere
     | {"kafka"}  # its clients: kcat, and those that the tests install
     | {"history"}  # of Git, with the commits of the releases
+    | {"faketime"}  # for the accelerated year
     | {"ray"}  # of scripts/ray
 )
 

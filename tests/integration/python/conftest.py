@@ -23,7 +23,7 @@ def node(tmp_path_factory):
         yield made
 
 
-def _write_wheel(folder, name, code, requires=(), hook=""):
+def write_wheel(folder, name, code, requires=(), hook=""):
     fields = ["Metadata-Version: 2.1", f"Name: {name}", "Version: 1.0"]
     fields += [f"Requires-Dist: {each}" for each in requires]
     with zipfile.ZipFile(folder / f"{name}-1.0-py3-none-any.whl", "w") as wheel:
@@ -42,12 +42,12 @@ def _write_wheel(folder, name, code, requires=(), hook=""):
 def index(tmp_path_factory):
     """Return the variables with which uv finds these packages, and no others. Two are preloaded."""
     folder = tmp_path_factory.mktemp("wheels")
-    _write_wheel(folder, "greeting", "import os\nIMPORTED_BY = os.getpid()\n", ["jobd", "pool"])
-    _write_wheel(folder, "captures", _CAPTURES)
-    _write_wheel(folder, "early", "import os\nPID = os.getpid()\n", hook="import early")
-    _write_wheel(folder, "six", "import captures\n", ["captures"])
-    _write_wheel(folder, "jobd", "raise SystemExit('another project')\n")
-    _write_wheel(
+    write_wheel(folder, "greeting", "import os\nIMPORTED_BY = os.getpid()\n", ["jobd", "pool"])
+    write_wheel(folder, "captures", _CAPTURES)
+    write_wheel(folder, "early", "import os\nPID = os.getpid()\n", hook="import early")
+    write_wheel(folder, "six", "import captures\n", ["captures"])
+    write_wheel(folder, "jobd", "raise SystemExit('another project')\n")
+    write_wheel(
         folder,
         "pool",
         "import concurrent.futures as f\nPOOL = f.ThreadPoolExecutor(1)\nPOOL.submit(int).result()",
