@@ -17,7 +17,10 @@ _EXECUTOR_DUE_MS: Final = 15_000  # a node that has just started may not have re
 _NODES_TOLD: Final = 3
 # Any other reason may name other jobs or a command, so its own sentence is only in the detail.
 _PUBLIC: Final = _NEEDS_A_PERSON | {"no_room", "node_away", "queue", "starting", "engine"}
-_INSTEAD: Final = {"concurrency": "it is waiting for another job to finish"}
+_INSTEAD: Final = {
+    "concurrency": "it is waiting for another job to finish",
+    "disk_full": "the disk of its node is full",
+}
 
 Explanation = dict[str, Any]  # from `actors.core.scheduling.explain`
 

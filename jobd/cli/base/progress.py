@@ -24,7 +24,7 @@ AGAIN_S: Final = 1.0
 SELDOM_S: Final = 60.0  # where nobody watches, the pauses grow up to this
 # These reasons need a person.
 _NO_NODE: Final = frozenset(
-    ("executor", "no_node", "node_away", "pool_problem", "pool_unfit", "pool_unknown")
+    ("disk_full", "executor", "no_node", "node_away", "pool_problem", "pool_unfit", "pool_unknown")
 )
 _NOT_STARTED: Final = ("scheduled", "waiting", "pending")
 

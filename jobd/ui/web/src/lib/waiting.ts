@@ -6,7 +6,7 @@ import type { JobView } from "./schema";
 
 const REASONS_MS = 10_000;
 const NAMES = 20;
-const NEVER_STARTS = ["no_node", "executor", "pool_unknown", "pool_unfit"];
+const NEVER_STARTS = ["no_node", "executor", "pool_unknown", "pool_unfit", "disk_full"];
 const LISTED = 500;
 const INSPECTED_JOBS = 50;
 
