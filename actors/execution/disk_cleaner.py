@@ -120,7 +120,8 @@ async def _delete(user: DiskUser, item: DiskItem, wanted_bytes: int) -> str:
             await user.delete(item, wanted_bytes)
     except (JobdError, OSError) as error:
         return f"{item.kind} {item.name} was not deleted: {_cause(error)}"
-    _log.info("freed up to %s of %s %s", size_text(item.size_bytes), item.kind, item.name)
+    if item.kind not in ("files", "logs"):  # these go in parts, which their owners count
+        _log.info("deleted %s %s (%s)", item.kind, item.name, size_text(item.size_bytes))
     return ""
 
 

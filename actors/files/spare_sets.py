@@ -14,6 +14,7 @@ from actors.files.node_files import NodeFiles
 from actors.runtime import Clock
 
 _SETS_PER_STEP: Final = 200
+_LISTINGS_BYTES: Final = 2**20
 
 
 class SpareSets:
@@ -41,7 +42,9 @@ class SpareSets:
             else:
                 needed += record.size_bytes
         used = (await files.threads.run(files.store.usage)).used_bytes
-        kept = used * needed // max(used, spare + needed, 1)
+        unlisted = used - spare - needed  # interrupted uploads, and the listings of the sets
+        spare += unlisted if unlisted > _LISTINGS_BYTES else 0
+        kept = used * needed // max(spare + needed, 1)
         found = (
             DiskItem(kind="files", name="spare", size_bytes=used - kept, is_spare=True),
             DiskItem(kind="files", name="needed", size_bytes=kept, kept_for="the cluster"),

@@ -31,6 +31,8 @@ def test_an_environment_stays_while_a_job_runs_in_it(node, index):
     (environment,) = node.data.glob("python/environments/*/*/pyvenv.cfg")
     last_used(environment.parent, limits.PYTHON_ENVIRONMENT_KEEP_S + DAY_S)
     assert node.ended(start("pass", "greeting"))["state"] == "succeeded"
+    prune = f"/nodes/{node.call('GET', '/status')['node']}/prune"
+    assert node.call("POST", prune, {})["items"], "uv's cache goes"
     assert environment.exists()
     node.call("POST", f"/jobs/{service}/cancel")
 

@@ -95,12 +95,14 @@ def test_a_full_disk_refuses_changes_and_resumes(
                     await asyncio.sleep(0.01)
             with pytest.raises(ReadOnly, match="No space left"), recorded(audit, draft("change")):
                 pytest.fail("it must not be done")
-        await written(log, 1)
+            with recorded(audit, draft("prune"), frees_space=True):
+                pass
+        await written(log, 2)
         with recorded(audit, draft("change")):
             pass
-        await written(log, 2)
+        await written(log, 3)
         page = await audit.read(0, 9, lambda record: True)
-        assert [record.operation for record in page.records] == ["change", "before"]
+        assert [record.operation for record in page.records] == ["change", "prune", "before"]
 
     play(tmp_path, scenario)
 

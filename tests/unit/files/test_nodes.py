@@ -34,6 +34,7 @@ from actors.errors import (
 )
 from actors.files import peer_chunks
 from actors.files.messages import ChunkData, RunFileTask
+from actors.files.spare_sets import SpareSets
 from actors.folders.archives import tar_pieces, tar_size
 from actors.folders.packing import Packed, pack, walk
 from actors.folders.unpacking import unpack
@@ -397,6 +398,21 @@ async def test_a_filling_disk_evicts_spare_copies_but_none_that_the_voters_need(
         freed = [await node.files.holdings.evict(MIB) for node in nodes]
         assert [each > 3 * MIB for each in freed] == [True, False, False, True]
         assert nodes[0].holders(digest) == {"n2", "n3"}
+
+
+@on_loop
+async def test_only_sets_that_can_be_evicted_are_listed_as_spare(make):
+    async with cluster(1) as (node,):
+        sets = SpareSets(node.state, node.peers, node.files, node.host.clock)
+        for packed in (make(1), used := make(2)):
+            await node.upload(packed)
+        node.refer(used.summary.digest)
+        assert [item.name for item in await sets.items()] == ["needed"]
+        pass_time([node], limits.FILE_PIN_S + 1)
+        spare, needed = await sets.items()
+        assert spare.size_bytes // MIB == needed.size_bytes // MIB == 3
+        await sets.delete(spare, spare.size_bytes)
+        assert [item.name for item in await sets.items()] == ["needed"]
 
 
 @on_loop
