@@ -248,6 +248,9 @@ SECRET_BYTES: Final = 16 * 1024
 JOIN_TOKENS: Final = 100
 # Unused invites for people. A further invite is rejected with Busy (429).
 INVITES: Final = 100
+# The direct and indirect creators that a token records. Beyond this, the newest revoked or expired
+# creator is forgotten, or else the newest indirect creator.
+TOKEN_CREATORS: Final = 32
 # Node addresses in one invite. Further nodes are left out.
 INVITE_ADDRESSES: Final = 3
 # The size of a file that contains an invite. The rest of the file is not read.
@@ -834,7 +837,12 @@ DOCTOR_S: Final = 45
 # How long jobctl waits for a node that is away during its upgrade or restart. It then exits (75).
 # It waits as long for a node to be ready after a rollback, and then reports the rollback anyway.
 NODE_CHANGE_AWAY_S: Final = 600
-# The time to send a request's body, after which the request gets Busy (429).
+# How long a node has to be away before waiting work emits `jobd:node:wanted`.
+NODE_WANTED_AFTER_S: Final = 30
+# The shortest time between two `jobd:node:wanted` events for a node.
+NODE_WANTED_EVERY_S: Final = 300
+# The time to send a request's body, after which the request gets Busy (429). On routes that need a
+# token, each 64 KiB that arrive start this time again.
 BODY_TIMEOUT_S: Final = 30
 # A client that reads nothing for this long is disconnected.
 STALLED_S: Final = 60
