@@ -173,10 +173,18 @@ DETAIL_BYTES: Final = 512
 ATTEMPT_SUMMARIES: Final = 8
 # How often a job is requeued after losing its node. A further loss counts as a failure.
 REQUEUES: Final = 3
-# How long a finished job stays in the store. After that, it is only in the history.
+# How long a finished job or run is recent. After that, it stays in the store only within
+# KEPT_BYTES.
 TERMINAL_KEEP_S: Final = 3600
-# Finished jobs in the store. Beyond that, the oldest leave the store early.
+# Recent finished jobs. Beyond that, the oldest count against KEPT_BYTES early.
 TERMINAL_KEEP_JOBS: Final = 20_000
+# How long finished jobs and runs can be run again, unless `jobctl cluster retention` changes it.
+FINISHED_KEEP_S: Final = 14 * 24 * 3600
+# The default budget for finished jobs and runs that are no longer recent. Beyond it, some of them
+# leave the store early.
+KEPT_BYTES: Final = 64 * 1024 * 1024
+# The most runs that fit in that budget, including sub-runs.
+KEPT_RUNS: Final = 2_500
 # How long the store remembers that the jobs of an hour have left it, so that no id is used twice.
 CLOSED_HOURS_KEEP_S: Final = 30 * 24 * 3600
 # The total size of a command's arguments. More is rejected with InvalidSpec. The arguments are part
@@ -355,10 +363,9 @@ ADVANCE_OPS: Final = 400
 ADVANCE_STEPS: Final = 10_000
 # The size of one transaction of a run. A single job may exceed this.
 ADVANCE_BYTES: Final = 640 * 1024
-# Steps of finished runs in the store. Beyond that, the oldest runs leave the store early.
+# Steps of recent runs. Beyond that, the oldest finished runs count against KEPT_BYTES early.
 TERMINAL_KEEP_STEPS: Final = 50_000
-# Finished runs in the store, including sub-runs. Beyond that, the oldest leave the store early,
-# with their jobs.
+# Recent finished runs, including sub-runs. Beyond that, the oldest count against KEPT_BYTES early.
 TERMINAL_KEEP_RUNS: Final = 5_000
 
 # -- broadcasts
@@ -582,13 +589,14 @@ LOG_PAGE_BYTES: Final = 1024 * 1024
 LOG_SEARCH_LINES: Final = 100_000
 # The largest `tail`. A larger one is rejected.
 LOG_TAIL_LINES: Final = 5_000
-# Job logs on a node. Beyond that, the oldest logs are deleted.
+# The default of `storage.logs.max_size`. Beyond that, the oldest logs are deleted.
 LOG_KEEP_BYTES: Final = 4 * 1024 * 1024 * 1024
-# Older job logs are deleted.
+# Older job logs are deleted, unless `jobctl cluster retention` sets another age.
 LOG_KEEP_S: Final = 7 * 24 * 3600
-# How long an output that is stored as an artifact is kept.
+# The same as LOG_KEEP_S, for artifacts and large outputs.
 ARTIFACT_KEEP_S: Final = LOG_KEEP_S
-# Outputs that a node stores as artifacts. The oldest are deleted, but none within TERMINAL_KEEP_S.
+# The default of `storage.outputs.max_size`. Beyond that, the oldest large outputs are deleted, but
+# none within TERMINAL_KEEP_S.
 ARTIFACT_KEEP_BYTES: Final = 4 * 1024 * 1024 * 1024
 # Logs and outputs that a worker has yet to copy to a voter. Beyond that, the oldest are skipped.
 UNCOPIED_RESULTS: Final = 100_000

@@ -18,9 +18,8 @@ def is_awaited(view: View, name: str) -> bool:
 
 def _future_jobs(view: View) -> Iterator[Mapping[str, Any]]:
     """Yield the keys of each job spec from which jobs are still to be made."""
-    of_broadcasts = (
-        entry for key, entry in view.scan(keys.SPECS) if view.get(keys.job(keys.last(key))) is None
-    )
+    prefixes = (keys.spec(keys.last(key)) for key, _ in view.scan(keys.BROADCASTS))
+    of_broadcasts = (entry for prefix in prefixes for _, entry in view.scan(prefix))
     templates = (entry for _, entry in view.scan(keys.TEMPLATES))  # of schedules, triggers, hooks
     for entry in (*templates, *of_broadcasts):
         if not entry.noun.module_digest:  # else it keeps the code that it was defined with

@@ -48,6 +48,7 @@ _HASHED_IF_SET: Final = (
     "serve",
     "server",
     "interactive",
+    "keeps_a_week",
 )
 
 
@@ -134,7 +135,9 @@ def _fingerprint(template: JobSpec, wanted: RegistrationSpec, principal: str) ->
     """Return a hash of all that is registered (G3)."""
     trigger = _hashed(msgspec.structs.asdict(template.trigger))
     placement = _hashed(msgspec.structs.asdict(template.placement))
-    spec = _hashed(msgspec.structs.asdict(template) | {"trigger": trigger, "placement": placement})
+    artifacts = template.artifacts and _hashed(msgspec.structs.asdict(template.artifacts))
+    parts = {"trigger": trigger, "placement": placement, "artifacts": artifacts}
+    spec = _hashed(msgspec.structs.asdict(template) | parts)
     options = wanted._asdict() | {"job": ""}
     del options["idempotent"], options["retry"]  # the template has these
     asked = _hashed(options)

@@ -3,7 +3,7 @@
 It takes jobs and runs from the change feed and events from the event bus, and sends one batch at a
 time. The history process stores its position. After either side crashes, the actor asks for that
 position and rebuilds the missing rows from the store, so nothing that the store still has is lost
-or duplicated. The controllers are told the position too, because eviction waits for it.
+or duplicated. The evictor is told the position too, because eviction waits for it.
 
 This node may lack events that its history hasn't recorded, if it joined from a snapshot or lagged
 far behind. The actor first copies those in batches from another node's history.
@@ -73,14 +73,14 @@ _WAIT_S: Final = 60.0  # for another node that may have what is missing
 
 
 class Recorded(msgspec.Struct, frozen=True):
-    """Tells the controllers that the history has everything that finished below this revision."""
+    """Tells the evictor that the history has everything that finished below this revision."""
 
     system_lane: ClassVar[bool] = True
     revision: int
 
 
 class GetRecorded(msgspec.Struct, frozen=True):
-    """Sent by a controller when it starts. It gets a Recorded once the position is known."""
+    """Sent by the evictor when it starts. It gets a Recorded once the position is known."""
 
     system_lane: ClassVar[bool] = True
 
@@ -381,19 +381,14 @@ class History(StoreActor):
     def _tell_home(self, revision: int, *, again: bool = False) -> Iterator[Effect]:
         if again or revision > self._recorded:
             self._recorded = revision
-            yield from self._told(revision)
+            yield Tell(addresses.EVICTOR, Recorded(revision))
         yield from self._answer(revision)
-
-    @staticmethod
-    def _told(revision: int) -> Iterator[Effect]:
-        for home in (addresses.HOME, addresses.RUNS, addresses.BROADCASTS):
-            yield Tell(home, Recorded(revision))
 
     @handles(GetRecorded)
     def get_recorded(self, message: GetRecorded, context: Context) -> Iterator[Effect]:
-        """Report the position to a controller that has just started."""
+        """Report the position to an evictor that has just started."""
         if self._stored is not None:
-            yield from self._told(self._recorded)
+            yield Tell(addresses.EVICTOR, Recorded(self._recorded))
 
     # -- samples
 

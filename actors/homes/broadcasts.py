@@ -1,4 +1,4 @@
-"""The controller for broadcasts: advances unfinished ones and evicts old finished ones."""
+"""The controller for broadcasts: starts their jobs and combines the outputs."""
 
 from __future__ import annotations
 
@@ -7,23 +7,21 @@ from typing import ClassVar, Final
 
 import msgspec
 
-from actors import limits
-from actors.core import broadcast, job
+from actors.core import broadcast
 from actors.core.cluster.peers import Peers
 from actors.core.history.history_port import ReduceQuery
 from actors.core.job.work import parent_of
 from actors.core.placement import NodeRoom
 from actors.core.records import buckets
-from actors.core.store.txn import Txn
 from actors.core.store.view import Change, Entry, View
 from actors.core.timing.due import earliest
-from actors.homes.evicting_home import EvictingHome
+from actors.homes.home import Home
 from actors.model import keys
 from actors.model.broadcast import Broadcast
 from actors.runtime import Context, Effects, handles
 
 _LOOK_MS: Final = 1_000  # for nodes that came or went: heartbeats aren't in the feed
-_WHILE_IDLE: Final = ("broadcast", "session", "closed")
+_WHILE_IDLE: Final = ("broadcast", "session")
 
 
 class QueryAnswer(msgspec.Struct, frozen=True):
@@ -34,7 +32,7 @@ class QueryAnswer(msgspec.Struct, frozen=True):
     queried: broadcast.Queried | None
 
 
-class BroadcastHome(EvictingHome):
+class BroadcastHome(Home):
     """One per node. `query` runs SQL beside the loop; a `QueryAnswer` follows."""
 
     kinds: ClassVar = (keys.BROADCASTS,)
@@ -49,7 +47,7 @@ class BroadcastHome(EvictingHome):
         rooms: Callable[[], Iterable[NodeRoom]],
         query: Callable[[str, ReduceQuery], None],
     ) -> None:
-        super().__init__(view, peers, keys.broadcast)
+        super().__init__(view, peers)
         self._rooms = rooms
         self._query = query
         self._open: set[str] = set()
@@ -65,7 +63,6 @@ class BroadcastHome(EvictingHome):
         """Derive everything from the state."""
         self._open.clear()
         self._queries.clear()
-        self._retention = job.Retention(keep=limits.TERMINAL_KEEP_BROADCASTS)
         return super().rescan()
 
     def changed(self, change: Change) -> Effects:
@@ -82,10 +79,6 @@ class BroadcastHome(EvictingHome):
             return
         self._open.discard(key)
         self._queries.pop(key, None)
-        if (entry := self._entry(key)) is None:
-            self.evicted(keys.last(key))
-        else:
-            self._retention.add(keys.last(key), entry.noun.since_ms)
 
     def _entry(self, key: str) -> Entry[Broadcast] | None:
         return self.view.get(key) if keys.is_under(key, keys.BROADCASTS) else None
@@ -127,12 +120,3 @@ class BroadcastHome(EvictingHome):
         self._queries[message.key] = message.queried
         self.update(message.key)
         return self.decide()
-
-    def excess(self, ageing_ms: int) -> tuple[list[str], int]:
-        """Return the broadcasts to evict, and how many may go without history."""
-        excess = self._retention.excess(ageing_ms, self.evicted_per_txn)
-        return excess, len(self._retention) - limits.TERMINAL_KEEP_BROADCASTS
-
-    def evict(self, ids: list[str], now_ms: int) -> Txn | None:
-        """Return the transaction that evicts these broadcasts."""
-        return broadcast.evict(self.view, ids, now_ms=now_ms)

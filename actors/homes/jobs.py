@@ -1,8 +1,7 @@
 """The controller for jobs, their tasks and their attempts.
 
 It handles retries, delays and `at`, expiry, timeouts and lost attempts. It also advances fan-outs,
-passes permits on, cancels jobs with their owners, forgets idempotency keys and closed buckets, and
-evicts finished jobs.
+passes permits on, cancels jobs with their owners, and forgets idempotency keys and closed buckets.
 """
 
 from __future__ import annotations
@@ -11,7 +10,7 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import ClassVar, Final
 
-from actors import addresses, limits
+from actors import addresses
 from actors.core import job
 from actors.core.cluster.peers import Peers
 from actors.core.job.owner import Owned
@@ -19,7 +18,7 @@ from actors.core.job.permits import Waiters, key_hash
 from actors.core.store.txn import Txn
 from actors.core.store.view import Change, Entry, View
 from actors.homes.entity import Advance
-from actors.homes.evicting_home import EvictingHome
+from actors.homes.home import Home
 from actors.model import keys
 from actors.model.job import TERMINAL, Job, Task
 from actors.model.keys import Key
@@ -29,17 +28,17 @@ from actors.runtime import Effect, Effects, Tell
 _LINE: Final = 16  # how far a turn looks past jobs that wait for another key too
 
 
-class JobHome(EvictingHome):
+class JobHome(Home):
     """The controller for jobs. Every node has one, and a single node owns all jobs."""
 
     kinds: ClassVar = ("job/", "task/", "attempt/", "idempotency/", "closed/")
     follows: ClassVar = (
         *("job", "task", "attempt", "idempotency", "closed"),
-        *("permit", "run", "broadcast", "session", "node", "pool"),
+        *("permit", "session", "node", "pool"),
     )
 
     def __init__(self, view: View, peers: Peers) -> None:
-        super().__init__(view, peers, keys.job)
+        super().__init__(view, peers)
         self._waiters = Waiters()
         # wait, or are about to start, with another `on_limit` than queue
         self._insistent = Waiters()
@@ -63,7 +62,6 @@ class JobHome(EvictingHome):
         self._waiters = Waiters()
         self._insistent = Waiters()
         self._owned = Owned()
-        self._retention = job.Retention()
         self._states.clear()
         self.jobs_by_state.clear()
         return super().rescan()
@@ -74,8 +72,6 @@ class JobHome(EvictingHome):
             self._permit_changed(change.key.split("/")[1])
         elif change.key.startswith(("session/", "node/", "pool/")):
             self._node_changed(keys.last(change.key))
-        elif change.deleted and change.key.startswith(("run/", "broadcast/")):
-            self._retention.release(change.key)
         return super().changed(change)
 
     def update(self, key: str) -> None:
@@ -94,22 +90,22 @@ class JobHome(EvictingHome):
 
     def _update_job(self, key: Key[Job]) -> None:
         job_id, entry = keys.last(key), self.view.get(key)
+        is_known = job_id in self._states
         self._count(job_id, entry.noun.state if entry is not None else None)
         self._owned.update(job_id, entry.noun if entry is not None else None)
         if entry is not None and entry.noun.cancel_ms:
             self._look_at_children(job_id)
         if entry is None:
-            self.evicted(job_id)
             self._waiters.discard(job_id)
             self._insistent.discard(job_id)
             return
+        if entry.noun.state in TERMINAL and not is_known:
+            return  # it has been in no queue, so a rescan needn't decode its spec
         record, spec = entry.noun, self.view.get(keys.spec(job_id))
         assert spec is not None, "a job has its spec"
         if spec.noun.concurrency:
             self._line_up(job_id, record, spec.noun)
         if record.state in TERMINAL:
-            ended_ms = job.kept_since_ms(record, spec.noun)
-            self._retention.add(job_id, ended_ms, job.held_by(self.view, record))
             return
         if record.tasks > 1:
             self._sets.setdefault(job_id, [])
@@ -190,15 +186,6 @@ class JobHome(EvictingHome):
     def _is_open(self, job_id: str) -> bool:
         entry = self.view.get(keys.job(job_id))
         return entry is not None and entry.noun.state not in TERMINAL
-
-    def excess(self, ageing_ms: int) -> tuple[list[str], int]:
-        """Return the jobs to evict, and how many may be evicted before the history has them."""
-        excess = self._retention.excess(ageing_ms, self.evicted_per_txn)
-        return excess, len(self._retention) - limits.HISTORY_WAIT_JOBS
-
-    def evict(self, ids: list[str], now_ms: int) -> Txn | None:
-        """Return the transaction that evicts these jobs."""
-        return job.evict(self.view, ids, now_ms=now_ms)
 
     def check(self, key: str, entry: Entry[object]) -> Effects:
         """Check a record in the reconcile pass, and advance a fan-out."""

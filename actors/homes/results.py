@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from actors.core.job.results import delete_results, expiry_of
+from actors.core.dag.reuses import Reuses
+from actors.core.retention.results import expire, expiry_of
 from actors.core.store.txn import Txn
-from actors.core.store.view import Entry
+from actors.core.store.view import Change, Entry
 from actors.homes.home import Home
 from actors.model import keys
 from actors.runtime import Effects
@@ -16,22 +17,36 @@ class ResultHome(Home):
     """One per node."""
 
     kinds: ClassVar = (keys.RESULTS,)
-    follows: ClassVar = ("result", "session")
+    follows: ClassVar = ("result", "session", "cluster", "run")
     scans_in_pages: ClassVar = True
+
+    def rescan(self) -> Effects:
+        """Derive everything from the state."""
+        self._reuses = Reuses()
+        for key, entry in self.view.scan(keys.RUNS):
+            self._reuses.update(keys.last(key), entry.noun)
+        return super().rescan()
+
+    def changed(self, change: Change) -> Effects:
+        """Update a result or the index of reruns, or all results if the policy has changed."""
+        if change.key == keys.RETENTION:
+            return super().rescan()
+        if keys.is_under(change.key, keys.RUNS):
+            entry = self.view.get(change.key)
+            self._reuses.update(keys.last(change.key), entry.noun if entry is not None else None)
+        return super().changed(change)
 
     def due_at(self, key: str) -> int | None:
         """Return when a result expires."""
-        return expiry_of(self.view, key) if keys.is_under(key, keys.RESULTS) else None
+        return expiry_of(self.view, key, self._reuses) if keys.is_under(key, keys.RESULTS) else None
 
     def due(self, key: str, now_ms: int) -> Txn | None:
         """Return the transaction that deletes a result that has expired."""
-        due_ms = self.due_at(key)
-        if due_ms is None or due_ms > now_ms or not keys.is_under(key, keys.RESULTS):
-            return None
-        return delete_results(self.view, [key], now_ms)
+        assert keys.is_under(key, keys.RESULTS), "only results fall due"
+        return expire(self.view, key, self._reuses, self._cursor, now_ms)
 
     def check(self, key: str, entry: Entry[object]) -> Effects:
-        """Notice a result whose run has finished. Runs aren't followed, so this is no repair."""
+        """Notice a result that no run needs any more. Only this pass does, so it is no repair."""
         if self.is_missed(key):
             self.update(key)
         return None

@@ -1,7 +1,7 @@
 """The controller for pipeline runs: notifies their entities of changes, timeouts and due gates.
 
-It also admits waiting runs when a concurrency limit allows, and evicts old finished runs,
-unreferenced pipeline definitions and the seats of expired tokens.
+It also admits waiting runs when a concurrency limit allows, and deletes unreferenced pipeline
+definitions and the seats of expired tokens.
 """
 
 from __future__ import annotations
@@ -11,14 +11,13 @@ from typing import ClassVar, Final
 
 from sortedcontainers import SortedList
 
-from actors import addresses, limits
+from actors import addresses
 from actors.core import dag
 from actors.core.cluster.peers import Peers
 from actors.core.dag.narrow import free_expired_seats
-from actors.core.store.txn import Txn
 from actors.core.store.view import Change, Entry, View
 from actors.homes.entity import Advance
-from actors.homes.evicting_home import EvictingHome
+from actors.homes.home import Home
 from actors.homes.pipeline_run import Reconsider, Repaired
 from actors.model import keys
 from actors.model.job import TERMINAL, Job
@@ -26,19 +25,19 @@ from actors.model.keys import Key
 from actors.model.run import RUN_TERMINAL, Run, Step
 from actors.runtime import Context, Effect, Effects, Tell, handles
 
-_WHILE_IDLE: Final = ("run", "step", "runslot", "definition", "session", "closed")
+_WHILE_IDLE: Final = ("run", "step", "runslot", "definition", "session")
 
 
-class RunHome(EvictingHome):
+class RunHome(Home):
     """One per node; a node alone is the home of all runs."""
 
     kinds: ClassVar = ("run/",)  # steps are looked at with their run
     follows: ClassVar = (*_WHILE_IDLE, "job")
-    _retention: dag.RunRetention
 
     def __init__(self, view: View, peers: Peers) -> None:
-        super().__init__(view, peers, keys.run)
+        super().__init__(view, peers)
         self._open: set[str] = set()
+        self._definitions: dict[str, str] = {}  # by run
         self._changed: dict[str, list[Key[Step]]] = {}  # run → its steps that changed
         self._has_moved = False  # since the last pass: what is found then is not a repair
         self._lines: dict[str, SortedList] = {}  # prefix of a limit's places → runs that wait
@@ -56,10 +55,11 @@ class RunHome(EvictingHome):
         self._changed.clear()
         self._lines.clear()
         self._line_of.clear()
-        self._retention = dag.RunRetention()
+        self._definitions.clear()
         super().rescan()
-        for key, _ in self.view.scan(keys.STEPS):
-            self._update_step(key)
+        for run_id in sorted(self._open):
+            for key, _ in self.view.scan(keys.steps_of(run_id)):
+                self._update_step(key)
         return None
 
     def changed(self, change: Change) -> Effects:
@@ -91,19 +91,16 @@ class RunHome(EvictingHome):
         entry = self.view.get(keys.run(run_id))
         self._open.discard(run_id)
         if entry is None:
-            self.evicted(run_id)
+            self._definitions.pop(run_id, None)
             self._line_up(run_id, None)
             return
         run = entry.noun
+        self._definitions[run_id] = run.definition
         self._line_up(run_id, run)
         if run.state not in RUN_TERMINAL:
             self._open.add(run_id)
             self._changed.setdefault(run_id, [])
-            self._retention.hold(run_id, run.reuses)
-            return
-        is_part = bool(run.of_run) and self.view.get(keys.run(run.of_run)) is not None
-        self._retention.add(run_id, run.since_ms, run.of_run if is_part else "")
-        if is_part:
+        elif run.of_run:
             self._changed.setdefault(run.of_run, [])
 
     def _update_job(self, key: Key[Job]) -> None:
@@ -153,18 +150,6 @@ class RunHome(EvictingHome):
         entry = self.view.get(keys.run(run_id))
         return entry is not None and entry.noun.state not in RUN_TERMINAL
 
-    def excess(self, ageing_ms: int) -> tuple[list[str], int]:
-        """Return the runs to evict, and how many may go without history."""
-        steps, finished = self.view.count("step"), self.view.count("run") - len(self._open)
-        too_many = self._retention.covering(finished - limits.HISTORY_WAIT_RUNS)
-        if steps > limits.HISTORY_WAIT_STEPS:
-            too_many = max(too_many, 1)
-        return self._retention.excess(ageing_ms, self.evicted_per_txn, steps, finished), too_many
-
-    def evict(self, ids: list[str], now_ms: int) -> Txn | None:
-        """Return the transaction that evicts these runs."""
-        return dag.evict_runs(self.view, ids, now_ms=now_ms)
-
     # -- reconcile
 
     def moved(self) -> None:
@@ -186,7 +171,9 @@ class RunHome(EvictingHome):
         self._has_moved = False
         if self._homes.wait_ms(keys.SEATS) == 0:
             yield from self.submit("seats", free_expired_seats(self.view, self.clock.now_ms()))
-        for digest in dag.unreferred(self.view):
+        if self._cursor != self.view.revision:
+            return  # a run may be missing from the index
+        for digest in dag.unreferred(self.view, self._definitions.values()):
             if self._homes.wait_ms(keys.definition(digest)) == 0:
                 txn = dag.collect(self.view, digest, self.clock.now_ms())
                 yield from self.submit("collect", txn)

@@ -34,6 +34,7 @@ from actors.model.pipeline import Definition, Pipeline
 from actors.model.pool import PoolLease
 from actors.model.receipt import Receipt
 from actors.model.registration import Registration
+from actors.model.retention import RetentionPolicy
 from actors.model.run import Run, RunSlot, Step
 from actors.model.schedule import Schedule
 from actors.model.secret import SealKey, Secret
@@ -99,6 +100,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Registration: lambda _: 3,
     Pipeline: lambda pipeline: 3 if pipeline.source else 1,
     PoolLease: lambda _: 5,
+    RetentionPolicy: lambda _: 6,
     Run: lambda run: 6 if run.caller else 2 if run.inputs_digest or run.outputs_digest else 1,
     Token: lambda token: 6 if token.only else 1,
     Topic: lambda _: 4,
@@ -112,7 +114,7 @@ NOUNS: Final[dict[str, Any]] = {
     "certificate": NodeCertificate,
     "clientkey": ClientKey,
     "closed": bool,
-    "cluster": Leader | Level,
+    "cluster": Leader | Level | RetentionPolicy,
     "consumer": str,
     "content": Content | bytes,
     "cursor": Cursor,

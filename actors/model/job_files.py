@@ -6,6 +6,8 @@ from typing import Final
 
 import msgspec
 
+# Stands for the cluster's retention, unless `keeps_a_week` says that a spec asked for this age.
+# That mark needs no new schema: while a node could drop it, the cluster's retention is a week.
 KEEP_MS: Final = 7 * 24 * 3600 * 1000
 
 
@@ -40,6 +42,7 @@ class Artifacts(msgspec.Struct, frozen=True, array_like=True):
     paths: tuple[str, ...]
     keep_ms: int = KEEP_MS
     uploads: tuple[Upload, ...] = ()  # each of their paths is also in `paths`
+    keeps_a_week: bool = False
 
 
 class JobResult(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
@@ -54,4 +57,10 @@ class JobResult(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     attempt: int = 0
     node: str = ""
     created_ms: int = 0
-    expires_ms: int = 0
+    expires_ms: int = 0  # counts only if it `has_own_keep`
+    keeps_a_week: bool = False
+
+    @property
+    def has_own_keep(self) -> bool:
+        """Whether the job's spec said how long to keep the artifacts."""
+        return self.keeps_a_week or self.expires_ms - self.created_ms != KEEP_MS

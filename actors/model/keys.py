@@ -35,6 +35,7 @@ if TYPE_CHECKING:
     from actors.model.pool import PoolLease
     from actors.model.receipt import Receipt
     from actors.model.registration import Registration
+    from actors.model.retention import RetentionPolicy
     from actors.model.run import Run, RunSlot, Step
     from actors.model.schedule import Schedule
     from actors.model.secret import SealKey, Secret
@@ -99,6 +100,7 @@ TRIGGERS: Final[Key[TriggerRecord]] = "trigger/"
 AUTHORITY: Final[Key[Authority]] = "authority/cluster"
 LEADER: Final[Key[Leader]] = "cluster/leader"
 LEVEL: Final[Key[Level]] = "cluster/level"
+RETENTION: Final[Key[RetentionPolicy]] = "cluster/retention"
 
 NO_ATTEMPT: Final[Key[Attempt]] = ""  # held by an idle slot
 

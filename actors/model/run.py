@@ -14,7 +14,8 @@ RunState = Literal[
 StepState = Literal["running", "waiting", "succeeded", "failed", "cancelled", "skipped", "omitted"]
 StepKind = Literal["job", "pipeline", "gate"]
 
-RUN_TERMINAL: Final = frozenset(("succeeded", "succeeded_with_warnings", "failed", "cancelled"))
+RUN_SUCCEEDED: Final = frozenset(("succeeded", "succeeded_with_warnings"))
+RUN_TERMINAL: Final = RUN_SUCCEEDED | {"failed", "cancelled"}
 STEP_TERMINAL: Final = frozenset(("succeeded", "failed", "cancelled", "skipped", "omitted"))
 
 

@@ -10,7 +10,7 @@ from actors.core.dag.advance import advance
 from actors.core.dag.carried import whole as whole_run
 from actors.core.dag.definition import Plan, collect, define, plan_of, refer, unreferred
 from actors.core.dag.due import run_due_at, step_due_at
-from actors.core.dag.evict import RunRetention, evict_runs
+from actors.core.dag.evict import evict_runs
 from actors.core.dag.gate import answer_gate
 from actors.core.dag.graph import Graph, Node, graph_of
 from actors.core.dag.limit import line_of
@@ -30,7 +30,6 @@ __all__ = [
     "Node",
     "NotBegun",
     "Plan",
-    "RunRetention",
     "Standing",
     "advance",
     "answer_gate",

@@ -1,7 +1,7 @@
 """Store pipeline definitions in chunks under their digest, shared by all runs that use them.
 
 Definitions follow the rules of `actors.core.records.content`, but references to them are not
-recorded. There are so few definitions that `unreferred` can scan all pipelines and runs.
+recorded. `unreferred` finds them in the records of pipelines and runs.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ from __future__ import annotations
 import hashlib
 import zlib
 from collections import OrderedDict
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
 
 import msgspec
@@ -102,10 +102,9 @@ def plan_of(view: View, digest: str) -> Plan | None:
     return plan
 
 
-def unreferred(view: View) -> Iterator[str]:
-    """Yield the digests of definitions that no pipeline and no run refers to."""
-    referred = {entry.noun.definition for _, entry in view.scan(keys.PIPELINES)}
-    referred |= {entry.noun.definition for _, entry in view.scan(keys.RUNS)}
+def unreferred(view: View, of_runs: Iterable[str]) -> Iterator[str]:
+    """Yield the digests of unused definitions, given those of all runs in this view."""
+    referred = {*of_runs, *(entry.noun.definition for _, entry in view.scan(keys.PIPELINES))}
     for key, entry in view.scan(keys.DEFINITIONS):
         if isinstance(entry.noun, Definition) and keys.last(key) not in referred:
             yield keys.last(key)

@@ -5,7 +5,8 @@ The new run has the definition and the inputs of the old one, even if the pipeli
 A step is reused if it succeeded, was skipped or was omitted, and all of its dependencies are
 reused. So every step after a repeated step runs again. In a rerun from a given step, earlier steps
 whose failure was ignored stay failed. `finally` always runs again. When a map runs again because
-items failed, its list is the same, so the items that succeeded are reused.
+items failed, its list is the same, so the items that succeeded are reused. A step or item also runs
+again if a step that is to run needs its artifacts, and those are gone.
 
 Reusing a step copies its record, which names the job that did the work, or the run that has the
 map's members. An unfinished rerun protects the earlier runs from eviction: the transaction that
@@ -15,14 +16,16 @@ starts it rewrites their records, so an eviction that has not seen the rerun con
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator, Mapping
 
 import msgspec
 
 from actors import limits
 from actors.core.dag.definition import plan_of
-from actors.core.dag.graph import Graph
+from actors.core.dag.graph import Graph, Node
 from actors.core.dag.states import first_run, first_step
+from actors.core.dag.step_files import entries_of, has_lost_artifacts
 from actors.core.dag.trigger import NotBegun, begin
 from actors.core.store.txn import Txn, at
 from actors.core.store.view import View
@@ -94,9 +97,40 @@ def rerun(
 
 def reusable(view: View, run: Run, graph: Graph) -> dict[str, Step]:
     """Return the records that a run takes over."""
-    if not run.reuses:
-        return {}
-    return dict(_taken_over(view, run, graph))
+    return _reuse(view, run, graph)[0]
+
+
+def repeated_for_artifacts(view: View, run_id: str) -> list[str]:
+    """Return the steps that a rerun would have reused, if their artifacts weren't gone."""
+    run = view.get(keys.run(run_id))
+    if run is None or (plan := plan_of(view, run.noun.definition)) is None:
+        return []
+    return sorted(_reuse(view, run.noun, plan.graph)[1])
+
+
+def _reuse(view: View, run: Run, graph: Graph) -> tuple[dict[str, Step], set[str]]:
+    """Return the reused steps, and the steps that run again for their artifacts."""
+    taken = dict(_taken_over(view, run, graph)) if run.reuses else {}
+    lost: set[str] = set()
+    checked: set[str] = set()
+    repeated = [name for name in graph.nodes if name not in taken] if taken else []
+    successors = defaultdict(list)
+    for name in taken:
+        for waited in graph.nodes[name].waits_for:
+            successors[waited].append(name)
+    for name in repeated:  # which grows
+        sources = (_sources(graph.nodes[name]) - checked) & taken.keys()
+        checked |= sources
+        gone = [s for s in sorted(sources) if has_lost_artifacts(view, run.parent_run, s, taken[s])]
+        lost.update(gone)
+        repeated.extend(each for each in (*gone, *successors[name]) if taken.pop(each, None))
+    return taken, lost
+
+
+def _sources(node: Node) -> set[str]:
+    """Return the steps whose artifacts a step may use. A template can name any dependency."""
+    named = {name for _, name in entries_of(node.spec.job, "step")}
+    return named if named <= node.waits_for else named | node.waits_for
 
 
 def _taken_over(view: View, run: Run, graph: Graph) -> Iterator[tuple[str, Step]]:
@@ -136,7 +170,16 @@ def earlier_item(view: View, run: Run, place: str, name: str, index: int) -> Ste
     entry = view.get(keys.step(place, name, index)) if place else None
     if entry is None or entry.noun.state != "succeeded":
         return None
+    if has_lost_artifacts(view, place, name, entry.noun) and _is_source(view, run, name):
+        return None
     return _kept(view, run, place, entry.noun)
+
+
+def _is_source(view: View, run: Run, name: str) -> bool:
+    plan = plan_of(view, run.definition)
+    assert plan is not None, "a run keeps its definition"
+    nodes = plan.graph.nodes.values()
+    return any(name in _sources(node) for node in nodes if "files" in node.spec.job)
 
 
 def _kept(view: View, run: Run, place: str, step: Step) -> Step | None:

@@ -9,14 +9,16 @@ from msgspec.structs import replace
 
 from actors.core.dag.template import refs_in
 from actors.core.files.listing import is_digest
-from actors.core.files.references import gain
+from actors.core.files.references import gain, holders_of
 from actors.core.job.files import numbered, unsent
 from actors.core.records.content import Change
 from actors.core.spec.problems import format_path
 from actors.core.store.view import View
 from actors.errors import InvalidSpec, NotFound, Problem
 from actors.model import keys
+from actors.model.job import Progress
 from actors.model.job_files import FileSource
+from actors.model.keys import Key
 from actors.model.pipeline import PipelineSpec
 from actors.model.run import Step
 
@@ -83,6 +85,26 @@ def _of_step(
                 yield replace(source, step="", job=item.noun.job, target=numbered(source, index))
     else:
         raise NotFound(f"the step {source.step} ({step.state}) has left no artifacts")
+
+
+def has_lost_artifacts(view: View, run_id: str, name: str, step: Step) -> bool:
+    """Return whether any artifacts of a step, or of a map's items, have expired or been lost."""
+    items = view.scan(keys.step(step.reused or run_id, f"{name}/")) if step.members > 0 else ()
+    steps = (step, *(entry.noun for _, entry in items))
+    return any(_lacks_results(view, each.job) for each in steps if each.job)
+
+
+def _lacks_results(view: View, job_id: str) -> bool:
+    spec = view.get(keys.spec(job_id))
+    if spec is None or spec.noun.artifacts is None:
+        return False
+    for index in range(spec.noun.tasks):
+        key: Key[Progress] = keys.task(job_id, index) if spec.noun.tasks > 1 else keys.job(job_id)
+        work, result = view.get(key), view.get(keys.result(job_id, index))
+        is_there = result is not None and holders_of(view, result.noun.set)
+        if work is not None and work.noun.state == "succeeded" and not is_there:
+            return True
+    return False
 
 
 def _has_result(view: View, step: Step) -> bool:

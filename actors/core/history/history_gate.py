@@ -10,17 +10,14 @@ from actors.core.store.view import View
 
 
 class HistoryGate:
-    """What of one kind may go: `key_of` makes its keys of ids.
+    """Says which records of one kind may go, by their keys.
 
     `gives_up` is called when the first goes unrecorded, once until history comes further.
     """
 
-    def __init__(
-        self, view: View, peers: Peers, key_of: Callable[[str], str], gives_up: Callable[[], None]
-    ) -> None:
+    def __init__(self, view: View, peers: Peers, gives_up: Callable[[], None]) -> None:
         self._view = view
         self._peers = peers
-        self._key_of = key_of
         self._gives_up = gives_up
         self._given_up: set[str] = set()  # that may go without history
         self._has_given_up = False
@@ -33,29 +30,29 @@ class HistoryGate:
         self._given_up.clear()
         self._has_given_up = False
 
-    def passed(self, ids: list[str], too_many: int) -> list[str]:
+    def passed(self, keys: list[str], too_many: int) -> list[str]:
         """Return which of these may go, all to be evicted, the oldest first.
 
         While history is down none may but the oldest `too_many`: the store must not grow.
         """
         below = self._watermark()
-        going = [each for each in ids if self._ended_below(each, below)]
+        going = [each for each in keys if self._ended_below(each, below)]
         if going or too_many <= 0:
             return going
-        going = ids[:too_many]
+        going = keys[:too_many]
         if going and not self._has_given_up:
             self._has_given_up = True
             self._gives_up()
         self._given_up.update(going)
         return going
 
-    def gone(self, id_: str) -> None:
+    def gone(self, key: str) -> None:
         """Note that a record was evicted."""
-        self.unrecorded += id_ in self._given_up
-        self._given_up.discard(id_)
+        self.unrecorded += key in self._given_up
+        self._given_up.discard(key)
 
-    def _ended_below(self, id_: str, revision: int) -> bool:
-        entry = self._view.get(self._key_of(id_))
+    def _ended_below(self, key: str, revision: int) -> bool:
+        entry = self._view.get(key)
         return entry is not None and entry.revision < revision
 
     def _watermark(self) -> int:

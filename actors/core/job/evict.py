@@ -1,4 +1,4 @@
-"""Evict finished records by age, and oldest first when there are too many (R10, R11).
+"""Evict finished jobs (R10, R11). `actors/core/retention` decides when.
 
 Rules:
 E1  A bucket of ids is closed before any of its jobs is deleted. The current bucket is never closed
@@ -82,7 +82,7 @@ def release_content(view: View, spec_key: Key[JobSpec], going: Container[str]) -
 
 
 class Retention:
-    """An index of finished jobs by finish time, which says which are too old or too many.
+    """An index of recently finished records, which says whether they are too old or too many.
 
     The index is built from the change feed, and a rescan rebuilds it. A job that another record
     holds is set aside until that record is deleted.
@@ -121,11 +121,12 @@ class Retention:
         """Return when the oldest record expires, or None if there is none."""
         return self._order[0][0] + self._keep_ms if self._order else None
 
-    def count(self, now_ms: int) -> int:
-        """Return the number of records that are too old or over the limit."""
-        old: int = self._order.bisect_left((now_ms - self._keep_ms + 1,))
-        return max(old, len(self._order) - self._keep)
+    def oldest(self) -> str:
+        """Return the record that finished first. There must be one."""
+        id_: str = self._order[0][1]
+        return id_
 
-    def excess(self, now_ms: int, limit: int) -> list[str]:
-        """Return the records to evict, oldest first, at most `limit`."""
-        return [id_ for _, id_ in self._order[: min(self.count(now_ms), limit)]]
+    def has_excess(self, now_ms: int) -> bool:
+        """Return whether the oldest record is too old, or over the limit."""
+        count = len(self._ended_ms)
+        return count > self._keep or (count > 0 and self._order[0][0] + self._keep_ms <= now_ms)

@@ -3,9 +3,9 @@
 Rules:
 1. The transaction that finishes an attempt writes its result, and replaces the result of an earlier
    attempt. A result refers to its file set.
-2. A result is deleted when it expires or its job is deleted. It doesn't expire while its job's
-   pipeline run is active, because later steps may need it.
-3. Once there are `RESULTS` records, each new one deletes a result of the oldest job.
+2. A result is deleted when it expires (`actors/core/retention/results.py`) or its job is deleted.
+3. Once there are `RESULTS` records, each new one deletes a result of the oldest job. It spares
+   those of unfinished runs if it can, and then those of failed runs.
 """
 
 from __future__ import annotations
@@ -20,15 +20,16 @@ from actors import limits
 from actors.core.files.references import drop, gain
 from actors.core.job.work import Work
 from actors.core.records.content import Change
+from actors.core.records.retention_policy import policy_of
 from actors.core.store.txn import Check, Op, Txn, at
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.job_files import JobResult
 from actors.model.keys import Key
-from actors.model.run import RUN_TERMINAL
+from actors.model.run import RUN_SUCCEEDED, RUN_TERMINAL
 
-_SEARCHED: Final = 256  # of the oldest results, for one that no active run needs
+_SEARCHED: Final = 256  # of the oldest results, for one that no run needs
 
 
 def keep_result(view: View, work: Work, node: str, result: JobResult | None, now_ms: int) -> Change:
@@ -43,6 +44,7 @@ def keep_result(view: View, work: Work, node: str, result: JobResult | None, now
         node=node,
         created_ms=now_ms,
         expires_ms=now_ms + work.spec.artifacts.keep_ms,
+        keeps_a_week=work.spec.artifacts.keeps_a_week,
     )
     kept = gain(view, key, [result.set])
     going = [key] if view.get(key) is not None else _displaced(view)
@@ -55,13 +57,20 @@ def _displaced(view: View) -> list[Key[JobResult]]:
     if view.count("result") < limits.RESULTS:
         return []
     oldest = (key for key, _ in islice(view.scan(keys.RESULTS), _SEARCHED))
-    return [min(oldest, key=lambda key: _is_needed(view, key))]
+    return [min(oldest, key=lambda key: _need(view, key))]
 
 
-def expiry_of(view: View, key: Key[JobResult]) -> int | None:
-    """Return when a result expires, or None if it is gone or can't expire yet (rule 2)."""
-    entry = view.get(key)
-    return None if entry is None or _is_needed(view, key) else entry.noun.expires_ms
+def expires_ms(view: View, result: JobResult) -> int:
+    """Return when a result is too old, by its spec or else by the cluster's policy."""
+    if result.has_own_keep:
+        return result.expires_ms
+    return result.created_ms + policy_of(view).artifacts_ms
+
+
+def run_of(view: View, key: Key[JobResult]) -> str:
+    """Return the id of the run whose step left a result, or "" if the store knows of none."""
+    job = view.get(keys.job(key.split("/")[1]))
+    return job.noun.run if job is not None else ""
 
 
 def delete_results(view: View, results: Iterable[Key[JobResult]], now_ms: int) -> Txn | None:
@@ -80,7 +89,8 @@ def _deletion(view: View, results: Iterable[Key[JobResult]]) -> Change:
     return Change(tuple(checks), tuple(ops))
 
 
-def _is_needed(view: View, key: Key[JobResult]) -> bool:
-    job = view.get(keys.job(key.split("/")[1]))
-    run = view.get(keys.run(job.noun.run)) if job is not None and job.noun.run else None
-    return run is not None and run.noun.state not in RUN_TERMINAL
+def _need(view: View, key: Key[JobResult]) -> int:
+    run = view.get(keys.run(run_id)) if (run_id := run_of(view, key)) else None
+    if run is None or run.noun.state in RUN_SUCCEEDED:
+        return 0
+    return 1 if run.noun.state in RUN_TERMINAL else 2

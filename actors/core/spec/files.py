@@ -138,12 +138,17 @@ _ARTIFACTS: Final = {
 }
 
 
-def _artifacts(paths: tuple[str | Upload | None, ...], keep_ms: int = KEEP_MS) -> Artifacts:
+def _artifacts(paths: tuple[str | Upload | None, ...], keep_ms: int | None = None) -> Artifacts:
     """Return the normal form, which has each pattern once, and the uploads in the same order."""
     patterns = dict.fromkeys(each.path if isinstance(each, Upload) else each for each in paths)
     uploads = [each for each in dict.fromkeys(paths) if isinstance(each, Upload)]
     ordered = (upload for pattern in patterns for upload in uploads if upload.path == pattern)
-    return Artifacts(tuple(filter(None, patterns)), keep_ms, tuple(ordered))
+    return Artifacts(
+        tuple(filter(None, patterns)),
+        KEEP_MS if keep_ms is None else keep_ms,
+        tuple(ordered),
+        keeps_a_week=keep_ms == KEEP_MS,
+    )
 
 
 def _read_patterns(value: Any, path: Path, problems: Problems) -> Artifacts | None:

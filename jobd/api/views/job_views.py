@@ -28,6 +28,7 @@ from actors.model.job import (
     Progress,
     Summary,
 )
+from actors.model.job_files import Artifacts
 from actors.model.spec import JobSpec
 from actors.model.topic import Batch
 from jobd.api.base.stamp import Stamp, stamp, stamp_or_none
@@ -384,6 +385,8 @@ def normal_form(struct: msgspec.Struct) -> dict[str, Any]:
             shown[field.name] = value if field.type is Any else _plain(value)
     if isinstance(struct, JobSpec):
         shown.pop("source", None)  # it has a route of its own
+    elif isinstance(struct, Artifacts) and shown.pop("keeps_a_week", False):
+        shown["keep_ms"] = struct.keep_ms
     return shown
 
 

@@ -38,5 +38,5 @@ class HistoryMetrics(Collector):
         yield CounterMetricFamily(
             "jobd_history_unrecorded",
             "Finished jobs and runs dropped unrecorded while the history process was down",
-            sum(self._actors[home].gate.unrecorded for home in (addresses.HOME, addresses.RUNS)),
+            sum(self._actors[addresses.EVICTOR].gates[kind].unrecorded for kind in ("job", "run")),
         )

@@ -45,6 +45,7 @@ from actors.files.spare_sets import SpareSets
 from actors.history.audit_trail import AuditTrail
 from actors.history.load_series import LoadSeries
 from actors.history.recorder import History
+from actors.homes.evictor import Evictor
 from actors.homes.jobs import JobHome
 from actors.homes.schedules import ScheduleHome
 from actors.homes.task_set import TaskSet
@@ -288,6 +289,7 @@ class Node:
     def _start_controllers(self, homes: Homes) -> None:
         actors, state = self._actors, self.state
         actors.spawn(addresses.HOME, lambda: JobHome(state, self.peers))
+        actors.spawn(addresses.EVICTOR, lambda: Evictor(state, self.peers))
         actors.spawn(
             addresses.SCHEDULES,
             lambda: ScheduleHome(state, self.peers, self.metrics.schedules.observe_lateness),

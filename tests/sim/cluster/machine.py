@@ -32,6 +32,7 @@ from actors.execution.slot import ExecutorSlot
 from actors.execution.supervisor_link import LinkLost, SupervisorLink
 from actors.history.recorder import History
 from actors.homes.broadcasts import BroadcastHome
+from actors.homes.evictor import Evictor
 from actors.homes.hooks import Answer, Hooks
 from actors.homes.jobs import JobHome
 from actors.homes.pipeline_run import PipelineRun
@@ -196,6 +197,7 @@ class Process:
         self._spawn(addresses.HISTORY, lambda: History(state, self._history, self._sample))
         self._start_execution()
         self._spawn(addresses.HOME, lambda: JobHome(state, self.peers))
+        self._spawn(addresses.EVICTOR, lambda: Evictor(state, self.peers))
         self.host.entities(
             at(name, addresses.pipeline_run("")),
             lambda address: PipelineRun(state, keys.last(address), homes),

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import random
 from collections.abc import Callable
-from functools import partial
 from unittest import mock
 
-from actors.core import job
+from actors import limits
 from actors.core.cluster.node_state import DrainMode, running_on
 from actors.model import keys
 from actors.runtime import Faults
@@ -210,7 +209,7 @@ def run_seed(
     kind: type[Campaign] = Campaign,
 ) -> Outcome:
     """Run a seed to its end or its first violation."""
-    with mock.patch.object(job, "Retention", partial(job.Retention, keep_s=_KEEP_S)):
+    with mock.patch.multiple(limits, TERMINAL_KEEP_S=_KEEP_S // 2, FINISHED_KEEP_S=_KEEP_S):
         campaign = kind(seed, size, order)
         sim = campaign.sim
         letter, text = broken_by(campaign.run)

@@ -1,11 +1,8 @@
 """A node returns after its attempts were given up: they get their grace, and keep their logs."""
 
-from functools import partial
-
 import pytest
 
-from actors import addresses
-from actors.core import job
+from actors import addresses, limits
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.model import keys
 from actors.model.spec import KILL_GRACE_MS, NodeLost, Placement
@@ -19,7 +16,8 @@ class Abandoned:
     """A cluster with one attempt that ignores its kill signal, and writes a log until its end."""
 
     def __init__(self, monkeypatch):
-        monkeypatch.setattr(job, "Retention", partial(job.Retention, keep_s=20))
+        monkeypatch.setattr(limits, "TERMINAL_KEEP_S", 10)
+        monkeypatch.setattr(limits, "FINISHED_KEEP_S", 20)
         self.sim = sim = _Cluster()
         self.job_id = sim.running(
             argv=("600000:0",), kill_grace_ms=GRACE_MS, node_lost=NodeLost(0, "fail")

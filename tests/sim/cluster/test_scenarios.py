@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-from functools import partial
-
 import pytest
 
-from actors.core import job
+from actors import limits
 from tests.sim.cluster.bugs import BUGS, hunt
 from tests.sim.cluster.scenarios import SCENARIOS
 
@@ -16,7 +14,8 @@ pytestmark = pytest.mark.slow
 @pytest.fixture(autouse=True)
 def brief_retention(monkeypatch: pytest.MonkeyPatch) -> None:
     """Have ended jobs evicted within a scenario."""
-    monkeypatch.setattr(job, "Retention", partial(job.Retention, keep_s=20))
+    monkeypatch.setattr(limits, "TERMINAL_KEEP_S", 10)
+    monkeypatch.setattr(limits, "FINISHED_KEEP_S", 20)
 
 
 @pytest.mark.parametrize("name", SCENARIOS)

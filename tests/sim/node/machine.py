@@ -29,6 +29,7 @@ from actors.execution.slot import ExecutorSlot
 from actors.execution.supervisor_link import LinkLost, SupervisorLink
 from actors.history.recorder import History
 from actors.homes.broadcasts import BroadcastHome
+from actors.homes.evictor import Evictor
 from actors.homes.hooks import Answer, Hooks
 from actors.homes.jobs import JobHome
 from actors.homes.pipeline_run import PipelineRun
@@ -159,6 +160,7 @@ class NodeSim:
         )
         self._spawn(addresses.HISTORY, lambda: History(state, self._history, _sample))
         self._spawn(addresses.HOME, lambda: JobHome(state, self.peers))
+        self._spawn(addresses.EVICTOR, lambda: Evictor(state, self.peers))
         self.host.entities(
             addresses.pipeline_run(""),
             lambda key: PipelineRun(state, keys.last(key), homes),

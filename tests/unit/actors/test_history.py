@@ -16,6 +16,7 @@ from tests.sim.node.simulation import Simulation
 from tests.sim.node.test_scenarios import started, state_of, submit, with_
 
 LONG_S = limits.TERMINAL_KEEP_S + 100.0
+pytestmark = pytest.mark.limits(FINISHED_KEEP_S=limits.TERMINAL_KEEP_S)
 
 
 def has_ended(sim: Simulation, job_id: str) -> bool:
@@ -45,7 +46,7 @@ def test_ended_jobs_wait_until_the_history_has_them(monkeypatch: pytest.MonkeyPa
     assert sim.run_until(lambda: not kept(sim, jobs), 100.0)
     assert history.lag_s(sim.machine.host.clock.now_ms()) == 0.0
     assert all(sim.machine.history.has["job", job_id] == 1 for job_id in jobs)
-    assert sim.node.actor(addresses.HOME).gate.unrecorded == 0
+    assert sim.node.actor(addresses.EVICTOR).gates["job"].unrecorded == 0
 
 
 @pytest.mark.limits("HISTORY_WAIT_JOBS")
@@ -59,7 +60,7 @@ def test_a_history_that_is_down_for_long_costs_records_not_the_store(
     sim.monitor.deleted.update(jobs)  # that they are deleted without a record is what is tried
     sim.run_until(lambda: False, LONG_S)
     assert len(kept(sim, jobs)) == 2
-    assert sim.node.actor(addresses.HOME).gate.unrecorded == 3
+    assert sim.node.actor(addresses.EVICTOR).gates["job"].unrecorded == 3
     assert "are deleted without being recorded" in caplog.text
 
 
@@ -92,19 +93,21 @@ def test_the_jobs_are_not_read_again_when_the_history_says_how_far_it_is(
     assert rescans == []
 
 
-def test_a_home_that_restarts_is_told_how_far_history_is(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_evictor_that_restarts_is_told_how_far_history_is(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     sim = started(3)
     monkeypatch.setattr(sim_history, "_DEATHS", 0.0)
     run_jobs(sim, 1)
     sim.run_until(lambda: False, 5.0)
-    before = sim.node.actor(addresses.HOME)
-    assert before.gate.recorded > 0
+    before = sim.node.actor(addresses.EVICTOR)
+    assert before.gates["job"].recorded > 0
     monkeypatch.setattr(sim.monitor, "derived", lambda: None)  # N-k: no actor crashes
     monkeypatch.setattr(before, "decide", lambda: 1 / 0)
     run_jobs(sim, 1)
-    assert sim.run_until(lambda: sim.node.actor(addresses.HOME) is not before, 5.0)
+    assert sim.run_until(lambda: sim.node.actor(addresses.EVICTOR) is not before, 5.0)
     sim.run_until(lambda: False, 0.5)
-    assert sim.node.actor(addresses.HOME).gate.recorded == before.gate.recorded
+    assert sim.node.actor(addresses.EVICTOR).gates["job"].recorded == before.gates["job"].recorded
 
 
 def test_an_ended_run_waits_for_the_history_and_its_jobs_for_the_run(
@@ -120,7 +123,7 @@ def test_an_ended_run_waits_for_the_history_and_its_jobs_for_the_run(
     monkeypatch.setattr(sim_history, "_DEATHS", 0.0)
     assert sim.run_until(lambda: life.run is None and not kept(sim, jobs), 200.0)
     assert sim.machine.history.has["run", life.run_id] == 1
-    assert sim.node.actor(addresses.RUNS).gate.unrecorded == 0
+    assert sim.node.actor(addresses.EVICTOR).gates["run"].unrecorded == 0
 
 
 def test_while_the_history_is_down_for_long_runs_go_unrecorded_too(
@@ -131,7 +134,7 @@ def test_while_the_history_is_down_for_long_runs_go_unrecorded_too(
     life = Life(None)
     life.live()
     life.sim.monitor.deleted.add(life.run_id)
-    gate = life.sim.node.actor(addresses.RUNS).gate
+    gate = life.sim.node.actor(addresses.EVICTOR).gates["run"]
     assert life.sim.run_until(lambda: gate.unrecorded == 1, LONG_S)
     assert life.run is None
     assert "the oldest finished runs are deleted without being recorded" in caplog.text

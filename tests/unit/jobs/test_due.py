@@ -168,12 +168,12 @@ def test_retention_by_age_and_by_count() -> None:
     kept = job.Retention(keep_s=10, keep=3)
     for i in range(5):
         kept.add(f"j{i}", 1000 * i)
-    assert kept.excess(0, 100) == ["j0", "j1"], "the oldest go when there are too many"
-    assert kept.excess(12_999, 100) == ["j0", "j1", "j2"]
-    assert kept.excess(13_000, 2) == ["j0", "j1"]
+    for now_ms, id_ in ((0, "j0"), (0, "j1"), (12_999, "j2")):
+        assert (kept.has_excess(now_ms), kept.oldest()) == (True, id_)
+        kept.discard(id_)
     kept.discard("j0")
-    kept.discard("j0")
-    assert (len(kept), kept.next_ms()) == (4, 11_000)
+    assert (kept.has_excess(12_999), kept.has_excess(13_000)) == (False, True)
+    assert (len(kept), kept.next_ms()) == (2, 13_000)
 
 
 def test_batches_that_succeeded_are_evicted_first() -> None:
@@ -188,4 +188,4 @@ def test_batches_that_succeeded_are_evicted_first() -> None:
     for later_ms, (id_, state, spec) in enumerate(ends):
         record = Job(state=state, since_ms=now_ms + later_ms, name="j", type="", submitted_ms=0)
         kept.add(id_, job.kept_since_ms(record, spec))
-    assert kept.excess(now_ms + 3, 10) == ["batch"]
+    assert (kept.has_excess(now_ms + 3), kept.oldest()) == (True, "batch")

@@ -8,15 +8,17 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core import job
 from actors.core.cluster import session
+from actors.core.dag.reuses import Reuses
 from actors.core.files.layout import lay_out
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
 from actors.core.files.references import is_referenced
 from actors.core.job.artifacts import Collected, has_artifacts, release_gpus, with_artifacts
 from actors.core.job.files import check_sent, holders_for, put_template, remove_template
-from actors.core.job.results import delete_results, expiry_of
+from actors.core.job.results import delete_results
 from actors.core.job.slot import DRAINED
 from actors.core.placement import Candidate, NodeCapacity, NodeRoom, place
+from actors.core.retention.results import expiry_of
 from actors.core.scheduling.explain import explain
 from actors.core.store.txn import Txn
 from actors.core.supervisor.supervisor_protocol import ExitRecord
@@ -67,7 +69,7 @@ def test_a_job_refers_to_its_sets_until_it_is_evicted_and_its_result_outlives_it
     assert is_referenced(given.state, A)
     evict(given, job_id)
     assert (is_referenced(given.state, A), is_referenced(given.state, B)) == (False, True)
-    assert expiry_of(given.state, keys.result(job_id, 0)) == expires_ms
+    assert expiry_of(given.state, keys.result(job_id, 0), Reuses()) == expires_ms
     later = given.accept(files=(FileSource(job=job_id),))
     given.commit(delete_results(given.state, [keys.result(job_id, 0)], given.now))
     assert is_referenced(given.state, B), "the later job has its own reference"

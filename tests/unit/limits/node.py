@@ -10,6 +10,7 @@ from actors import addresses
 from actors.core.ownership.homes import Homes
 from actors.history.recorder import CatchUp, GetRecorded, Recorded
 from actors.homes.broadcasts import BroadcastHome
+from actors.homes.evictor import Evictor
 from actors.homes.file_sets import FileSetHome
 from actors.homes.jobs import JobHome
 from actors.homes.registrations import RegistrationHome
@@ -27,7 +28,6 @@ from tests.unit.http.facade import Facade
 
 STEP = {"type": "command", "cmd": "true"}
 JOB = {"name": "test", **STEP}
-_EVICTING = (addresses.HOME, addresses.RUNS, addresses.BROADCASTS)
 
 
 class _History(LoopActor):
@@ -63,6 +63,7 @@ class ControlledNode(Facade):
             addresses.task_set(""), lambda at: TaskSet(state, keys.last(at), homes), idle_s=60
         )
         for address, controller in (
+            (addresses.EVICTOR, Evictor),
             (addresses.HOME, JobHome),
             (addresses.REGISTRATIONS, RegistrationHome),
             (addresses.RESULTS, ResultHome),
@@ -132,8 +133,8 @@ class ControlledNode(Facade):
                 handle.cancel()
                 fire()
         await self._settle()
-        for address in () if self.history_is_down else _EVICTING:
-            self.node.host.tell(address, Recorded(self.node.state.revision + 1))
+        if not self.history_is_down:
+            self.node.host.tell(addresses.EVICTOR, Recorded(self.node.state.revision + 1))
         await self._settle()
 
     async def _settle(self) -> None:

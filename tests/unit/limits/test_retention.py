@@ -11,7 +11,7 @@ from actors.model.ids import make_id
 from tests.unit.memory.node import NOW_MS
 
 
-@pytest.mark.limits("TERMINAL_KEEP_S", TERMINAL_KEEP_JOBS=2)
+@pytest.mark.limits("TERMINAL_KEEP_S", TERMINAL_KEEP_JOBS=2, FINISHED_KEEP_S=3600)
 def test_finished_jobs(node) -> None:
     waiting, *finished = [node.submit() for _ in range(4)]
     for job_id in finished:
@@ -25,8 +25,8 @@ def test_finished_jobs(node) -> None:
 @pytest.mark.limits("CLOSED_HOURS_KEEP_S")
 def test_a_job_leaves_nothing_behind(node) -> None:
     node.run(node.submit())
-    for _ in range(3):
-        node.pass_time(3600)
+    for seconds in (limits.FINISHED_KEEP_S, 3600):
+        node.pass_time(seconds)
     assert [node.stored(kind) for kind in ("job", "spec", "output", "idempotency")] == [[]] * 4
     assert node.stored("closed")
     node.pass_time(limits.CLOSED_HOURS_KEEP_S)

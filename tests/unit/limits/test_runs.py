@@ -32,7 +32,7 @@ def finish(node, run_id: str, code: int = 0) -> dict:
     return until(finished)
 
 
-@pytest.mark.limits(RUNS=3, TERMINAL_KEEP_RUNS=1)
+@pytest.mark.limits(RUNS=3, TERMINAL_KEEP_RUNS=1, KEPT_BYTES=0)
 def test_unfinished_runs(node) -> None:
     put(node, "p", a=STEP)
     full = reach("RUNS", lambda _: trigger(node, "p"))
@@ -43,7 +43,7 @@ def test_unfinished_runs(node) -> None:
     assert node.stored("run")[0] == full.made[-1]
 
 
-@pytest.mark.limits(RUNS=12, TERMINAL_KEEP_RUNS=6)
+@pytest.mark.limits(RUNS=12, TERMINAL_KEEP_RUNS=6, KEPT_BYTES=0)
 def test_finished_sub_runs_make_room(node) -> None:
     put(node, "part", a=STEP)
     put(node, "whole", each={"pipeline": "part", "map": {"over": [{}] * 3}})
@@ -54,7 +54,7 @@ def test_finished_sub_runs_make_room(node) -> None:
         assert run["id"] in node.stored("run")
 
 
-@pytest.mark.limits(RUNS=12, TERMINAL_KEEP_RUNS=2, HISTORY_WAIT_RUNS=6)
+@pytest.mark.limits(RUNS=12, TERMINAL_KEEP_RUNS=2, HISTORY_WAIT_RUNS=6, KEPT_BYTES=0)
 def test_finished_sub_runs_make_room_while_the_history_is_down(node) -> None:
     node.history_is_down = True
     put(node, "part", a=STEP)
@@ -66,7 +66,7 @@ def test_finished_sub_runs_make_room_while_the_history_is_down(node) -> None:
         assert run["id"] in node.stored("run")
 
 
-@pytest.mark.limits(TERMINAL_KEEP_STEPS=4)
+@pytest.mark.limits(TERMINAL_KEEP_STEPS=4, KEPT_BYTES=0)
 def test_the_oldest_runs_leave_when_there_are_too_many_steps(node) -> None:
     put(node, "p", a=STEP, b=STEP)
     runs = []

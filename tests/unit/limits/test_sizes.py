@@ -194,7 +194,7 @@ def test_the_large_inputs_of_jobs(node, deletes) -> None:
     full = refused("CONTENTS_BYTES", lambda: node.submit(input=large("b")))
     node.submit(input="small")
     with full.remedy("delete finished jobs" if deletes else "Wait"):
-        node.pass_time(10 if deletes else limits.TERMINAL_KEEP_S)
+        node.pass_time(10 if deletes else limits.FINISHED_KEEP_S)
         if deletes:
             node.call("DELETE", f"/jobs/{job_id}")
 

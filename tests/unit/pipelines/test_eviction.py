@@ -1,25 +1,11 @@
-"""Ended runs go, oldest first; what an open run needs stays, and keeps no other from going."""
+"""A run is evicted with its steps, unless an unfinished rerun needs it."""
 
 from __future__ import annotations
 
-from actors import limits
 from actors.core import dag
-from actors.core.dag import RunRetention
 from actors.core.store.txn import Txn
 from actors.model import keys
 from tests.unit.pipelines.test_advance import JOB, World
-
-_KEEP_MS = limits.TERMINAL_KEEP_S * 1000
-
-
-def test_what_is_taken_over_keeps_no_other_from_going() -> None:
-    retention = RunRetention()
-    for i in range(3):
-        retention.add(f"r{i}", i)
-    retention.hold("open", ("r0", "r1"))
-    assert retention.excess(_KEEP_MS + 9, 1, 0) == ["r2"]
-    retention.add("open", 3)
-    assert retention.excess(_KEEP_MS + 9, 2, 0) == ["r0", "r1"]
 
 
 def test_a_run_goes_with_its_steps_once_nobody_takes_over_from_it() -> None:

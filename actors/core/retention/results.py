@@ -1,0 +1,47 @@
+"""Decide when the artifacts of jobs expire, and delete their records.
+
+Rules:
+X1  A result doesn't expire while its run, or a rerun that reuses its run, is unfinished.
+X2  Nor does it expire while such a run is in the store as a failure, unless its spec set `keep`.
+X3  The deletion checks the revision of the result's run, which the start of a rerun changes. So
+    either the deletion conflicts, or the rerun sees that the result is gone and repeats the step.
+"""
+
+from __future__ import annotations
+
+from actors.core.dag.reuses import Reuses
+from actors.core.job.results import delete_results, expires_ms, run_of
+from actors.core.records.retention_policy import same_policy
+from actors.core.store.txn import Txn, at, with_checks
+from actors.core.store.view import View
+from actors.model import keys
+from actors.model.job_files import JobResult
+from actors.model.keys import Key
+from actors.model.run import RUN_SUCCEEDED, RUN_TERMINAL
+
+
+def expiry_of(view: View, key: Key[JobResult], reuses: Reuses) -> int | None:
+    """Return when a result expires, or None if it is gone or can't expire yet."""
+    entry = view.get(key)
+    if entry is None:
+        return None
+    if run_id := run_of(view, key):
+        done = RUN_TERMINAL if entry.noun.has_own_keep else RUN_SUCCEEDED
+        runs = (view.get(keys.run(each)) for each in (run_id, *reuses.reruns_of(run_id)))
+        if any(run is not None and run.noun.state not in done for run in runs):
+            return None
+    return expires_ms(view, entry.noun)
+
+
+def expire(view: View, key: Key[JobResult], reuses: Reuses, as_of: int, now_ms: int) -> Txn | None:
+    """Return the transaction that deletes an expired result. `reuses` is of revision `as_of`."""
+    due_ms = expiry_of(view, key, reuses)
+    if due_ms is None or due_ms > now_ms:
+        return None
+    checks = [same_policy(view)]
+    if (run := view.get(run_key := keys.run(run_of(view, key)))) is not None:
+        if run.revision > as_of:
+            return None
+        checks.append(at(run_key, run.revision))  # X3
+    txn = delete_results(view, [key], now_ms)
+    return txn and with_checks(txn, tuple(checks))

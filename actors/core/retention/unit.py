@@ -1,0 +1,92 @@
+"""Measure a unit: a finished job with its tasks, or a run with its steps, jobs and sub-runs."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final, TypeVar
+
+import msgspec
+
+from actors.core.store.state import State
+from actors.core.store.view import Rows
+from actors.model import keys
+from actors.model.keys import Key
+
+# A record's cost beyond its value: its key, its entries in indexes, and its decoded copy.
+RECORD_BYTES: Final = 1024
+_Record = TypeVar("_Record")
+
+
+class Unit(msgspec.Struct, gc=False):
+    """Records that are kept and evicted together. `key` is that of the job or the run."""
+
+    key: str
+    name: str
+    ended_ms: int
+    is_failure: bool
+    size_bytes: int = 0  # without `shared`
+    shared: dict[str, int] = {}  # the sizes of its blobs and definitions, by key
+    runs: int = 0
+    steps: int = 0
+
+
+def measure_job(state: State, job_id: str, unit: Unit) -> Iterator[None]:
+    """Add a job's records to a unit. This yields after each task, and the state may then change."""
+    spec = state.get(keys.spec(job_id))
+    if spec is None:
+        return
+    unit.size_bytes += _size(state, keys.job(job_id)) + _size(state, keys.spec(job_id))
+    unit.size_bytes += len(spec.noun.files) * RECORD_BYTES  # its references
+    _add_blobs(state, unit, spec.noun.input_digest, spec.noun.module_digest)
+    for index in range(spec.noun.tasks):
+        unit.size_bytes += _size(state, keys.task(job_id, index))
+        if (output := state.get(key := keys.output(job_id, index))) is not None:
+            unit.size_bytes += _size(state, key)
+            _add_blobs(state, unit, output.noun.digest)
+        yield
+
+
+def measure_run(state: State, run_id: str, unit: Unit) -> Iterator[None]:
+    """Like `measure_job`, for a run. The job of a reused step belongs to the earlier run."""
+    run = state.get(keys.run(run_id))
+    if run is None:
+        return
+    unit.runs += 1
+    unit.size_bytes += _size(state, keys.run(run_id))
+    _add_shared(state, unit, keys.definition(run.noun.definition))
+    _add_blobs(state, unit, run.noun.inputs_digest, run.noun.outputs_digest)
+    for key, entry in walk(state, keys.steps_of(run_id)):
+        step = entry.noun
+        unit.steps += 1
+        unit.size_bytes += _size(state, key)
+        yield
+        if step.job and not step.reused:
+            yield from measure_job(state, step.job, unit)
+        elif step.run and not step.reused:
+            yield from measure_run(state, step.run, unit)
+
+
+def walk(state: State, prefix: Key[_Record]) -> Rows[_Record]:
+    """Scan a prefix in a way that lets the state change between two records."""
+    after = ""
+    while row := next(state.scan(prefix, after), None):
+        after = row[0]
+        yield row
+
+
+def _add_blobs(state: State, unit: Unit, *digests: str | None) -> None:
+    for digest in filter(None, digests):
+        unit.size_bytes += RECORD_BYTES  # the reference
+        _add_shared(state, unit, keys.content(digest))
+
+
+def _add_shared(state: State, unit: Unit, head: str) -> None:
+    if head not in unit.shared:
+        chunks = range(state.count(keys.chunks_of(head)))
+        parts = (head, *(keys.chunk(head, i) for i in chunks))
+        unit.shared[head] = sum(_size(state, key) for key in parts)
+
+
+def _size(state: State, key: str) -> int:
+    stored = state.raw(key)
+    return 0 if stored is None else len(stored[1]) + RECORD_BYTES

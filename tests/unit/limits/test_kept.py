@@ -1,0 +1,91 @@
+"""Finished jobs and runs stay in the store for two weeks, so that they can be run again."""
+
+from __future__ import annotations
+
+import pytest
+
+from actors import limits
+from tests.integration.node_process import Refused
+from tests.unit.limits.node import STEP
+from tests.unit.limits.test_runs import finish, put, trigger
+
+HOUR_S = 3600
+DAY_S = 24 * HOUR_S
+
+
+def ran(node, code: int = 0, **spec) -> str:
+    node.run(job_id := node.submit(**spec), code)
+    node.pass_time(1)
+    return job_id
+
+
+def half_failed(node) -> str:
+    """Return a run whose first step succeeded, and whose second step failed."""
+    put(node, "p", a=STEP, b=STEP | {"needs": ["a"]})
+    run_id = trigger(node, "p")
+    node.run_pending()
+    return finish(node, run_id, code=1)["id"]
+
+
+def rerun(node, run_id: str) -> str:
+    return node.call("POST", f"/runs/{run_id}/rerun", {})["run_id"]
+
+
+@pytest.mark.limits("FINISHED_KEEP_S")
+def test_a_job_can_be_retried_for_two_weeks(node) -> None:
+    job_id = ran(node, code=1)
+    node.pass_time(limits.FINISHED_KEEP_S - 60)
+    again = node.call("POST", f"/jobs/{job_id}/retry")["id"]
+    node.pass_time(60)
+    assert node.stored("job") == [again]
+    with pytest.raises(Refused):
+        node.call("POST", f"/jobs/{job_id}/retry")
+
+
+def test_a_failed_rerun_holds_the_run_whose_steps_it_reused(node) -> None:
+    first = half_failed(node)
+    node.pass_time(10 * DAY_S)
+    second = finish(node, rerun(node, first), code=1)["id"]
+    node.pass_time(10 * DAY_S)
+    third = finish(node, rerun(node, second))["id"]
+    assert len(node.stored("job")) == 4, "the first step ran once"
+    node.pass_time(10 * DAY_S)
+    assert (node.stored("run"), len(node.stored("job"))) == ([third], 1)
+
+
+@pytest.mark.limits(KEPT_BYTES=40_000, TERMINAL_KEEP_JOBS=1)
+def test_a_job_that_fails_every_minute_displaces_only_itself(node) -> None:
+    nightly = {ran(node, code, name="nightly") for code in (0, 1)}
+    noisy = [ran(node, 1, name="noisy") for _ in range(25)]
+    node.pass_time(HOUR_S)
+    kept = set(node.stored("job"))
+    assert 10 < len(kept) < 20
+    assert kept == nightly | set(noisy[2 - len(kept) :])
+
+
+@pytest.mark.limits(KEPT_BYTES=20_000)
+def test_successes_go_before_failures(node) -> None:
+    failures = {ran(node, 1) for _ in range(3)}
+    successes = [ran(node, name=f"job-{i}") for i in range(10)]
+    node.pass_time(HOUR_S)
+    assert failures | {successes[-1]} < set(node.stored("job")) < failures | set(successes[1:])
+
+
+@pytest.mark.limits(KEPT_RUNS=3)
+def test_the_number_of_kept_runs_is_bounded(node) -> None:
+    put(node, "p", a=STEP)
+    runs = []
+    for _ in range(5):
+        runs.append(finish(node, trigger(node, "p"))["id"])
+        node.pass_time(HOUR_S)
+    assert node.stored("run") == runs[-2:]  # their definition takes some of the third's place
+    assert len(node.stored("job")) == 2
+
+
+@pytest.mark.limits(KEPT_BYTES=30_000)
+def test_a_run_counts_with_its_jobs_and_displaces_nothing_if_it_is_too_large(node) -> None:
+    small = half_failed(node)
+    put(node, "p", each=STEP | {"map": {"over": list(range(8))}})
+    finish(node, trigger(node, "p"), code=1)
+    node.pass_time(HOUR_S)
+    assert node.stored("run") == [small]
