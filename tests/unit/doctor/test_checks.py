@@ -87,7 +87,7 @@ def test_a_check_that_fails_does_not_hide_the_others(subject):
 
 @pytest.mark.parametrize(
     ("used", "expected"),
-    [(84, "ok: "), (85, "deletes old job logs early"), (95, "rejects new work")],
+    [(84, "ok: "), (85, "deletes old data early"), (95, "rejects new work")],
 )
 def test_the_disk_is_judged_by_the_limits_of_the_node(subject, monkeypatch, used, expected):
     monkeypatch.setattr(host, "disk_usage", lambda _: DiskUsage(used, 100))
