@@ -17,6 +17,7 @@ from jobd.cli.base.failure import INVALID_SPEC, SERVER_ERROR, USAGE, Failure, to
 from jobd.cli.base.output import note, note_warnings, output_option, print_items, print_one
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.stdio import outlive_output
+from jobd.cli.commands import ENTRY_POINTS
 from jobd.cli.jobs.follow import exit_as, follow_log, wait_for
 from jobd.cli.jobs.job_exec import ShellCommand, interact
 from jobd.cli.jobs.job_files import before_get, get_after_end
@@ -154,11 +155,7 @@ def run(
     """
     session = ctx.ensure_object(Session)
     if detach and (interactive or forwards):
-        raise Failure(
-            "--detach can't be combined with --interactive or --forward",
-            remedy="Connect to the job later, with `jobctl job exec` or `jobctl job forward`.",
-            exit_code=USAGE,
-        )
+        raise _not_with_detach()
     if file is None:
         spec = _spec_to_run(name, words, ctx.meta[ARGV], forwards, options)
     else:
@@ -257,6 +254,14 @@ def _job_in(session: Session, file: str) -> bytes:
     return body
 
 
+def _not_with_detach() -> Failure:
+    return Failure(
+        "--detach can't be combined with --interactive or --forward",
+        remedy="Connect to the job later, with `jobctl job exec` or `jobctl job forward`.",
+        exit_code=USAGE,
+    )
+
+
 def _not_for_run() -> Failure:
     return Failure(
         "`jobctl run` can't create a schedule or a trigger",
@@ -268,8 +273,9 @@ def _not_for_run() -> Failure:
 def _suggest_runs(words: Sequence[str], ended: dict[str, Any]) -> None:
     """Point to `jobctl runs` if a job's missing program is one of that group's commands."""
     if words and f"{words[0]!r} was not found" in (ended.get("detail") or ""):
-        from jobd.cli.pipelines.run import runs
+        from pkgutil import resolve_name
 
+        runs = resolve_name(ENTRY_POINTS["runs"])
         if words[0] in runs.commands:
             note(f"  Did you mean `jobctl runs {words[0]}`, for pipeline runs?")
 
