@@ -611,6 +611,11 @@ ARTIFACT_PATTERNS: Final = 64
 # Jobs and tasks whose artifacts are kept. Beyond that, the artifacts of the oldest jobs are
 # deleted.
 RESULTS: Final = 20_000
+# Results of jobs with `cache`. Beyond that, each new result displaces one of the oldest.
+CACHED_RESULTS: Final = 10_000
+# The size of the cache's records, or for a large output that of all large values in the store, at
+# which further outputs aren't cached. Such a job succeeds, and its `detail` gives this reason.
+CACHED_BYTES: Final = 128 * 1024 * 1024
 # How long a working directory is kept if its artifacts could not be collected.
 UNCOLLECTED_KEEP_S: Final = 24 * 3600
 # Redirects that a URL in `files` may have. A further redirect fails the attempt.

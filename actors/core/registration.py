@@ -48,6 +48,8 @@ _HASHED_IF_SET: Final = (
     "serve",
     "server",
     "interactive",
+    "cache",
+    "cache_lookup",
     "keeps_a_week",
 )
 

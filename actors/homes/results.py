@@ -1,10 +1,11 @@
-"""The controller for the artifacts of jobs: deletes their records when they expire."""
+"""The controller for artifacts and cached results: deletes their records when they expire."""
 
 from __future__ import annotations
 
 from typing import ClassVar
 
 from actors.core.dag.reuses import Reuses
+from actors.core.job import cache
 from actors.core.retention.results import expire, expiry_of
 from actors.core.store.txn import Txn
 from actors.core.store.view import Change, Entry
@@ -16,8 +17,8 @@ from actors.runtime import Effects
 class ResultHome(Home):
     """One per node."""
 
-    kinds: ClassVar = (keys.RESULTS,)
-    follows: ClassVar = ("result", "session", "cluster", "run")
+    kinds: ClassVar = (keys.RESULTS, keys.CACHED)
+    follows: ClassVar = ("result", "cache", "session", "cluster", "run")
     scans_in_pages: ClassVar = True
 
     def rescan(self) -> Effects:
@@ -38,10 +39,14 @@ class ResultHome(Home):
 
     def due_at(self, key: str) -> int | None:
         """Return when a result expires."""
+        if keys.is_under(key, keys.CACHED):
+            return cache.expiry_of(self.view, key)
         return expiry_of(self.view, key, self._reuses) if keys.is_under(key, keys.RESULTS) else None
 
     def due(self, key: str, now_ms: int) -> Txn | None:
         """Return the transaction that deletes a result that has expired."""
+        if keys.is_under(key, keys.CACHED):
+            return cache.expire(self.view, key, now_ms)
         assert keys.is_under(key, keys.RESULTS), "only results fall due"
         return expire(self.view, key, self._reuses, self._cursor, now_ms)
 

@@ -15,6 +15,7 @@ from typing import Any, Final
 import msgspec
 
 from actors.model.broadcast import Broadcast
+from actors.model.cache import CachedResult
 from actors.model.certificate import Authority, NodeCertificate
 from actors.model.client_key import ClientKey
 from actors.model.content import Content
@@ -59,7 +60,7 @@ SPEC_FIELDS: Final = {
     3: "gpu checkpoint module_digest source",
     4: "batch",
     5: "files artifacts",
-    6: "server interactive",
+    6: "server interactive cache cache_lookup",
 }
 TYPES_OF_SCHEMA_5: Final = ("python", "wasm")  # older nodes can't run or finish their jobs
 _PLAIN_SPEC: Final = JobSpec(name="", type="")
@@ -83,9 +84,12 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Attempt: lambda attempt: 6 if attempt.port else 5 if attempt.pool else 3 if attempt.gpus else 1,
     Authority: lambda _: 5,
     Broadcast: lambda _: 3,
+    CachedResult: lambda _: 6,
     Content: lambda _: 2,
     Cursor: lambda cursor: 5 if cursor.metadata else 4,
-    Definition: lambda head: 5 if head.has_newer_steps else 2 if head.is_packed else 1,
+    Definition: lambda head: (
+        6 if head.has_cached_steps else 5 if head.has_newer_steps else 2 if head.is_packed else 1
+    ),
     FileSet: lambda _: 5,
     Grant: lambda _: 4,
     Group: lambda group: 5 if any(member.seat for member in group.members) else 4,
@@ -101,7 +105,9 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Pipeline: lambda pipeline: 3 if pipeline.source else 1,
     PoolLease: lambda _: 5,
     RetentionPolicy: lambda _: 6,
-    Run: lambda run: 6 if run.caller else 2 if run.inputs_digest or run.outputs_digest else 1,
+    Run: lambda run: (
+        6 if run.caller or run.no_cache else 2 if run.inputs_digest or run.outputs_digest else 1
+    ),
     Token: lambda token: 6 if token.only else 1,
     Topic: lambda _: 4,
     TriggerRecord: lambda trigger: 6 if trigger.serve else 4 if trigger.stream else 1,
@@ -111,6 +117,8 @@ NOUNS: Final[dict[str, Any]] = {
     "attempt": Attempt,
     "authority": Authority,
     "broadcast": Broadcast,
+    "cache": CachedResult,
+    "cachename": str,
     "certificate": NodeCertificate,
     "clientkey": ClientKey,
     "closed": bool,

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Final, Generic, TypeGuard, TypeVar
 
 if TYPE_CHECKING:
     from actors.model.broadcast import Broadcast
+    from actors.model.cache import CachedResult
     from actors.model.certificate import Authority, NodeCertificate
     from actors.model.client_key import ClientKey
     from actors.model.content import Content
@@ -68,6 +69,7 @@ else:
 # The prefixes of all keys of a kind.
 ATTEMPTS: Final[Key[Attempt]] = "attempt/"
 BROADCASTS: Final[Key[Broadcast]] = "broadcast/"
+CACHED: Final[Key[CachedResult]] = "cache/"
 CERTIFICATES: Final[Key[NodeCertificate]] = "certificate/"
 CURSORS: Final[Key[Cursor]] = "cursor/"
 DEFINITIONS: Final[Key[Definition | bytes]] = "definition/"
@@ -158,6 +160,16 @@ def result(job_id: str, index: int) -> Key[JobResult]:
 def results_of(job_id: str) -> Key[JobResult]:
     """The prefix of a job's results."""
     return f"result/{job_id}/"
+
+
+def cached(digest: str) -> Key[CachedResult]:
+    """A cached result, by the digest of its job's cache key."""
+    return f"cache/{digest}"
+
+
+def cache_name(name: str) -> Key[str]:
+    """The digest of the newest cached result of the jobs with this name."""
+    return f"cachename/{name}"
 
 
 def attempt(job_id: str, task_index: int, n: int) -> Key[Attempt]:

@@ -51,6 +51,7 @@ class Run(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     inputs_digest: str = ""
     outputs_digest: str = ""
     caller: str = ""  # the narrow token that started it; `principal` then defined the pipeline
+    no_cache: bool = False  # its steps run even if their results are cached
 
 
 class Step(msgspec.Struct, frozen=True, array_like=True, kw_only=True):

@@ -10,6 +10,7 @@ from typing import Any, Final, Literal
 
 import msgspec
 
+from actors.model.cache import Cache, CacheLookup
 from actors.model.gpu import GpuRequest
 from actors.model.job_files import Artifacts, FileSource
 from actors.model.recurrence import Recurrence
@@ -192,6 +193,8 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
     artifacts: Artifacts | None = None
     server: ServerJob | None = None  # of a job that a request to a server has started
     interactive: bool = False  # its command waits for a client, and runs as a shell
+    cache: Cache | None = None
+    cache_lookup: CacheLookup | None = None  # added when a job with `cache` is accepted
 
     @property
     def executor(self) -> str:

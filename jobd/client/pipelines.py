@@ -80,13 +80,14 @@ class Pipelines(Section[C]):
         inputs: Mapping[str, Any] | None = None,
         *,
         idempotency_key: str | None = None,
+        no_cache: bool = False,
     ) -> Operation[RunBegun]:
-        """Start a run. Raises NotFound, InvalidInput."""
+        """Start a run. With `no_cache`, cached steps run too. Raises NotFound, InvalidInput."""
         return operation(
             "trigger_pipeline",
             reads_as(RunBegun),
             params={"name": name},
-            body=json_of({"inputs": dict(inputs or {})}),
+            body=json_of({"inputs": dict(inputs or {})} | _cache_choice(no_cache)),
             key=mint_key(idempotency_key),
         )
 
@@ -136,9 +137,10 @@ class Runs(Section[C]):
         since: str = "failed",
         *,
         idempotency_key: str | None = None,
+        no_cache: bool = False,
     ) -> Operation[RunBegun]:
         """Repeat a finished run from `failed`, `start` or a step. Raises NotFound, Conflict."""
-        body, key = msgspec.json.encode({"from": since}), mint_key(idempotency_key)
+        body, key = json_of({"from": since} | _cache_choice(no_cache)), mint_key(idempotency_key)
         return operation("rerun", reads_as(RunBegun), params=_id(run), body=body, key=key)
 
     @verb
@@ -162,3 +164,8 @@ class Runs(Section[C]):
 
 def _id(run: JobLike | RunBegun) -> dict[str, str]:
     return {"id": run.run_id if isinstance(run, RunBegun) else id_of(run)}
+
+
+def _cache_choice(no_cache: bool) -> dict[str, Any]:
+    """Return the field only if it is set, because older nodes reject it."""
+    return {"no_cache": True} if no_cache else {}

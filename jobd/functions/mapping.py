@@ -45,7 +45,7 @@ _POLL_S: Final = 1.0  # at least this often, other jobs are collected and the pr
 _ITEM_BYTES: Final = 64  # that a value takes in memory, besides its text
 _FAILURE_BYTES: Final = 1024  # likewise
 _UNFINISHED: Final = ["scheduled", "waiting", "pending", "running"]
-_NOT_FOR_MAPS: Final = ("trigger", "tasks", "idempotency", "input_schema", "output_schema")
+_NOT_FOR_MAPS: Final = ("trigger", "tasks", "idempotency", "cache", "input_schema", "output_schema")
 _CAUSED_BY_AN_ITEM: Final = ("exit", "signal", "oom", "timeout", "idle_timeout", "output")
 
 

@@ -58,7 +58,8 @@ def define(spec: PipelineSpec) -> tuple[str, tuple[Op, ...]]:
     is_packed = size > _PLAIN_BYTES
     chunks = tuple(content.chunked(key, zlib.compress(data, 1) if is_packed else data))
     has_newer_steps = any(map(_is_newer, spec.steps)) or uses_files(spec)
-    head = Definition(spec.name, len(chunks), size, is_packed, has_newer_steps)
+    has_cached_steps = any("cache" in step.job for step in spec.steps)
+    head = Definition(spec.name, len(chunks), size, is_packed, has_newer_steps, has_cached_steps)
     return digest, ((key, encode(head)), *chunks)
 
 

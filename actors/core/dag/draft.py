@@ -140,6 +140,8 @@ class Draft:
         has_too_many = len(txn.ops) > _MANY and len(self._ops) + len(txn.ops) > limits.ADVANCE_OPS
         if len(self._ops) > _OWN and (self._bytes + size > limits.ADVANCE_BYTES or has_too_many):
             raise FullError
+        if any(value is None and key in self._ops for key, value in txn.ops):
+            raise FullError  # two cache hits would displace the same record, and exceed RESULTS
         self.merge(txn)
 
     def take(self, key: str, noun: object) -> None:

@@ -52,6 +52,7 @@ def trigger_for(
     now_ms: int,
     cause: Cause,
     trace: str,
+    no_cache: bool = False,
 ) -> Txn | NotBegun:
     """Return the transaction that starts a run for a narrow token (N1, N2)."""
     pipeline = view.get(keys.pipeline(name))
@@ -65,6 +66,7 @@ def trigger_for(
         principal=pipeline.noun.principal if pipeline is not None else "",
         caller=caller,
         trace=trace,
+        no_cache=no_cache,
     )
     if isinstance(begun, NotBegun):
         return begun

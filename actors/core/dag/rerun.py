@@ -46,6 +46,7 @@ def rerun(
     principal: str = "",
     trace: str = "",
     body_hash: str = "",
+    no_cache: bool = False,
 ) -> Txn | NotBegun:
     """Return the rerun of an ended run; `since`: failed, start or a step; `cause`: who asks."""
     entry = view.get(keys.run(old_id))
@@ -79,6 +80,7 @@ def rerun(
         trace=trace,
         body_hash=body_hash,
         labels=old.labels,
+        no_cache=no_cache or old.no_cache,
     )
     begun = begin(view, run_id, run, now_ms)
     if isinstance(begun, NotBegun):

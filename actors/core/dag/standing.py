@@ -11,6 +11,7 @@ from collections import Counter
 from actors.core.store.txn import ABSENT, Check
 from actors.core.store.view import Entry, View
 from actors.model import keys
+from actors.model.cache import CACHED
 from actors.model.run import STEP_TERMINAL, Step
 
 
@@ -20,6 +21,7 @@ class Census:
     def __init__(self) -> None:
         self.states: Counter[str] = Counter()
         self.open: dict[int, Step] = {}
+        self.cached = 0
         self.warned = 0
         self.failed: tuple[int, Step] | None = None  # the first that was seen, to tell why
 
@@ -27,7 +29,7 @@ class Census:
         """Return a copy that can be changed independently."""
         other = Census()
         other.states, other.open = self.states.copy(), dict(self.open)
-        other.warned, other.failed = self.warned, self.failed
+        other.warned, other.failed, other.cached = self.warned, self.failed, self.cached
         return other
 
     @property
@@ -41,6 +43,7 @@ class Census:
             self.states[before.state] -= 1
         self.states[after.state] += 1
         self.warned += after.warned
+        self.cached += after.reason == CACHED
         if after.state == "failed" and self.failed is None:
             self.failed = index, after
         if after.state in STEP_TERMINAL:

@@ -10,6 +10,7 @@ from actors.core.dag.verdict import why_it_ended
 from actors.core.job.work import brief
 from actors.core.store.view import View
 from actors.model import keys
+from actors.model.cache import CACHED
 from actors.model.job import TERMINAL
 from actors.model.pipeline import StepSpec
 from actors.model.run import RUN_TERMINAL, Step, StepState
@@ -93,10 +94,13 @@ def end_of_map(draft: Draft, name: str, step: Step, *, stopped: bool) -> Step | 
     succeeded, needed = census.states["succeeded"], needed_of(spec, step.members)
     detail = f"{succeeded} of {step.members} items succeeded, {needed} needed"
     state: StepState = "succeeded" if succeeded >= needed else "failed"
+    if census.cached:
+        detail = f"{detail}, {census.cached} cached"
     if state == "failed" and census.failed is not None:
         index, first = census.failed
         detail = f"{detail}; item {index}: {why_it_ended(first)}"
     if stopped and state == "failed":
         state = "cancelled"
     warned = state == "succeeded" and census.warned > 0
-    return _finish(step, state, draft.now_ms, "map", detail, warned=warned)
+    reason = CACHED if census.cached == step.members else "map"
+    return _finish(step, state, draft.now_ms, reason, detail, warned=warned)

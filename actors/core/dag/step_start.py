@@ -7,6 +7,8 @@ P2  One transaction writes both the step and its job or sub-run, so neither exis
     other.
 P3  A step that can't start fails with the reason, such as a template without a value or a spec that
     its input makes invalid. The step is never retried and never holds up the run.
+P4  A step starts as `running` even if its job is a cache hit. The next transaction finishes the
+    step, because only then can later steps read the job's output and artifacts from the view.
 """
 
 from __future__ import annotations
@@ -29,13 +31,14 @@ from actors.core.dag.trigger import NotBegun, trigger
 from actors.core.dag.values import Values
 from actors.core.dag.verdict import so_far
 from actors.core.job.accept import accept
+from actors.core.job.cache import refreshing
 from actors.core.job.work import brief
 from actors.core.spec.job import job_from_mapping
 from actors.core.spec.problems import shown
 from actors.errors import Busy, InvalidSpec, NotFound, TooLarge
 from actors.model.cause import Cause
 from actors.model.pipeline import StepSpec
-from actors.model.run import Step
+from actors.model.run import Run, Step
 
 
 class _Unstartable(Exception):
@@ -229,6 +232,8 @@ def _job(draft: Draft, name: str, mapping: dict[str, Any]) -> Step:
         raise _Unstartable("spec", _first_problems(error)) from None
     except TooLarge as error:
         raise _Unstartable("spec", error.message) from None
+    if run.no_cache or _is_repeated(run, name):
+        spec = refreshing(spec)
     job_id = draft.new_id()
     try:
         files = with_jobs(draft.view, draft.run_id, draft.steps, spec.files)
@@ -253,6 +258,11 @@ def _job(draft: Draft, name: str, mapping: dict[str, Any]) -> Step:
     draft.begin(accepted)
     state = first_step("start", "running")
     return Step(state=state, since_ms=now_ms, started_ms=now_ms, job=job_id)
+
+
+def _is_repeated(run: Run, name: str) -> bool:
+    """Return whether a rerun was asked to start from this step, or from this item's step."""
+    return run.rerun_from == name.partition("/")[0] and run.rerun_from not in ("failed", "start")
 
 
 def _first_problems(error: InvalidSpec) -> str:
@@ -318,6 +328,7 @@ def _sub_run(draft: Draft, spec: StepSpec, given: tuple[Any] | None) -> Step:
             caller=run.caller,
             trace=run_span(draft.run_id, run.trace).traceparent,
             of=(draft.run_id, spec.name),
+            no_cache=run.no_cache or _is_repeated(run, spec.name),
         )
     except Busy as error:
         raise _Unstartable("busy", error.message) from None

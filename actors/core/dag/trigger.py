@@ -57,6 +57,7 @@ def trigger(
     trace: str = "",
     body_hash: str = "",
     of: tuple[str, str] = ("", ""),
+    no_cache: bool = False,
 ) -> Txn | NotBegun:
     """Return the transaction that starts a run of a pipeline.
 
@@ -87,6 +88,7 @@ def trigger(
         trace=trace,
         body_hash=body_hash,
         labels=plan.spec.labels,
+        no_cache=no_cache,
     )
     begun = begin(view, run_id, run, now_ms)
     if isinstance(begun, NotBegun):

@@ -7,6 +7,7 @@ A2  The same transaction writes the client's idempotency key. The key must be `a
 A3  An input too large for a record is written as a blob, together with the job. A stored module is
     also a blob, and the job refers to its current version.
 A4  The same transaction refers to the file sets of the job's `files` (see `files.py`).
+A5  A job whose result is cached is created as `succeeded`, without an attempt (see `cache.py`).
 """
 
 from __future__ import annotations
@@ -16,23 +17,27 @@ from typing import NamedTuple
 
 import msgspec
 
-from actors.core.job import permits
+from actors.core.job import cache, permits
 from actors.core.job.files import keep_files
 from actors.core.job.input import keep_input
 from actors.core.job.modules import keep_module
 from actors.core.job.states import first
-from actors.core.job.work import event, put
+from actors.core.job.work import Work, event, put
 from actors.core.records import buckets
-from actors.core.records.content import Change
+from actors.core.records.content import Change, combined
 from actors.core.store.txn import Check, Op, Txn, absent, at
 from actors.core.store.view import View
 from actors.errors import Conflict
 from actors.model import keys
+from actors.model.cache import CACHED
 from actors.model.cause import Cause, retried
+from actors.model.event import EventDraft
 from actors.model.idempotency import IdempotencyKey
 from actors.model.ids import is_id
 from actors.model.job import TERMINAL, Job, JobState
 from actors.model.spec import JobSpec, Trigger
+
+Events = tuple[EventDraft, ...]
 
 
 class KeyUse(NamedTuple):
@@ -88,14 +93,39 @@ def accept(
         run=run,
         step=step,
     )
+    if spec.cache is not None:
+        spec, record, held = _through_cache(view, job_id, spec, record, held)
     fine, hour = buckets.buckets_of(job_id)
     checks: tuple[Check, ...] = (absent(job_key), absent(fine), absent(hour), *held.checks)
     ops: tuple[Op, ...] = (put(keys.spec(job_id), spec), *held.ops)
-    events = () if spec.batch else (event("job", "submitted", job_id, record, state=state),)
+    events: Events = (
+        () if spec.batch else (event("job", "submitted", job_id, record, state=record.state),)
+    )
+    if record.state == "succeeded":
+        events += (event("job", "completed", job_id, record, reason=CACHED, attempt=0),)
     for use in idempotency:
         check, op = _idempotent(view, use, job_id, body_hash, now_ms)
         checks, ops = (*checks, check), (*ops, op)
     return Txn(checks, (*ops, put(job_key, record)), events, now_ms=now_ms)
+
+
+def _through_cache(
+    view: View, job_id: str, spec: JobSpec, record: Job, held: Change
+) -> tuple[JobSpec, Job, Change]:
+    """Add the lookup to a new job's spec. After a hit, also give the job its result (A5)."""
+    now_ms = record.submitted_ms
+    lookup = cache.look_up(view, spec, due_ms=record.due_ms, now_ms=now_ms)
+    spec = msgspec.structs.replace(spec, cache_lookup=lookup)
+    if not lookup.origin:
+        return spec, record, held
+    record = msgspec.structs.replace(
+        record,
+        state=first(Job, "reuse", "succeeded"),
+        reason=CACHED,
+        detail=f"reused the cached result of job {lookup.origin}",
+    )
+    work = Work(job_id, 0, keys.job(job_id), 0, record, record, 0, spec)
+    return spec, record, combined(held, cache.reuse(view, work, lookup, now_ms))
 
 
 def keep_content(
@@ -147,7 +177,7 @@ def retry_job(
         )
     txn = accept(
         view,
-        msgspec.structs.replace(spec.noun, trigger=Trigger()),
+        msgspec.structs.replace(cache.refreshing(spec.noun), trigger=Trigger()),
         new_id,
         now_ms=now_ms,
         principal=principal,

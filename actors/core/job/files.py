@@ -163,7 +163,7 @@ def holders_for(view: View, spec: JobSpec) -> Holders:
         if entry is None:
             continue
         holders = holders_of(view, digest)
-        if holders and not any(_is_up(view, node) for node in holders):
+        if holders and not any(is_up(view, node) for node in holders):
             return Holders(away=holders)
         for node in holders:
             held_bytes[node] = held_bytes.get(node, 0) + entry.noun.size_bytes
@@ -179,6 +179,7 @@ def lacking_bytes(view: View, spec: JobSpec, node: str) -> int:
     return sum(each.noun.size_bytes for each in entries if each and node not in each.noun.holders)
 
 
-def _is_up(view: View, node: str) -> bool:
+def is_up(view: View, node: str) -> bool:
+    """Return whether a holder's session is up."""
     session = view.get(keys.session(node))
     return session is not None and session.noun.state == "up"

@@ -24,12 +24,12 @@ from actors import limits
 from actors.core.cluster.absence import loss_wait_ms, pool_wait_ms
 from actors.core.cluster.node_names import name_of
 from actors.core.cluster.pool_lease import lease_of, node_of
-from actors.core.job import retry
+from actors.core.job import cache, retry
 from actors.core.job.output import keep_output
 from actors.core.job.results import keep_result
 from actors.core.job.states import ATTEMPT, move
 from actors.core.job.work import Work, brief, load, part_of, put
-from actors.core.records.content import Change
+from actors.core.records.content import Change, combined
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.txn import Check, Op, Txn, at
 from actors.core.store.view import View
@@ -225,6 +225,9 @@ def _end(
         if part_of(work.job):
             held = keep_output(view, keys.output(job_id, index), ending.data)
     kept = keep_result(view, work, summary.node, ending.result, now_ms)
+    if work.spec.cache is not None and record.state == "succeeded" and not work.stopping:
+        record, cached = _cached(view, work, record, ending)
+        held, kept = Change(), combined(held, kept, cached)
     is_quiet = work.spec.batch is not None and record.state == "succeeded"
     return Txn(
         checks=(
@@ -238,6 +241,20 @@ def _end(
         events=() if is_quiet else (_event(work, record, n, ending),),
         now_ms=now_ms,
     )
+
+
+def _cached(
+    view: View, work: Work, record: Job | Task, ending: Ending
+) -> tuple[Job | Task, Change]:
+    """Cache the result of a job that has succeeded, or say in its record why that failed."""
+    artifacts = ending.result and replace(ending.result, node=record.last[-1].node)
+    change, obstacle = cache.store(
+        view, work, ending.output, ending.data, artifacts, record.since_ms
+    )
+    if obstacle:
+        notes = (record.detail, f"the result was not cached, because {obstacle}")
+        record = replace(record, detail="; ".join(filter(None, notes)))
+    return record, change
 
 
 def _is_kept(output: Output | None, record: Job | Task) -> bool:

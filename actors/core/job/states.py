@@ -41,6 +41,7 @@ def rows(table: str) -> tuple[Transition, ...]:
 
 JOB: Final = rows("""
     new                        accept   scheduled|waiting|pending|running
+    new                        reuse    succeeded
     scheduled                  due      waiting|pending
     waiting                    admit    pending
     waiting|pending            limit    cancelled|failed

@@ -46,6 +46,13 @@ class Change(NamedTuple):
     ops: tuple[Op, ...] = ()
 
 
+def combined(*changes: Change) -> Change:
+    """Return several changes as one. Of two operations on a key, the later one counts."""
+    checks = dict.fromkeys(check for change in changes for check in change.checks)
+    ops = dict(op for change in changes for op in change.ops)
+    return Change(tuple(checks), tuple(ops.items()))
+
+
 def is_known(view: View) -> bool:
     """Return whether every node of the cluster reads content."""
     return level_of(view) >= _LEVEL

@@ -101,7 +101,7 @@ def explain(
     timer = due_at(view, keys.job(job_id))
     if timer is not None:
         answer["next_due_ms"] = max(timer, now_ms)
-    return answer | {"reasons": reasons}
+    return answer | {"reasons": [*reasons, *_cache(work.spec)]}
 
 
 def forecast(
@@ -137,6 +137,17 @@ def _next_due_ms(spec: JobSpec, now_ms: int) -> int:
 
 def _reason(code: str, message: str, **data: Any) -> dict[str, Any]:
     return {"code": code, "message": message, **data}
+
+
+def _cache(spec: JobSpec) -> Iterable[dict[str, Any]]:
+    """The outcome of the lookup, for a job with `cache`."""
+    if (lookup := spec.cache_lookup) is None:
+        return
+    if lookup.origin:
+        text = f"cache hit: nothing changed since job {lookup.origin}, which has the log"
+        yield _reason("cache_hit", text, origin=lookup.origin)
+    else:
+        yield _reason("cache_miss", f"cache miss: {lookup.miss}")
 
 
 def _until(work: Work, due_ms: int) -> dict[str, Any]:

@@ -81,6 +81,7 @@ _OWN: Final = {
     ),
 }
 _REFUSED: Final = {  # keys of a job
+    "cache": "it always runs once on each node",
     "fail_fast": "use broadcast.wait_for_all: false",
     "idempotency": "send the header Idempotency-Key",
     "min_success": "use broadcast.min_success",

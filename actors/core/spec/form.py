@@ -9,6 +9,7 @@ import json
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
+from actors.core.spec.cache import CACHE
 from actors.core.spec.files import FILES
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.spec.kinds import (
@@ -228,6 +229,7 @@ COMMON: Final[dict[str, Field]] = {
     "input_schema": Field("input_schema", _SCHEMA, "the schema of the input"),
     "output_schema": Field("output_schema", _SCHEMA, "the schema of the output"),
     **FILES,
+    "cache": Field("cache", CACHE, "reuse the result of an identical job for this long", "none"),
     "labels": Field("labels", _LABELS, "labels by which you can find the job", "{}"),
     "trigger": Field("trigger", TRIGGER, "when the job starts", "now"),
     "resources": Field(

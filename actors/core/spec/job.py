@@ -22,6 +22,7 @@ from typing import Any, Final
 
 import msgspec
 
+from actors.core.spec.cache import check_cache
 from actors.core.spec.document import read_document
 from actors.core.spec.files import check_files
 from actors.core.spec.form import ALSO, AS_WRITTEN, COMMON, REQUIRED, SecretName
@@ -160,6 +161,8 @@ def read_job(
         check_pool(obj, type_, problems)
         check_server(obj, values, JOB_TYPES[type_], problems)
         check_interactive(obj, values, problems)
+        if "cache" in values:
+            check_cache(values, problems)
     if not is_stored:
         _check_delays(obj, values, problems)
         _check_schemas(values, problems)

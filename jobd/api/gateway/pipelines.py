@@ -218,6 +218,7 @@ class Pipelines:
         request: RequestKey,
         cause: Cause | None = None,
         is_narrow: bool = False,
+        no_cache: bool = False,
     ) -> tuple[Written, str]:
         """Start a run once; return its id. Raises NotFound, InvalidInput (the inputs)."""
         run_id, now_ms = self._new_id(), self._clock.now_ms()
@@ -236,6 +237,7 @@ class Pipelines:
                     name,
                     run_id=run_id,
                     inputs=inputs,
+                    no_cache=no_cache,
                     now_ms=now_ms,
                     cause=cause or Cause("request", ""),
                     trace=CURRENT.get() or "",
@@ -252,6 +254,7 @@ class Pipelines:
         principal: str,
         request: RequestKey,
         cause: Cause | None = None,
+        no_cache: bool = False,
     ) -> tuple[Written, str]:
         """Run an ended run again once; return the new id. Raises NotFound, Conflict."""
         new_id, now_ms = self._new_id(), self._clock.now_ms()
@@ -264,6 +267,7 @@ class Pipelines:
                     run_id,
                     run_id=new_id,
                     since=since,
+                    no_cache=no_cache,
                     now_ms=now_ms,
                     cause=cause,
                     principal=principal,

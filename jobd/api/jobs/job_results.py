@@ -152,6 +152,8 @@ async def _file(
 ) -> File | Pieces:
     """Return an artifact from the node of the attempt that made it: the task's last."""
     job_id, task = call.path("id"), call.query.task
+    if (lookup := spec_of(view, job_id).cache_lookup) is not None and lookup.origin:
+        job_id, view = lookup.origin, await view_of(call.gateway, lookup.origin)
     progress = progress_of(view, job_id, task)
     node = node_of_attempt(view, job_id, task, progress.n) if progress is not None else None
     output = view.get(keys.output(job_id, task))

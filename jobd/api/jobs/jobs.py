@@ -16,6 +16,7 @@ from actors import limits
 from actors.core.consumer.definition import stream_warnings
 from actors.core.history.list_order import Order
 from actors.core.records.source_text import with_source
+from actors.core.scheduling.waiting import spec_of
 from actors.core.spec import job_schema, parse_job
 from actors.core.store.txn import EXISTS
 from actors.core.store.view import View
@@ -204,7 +205,7 @@ async def get_job(call: Call[JobGet, None]) -> Reply:
 
 
 async def delete_job(call: Call[ChangeQuery, None]) -> Reply:
-    """Delete a finished job, including its artifacts and its history. Supports `If-Match`."""
+    """Delete a finished job, with its artifacts, cached result and history. Supports `If-Match`."""
     job_id, files = call.path("id"), call.gateway.job_files
     try:
         view = await view_of(call.gateway, job_id)
@@ -213,10 +214,13 @@ async def delete_job(call: Call[ChangeQuery, None]) -> Reply:
             raise
         await files.delete(job_id)  # they have outlived the job's history
         return Reply()
+    lookup = spec_of(view, job_id).cache_lookup
     if view is call.gateway.view:
         await call.gateway.jobs.delete(job_id, call.if_match)
     elif call.if_match not in (None, EXISTS, view.revision):
         raise PreconditionFailed(f"job {job_id} has moved to the history", revision=view.revision)
+    if lookup is not None:
+        await call.gateway.jobs.uncache(job_id, lookup)
     await files.delete(job_id)
     await call.gateway.past.delete(job_id)
     return Reply()

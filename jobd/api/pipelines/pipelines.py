@@ -91,9 +91,13 @@ class PipelinePage(Page[PipelineView], frozen=True):
 
 
 class TriggerBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The inputs for a run. Any that you omit get the pipeline's defaults."""
+    """The inputs for a run. Any that you omit get the pipeline's defaults.
+
+    With `no_cache`, steps run even if their results are cached, and replace those results.
+    """
 
     inputs: dict[str, Any] = {}
+    no_cache: bool = False
 
 
 class RunBegun(msgspec.Struct, frozen=True):
@@ -192,6 +196,7 @@ async def trigger_pipeline(call: Call[ChangeQuery, TriggerBody]) -> Reply:
         request=call.request_key(f"trigger {name}"),
         cause=await submitter_of(call),
         is_narrow=call.principal.is_narrow,
+        no_cache=call.body.no_cache,
     )
     location = {"Location": f"/api/v1/runs/{run_id}"}
     return once(written, RunBegun(run_id, written.key), headers=location)

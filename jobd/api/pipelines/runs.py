@@ -57,9 +57,11 @@ class RerunBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True, rename=
     """Where the new run starts. `from` is `failed`, `start` or the name of a step.
 
     `failed` repeats the steps that did not succeed and every step after them.
+    With `no_cache`, steps run even if their results are cached, and replace those results.
     """
 
     since: str = "failed"
+    no_cache: bool = False
 
 
 class GateBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -133,6 +135,7 @@ async def rerun(call: Call[ChangeQuery, RerunBody]) -> Reply:
     written, new_id = await call.gateway.pipelines.rerun(
         run_id,
         call.body.since,
+        no_cache=call.body.no_cache,
         principal=call.principal.token_id,
         request=call.request_key(f"rerun {run_id}"),
         cause=await submitter_of(call),

@@ -385,6 +385,7 @@ def normal_form(struct: msgspec.Struct) -> dict[str, Any]:
             shown[field.name] = value if field.type is Any else _plain(value)
     if isinstance(struct, JobSpec):
         shown.pop("source", None)  # it has a route of its own
+        shown.pop("cache_lookup", None)  # the explanation of the job shows it
     elif isinstance(struct, Artifacts) and shown.pop("keeps_a_week", False):
         shown["keep_ms"] = struct.keep_ms
     return shown

@@ -1,4 +1,4 @@
-"""Options for paging and conditional writes, shared by the commands of many resources."""
+"""Options for paging, conditional writes and the cache, which many commands share."""
 
 from __future__ import annotations
 
@@ -29,3 +29,8 @@ def conditions(if_match: int | None, create: bool = False) -> dict[str, str]:
     """Return the request headers for --if-match and --create."""
     headers = {} if if_match is None else {"If-Match": f'"{if_match}"'}
     return headers | ({"If-None-Match": "*"} if create else {})
+
+
+no_cache_option = click.option(
+    "--no-cache", is_flag=True, help="Run even if a result is cached, and replace that result."
+)

@@ -148,6 +148,8 @@ def exit_as(*ended: dict[str, Any], was_followed: bool = False) -> None:
     """
     codes = [failure.of_job(job) for job in ended]
     for job, code in zip(ended, codes, strict=True):
+        if job.get("reason") == "cached":
+            note(f"jobctl: job {job['id']} {job['detail']}; use --no-cache to run it")
         exited = job.get("reason") in (None, "exit")
         if code and not (exited and was_followed):
             why = job.get("detail") or (f"exit code {code}" if exited else job["reason"])

@@ -71,6 +71,7 @@ def create(
     words: tuple[str, ...],
     file: str | None,
     idempotency_key: str | None,
+    no_cache: bool,
     wait: bool,
     follow: bool,
     form: str,
@@ -99,7 +100,7 @@ def create(
         )
     if wait or follow:
         outlive_output()
-    made = _submit(session, body, idempotency_key, file)
+    made = _submit(session, body, idempotency_key, file, no_cache=no_cache)
     note_warnings(None, made.get("warnings", ()))
     if made.get("defined"):
         _print_defined(form, made)
@@ -140,6 +141,7 @@ def run(
     interactive: bool,
     forwards: tuple[Forward, ...],
     idempotency_key: str | None,
+    no_cache: bool,
     **options: Any,
 ) -> None:
     """Run a command as a job and stream its output.
@@ -168,7 +170,7 @@ def run(
     client, before = session.client, before_get(options["get"])
     with client.outage.waiting(), listening(client, spec, forwards) as listeners:
         body = settle(session, spec, Path.cwd()) if file is None else _job_in(session, file)
-        made = _submit(session, body, idempotency_key, file)
+        made = _submit(session, body, idempotency_key, file, no_cache=no_cache)
         job_id = made["id"]
         if detach:
             note_warnings(None, made.get("warnings", ()))
@@ -252,6 +254,21 @@ def _job_in(session: Session, file: str) -> bytes:
     if _noun_of(body) != "job":
         raise _not_for_run()
     return body
+
+
+def _refreshing(body: Any, file: str | None) -> Any:
+    """Return a spec whose job runs even if its result is cached. Raises Failure."""
+    if (noun := _noun_of(body)) != "job":
+        raise Failure(f"--no-cache applies to one job, but this creates a {noun}", exit_code=USAGE)
+    spec = body
+    if file is not None:
+        document = Document(file, 1, body)
+        check([document], warns=False)  # while its lines are those of the file
+        spec = values_of(document)
+    if not (cache := spec.get("cache")):
+        return body
+    spec["cache"] = (cache if isinstance(cache, dict) else {"ttl": cache}) | {"refresh": True}
+    return spec if file is None else json.dumps(spec).encode()
 
 
 def _not_with_detach() -> Failure:
@@ -349,7 +366,11 @@ def _print_defined(form: str, made: dict[str, Any]) -> None:
         print_one(form, made, name=made["defined"])
 
 
-def _submit(session: Session, body: Any, key: str | None, file: str | None) -> dict[str, Any]:
+def _submit(
+    session: Session, body: Any, key: str | None, file: str | None, *, no_cache: bool
+) -> dict[str, Any]:
+    if no_cache:
+        body = _refreshing(body, file)
     headers = YAML if isinstance(body, bytes) else {}
     key = new_key() if key is None else key
     advice = (

@@ -13,7 +13,13 @@ from jobd.cli.apply.apply_pipeline import apply_pipeline
 from jobd.cli.base.client import Refused, path_of
 from jobd.cli.base.complete import PIPELINE
 from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure
-from jobd.cli.base.options import conditions, cursor_option, if_match_option, limit_option
+from jobd.cli.base.options import (
+    conditions,
+    cursor_option,
+    if_match_option,
+    limit_option,
+    no_cache_option,
+)
 from jobd.cli.base.output import (
     Column,
     age,
@@ -105,6 +111,7 @@ def apply(session: Session, files: tuple[str, ...], form: str) -> None:
     help="Set one input. V is read as text or JSON, depending on the input's type. Repeatable.",
 )
 @click.option("--inputs", "whole", metavar="JSON|@FILE", help="Set all inputs from a JSON object.")
+@no_cache_option
 @wait_option
 @follow_option
 @click.option(
@@ -119,6 +126,7 @@ def trigger(
     name: str,
     inputs: tuple[str, ...],
     whole: str | None,
+    no_cache: bool,
     waits: bool,
     follows: bool,
     idempotency_key: str | None,
@@ -128,7 +136,7 @@ def trigger(
     if waits or follows:
         outlive_output()
     kinds = _input_schemas(session, name) if inputs else {}
-    body = {"inputs": _inputs(inputs, whole, kinds)}
+    body = {"inputs": _inputs(inputs, whole, kinds)} | ({"no_cache": True} if no_cache else {})
     answer = session.client.submit(
         f"{path_of('pipeline', name)}/trigger", body=body, key=idempotency_key
     )

@@ -9,7 +9,7 @@ import click
 
 from jobd.cli.base.complete import RUN
 from jobd.cli.base.failure import CONFLICT, USAGE, Failure
-from jobd.cli.base.options import cursor_option, limit_option
+from jobd.cli.base.options import cursor_option, limit_option, no_cache_option
 from jobd.cli.base.output import (
     Column,
     age,
@@ -204,10 +204,17 @@ def cancel(session: Session, references: tuple[str, ...], reason: str) -> None:
 )
 @wait_option
 @follow_option
+@no_cache_option
 @output_option
 @pass_session
 def rerun(
-    session: Session, reference: str, since: str, waits: bool, follows: bool, form: str
+    session: Session,
+    reference: str,
+    since: str,
+    no_cache: bool,
+    waits: bool,
+    follows: bool,
+    form: str,
 ) -> None:
     """Repeat a finished run, reusing the steps that succeeded.
 
@@ -220,7 +227,9 @@ def rerun(
     if waits or follows:
         outlive_output()
     path = f"/runs/{session.one_run(reference, ended=True)}/rerun"
-    answer = session.client.submit(path, body={"from": since})
+    answer = session.client.submit(
+        path, body={"from": since} | ({"no_cache": True} if no_cache else {})
+    )
     run_id = str(answer.json["run_id"])
     if form == "table":
         click.echo(run_id)

@@ -123,6 +123,8 @@ def _label(step: dict[str, Any]) -> str:
         words.append("(failure ignored)")
     if step["reused"]:
         words.append("(reused from the earlier run)")
+    elif step["reason"] == "cached":
+        words.append("(cached)")
     if note := gate_note(step):
         words.append(f"— {one_line(note)}")
     elif step["state"] in _EXPLAINED and (why := step["detail"] or step["reason"]):

@@ -19,6 +19,7 @@ import click
 
 from jobd.cli.base.complete import POOL
 from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure
+from jobd.cli.base.options import no_cache_option
 from jobd.cli.specs.module_files import module_files, python_file
 from jobd.files.large_module import without_large_code
 
@@ -165,6 +166,17 @@ _OPTIONS: Final = (
         help="Keep this file, folder or glob pattern from the job's working directory, and "
         "download it if jobctl waits for the job. Repeatable.",
     ),
+    click.option(
+        "--cache",
+        metavar="DURATION",
+        help="Reuse the result of an identical job for this long, such as 7d.",
+    ),
+    click.option(
+        "--cache-version",
+        metavar="TEXT",
+        help="With --cache, the version of inputs that JobD can't see, such as a volume.",
+    ),
+    no_cache_option,
     click.option("--user", help="Run as this user."),
     click.option(
         "--input", "input_", metavar="JSON|@FILE", help="The job's input, as JSON or from a file."
@@ -249,6 +261,7 @@ def make_spec(
         "cwd": options["cwd"],
         "files": list(options["send"]),
         "artifacts": list(options["get"]),
+        "cache": _given(ttl=options["cache"], version=options["cache_version"]),
         "user": options["user"],
         "volumes": list(options["volumes"]),
         "ports": list(options["ports"]),

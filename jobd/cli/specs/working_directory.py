@@ -141,7 +141,8 @@ def _with_its_program(session: Session, step: dict[str, Any], start: Path) -> di
     if "cwd" in step or not cmd.startswith(("./", "../")) or not (start / cmd).is_file():
         return step
     files = step.get("files") or []
-    if not files and (pinned := _pinned_here(session, step)) is not None:
+    may_pin = not files and not step.get("cache")  # a cache key must cover the program
+    if may_pin and (pinned := _pinned_here(session, step)) is not None:
         return pinned | {"cwd": str(start)}
     if ".." in cmd.split("/"):
         note(f"warning: {cmd} is outside the spec's folder, so it isn't sent; give its step a cwd")

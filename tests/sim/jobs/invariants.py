@@ -41,6 +41,7 @@ LETTERS = {
     "I-u": "every committed change of a state is a row of the state tables",
     "I-v": "`due` returns a decision exactly when the time from `due_at` has been reached",
     "I-w": "a late result changes nothing but the summary of its attempt",
+    "I-x": "a cache hit has no attempt, and gets the current result of an identical job",
 }
 _STEPS: dict[Any, set[tuple[str, str]]] = {
     Job: {(row.source, row.target) for row in JOB},

@@ -1,0 +1,209 @@
+"""The cache of job results: look a job up when it is accepted, and store its result at its finish.
+
+Rules:
+K1  The transaction that finishes a successful attempt writes `cache/<digest>`. That record has its
+    own references to the output's blob and the artifacts' file set, so it outlives its job.
+K2  A hit checks the revisions of the record and of the job's secrets. So a node with an old view
+    never serves a result that has been replaced, or one from before a secret changed (I-x).
+K3  A result is stored only if the job's key is still the one that it was accepted with.
+K4  Of identical jobs that overlap, the first to finish writes the record. A job replaces a record
+    only if that is older than the job, or if the job has `refresh`.
+K5  Once there are `CACHED_RESULTS` records, each new one deletes the oldest of a sample.
+K6  `cachename/<name>` points to the newest record of a job name, and is deleted with that record.
+    It serves only to explain a miss.
+"""
+
+from __future__ import annotations
+
+from itertools import chain, islice
+from typing import Final
+
+from msgspec.structs import replace
+
+from actors import limits
+from actors.core.files.references import drop, gain, holders_of
+from actors.core.job.cache_key import differences, key_of, parts_of, secret_revisions
+from actors.core.job.files import is_up
+from actors.core.job.output import keep_output
+from actors.core.job.results import keep_result
+from actors.core.job.work import Work, put
+from actors.core.records.content import Change, combined, hold_again, release
+from actors.core.store.txn import Txn, absent, at
+from actors.core.store.view import Entry, View
+from actors.model import keys
+from actors.model.cache import Cache, CachedResult, CacheLookup
+from actors.model.job import Output
+from actors.model.job_files import JobResult
+from actors.model.keys import Key
+from actors.model.spec import JobSpec
+
+_SAMPLE: Final = 64  # keys are digests, so neighboring records are a random sample
+
+
+def refreshing(spec: JobSpec) -> JobSpec:
+    """Return the spec of a job that runs even if its result is cached."""
+    return spec if spec.cache is None else replace(spec, cache=replace(spec.cache, refresh=True))
+
+
+# -- accepting a job
+
+
+def look_up(view: View, spec: JobSpec, *, due_ms: int, now_ms: int) -> CacheLookup:
+    """Return the key of a job with `cache`, and either the origin of its result or why it runs."""
+    assert spec.cache is not None, "only a job with `cache` is looked up"
+    parts = parts_of(view, spec)
+    entry = view.get(key_of(parts))
+    if spec.cache.refresh:
+        miss = "the job was asked to run again and to replace the cached result"
+    elif due_ms > now_ms:
+        miss = "a job with a later start time always runs"
+    elif entry is None:
+        miss = _why_absent(view, spec.name, parts)
+    elif not (miss := _why_unusable(view, entry.noun, spec.cache, now_ms)):
+        return CacheLookup(parts, origin=entry.noun.job)
+    return CacheLookup(parts, miss=miss)
+
+
+def _why_absent(view: View, name: str, parts: dict[str, str]) -> str:
+    pointer = view.get(keys.cache_name(name))
+    newest = view.get(keys.cached(pointer.noun)) if pointer is not None else None
+    if newest is None:
+        return f"the cache had no result of a job named {name} to compare with"
+    *others, last = differences(parts, newest.noun.parts)
+    changed = f"{', '.join(others)} and {last}" if others else last
+    return f"its {changed} changed since job {newest.noun.job}"
+
+
+def _why_unusable(view: View, record: CachedResult, cache: Cache, now_ms: int) -> str:
+    if now_ms >= min(record.expires_ms, record.created_ms + cache.ttl_ms):
+        return f"the result of job {record.job} was too old"
+    for digest in _sets(record):
+        if not any(is_up(view, node) for node in holders_of(view, digest)):
+            return f"no node that was up had the artifacts of job {record.job}"
+    return ""
+
+
+def reuse(view: View, work: Work, lookup: CacheLookup, now_ms: int) -> Change:
+    """Return the part of an accept that gives a job the output and artifacts of its hit (K2)."""
+    key, own = key_of(lookup.parts), keys.output(work.job_id, 0)
+    entry = view.get(key)
+    assert entry is not None, "the lookup used the same view"
+    record = entry.noun
+    seen = {key: entry.revision, **secret_revisions(view, work.spec)}
+    changes = [Change(checks=tuple(at(*each) for each in seen.items()))]
+    if record.output is not None:
+        changes.append(Change(ops=(put(own, record.output),)))
+    if blob := _blob(record.output):
+        changes.append(hold_again(view, own, blob))
+    if record.artifacts is not None:
+        changes.append(keep_result(view, work, record.artifacts.node, record.artifacts, now_ms))
+    return combined(*changes)
+
+
+# -- finishing a job
+
+
+def store(
+    view: View,
+    work: Work,
+    output: Output | None,
+    data: bytes,
+    artifacts: JobResult | None,
+    now_ms: int,
+) -> tuple[Change, str]:
+    """Return the part of a finish that caches a job's result, and the obstacle if there is one.
+
+    `data` is the text of an output that is too large for a record.
+    """
+    spec, accepted = work.spec, view.get(keys.spec(work.job_id))
+    assert accepted and spec.cache and spec.cache_lookup, "the job was looked up"
+    parts = spec.cache_lookup.parts
+    if spec.secrets and parts_of(view, spec) != parts:
+        return Change(), "a secret changed after the job was submitted"  # K3
+    key, blob = key_of(parts), _blob(output)
+    old = view.get(key)
+    if old is not None and old.revision > accepted.revision and not spec.cache.refresh:
+        return Change(), ""  # K4
+    held = keep_output(view, key, data)
+    if obstacle := _lack_of_room(view, output, is_held=bool(held.ops)):
+        # The job's own output may be about to refer to the old record's blob.
+        is_outdated = old is not None and old.noun.output != output
+        return _deletion(view, key, old) if old and is_outdated else Change(), obstacle
+    record = CachedResult(
+        job=work.job_id,
+        name=spec.name,
+        parts=parts,
+        created_ms=now_ms,
+        expires_ms=now_ms + spec.cache.ttl_ms,
+        output=output,
+        artifacts=artifacts,
+    )
+    room = _make_room(view, key, blob) if old is None else _deletion(view, key, old, blob)
+    written = Change(ops=(put(key, record), put(keys.cache_name(spec.name), keys.last(key))))
+    return combined(room, held, gain(view, key, _sets(record)), written), ""
+
+
+def _lack_of_room(view: View, output: Output | None, *, is_held: bool) -> str:
+    if output is None:
+        return ""
+    if view.size_bytes("content" if output.digest else "cache") >= limits.CACHED_BYTES:
+        return "the store has no room for more outputs (CACHED_BYTES)"
+    if output.digest and not is_held:
+        return "its output is too large for the store (CONTENT_BYTES); write an artifact instead"
+    return ""
+
+
+def _make_room(view: View, key: Key[CachedResult], spared: str) -> Change:
+    """Return the change that lets a new record take this key (K5)."""
+    is_free = Change(checks=(absent(key),))
+    if view.count(keys.CACHED) < limits.CACHED_RESULTS:
+        return is_free
+    sample = islice(chain(view.scan(keys.CACHED, key), view.scan(keys.CACHED)), _SAMPLE)
+    oldest = min(sample, key=lambda row: row[1].noun.created_ms)
+    return combined(is_free, _deletion(view, *oldest, spared))
+
+
+# -- deleting a record
+
+
+def expiry_of(view: View, key: Key[CachedResult]) -> int | None:
+    """Return when a record expires, or None if it is gone."""
+    entry = view.get(key)
+    return None if entry is None else entry.noun.expires_ms
+
+
+def expire(view: View, key: Key[CachedResult], now_ms: int) -> Txn | None:
+    """Return the transaction that deletes a record, or None unless it has expired."""
+    entry = view.get(key)
+    if entry is None or entry.noun.expires_ms > now_ms:
+        return None
+    return Txn(*_deletion(view, key, entry), now_ms=now_ms)
+
+
+def forget(view: View, job_id: str, lookup: CacheLookup, now_ms: int) -> Txn | None:
+    """Return the transaction that deletes the result that a job produced, if it is still cached."""
+    key = key_of(lookup.parts)
+    entry = view.get(key)
+    if entry is None or entry.noun.job != job_id:
+        return None
+    return Txn(*_deletion(view, key, entry), now_ms=now_ms)
+
+
+def _deletion(view: View, key: str, entry: Entry[CachedResult], spared: str = "") -> Change:
+    """Delete a record. `spared` is a blob to which the same transaction adds a reference."""
+    record, name = entry.noun, keys.cache_name(entry.noun.name)
+    changes = [Change((at(key, entry.revision),), (*drop(key, _sets(record)), (key, None)))]
+    if blob := _blob(record.output):
+        unreferred = Change(ops=((keys.reference(blob, key), None),))
+        changes.append(unreferred if blob == spared else release(view, key, blob, ()))
+    if (pointer := view.get(name)) is not None and pointer.noun == keys.last(key):
+        changes.append(Change((at(name, pointer.revision),), ((name, None),)))
+    return combined(*changes)
+
+
+def _blob(output: Output | None) -> str:
+    return output.digest or "" if output is not None else ""
+
+
+def _sets(record: CachedResult) -> list[str]:
+    return [] if record.artifacts is None else [record.artifacts.set]

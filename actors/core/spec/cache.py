@@ -1,0 +1,83 @@
+"""The `cache` key of a job spec, and the checks that keep a cached result from going stale."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any, Final
+
+from actors.core.spec.job_types.job_type import Values
+from actors.core.spec.kinds import BOOLEAN, Field, Kind, duration, either, integer, record, text
+from actors.core.spec.problems import Path, Problems
+from actors.model.cache import Cache
+
+_TTL: Final = duration(1)
+_FIELDS: Final = {
+    "ttl": Field("ttl_ms", _TTL, "how long the result may be reused"),
+    "version": Field(
+        "version",
+        either(
+            "text or a whole number",
+            {str: text(r".+", "text that isn't empty", most=512), int: integer(0, 2**53)},
+        ),
+        "stands for the inputs that JobD can't see; change it whenever they change",
+    ),
+    "refresh": Field("refresh", BOOLEAN, "run the job and replace its cached result", "false"),
+}
+
+
+def _short_form(value: Any, path: Path, problems: Problems) -> Cache | None:
+    ttl_ms = _TTL.read(value, path, problems)
+    return None if ttl_ms is None else Cache(ttl_ms)
+
+
+def _long_form(ttl_ms: int, version: str | int = "", *, refresh: bool = False) -> Cache:
+    return Cache(ttl_ms, str(version), refresh)
+
+
+CACHE: Final = either(
+    "a duration such as 7d, or {ttl, version}",
+    {str: Kind(_TTL.schema, _short_form), dict: record(_FIELDS, _long_form, ("ttl",))},
+)
+
+
+def check_cache(values: Values, problems: Problems) -> None:
+    """Add a problem if a job with `cache` can't be cached, or needs a version and has none."""
+    if not problems.clean("cache"):
+        return
+    if kind := _uncacheable(values):
+        problems.add(("cache",), f"{kind} can't be cached")
+    elif not values["cache"].version and (unseen := next(_unseen(values), "")):
+        problems.add(
+            ("cache",),
+            f"JobD can't tell when {unseen} changes; set cache.version (--cache-version), and "
+            "change the version whenever that happens",
+        )
+
+
+def _uncacheable(values: Values) -> str:
+    trigger = values.get("trigger")
+    if (values.get("tasks") or 1) > 1:
+        return "a job with several tasks"
+    if trigger is not None and trigger.stream is not None:
+        return "a job with a stream trigger"
+    if trigger is not None and trigger.serve is not None:
+        return "a server"
+    return "an interactive job" if values.get("interactive") else ""
+
+
+def _unseen(values: Values) -> Iterator[str]:
+    """Yield the things that a spec names, but whose contents can't be a part of its key."""
+    own = values["backend"]
+    image = own.get("image")
+    if image and "sha256:" not in image:
+        yield f"the image {image}, which has no @sha256 digest,"
+    if own.get("volumes"):
+        yield "the content of a volume"
+    if values.get("cwd") and values.get("type") != "container":
+        yield "the content of cwd"
+    if any(each and each.url and not each.sha256 for each in values.get("files") or ()):
+        yield "a URL without sha256"
+    if any("://" in str(each) and "#sha256=" not in each for each in own.get("dependencies", ())):
+        yield "a dependency's URL without #sha256"
+    if (artifacts := values.get("artifacts")) is not None and artifacts.uploads:
+        yield "an uploaded artifact"

@@ -1,0 +1,40 @@
+"""A spec's `cache` setting, the outcome of its lookup, and the results that the cache holds."""
+
+from __future__ import annotations
+
+from typing import Final
+
+import msgspec
+
+from actors.model.job import Output
+from actors.model.job_files import JobResult
+
+CACHED: Final = "cached"  # the reason of a job or step that took its result from the cache
+
+
+class Cache(msgspec.Struct, frozen=True, array_like=True):
+    """How long a job's result may be reused. With `refresh`, the job runs and replaces it."""
+
+    ttl_ms: int
+    version: str = ""
+    refresh: bool = False
+
+
+class CacheLookup(msgspec.Struct, frozen=True, array_like=True):
+    """A job's cache key, and the outcome of looking it up when the job was accepted."""
+
+    parts: dict[str, str]  # the digest of each part of the key
+    origin: str = ""  # after a hit: the job that produced the result
+    miss: str = ""  # otherwise: why the job has to run
+
+
+class CachedResult(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
+    """cache/<digest>: the output and the artifacts of a job that succeeded."""
+
+    job: str
+    name: str
+    parts: dict[str, str]
+    created_ms: int
+    expires_ms: int
+    output: Output | None = None
+    artifacts: JobResult | None = None

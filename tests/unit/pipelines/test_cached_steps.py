@@ -1,0 +1,35 @@
+"""Cached steps keep the bounds of the store, and stay away from nodes that don't know them."""
+
+from __future__ import annotations
+
+import pytest
+
+from actors.core import dag
+from actors.model import keys
+from actors.model.codec import encode
+from tests.unit.jobs.test_files import A, leave
+from tests.unit.pipelines.test_advance import World
+
+STEP = {"type": "command", "cmd": "true", "cache": "1h", "artifacts": ["model"]}
+
+
+@pytest.mark.limits(RESULTS=3)
+def test_each_hit_of_a_map_displaces_a_result_of_its_own():
+    given = World({"each": STEP | {"map": {"over": [0, 1, 2]}}})
+    given.go_on()
+    for index in range(3):
+        leave(given, given.step("each", index).job, A)
+    given.go_on()
+    given.begin()
+    given.go_on()
+    assert (given.run.state, given.step("each").reason) == ("succeeded", "cached")
+    assert given.state.count(keys.RESULTS) == 3
+
+
+def test_a_cached_step_and_a_run_without_the_cache_need_schema_6():
+    given = World({"a": STEP})
+    assert encode(given.state.get(keys.definition(given.run.definition)).noun)[0] == 6
+    assert encode(given.run)[0] == 1
+    run_id = given.new_id()
+    begun = dag.trigger(given.state, "p", run_id=run_id, inputs={}, now_ms=0, no_cache=True)
+    assert dict(begun.ops)[keys.run(run_id)][0] == 6
