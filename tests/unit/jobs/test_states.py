@@ -11,6 +11,7 @@ from actors.core import job
 from actors.core.job import task_set
 from actors.core.job.states import ATTEMPT, JOB, NEW, TASK, Transition, first, move
 from actors.model import keys
+from actors.model.cache import Cache
 from actors.model.job import TERMINAL, Job, JobState, Task
 from actors.model.spec import Concurrency, NodeLost, OnLimit, Retry, Trigger
 from tests.unit.jobs.given import Given
@@ -135,6 +136,11 @@ def _fan_outs(given: Given) -> None:
     _advance(given, expired)
 
 
+def _cache_hit(given: Given) -> None:
+    given.finish(given.claim(given.accept(cache=Cache(1))))
+    given.accept(cache=Cache(1))
+
+
 def _cancel(given: Given, job_id: str) -> None:
     given.commit(job.cancel(given.state, job_id, "user", given.now))
 
@@ -165,7 +171,7 @@ def test_the_decisions_take_every_row() -> None:
         return result
 
     given.state.apply = watched  # type: ignore[method-assign]
-    for exercise in (_timers, _runs, _keys, _fan_outs):
+    for exercise in (_timers, _runs, _keys, _fan_outs, _cache_hit):
         exercise(given)
     assert {(row.source, row.target) for row in JOB} - taken[Job] == set()
     assert {(row.source, row.target) for row in TASK} - taken[Task] == set()
