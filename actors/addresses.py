@@ -23,6 +23,7 @@ EVICTOR: Final = "/evictor"
 EXECUTION: Final = "/execution"
 FILES: Final = "/files"
 FILE_SETS: Final = "/file_sets"
+FOLDERS: Final = "/folders"
 FORMATION: Final = "/formation"
 GPUS: Final = "/gpus"
 GROUP_LAGS: Final = "/group_lags"
@@ -59,7 +60,6 @@ TOPIC_WRITER: Final = "/topic_writer"
 TRIGGERS: Final = "/triggers"
 TUNNELS: Final = "/tunnels"
 WAKEUPS: Final = "/wakeups"
-WORK_SWEEPER: Final = "/work_sweeper"
 
 
 def partition(partition_id: str) -> str:

@@ -111,11 +111,23 @@ class FilesSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     max_percent: Annotated[int, msgspec.Meta(ge=1, le=100)] = limits.FILES_DISK_PERCENT
 
 
+class FailedFoldersSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """storage.failed_folders: how long the working directory of a failed attempt stays."""
+
+    keep: Annotated[str, _DURATION] = "1d"
+
+    @property
+    def keep_ms(self) -> int:
+        """The time in milliseconds. With 0, only uncollected artifacts stay."""
+        return duration_ms(self.keep) or 0
+
+
 class StorageSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """storage: the engine of the image, and the history."""
 
     engine: Literal["sqlite", "rocksdb", "memory"] = "sqlite"
     history: HistorySection = HistorySection()
+    failed_folders: FailedFoldersSection = FailedFoldersSection()
     files: FilesSection = FilesSection()
     min_free: Annotated[str, _FLOOR] = "auto"
 

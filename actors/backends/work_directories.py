@@ -1,4 +1,4 @@
-"""The directories of attempts that have `files` or `artifacts`.
+"""The directories of attempts that have `files` or `artifacts`, or whose folders are kept.
 
     <data>/work/
         <job>.<task>.<n>/
@@ -6,7 +6,9 @@
             entries          for a container: the files that its job supervisor copies into it
             artifacts.tar    for a container: the files that its job supervisor has copied out
             ready            the id of the boot in which the attempt was allowed to start
-            ended            marks the time since which the attempt has been gone from the store
+            mounted/         for containerd: the container's files, if they are kept
+            in-engine        for Docker and Podman: says that the engine keeps the work volume
+            *-until-<ms>     the deadline of a kept folder; see `kept_directories.py`
         .trash/              directories that are being deleted
 
 `ready` is synced before the attempt starts, so an attempt without this file has never run. A job's
@@ -18,25 +20,24 @@ from __future__ import annotations
 import logging
 import os
 import pwd
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
 import msgspec
 
-from actors.backends.disk import check_room, refusing, sync_path
+from actors.backends.disk import NO_ROOM, check_room, refusing, sync_path
 from actors.backends.job_supervisor.spool import PASSABLE, attempt_of, directory_name
 from actors.backends.job_supervisor.succession import boot_id
 from actors.core.files.listing import FileEntry, Read
 from actors.core.files.patterns import Patterns
-from actors.core.files.work_port import ARCHIVE, ENTRIES, FILES, PARTIAL, Check, Stage
+from actors.core.files.work_port import ARCHIVE, ENTRIES, FILES, Check, Stage
 from actors.folders.archives import pack_tar
 from actors.folders.collecting import artifacts_in, dangling_links, skipped_in_archive
-from actors.folders.packing import Packed, Skipped, Store, pack, walk
+from actors.folders.packing import Packed, Skipped, Store, is_folder, pack, walk
 from actors.folders.removing import remove_tree
 from actors.folders.unpacking import unpack
-from actors.limits import UNCOLLECTED_KEEP_S
 
 _log: Final = logging.getLogger(__name__)
 _WHAT: Final = "the working directory"
@@ -89,6 +90,15 @@ class WorkDirectories:
         (self._begin(attempt) / ENTRIES).write_bytes(msgspec.msgpack.encode(entries))
         self._finish(attempt)
 
+    @refusing(_WHAT)
+    def take(self, attempt: str, source: str) -> None:
+        """Move a temporary working directory out of a spool, unless that is done already."""
+        if os.path.lexists(source):
+            directory = self._begin(attempt)
+            directory.chmod(0o700)
+            (directory / "ready").touch()
+            Path(source).rename(directory / FILES)
+
     def _begin(self, attempt: str, check: Check = _go_on) -> Path:
         self.discard(attempt, check)  # an earlier try may have been interrupted
         directory = self.path(attempt)
@@ -108,9 +118,8 @@ class WorkDirectories:
         self, attempt: str, cwd: str | None, patterns: Patterns, store: Store, check: Check
     ) -> Packed:
         """Read the artifacts in an attempt's working directory, or in its job's `cwd`."""
-        top = self.path(attempt) / FILES if cwd is None else Path(cwd).resolve()
         skipped: list[Skipped] = []
-        found = artifacts_in(top, patterns, skipped, check)
+        found = artifacts_in(self._top(attempt, cwd), patterns, skipped, check)
         packed = pack(found, store=store, progress=lambda _: check(), strict=False)
         packed.skipped += skipped + dangling_links(packed)
         return packed
@@ -128,6 +137,19 @@ class WorkDirectories:
         packed.skipped = skipped_in_archive(packed)
         return packed
 
+    @refusing(_WHAT)
+    def artifact_bytes(
+        self, attempt: str, cwd: str | None, patterns: Patterns, check: Check
+    ) -> int:
+        """Return the size of an attempt's artifacts, without reading them."""
+        if self.has_archive(attempt):
+            return (self.path(attempt) / ARCHIVE).stat().st_size
+        found = artifacts_in(self._top(attempt, cwd), patterns, [], check)
+        return sum(each.stat.st_size for each in found if not is_folder(each.stat))
+
+    def _top(self, attempt: str, cwd: str | None) -> Path:
+        return self.path(attempt) / FILES if cwd is None else Path(cwd).resolve()
+
     def has_archive(self, attempt: str) -> bool:
         """Return whether artifacts were copied out of an attempt's container."""
         return (self.path(attempt) / ARCHIVE).exists()
@@ -138,25 +160,26 @@ class WorkDirectories:
         directory = self.path(attempt)
         if directory.exists():
             trash = self._root / ".trash" / f"{directory.name}.{os.urandom(4).hex()}"
-            trash.parent.mkdir(0o700, exist_ok=True)
-            directory.rename(trash)
+            try:
+                trash.parent.mkdir(0o700, exist_ok=True)
+                directory.rename(trash)
+            except FileNotFoundError:  # another task has deleted it
+                return
+            except OSError as error:
+                if error.errno not in NO_ROOM:
+                    raise
+                (directory / "ready").unlink(missing_ok=True)
+                trash = directory
             _empty_out(trash, check)
 
     @refusing(_WHAT)
-    def sweep(self, open_attempts: Collection[str], now_ms: int, check: Check = _go_on) -> None:
-        """Delete the directories whose attempts ended more than `UNCOLLECTED_KEEP_S` ago."""
-        for directory in sorted(self._root.glob("*.*.*")):
-            attempt, ended = attempt_of(directory.name), directory / "ended"
-            if attempt is None:
-                continue
-            with suppress(FileNotFoundError):  # its slot has deleted it meanwhile
-                if attempt in open_attempts:
-                    ended.unlink()
-                elif not ended.exists():
-                    (directory / f"{ARCHIVE}{PARTIAL}").unlink(missing_ok=True)
-                    ended.touch()
-                elif now_ms / 1000 - ended.stat().st_mtime > UNCOLLECTED_KEEP_S:
-                    self.discard(attempt, check)
+    def attempts(self) -> list[str]:
+        """Return the attempts that have a directory."""
+        return [attempt for each in self._root.glob("*") if (attempt := attempt_of(each.name))]
+
+    @refusing(_WHAT)
+    def empty_trash(self, check: Check) -> None:
+        """Finish the deletions that were interrupted."""
         for left in self._root.glob(".trash/*"):
             _empty_out(left, check)
 

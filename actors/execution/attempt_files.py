@@ -1,6 +1,6 @@
 """A slot's progress with the files of one attempt. `Workspaces` does the work.
 
-    claim -> prepare -> start ... exit record -> collect -> finish -> acknowledge, discard
+    claim -> prepare -> start ... exit record -> collect -> keep -> finish -> acknowledge, discard
 
 Like the slot, this class keeps nothing that must survive a restart. Each step can be repeated, and
 the directory is discarded only when the store shows that the attempt is gone.
@@ -16,7 +16,15 @@ import msgspec
 from msgspec.structs import replace
 
 from actors import addresses
-from actors.core.job.artifacts import Collected, has_artifacts, is_uncollected, with_artifacts
+from actors.core.job.artifacts import (
+    Collected,
+    has_artifacts,
+    has_own_folder,
+    how_to_fetch,
+    is_uncollected,
+    keeps_folder,
+    with_artifacts,
+)
 from actors.core.job.finish import Ending
 from actors.core.job.work import load
 from actors.core.store.view import View
@@ -28,7 +36,7 @@ from actors.model import keys
 from actors.model.spec import JobSpec
 from actors.runtime import Ask, Effect
 
-_Step = Literal["prepare", "look", "collect", "discard"]
+_Step = Literal["prepare", "look", "collect", "keep", "discard"]
 
 INTERRUPTED: Final = Ending(
     "preempted", "interrupted", detail="its node restarted while it was fetching the job's files"
@@ -53,6 +61,7 @@ class AttemptFiles:
         self._asked: _Step | None = None
         self._problem: str | None = None  # of preparing: None until that is over, then "" for none
         self._collected: Collected | None = None
+        self._is_kept = False
         self.may_have_run: bool | None = None  # None until `look` has been answered
 
     def _ask(self, step: _Step, work: Callable[[NodeFiles], Awaitable[Any]]) -> Iterator[Effect]:
@@ -73,6 +82,8 @@ class AttemptFiles:
             self.may_have_run = value
         elif tag.step == "collect":
             self._collected = value
+        elif tag.step == "keep":
+            self._is_kept = True
 
     def failed(self, tag: FilesStep) -> None:
         """Let a step be asked for again."""
@@ -126,11 +137,23 @@ class AttemptFiles:
         if self._problem and exit_.reason == "spawn":
             return replace(ending, reason="files")
         if exit_.artifacts_error:
-            return with_artifacts(ending, Collected(problem=exit_.artifacts_error))
+            remedy = f"; {how_to_fetch(self._attempt)}" if has_own_folder(self._spec) else ""
+            return with_artifacts(ending, Collected(problem=exit_.artifacts_error + remedy))
         return ending if self._collected is None else with_artifacts(ending, self._collected)
 
+    def must_keep(self, exit_: ExitRecord, ending: Ending) -> bool:
+        """Return whether the finish has to wait for `keep`."""
+        return not self._is_kept and keeps_folder(self._spec, exit_, ending)
+
+    def keep(self, exit_: ExitRecord, ending: Ending) -> Iterator[Effect]:
+        """Mark the folder, so that a client that sees the finish also finds the folder."""
+        lacks_result = self._spec.artifacts is not None and ending.result is None
+        keep = partial(self._workspaces.kept.keep, self._attempt, lacks_result, exit_.left_in)
+        self.may_have_run = True
+        return self._ask("keep", lambda _: keep())
+
     def discard(self, exit_: ExitRecord | None) -> Iterator[Effect]:
-        """Delete the directory, unless it has artifacts that no result has recorded."""
+        """Delete the directory, unless it is marked or has artifacts that no result has."""
         may_have_run = self.may_have_run is not False
         stays = may_have_run and is_uncollected(self._view, self._attempt, self._spec, exit_)
         return self._ask("discard", partial(self._workspaces.discard, self._attempt, stays))

@@ -195,10 +195,14 @@ class ExecutorSlot(LoopActor):
         self._spec = entry.noun
         self._secrets = AttemptSecrets(self._view, self.attempt, self._spec, self._open_secret)
         if self._spec.files or self._spec.artifacts is not None:
-            assert self._workspaces is not None, "a node that runs jobs with files has a disk"
-            self._files = AttemptFiles(self._workspaces, self._view, self.attempt, self._spec)
+            self._files = self._new_files()
         self._supervisor = addresses.supervisor(entry.noun.executor)
         return [Tell(self._supervisor, Follow(message.attempt))]
+
+    def _new_files(self) -> AttemptFiles:
+        assert self._spec is not None, "Begin brought the spec"
+        assert self._workspaces is not None, "a node that runs jobs with files has a disk"
+        return AttemptFiles(self._workspaces, self._view, self.attempt, self._spec)
 
     @handles(HeldNow)
     def held_now(self, message: HeldNow, context: Context) -> Effects:
@@ -393,13 +397,20 @@ class ExecutorSlot(LoopActor):
 
     def _finish(self, ending_: job.Ending) -> Iterator[Effect]:
         """End an attempt that has exited. If it has artifacts, free its GPUs and collect them."""
-        files, exit_ = self._files, self._exit
+        exit_ = self._exit
+        if self._files is None and exit_ is not None and exit_.left_in:
+            self._files = self._new_files()
+        files = self._files
         if self._volumes is not None:
             ending_ = self._volumes.ending(ending_)
         if files is None or exit_ is None:
             yield from self._end(ending_)
         elif not files.must_collect(exit_):
-            yield from self._end(files.ending(exit_, ending_))
+            final = files.ending(exit_, ending_)
+            if files.must_keep(exit_, final):
+                yield from files.keep(exit_, final)
+            else:
+                yield from self._end(final)
         else:
             txn = release_gpus(self._view, self.attempt, self.clock.now_ms())
             if txn is not None and not self._freeing_gpus:

@@ -10,42 +10,38 @@ from __future__ import annotations
 import asyncio
 import logging
 import traceback
-from collections.abc import Awaitable, Callable, Collection, Sequence
-from contextlib import ExitStack
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import ExitStack, suppress
 from functools import partial
 from pathlib import Path
 from typing import Final, Protocol, TypeVar
 
-import msgspec
 from msgspec.structs import replace
 
-from actors import addresses, limits
+from actors import limits
 from actors.core.files.layout import CONTAINER_WORK, Part, lay_out
 from actors.core.files.listing import FileEntry, Read
 from actors.core.files.objects import OpenObjects
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import FILES, Check, Download, Stage
-from actors.core.job.artifacts import Collected
+from actors.core.job.artifacts import SKIPPED_TOLD, Collected, first_skipped, how_to_fetch
 from actors.core.job.work import brief
 from actors.core.spec.job_types import JOB_TYPES
-from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import Launch, Work
+from actors.core.text.sizes import size_text
 from actors.errors import Busy, Corrupt, JobdError, NodeUnreachable, NotFound, ReadOnly
+from actors.execution.kept_folders import KeptFolders
 from actors.execution.uploads import Uploads
 from actors.execution.url_files import UrlFiles
-from actors.files.messages import RunFileTask
 from actors.files.node_files import NodeFiles
 from actors.files.threads import Worker
 from actors.folders.packing import Packed, Store
 from actors.model import keys
 from actors.model.job_files import Artifacts, JobResult
 from actors.model.spec import JobSpec
-from actors.runtime import After, Answered, Ask, Context, Effects, Failed, LoopActor, handles
 
 T = TypeVar("T")
 _log: Final = logging.getLogger(__name__)
-_SKIPPED_TOLD: Final = 8
-_SWEEP_EVERY_S: Final = 600.0
 _BUSY_PAUSE_S: Final = 5.0
 
 
@@ -77,19 +73,24 @@ class WorkStore(Protocol):
     def pack_archive(self, attempt: str, store: Store, check: Check) -> Packed:
         """Read the artifacts that were copied out of an attempt's container."""
 
-    def discard(self, attempt: str, check: Check) -> None:
-        """Delete an attempt's directory, if it has one."""
-
-    def sweep(self, open_attempts: Collection[str], now_ms: int, check: Check) -> None:
-        """Delete the directories of attempts that ended long ago."""
+    def artifact_bytes(
+        self, attempt: str, cwd: str | None, patterns: Patterns, check: Check
+    ) -> int:
+        """Return the size of an attempt's artifacts, without reading them."""
 
 
 class Workspaces:
     """The files of this node's attempts. `chunks` is the directory of its chunk store."""
 
     def __init__(
-        self, store: WorkStore, chunks: Path, download: Download, open_objects: OpenObjects
+        self,
+        store: WorkStore,
+        chunks: Path,
+        download: Download,
+        open_objects: OpenObjects,
+        kept: KeptFolders,
     ) -> None:
+        self.kept = kept
         self.store = store
         self._chunks = chunks
         self._urls = UrlFiles(download, open_objects)
@@ -188,7 +189,7 @@ class Workspaces:
     ) -> Collected:
         """Store the artifacts of an attempt that has exited, and make them durable here."""
         assert spec.artifacts is not None, "only a job with artifacts has them collected"
-        stay = f"for a day, they stay on its node in {self.store.path(attempt)}"
+        stay = how_to_fetch(attempt)
         if spec.cwd and not _runs_apart(spec):
             stay = f"they are in {spec.cwd}"
         try:
@@ -203,8 +204,9 @@ class Workspaces:
             take = partial(files.take_from, "disk", partial(self._pack, attempt, spec), "one")
             packed = await _patiently(attempt, take, is_stopping)
         except Exception as error:
+            size = await self._size(attempt, spec, files) if isinstance(error, ReadOnly) else ""
             return Collected(
-                problem=f"its artifacts could not be kept ({_final_cause(error)}); {stay}",
+                problem=f"its artifacts{size} could not be kept ({_final_cause(error)}); {stay}",
                 is_cancelled=isinstance(error, Busy) and is_stopping(),
             )
         result = await files.threads.run(_result, packed, spec.artifacts)
@@ -216,7 +218,16 @@ class Workspaces:
         except Exception as error:
             problem = f"its artifacts were kept, but could not be uploaded: {_final_cause(error)}"
             return Collected(result, problem)
-        return Collected(result, links=tuple(map(brief, links[:_SKIPPED_TOLD])))
+        return Collected(result, links=tuple(map(brief, links[:SKIPPED_TOLD])))
+
+    async def _size(self, attempt: str, spec: JobSpec, files: NodeFiles) -> str:
+        """Describe the size of artifacts. The chunk store's error names only their next part."""
+        assert spec.artifacts is not None, "only a job with artifacts has them collected"
+        size = partial(self.store.artifact_bytes, attempt, spec.cwd, Patterns(spec.artifacts.paths))
+        with suppress(JobdError):
+            size_bytes = await files.threads.run_long("disk", lambda worker: size(worker.check))
+            return f" of {size_text(size_bytes)}"
+        return ""
 
     def _pack(self, attempt: str, spec: JobSpec, store: Store, worker: Worker) -> Packed:
         assert spec.artifacts is not None, "only a job with artifacts has them collected"
@@ -225,19 +236,10 @@ class Workspaces:
         patterns = Patterns(spec.artifacts.paths)
         return self.store.pack_directory(attempt, spec.cwd, patterns, store, worker.check)
 
-    async def discard(self, attempt: str, stays: bool, files: NodeFiles) -> None:
-        """Forget an attempt. If its directory `stays`, or can't be deleted, a sweep deletes it."""
+    async def discard(self, attempt: str, is_uncollected: bool, files: NodeFiles) -> None:
+        """Forget an attempt, and delete its directory unless that is to be kept."""
         self._in_use.pop(attempt, ExitStack()).close()
-        if not stays:
-            await files.threads.run_long(
-                "disk", lambda worker: self.store.discard(attempt, worker.check)
-            )
-        elif await self.may_have_run(attempt, files):
-            _log.warning(
-                "the artifacts of %s were not recorded; for a day, they stay in %s",
-                attempt,
-                self.store.path(attempt),
-            )
+        await self.kept.settle(attempt, is_uncollected and await self.may_have_run(attempt, files))
 
 
 async def _patiently(
@@ -287,53 +289,10 @@ def _has_volume(spec: JobSpec) -> bool:
 def _result(packed: Packed, artifacts: Artifacts) -> JobResult:
     """Return the record of artifacts. The finish adds the attempt and the times."""
     paths = [each.path for each in packed.entries] + [each.path for each in packed.skipped]
-    skipped = [brief(": ".join(each)) for each in packed.skipped[:_SKIPPED_TOLD]]
-    if others := len(packed.skipped) - len(skipped):
-        skipped.append(f"{others:,} more")
     return JobResult(
         set=packed.summary.digest,
         files=packed.summary.files,
         size_bytes=packed.summary.size_bytes,
         unmatched=Patterns(artifacts.paths).unmatched(paths),
-        skipped=tuple(skipped),
+        skipped=first_skipped(packed.skipped),
     )
-
-
-class _Sweep(msgspec.Struct, frozen=True):
-    pass
-
-
-class WorkSweeper(LoopActor):
-    """Has the directories deleted that a crash or a failed collection has left on this node."""
-
-    def __init__(self, view: View, store: WorkStore) -> None:
-        super().__init__()
-        self._view = view
-        self._store = store
-
-    def on_start(self) -> Effects:
-        """Begin the rounds."""
-        return [After(_SWEEP_EVERY_S, _Sweep(), key="sweep")]
-
-    @handles(_Sweep)
-    def sweep(self, message: _Sweep, context: Context) -> Effects:
-        """Sweep in a thread."""
-        open_, now_ms = {key for key, _ in self._view.scan(keys.ATTEMPTS)}, self.clock.now_ms()
-
-        async def work(files: NodeFiles) -> None:
-            await files.threads.run_long(
-                "disk", lambda worker: self._store.sweep(open_, now_ms, worker.check)
-            )
-
-        return [Ask(addresses.FILES, RunFileTask(self.address, work), None, timeout_s=None)]
-
-    @handles(Answered)
-    def answered(self, message: Answered, context: Context) -> Effects:
-        """Wait for the next round."""
-        return self.on_start()
-
-    @handles(Failed)
-    def failed(self, message: Failed, context: Context) -> Effects:
-        """Try again in the next round."""
-        _log.warning("old working directories can't be deleted: %s", message.error)
-        return self.on_start()

@@ -334,21 +334,28 @@ class NodeFiles:
                 break
         return found
 
-    async def tar(self, digest: str, entries: Sequence[FileEntry]) -> AsyncGenerator[bytes, None]:
+    def tar(self, digest: str, entries: Sequence[FileEntry]) -> AsyncGenerator[bytes, None]:
         """Yield a tar archive of some entries of a set. Raises what `read` raises."""
-        piece = bytearray()
-        chunks = self.read(digest, (chunk for entry in entries for chunk in entry.chunks))
-        async with aclosing(chunks):
-            for entry in entries:
-                piece += tar_header(entry)
-                for _ in entry.chunks:
-                    piece += await anext(chunks)
-                    if len(piece) >= _PIECE_BYTES:
-                        yield bytes(piece)
-                        piece.clear()
-                piece += tar_padding(entry.size_bytes)
+        return tar_of(entries, partial(self.read, digest))
+
+
+async def tar_of(
+    entries: Sequence[FileEntry], read: Callable[[Iterable[str]], AsyncGenerator[bytes, None]]
+) -> AsyncGenerator[bytes, None]:
+    """Yield a tar archive of entries. `read` yields the chunks that it is given."""
+    piece = bytearray()
+    chunks = read(chunk for entry in entries for chunk in entry.chunks)
+    async with aclosing(chunks):
+        for entry in entries:
+            piece += tar_header(entry)
+            for _ in entry.chunks:
+                piece += await anext(chunks)
                 if len(piece) >= _PIECE_BYTES:
                     yield bytes(piece)
                     piece.clear()
-                    await asyncio.sleep(0)  # entries without data never wait
-        yield bytes(piece) + TAR_END
+            piece += tar_padding(entry.size_bytes)
+            if len(piece) >= _PIECE_BYTES:
+                yield bytes(piece)
+                piece.clear()
+                await asyncio.sleep(0)  # entries without data never wait
+    yield bytes(piece) + TAR_END

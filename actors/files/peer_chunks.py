@@ -11,8 +11,9 @@ from __future__ import annotations
 
 import asyncio
 from collections import defaultdict, deque
-from collections.abc import AsyncGenerator, Iterable
+from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable, Sequence
 from contextlib import suppress
+from functools import partial
 from itertools import islice
 from typing import Final
 
@@ -22,12 +23,14 @@ from actors.core.files.bundle import Chunk
 from actors.core.files.listing import Read, digest_of
 from actors.core.files.references import holders_of, no_such_set
 from actors.core.store.view import View
-from actors.errors import Corrupt, JobdError, NodeUnreachable, NotFound
+from actors.errors import Busy, Corrupt, JobdError, NodeUnreachable, NotFound
 from actors.files.messages import ChunkData, ReadChunks
 from actors.files.threads import FileThreads
 from actors.runtime import LoopHost
 from actors.store.forwarding import at_node
 from actors.store.replica_messages import Barrier
+
+AskChunks = Callable[[ReadChunks], Awaitable[ChunkData]]
 
 _LEAST_BYTES: Final = 2 * limits.BLOB_FROM_BYTES  # so that a piece uses the bulk channel
 _MOST_BYTES: Final = 2 * limits.FILE_CHUNK_BYTES
@@ -45,7 +48,7 @@ def serve(read: Read, asked: ReadChunks) -> ChunkData:
     size_bytes = len(chunks[0])
     if asked.offset or size_bytes > most_bytes:
         return ChunkData((size_bytes,), chunks[0][asked.offset : asked.offset + most_bytes])
-    with suppress(NotFound, Corrupt):  # it is reported when it comes first
+    with suppress(NotFound, Corrupt, Busy):  # it is reported when it comes first
         for digest in others:
             if size_bytes + len(chunks[-1]) > most_bytes:
                 break
@@ -119,7 +122,8 @@ class PeerChunks:
         away = [node for node in holders if node not in reachable]
         for node in (each for each in holders if each in reachable):
             try:
-                return await self._from(node, chunks)
+                ask = partial(self._host.ask, at_node(node, addresses.FILES))
+                return await self.read_at(node, chunks, ask)
             except JobdError as error:
                 self._holders[node].failed_s = self._host.clock.monotonic_s()
                 if not isinstance(error, NotFound | Corrupt):
@@ -152,18 +156,22 @@ class PeerChunks:
             remedy="Upload the files again, or run the job that made them again.",
         )
 
-    async def _from(self, node: str, chunks: tuple[str, ...]) -> list[Chunk]:
-        answer = await self._ask(node, chunks, 0)
+    async def read_at(self, node: str, chunks: Sequence[str], ask: AskChunks) -> list[Chunk]:
+        """Return the first of these chunks from one node. Raises Corrupt, and as `ask` does."""
+        chunks = tuple(chunks[:_MOST_DIGESTS])
+        answer = await self._ask(node, chunks, 0, ask)
         data = answer.data
         while len(data) < sum(answer.sizes):
-            data += (await self._ask(node, chunks[:1], len(data))).data
+            data += (await self._ask(node, chunks[:1], len(data), ask)).data
         return await self._threads.run(_verified, chunks, answer.sizes, data)
 
-    async def _ask(self, node: str, chunks: tuple[str, ...], offset: int) -> ChunkData:
+    async def _ask(
+        self, node: str, chunks: tuple[str, ...], offset: int, ask: AskChunks
+    ) -> ChunkData:
         holder, now_s = self._holders[node], self._host.clock.monotonic_s
         async with holder.requests:
             began_s, asked = now_s(), ReadChunks(chunks, holder.piece_bytes, offset)
-            answer: ChunkData = await self._host.ask(at_node(node, addresses.FILES), asked)
+            answer = await ask(asked)
         if not answer.data or not answer.sizes or max(answer.sizes) > limits.FILE_CHUNK_BYTES:
             raise Corrupt(f"node {node} sent malformed chunks")
         holder.measured(len(answer.data), now_s() - began_s)

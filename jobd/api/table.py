@@ -24,6 +24,7 @@ from jobd.api.files import file_sets
 from jobd.api.history import sql
 from jobd.api.jobs import (
     job_files,
+    job_folders,
     job_logs,
     job_plan,
     job_results,
@@ -49,6 +50,7 @@ ROUTES: Final[tuple[Route, ...]] = (
     *job_plan.ROUTES,
     *job_results.ROUTES,
     *job_files.ROUTES,
+    *job_folders.ROUTES,
     *job_logs.ROUTES,
     *job_summary.ROUTES,
     *job_usage.ROUTES,

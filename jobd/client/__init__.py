@@ -27,6 +27,7 @@ from jobd.api.cluster.gpus import ForeignProcess, GpuHolder, GpuPause, GpuView
 from jobd.api.cluster.join_tokens import JoinTokenView
 from jobd.api.gateway.results import NodeStatus
 from jobd.api.jobs.job_files import JobFileView, ResultView
+from jobd.api.jobs.job_folders import FolderView
 from jobd.api.jobs.job_logs import LogLine
 from jobd.api.jobs.job_plan import Plan
 from jobd.api.jobs.jobs import Accepted, BatchItem
@@ -135,6 +136,7 @@ __all__ = [
     "Finding",
     "FireView",
     "Fired",
+    "FolderView",
     "ForeignProcess",
     "Gap",
     "GpuHolder",

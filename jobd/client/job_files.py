@@ -4,17 +4,18 @@ from __future__ import annotations
 
 import logging
 import os
-from collections.abc import Sequence
+from collections.abc import Generator, Sequence
 from functools import partial
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import Any, Final, NamedTuple, TypeVar
 
-from actors.errors import NotFound
+from actors.errors import Forbidden, InvalidInput, NotFound
 from jobd.api.jobs.job_files import JobFilePage, JobFileView, ResultPage, ResultView
+from jobd.api.jobs.job_folders import FolderPage, FolderSetView, FolderView
 from jobd.client.flow import Call, Flow, Items, Work, pages
 from jobd.client.jobs import JobLike, id_of
 from jobd.client.json_value import json_of
-from jobd.client.operation import body_of, read, reads_as
+from jobd.client.operation import Operation, body_of, read, reads_as, reads_items
 from jobd.client.sent_files import sent_values
 from jobd.client.verb import Verbs, listing, verb
 from jobd.files.download import Download, Downloaded
@@ -24,6 +25,15 @@ from jobd.files.sent_sets import Sent
 C = TypeVar("C")
 
 _log: Final = logging.getLogger("jobd.client")
+
+
+class _Source(NamedTuple):
+    """A set of a job's files, and the operation and the query that read its chunks."""
+
+    set: str
+    skipped: tuple[str, ...]
+    operation: str
+    query: dict[str, Any]
 
 
 class FileVerbs(Verbs[C]):
@@ -46,10 +56,25 @@ class FileVerbs(Verbs[C]):
         return pages("list_results", ResultPage, params={"id": id_of(job)})
 
     @listing
-    def list_files(self, job: JobLike, path: str = "", *, task: int = 0) -> Items[JobFileView]:
-        """Yield the files that a job has left, or those at or below a path. Raises NotFound."""
-        query = {"path": path, "task": task}
-        return pages("list_job_files", JobFilePage, params={"id": id_of(job)}, query=query)
+    def list_files(
+        self, job: JobLike, path: str = "", *, task: int = 0, folder: bool = False, attempt: int = 0
+    ) -> Items[JobFileView]:
+        """Yield the files that a job has left, or those at or below a path. Raises NotFound.
+
+        With `folder`, these are the files of its kept folder, by default of the latest `attempt`.
+        """
+        _check_attempt(folder, attempt)
+        params, name = {"id": id_of(job)}, "list_job_files"
+        query: dict[str, Any] = {"path": path or None, "task": task}
+        if folder:
+            query = (yield from _kept(params, query | {"attempt": attempt})).query
+            name = "list_folder_files"
+        yield from pages(name, JobFilePage, params=params, query=query)
+
+    @verb
+    def folders(self, job: JobLike) -> Operation[list[FolderView]]:
+        """Return the working directories that the reachable nodes keep of a job's attempts."""
+        return read("list_job_folders", reads_items(FolderPage), params={"id": id_of(job)})
 
     @verb
     def download_files(
@@ -59,25 +84,36 @@ class FileVerbs(Verbs[C]):
         to: str | os.PathLike[str] = ".",
         task: int = 0,
         overwrite: bool = False,
+        folder: bool = False,
+        attempt: int = 0,
     ) -> Flow[Downloaded]:
         """Download the files that a job has left, or those that match paths or glob patterns.
 
         Call it again to resume an interrupted download. Raises NotFound if the job left no files
         or a path matches none, and Conflict if a local file differs and `overwrite` is false.
         If you have edited a file that the job left as it was sent, your version stays.
+
+        Artifacts that could not be collected come from the job's node. With `folder`, all files
+        come from its kept folder, by default of the latest `attempt`. Both need scope `run`.
         """
+        _check_attempt(folder, attempt)
         params = {"id": id_of(job)}
-        result = yield from _result_of(params, task)
+        if folder:
+            result = yield from _kept(params, {"task": task, "attempt": attempt, "path": paths})
+        else:
+            result = (yield from _uncollected(params, task)) or (
+                yield from _result_of(params, task)
+            )
         spec = yield from _spec_of(params)
 
         def work(call: Call) -> Downloaded:
-            chunks = partial(_read_chunks, call, params, task)
-            sent = Sent(spec, folder := Path(to), partial(_read_listing_chunk, call))
-            with Received(folder) as received:
+            chunks = partial(_read_chunks, call, params, result)
+            sent = Sent(spec, target := Path(to), partial(_read_listing_chunk, call))
+            with Received(target) as received:
                 download = Download(
                     chunks,
                     result.set,
-                    folder,
+                    target,
                     paths,
                     sent=sent,
                     received=received,
@@ -106,7 +142,7 @@ def _spec_of(params: dict[str, str]) -> Flow[dict[str, Any] | None]:
     return spec
 
 
-def _result_of(params: dict[str, str], task: int) -> Flow[ResultView]:
+def _result_of(params: dict[str, str], task: int) -> Flow[_Source]:
     """Return the summary of a task's files. Raises NotFound with the node's explanation."""
     yield read("list_job_files", body_of, params=params, query={"task": task, "limit": 1})
     cursor = None
@@ -117,15 +153,50 @@ def _result_of(params: dict[str, str], task: int) -> Flow[ResultView]:
         )
         for result in page.items:
             if result.task == task:
-                return result
+                return _Source(result.set, result.skipped, "read_job_chunks", {"task": task})
         if (cursor := page.next_cursor) is None:
             raise NotFound(f"the files of job {params['id']} have just been deleted")
 
 
-def _read_chunks(call: Call, params: dict[str, str], task: int, digests: Sequence[str]) -> bytes:
+def _check_attempt(folder: bool, attempt: int) -> None:
+    if attempt and not folder:
+        raise InvalidInput(
+            "`attempt` needs `folder=True`, because only folders are kept by attempt"
+        )
+
+
+def _kept(params: dict[str, str], query: dict[str, Any]) -> Generator[Operation[Any], Any, _Source]:
+    """Wait until a node has hashed files of a kept folder."""
+    while True:
+        found = yield read("open_job_folder", reads_as(FolderSetView), params=params, query=query)
+        query = query | {"attempt": found.attempt}
+        if found.set is not None:
+            return _Source(found.set, found.skipped, "read_folder_chunks", query)
+
+
+def _uncollected(params: dict[str, str], task: int) -> Flow[_Source | None]:
+    """Return the artifacts that have stayed on their node, if there are any."""
+    query: dict[str, Any] = {"task": task, "uncollected": True}
+    try:
+        page = yield read("list_job_folders", reads_as(FolderPage), params=params, query=query)
+    except (Forbidden, NotFound):  # a narrow token, an older node, or a job without a record
+        return None
+    for node in page.unreachable:
+        _log.warning("node %s is unreachable, and may have uncollected artifacts", node)
+    if not page.items:
+        return None
+    if page.items[0].was_lost:
+        _log.warning("the artifacts may be incomplete, because their attempt was lost")
+    query = {"task": task, "attempt": page.items[0].attempt, "artifacts": True}
+    return (yield from _kept(params, query))
+
+
+def _read_chunks(
+    call: Call, params: dict[str, str], source: _Source, digests: Sequence[str]
+) -> bytes:
     body = json_of({"digests": digests})
     data: bytes = call(
-        read("read_job_chunks", body_of, params=params, query={"task": task}, body=body)
+        read(source.operation, body_of, params=params, query=source.query, body=body)
     )
     return data
 

@@ -123,11 +123,11 @@ def _requests(pieces: Sequence[Piece]) -> Iterator[list[str]]:
 
 
 def _read(read_chunks: ReadChunks, wanted: list[str]) -> list[Chunk]:
-    """Return all of these chunks, although a node may answer with only the first few."""
+    """Return all of these chunks, although a node may answer with only the first few, or none."""
     chunks: list[Chunk] = []
     while left := wanted[len(chunks) :]:
         more = unbundle(read_chunks(left))
-        if not more or [digest for digest, _ in more] != left[: len(more)]:
+        if [digest for digest, _ in more] != left[: len(more)]:
             raise Corrupt("the node sent chunks that were not requested")
         chunks += more
     return chunks

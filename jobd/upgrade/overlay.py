@@ -43,6 +43,7 @@ REMOTE_KEYS: Final = (
     "node.labels",
     "node.slots",
     "node.wait_when_away",
+    "storage.failed_folders.keep",
     "storage.files.max_percent",
     "storage.history.parquet",
     "storage.history.retention",

@@ -31,6 +31,7 @@ from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.runner import MakeRunner, Runner
 from actors.backends.job_supervisor.supervisor import LINGER_S, Supervisor
 from actors.backends.process_title import set_title
+from actors.core.files.work_port import WORK_ROOT
 
 _PR_SET_CHILD_SUBREAPER: Final = 36
 _PR_SET_NO_NEW_PRIVS: Final = 38
@@ -73,7 +74,7 @@ def _containers(host: str, owner: str, data: Path, poller: Poller, _: Children) 
 
     set_title("jobd: containers", "jobd: containers")
     engine = open_engine(host, owner, data)
-    return Containers(engine, Images(engine, data / "images"), poller)
+    return Containers(engine, Images(engine, data / "images"), poller, data.parent / WORK_ROOT)
 
 
 def _named(runner: str, title: str, poller: Poller, children: Children) -> Runner:

@@ -237,6 +237,7 @@ class Attempt:
         obstacle: str = "",
         image: str = "",
         artifacts_error: str = "",
+        left_in: str = "",
     ) -> None:
         """Report the end; `reason` and `detail` count unless there was another cause."""
         now_ms = _now_ms()
@@ -265,6 +266,7 @@ class Attempt:
             obstacle=obstacle if self.cause is None else "",
             image=image,
             artifacts_error=artifacts_error,
+            left_in=left_in,
         )
         self._report(self._with_output(exit_record))
 

@@ -5,10 +5,13 @@ from __future__ import annotations
 from collections.abc import AsyncGenerator, Callable
 from typing import Final, Literal
 
+WORK_ROOT: Final = "work"  # in the data directory
 # The names in an attempt's directory, which the node shares with the job supervisor.
 FILES: Final = "files"
 ENTRIES: Final = "entries"
 ARCHIVE: Final = "artifacts.tar"
+MOUNTED: Final = "mounted"  # the kept files of a container of containerd
+IN_ENGINE: Final = "in-engine"  # an empty file: Docker or Podman keeps the working directory
 PARTIAL: Final = ".part"  # follows the name of a file that is still arriving
 
 # new: the attempt has never run. restarted: it was made ready before the machine last started.

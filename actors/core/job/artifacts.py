@@ -12,12 +12,16 @@ Rules:
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from typing import Final
+
 import msgspec
 from msgspec.structs import replace
 
 from actors.core.job import launch
 from actors.core.job.finish import LOST, Ending
-from actors.core.job.work import put
+from actors.core.job.work import brief, put
+from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.txn import Txn, at
 from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import ExitRecord
@@ -26,6 +30,8 @@ from actors.model.job import Attempt
 from actors.model.job_files import JobResult
 from actors.model.keys import Key
 from actors.model.spec import JobSpec
+
+SKIPPED_TOLD: Final = 8
 
 
 class Collected(msgspec.Struct, frozen=True):
@@ -61,6 +67,12 @@ def release_gpus(view: View, attempt_key: Key[Attempt], now_ms: int) -> Txn | No
     return Txn((at(attempt_key, entry.revision),), (freed,), now_ms=now_ms)
 
 
+def how_to_fetch(attempt: str) -> str:
+    """Return the remedy for artifacts that stay on their node (rule 3)."""
+    job_id = keys.attempt_parts(attempt)[0]
+    return f"for a day, `jobctl job download {job_id}` gets them from its node"
+
+
 def with_artifacts(ending: Ending, collected: Collected) -> Ending:
     """Return an attempt's ending once its artifacts have been collected, or could not be."""
     ending = replace(ending, result=collected.result)
@@ -82,9 +94,35 @@ def with_artifacts(ending: Ending, collected: Collected) -> Ending:
     return replace(ending, detail="; ".join(filter(None, notes)))
 
 
+def first_skipped(skipped: Sequence[tuple[str, str]]) -> tuple[str, ...]:
+    """Describe the first files that were left out of a set, given their paths and the reasons."""
+    told = tuple(brief(": ".join(each)) for each in skipped[:SKIPPED_TOLD])
+    others = len(skipped) - len(told)
+    return (*told, f"{others:,} more") if others else told
+
+
+def has_own_folder(spec: JobSpec) -> bool:
+    """Return whether a job works in a folder that its node would delete."""
+    files = JOB_TYPES[spec.type].files
+    return spec.placement.pool is None and (
+        files == "container" or (files == "directory" and not spec.cwd)
+    )
+
+
+def keeps_folder(spec: JobSpec, exit_: ExitRecord, ending: Ending) -> bool:
+    """Return whether the user may want to look into the folder of an attempt that ends so."""
+    if not has_own_folder(spec) or exit_.reason == "spawn":
+        return False
+    if ending.outcome == "succeeded":
+        return ending.result is not None and bool(ending.result.unmatched)
+    return ending.outcome == "failed" or ending.reason == "total_timeout"
+
+
 def is_uncollected(view: View, attempt: str, spec: JobSpec, exit_: ExitRecord | None) -> bool:
     """Return whether an attempt that is gone may have artifacts that no result has (rule 3)."""
     if spec.artifacts is None or (exit_ is not None and not has_artifacts(spec, exit_)):
+        return False
+    if spec.placement.pool is None and not has_own_folder(spec):  # they stay in its `cwd`
         return False
     job_id, index, n = keys.attempt_parts(attempt)
     result = view.get(keys.result(job_id, index))

@@ -255,6 +255,7 @@ class ExitRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     obstacle: str = ""  # what kept it from starting, where `spawn` can be told more exactly
     image: str = ""  # the digest of the image that a container ran
     artifacts_error: str = ""  # why the artifacts could not be copied out of a container
+    left_in: str = ""  # the temporary working directory, if a failure has left files in it
 
 
 class RunningContainer(msgspec.Struct, frozen=True, array_like=True):

@@ -40,6 +40,7 @@ from jobd.api.gateway.groups import Groups
 from jobd.api.gateway.handout import Handout
 from jobd.api.gateway.hooks import Hooks
 from jobd.api.gateway.job_files import JobFiles
+from jobd.api.gateway.job_folders import JobFolders
 from jobd.api.gateway.jobs import Jobs
 from jobd.api.gateway.kv import KeyValues
 from jobd.api.gateway.logins import Logins
@@ -90,6 +91,7 @@ class Gateway:
         self.secrets = Secrets(vault, state, writer, clock=clock)
         self.jobs = Jobs(repeats, self._check_spec)
         self.job_files = JobFiles(repeats, own.files)
+        self.job_folders = JobFolders(host, state, peers, own.files)
         self.audit = audit
         self.past = NodeHistory(host, history, self._others)
         self.cluster = Cluster(repeats, peers, contact, self._others, own)

@@ -43,6 +43,11 @@ class JobFiles:
             remedy = "A job keeps files only if its spec has `artifacts`."
         elif job is not None and job.noun.state not in TERMINAL:
             remedy = "Artifacts are collected when an attempt ends; wait for the job."
+        elif job is not None and job.noun.reason == "artifacts":
+            remedy = (
+                "They could not be collected. While their node keeps them, `jobctl job download "
+                f"{job_id}` gets them, and `jobctl job files {job_id} --folder` lists them."
+            )
         else:
             remedy = "Check the id. The job may never have started, or its artifacts have expired."
         whose = f"task {task} of job" if task else "job"

@@ -30,6 +30,7 @@ from actors.core.history.history_port import (
 from actors.core.history.job_tally import Tally
 from actors.core.history.past_job import PastJob
 from actors.errors import ActorDied, AskTimeout, DeadLetter, InvalidInput, JobdError, Unavailable
+from actors.execution.folder_keeper import ForgetFolders
 from actors.execution.run_log import Forget
 from actors.history.recorder import CatchUp
 from actors.history.store import QUERIES, READER, WRITER
@@ -133,6 +134,7 @@ class NodeHistory:
 
     async def _delete_here(self, job_id: str) -> bool:
         self._host.tell(addresses.RUN_LOG, Forget(job_id))
+        self._host.tell(addresses.FOLDERS, ForgetFolders(job_id))
         there: bool = await self._ask(WRITER, DeleteJob(job_id), False, timeout_s=_DELETE_S)
         return there
 

@@ -33,8 +33,8 @@ from jobd.api.routing.route import Route
 if TYPE_CHECKING:
     from jobd.api.gateway.gateway import Gateway
 
-_BYTES: Final = "application/octet-stream"
-_TAR: Final = "application/x-tar"
+BYTES: Final = "application/octet-stream"
+TAR: Final = "application/x-tar"
 _TYPES: Final[dict[str, Literal["file", "folder", "link"]]] = {
     "file": "file",
     "directory": "folder",
@@ -139,9 +139,14 @@ async def list_job_files(call: Call[FilesQuery, None]) -> Reply:
     job_id, query = call.path("id"), call.query
     after, limit = read_cursor(query), query.limit
     _, entries = await _selected(call.gateway, job_id, query.task, query.path, after, limit + 1)
-    page = entries[:limit]
-    cursor = make_cursor(page[-1].path, query) if len(entries) > limit else None
-    return Reply(JobFilePage([_file_view(entry) for entry in page], cursor))
+    return Reply(file_page(entries, query))
+
+
+def file_page(entries: list[FileEntry], query: ListQuery) -> JobFilePage:
+    """Return a page of entries. One entry beyond the limit shows that there is another page."""
+    page = entries[: query.limit]
+    cursor = make_cursor(page[-1].path, query) if len(entries) > query.limit else None
+    return JobFilePage([_file_view(entry) for entry in page], cursor)
 
 
 def _file_view(entry: FileEntry) -> JobFileView:
@@ -168,7 +173,7 @@ async def get_job_file(call: Call[FileQuery, None]) -> Pieces:
         raise InvalidInput(f"the offset is beyond the file's {entry.size_bytes} bytes")
     name = entry.path.rpartition("/")[2]
     pieces = call.gateway.job_files.read(digest, entry, offset)
-    return Pieces(pieces, _BYTES, entry.size_bytes - offset, name)
+    return Pieces(pieces, BYTES, entry.size_bytes - offset, name)
 
 
 async def get_job_archive(call: Call[ArchiveQuery, None]) -> Pieces:
@@ -176,7 +181,7 @@ async def get_job_archive(call: Call[ArchiveQuery, None]) -> Pieces:
     job_id, files = call.path("id"), call.gateway.files
     digest, entries = await _selected(call.gateway, job_id, call.query.task, call.query.path)
     size_bytes = await beside_loop(lambda: tar_size(entries))
-    return Pieces(files.tar(digest, entries), _TAR, size_bytes, f"{job_id}.tar")
+    return Pieces(files.tar(digest, entries), TAR, size_bytes, f"{job_id}.tar")
 
 
 async def read_job_chunks(call: Call[TaskQuery, ChunksBody]) -> Reply:
@@ -241,7 +246,7 @@ ROUTES: Final = (
         "Download one of a job's files",
         query=FileQuery,
         returns=bytes,
-        produces=_BYTES,
+        produces=BYTES,
         errors=_ELSEWHERE,
         subject=own_job,
     ),
@@ -253,7 +258,7 @@ ROUTES: Final = (
         "Download a job's files as a tar archive",
         query=ArchiveQuery,
         returns=bytes,
-        produces=_TAR,
+        produces=TAR,
         errors=_ELSEWHERE,
         subject=own_job,
     ),
@@ -266,7 +271,7 @@ ROUTES: Final = (
         query=TaskQuery,
         body=ChunksBody,
         returns=bytes,
-        produces=_BYTES,
+        produces=BYTES,
         errors=_ELSEWHERE,
         subject=own_job,
     ),

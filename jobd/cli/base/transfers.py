@@ -10,7 +10,7 @@ from typing import Any, Final
 from actors.core.text.sizes import size_text
 from actors.errors import Conflict, InvalidInput, JobdError, NotFound, ReadOnly, TooLarge
 from jobd.cli.base import failure
-from jobd.cli.base.client import Client, Refused
+from jobd.cli.base.client import Client, Refused, target_of
 from jobd.cli.base.failure import Failure
 from jobd.cli.base.output import note
 from jobd.cli.base.progress import FIRST_S, StatusLine
@@ -49,6 +49,11 @@ class HttpTransfers:
     def read_chunks(self, job_id: str, task: int, digests: Sequence[str]) -> bytes:
         """Return a bundle with the first of these chunks of a job's files."""
         path = f"/jobs/{job_id}/chunks?task={task}"
+        return self._client.transfer("POST", path, {"digests": digests}).body
+
+    def read_folder(self, job_id: str, query: dict[str, Any], digests: Sequence[str]) -> bytes:
+        """Return a bundle with the first of these chunks of a kept folder, or an empty bundle."""
+        path = target_of(f"/jobs/{job_id}/folder/chunks", query)
         return self._client.transfer("POST", path, {"digests": digests}).body
 
     def read_listing_chunk(self, digest: str, chunk: str) -> bytes:

@@ -13,10 +13,11 @@ import click
 from actors.core.text.sizes import size_text
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import JOB
-from jobd.cli.base.failure import NOT_FOUND, Failure
+from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
 from jobd.cli.base.options import cursor_option, limit_option
 from jobd.cli.base.output import Column, note, output_option, print_items
 from jobd.cli.base.session import Session, pass_session
+from jobd.cli.jobs.job_folder import kept_sets, mention_folder, open_folder, uncollected_sets
 from jobd.cli.jobs.job_results import task_option
 from jobd.cli.jobs.leaving import staying_for_results
 from jobd.cli.specs.job_spec import with_slashes
@@ -33,10 +34,31 @@ _COLUMNS: Final[tuple[Column, ...]] = (
     ("LINK TO", lambda item: item["target"]),
 )
 
+_folder_option = click.option(
+    "--folder",
+    "is_kept",
+    is_flag=True,
+    help="Read the working directory that the node keeps after a failure or an unmatched pattern.",
+)
+_attempt_option = click.option(
+    "--attempt",
+    type=click.IntRange(1),
+    help="With --folder, the number of the attempt.  [default: the latest that has a folder]",
+)
+
+
+def _kept_query(is_kept: bool, attempt: int | None, paths: Sequence[str]) -> dict[str, Any] | None:
+    """Return the query for `--folder`, or None without that flag. Raises Failure."""
+    if attempt is not None and not is_kept:
+        raise Failure("--attempt works only with --folder", exit_code=USAGE)
+    return {"attempt": attempt, "path": tuple(paths)} if is_kept else None
+
 
 @click.command()
 @click.argument("reference", metavar="JOB", type=JOB)
 @click.argument("path", required=False)
+@_folder_option
+@_attempt_option
 @task_option
 @limit_option
 @cursor_option
@@ -46,14 +68,19 @@ def files(
     session: Session,
     reference: str,
     path: str | None,
+    is_kept: bool,
+    attempt: int | None,
     task: int,
     limit: int,
     cursor: str | None,
     form: str,
 ) -> None:
     """List the files that a job has left, or those at or below PATH."""
-    query = {"path": path, "task": task, "limit": limit, "cursor": cursor}
-    body = session.client.read(f"/jobs/{session.job_id(reference)}/files", query).json
+    job_id, route, query = session.job_id(reference), "files", {"path": path, "task": task}
+    if kept := _kept_query(is_kept, attempt, [path] if path else []):
+        route, query = "folder/files", open_folder(session.client, job_id, query | kept)["folder"]
+    query |= {"limit": limit, "cursor": cursor}
+    body = session.client.read(f"/jobs/{job_id}/{route}", query).json
     print_items(form, body, kind="file", columns=_COLUMNS, key="path")
     if body["next_cursor"] and form in ("table", "wide"):
         note(f"jobctl: there are more results; continue with --cursor {body['next_cursor']}")
@@ -74,6 +101,8 @@ def files(
     type=click.IntRange(min=0),
     help="Download only this task's files.  [default: all, each task into a numbered folder]",
 )
+@_folder_option
+@_attempt_option
 @click.option("--force", is_flag=True, help="Replace local files whose contents differ.")
 @pass_session
 def download(
@@ -82,22 +111,29 @@ def download(
     paths: tuple[str, ...],
     folder: Path,
     task: int | None,
+    is_kept: bool,
+    attempt: int | None,
     force: bool,
 ) -> None:
-    """Download the files that a job has left as artifacts.
+    """Download the files that a job has left as artifacts, or in its kept folder.
 
     A PATH is a file, a folder or a glob pattern. Without one, all files are downloaded. If a
-    download is interrupted, run the same command again to resume it.
+    download is interrupted, run the same command again to resume it. Artifacts that could not be
+    collected come from the job's node.
 
     If you have edited a file that the job left as it was sent, your version stays, even with
     --force.
     """
-    job_id = session.job_id(reference)
-    unmatched = fetch_files(session.client, job_id, paths, folder, task=task, overwrite=force)
+    kept, job_id = _kept_query(is_kept, attempt, paths), session.job_id(reference)
+    unmatched = fetch_files(
+        session.client, job_id, paths, folder, task=task, kept=kept, overwrite=force
+    )
     if unmatched:
+        if not is_kept:
+            mention_folder(session.client, job_id)
         raise Failure(
             f"the files of job {job_id} contain no {', '.join(unmatched)}",
-            remedy=f"`jobctl job files {job_id}` lists them.",
+            remedy=f"`jobctl job files {job_id}{' --folder' * is_kept}` lists them.",
             exit_code=NOT_FOUND,
         )
 
@@ -116,8 +152,15 @@ def get_after_end(client: Client, job: dict[str, Any], before: Before | None) ->
 
     If the job failed, a failure of the download is only reported, so the job's exit code is kept.
     """
-    if before is None or not job["started_at"]:
+    if not job["started_at"]:
         return
+    is_unmatched = before is not None and not _get(client, job, before)
+    if is_unmatched or job["state"] == "failed":
+        mention_folder(client, job["id"])
+
+
+def _get(client: Client, job: dict[str, Any], before: Before) -> bool:
+    """Download the paths of `--get`, and return whether all of them have matched."""
     again = f"Run `jobctl job download {job['id']}` to try the download again."
     try:
         with staying_for_results(client, job["id"]):
@@ -129,9 +172,10 @@ def get_after_end(client: Client, job: dict[str, Any], before: Before | None) ->
         note(
             f"jobctl: {failure.cause}", *([] if failure.exit_code == NOT_FOUND else [f"  {again}"])
         )
-    else:
-        for path in unmatched:
-            note(f"jobctl: warning: the job left no file that matches {path!r}")
+        return False
+    for path in unmatched:
+        note(f"jobctl: warning: the job left no file that matches {path!r}")
+    return not unmatched
 
 
 def fetch_files(
@@ -141,6 +185,7 @@ def fetch_files(
     folder: Path,
     *,
     task: int | None = None,
+    kept: dict[str, Any] | None = None,
     before: Before | None = None,
     overwrite: bool = False,
 ) -> list[str]:
@@ -150,9 +195,7 @@ def fetch_files(
     from jobd.files.received import Received
     from jobd.files.sent_sets import Sent
 
-    results = [each for each in _results(client, job_id) if task in (None, each["task"])]
-    if not results:  # the node knows why there are none
-        client.get(f"/jobs/{job_id}/files", task=task, limit=1)
+    results = kept_sets(client, job_id, task, kept) if kept else _artifacts(client, job_id, task)
     job = client.find(f"/jobs/{job_id}")
     is_fan_out = job["tasks"] > 1 if job else any(result["task"] for result in results)
     is_numbered = task is None and is_fan_out
@@ -161,7 +204,9 @@ def fetch_files(
 
     def plan(result: dict[str, Any]) -> Download:
         return Download(
-            partial(transfers.read_chunks, job_id, result["task"]),
+            partial(transfers.read_folder, job_id, result["folder"])
+            if "folder" in result
+            else partial(transfers.read_chunks, job_id, result["task"]),
             result["set"],
             folder,
             paths,
@@ -213,6 +258,15 @@ def _write(planned: Download, plan_again: Callable[[], Download], tries: int) ->
                 if not (tries := tries - 1):
                     raise
             planned = plan_again()
+
+
+def _artifacts(client: Client, job_id: str, task: int | None) -> list[dict[str, Any]]:
+    """Return the sets of a job's artifacts. An uncollected set replaces an earlier result."""
+    results = [each for each in _results(client, job_id) if task in (None, each["task"])]
+    by_task = {each["task"]: each for each in (*results, *uncollected_sets(client, job_id, task))}
+    if not by_task:  # the node knows why there are none
+        client.get(f"/jobs/{job_id}/files", task=task, limit=1)
+    return list(by_task.values())
 
 
 def _results(client: Client, job_id: str) -> list[dict[str, Any]]:

@@ -30,6 +30,7 @@ from actors.core.supervisor.pools.settings import PoolSettings
 from actors.execution.agent import NodeAgent
 from actors.execution.checkpoints import Checkpoints
 from actors.execution.keep_awake import KeepAwake
+from actors.execution.kept_folders import KeptFolders
 from actors.execution.parent import Execution
 from actors.execution.pool_link import PoolLink
 from actors.execution.scheduler import Scheduler
@@ -68,6 +69,7 @@ def start_execution(
     vault: Vault,
     describe: Callable[[], NodeRecord],
     probe: GpuProbe,
+    kept: KeptFolders,
     cluster: Callable[[], str],
 ) -> None:
     """Spawn the actors that run attempts, under one parent. `ports` are by executor."""
@@ -75,8 +77,6 @@ def start_execution(
     start_gpus(actors, state, node, probe, settings.gpu)
     pool_link = partial(PoolLink, view=state, cluster=cluster, open_secret=vault.open)
     _start_links(actors, directory.path, ports, settings.pools, pool_link)
-    checkpoints = directory.path / "checkpoints"
-    actors.spawn(addresses.CHECKPOINTS, lambda: Checkpoints(CheckpointDirectories(checkpoints)))
     job_types, cores = _configured(settings, directory.path), len(os.sched_getaffinity(0))
     offers = {t.name: Offer(t.slots or cores) for t in job_types.values() if t.slots is not None}
     cards = partial(_cards, actors)
@@ -89,9 +89,9 @@ def start_execution(
         job_types=job_types,
         cards=cards,
         is_worker=peers.is_worker,
-        checkpoints=str(checkpoints),
+        checkpoints=_start_checkpoints(actors, directory.path / "checkpoints"),
         check_volumes=with_checked_volumes,
-        workspaces=start_workspaces(actors, state, peers, directory.path, settings, vault),
+        workspaces=start_workspaces(actors, state, peers, directory.path, settings, vault, kept),
     )
     scheduler = partial(
         Scheduler, state, peers, total=capacity, offers=offers, cards=cards, free_port=free_port
@@ -114,6 +114,11 @@ def start_execution(
         parent,
     )
     _keep_awake(actors, ports, LogindLock() if own.keep_awake else None)
+
+
+def _start_checkpoints(actors: PinnedActors, root: Path) -> str:
+    actors.spawn(addresses.CHECKPOINTS, lambda: Checkpoints(CheckpointDirectories(root)))
+    return str(root)
 
 
 def _add_slot(actors: PinnedActors, slot: Callable[..., ExecutorSlot], index: int) -> None:

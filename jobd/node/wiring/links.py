@@ -21,6 +21,7 @@ from actors.core.topic.messages import COPY_TYPES
 from actors.core.topic.requests import REQUEST_TYPES
 from actors.core.tunnel import TUNNEL_TYPES
 from actors.errors import Forbidden
+from actors.execution.folder_keeper import FOLDER_TYPES
 from actors.files.messages import FILE_TYPES
 from actors.model import keys
 from actors.model.epoch import Epoch
@@ -46,6 +47,7 @@ NODE_TYPES: Final = (
     ReadRange,
     *COPY_TYPES,
     *FILE_TYPES,
+    *FOLDER_TYPES,
     *FORMATION_TYPES,
     *JOIN_TYPES,
     *PEER_TYPES,

@@ -40,6 +40,7 @@ from actors.core.timing.cluster_clock import ClusterClock
 from actors.errors import DataDirectory, JobdError, StorageFailed
 from actors.execution.agent import ClaimsForbidden, Leave
 from actors.execution.gpus import Gpus
+from actors.execution.kept_folders import KeptFolders
 from actors.files.node_files import NodeFiles
 from actors.files.spare_sets import SpareSets
 from actors.history.audit_trail import AuditTrail
@@ -111,6 +112,7 @@ from jobd.node.wiring.tls import NodeTls
 from jobd.node.wiring.topics import open_topic_log, start_topics
 from jobd.node.wiring.tunnels import open_tunnels
 from jobd.node.wiring.upgrades import FORMATS, NodeUnderChange
+from jobd.node.wiring.workspaces import open_kept_folders
 from jobd.release.installed import own_release
 from jobd.tunnel.door import TunnelDoor
 from jobd.upgrade.machine import LocalMachine
@@ -272,6 +274,7 @@ class Node:
             vault=self._vault,
             describe=self._describe,
             probe=self._probe,
+            kept=self._kept_folders(),
             cluster=lambda: self._group.epoch.cluster,
         )
         start_pool_leases(actors, state, self.peers.node, self._config.execution.pools)
@@ -279,6 +282,12 @@ class Node:
         self._expose()
         self._follow_upgrades()
         self.gateway.changes.follow()
+
+    def _kept_folders(self) -> KeptFolders:
+        data = self._directory.path
+        kept = open_kept_folders(self.state, self.files, self.host.clock, data, self._config)
+        self._disk_users.append(kept)
+        return kept
 
     def _follow_upgrades(self) -> None:
         node = NodeUnderChange(self.host, self._actors, self.state)

@@ -2,29 +2,61 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+import asyncio
+import os
+from collections.abc import Callable, Sequence
 from functools import partial
+from itertools import filterfalse
 from pathlib import Path
 from typing import Final
 
 from actors import addresses
+from actors.backends.container_engine import engine_sockets, find_engine
+from actors.backends.engine_address import is_cri
 from actors.backends.fetch.downloads import download
 from actors.backends.fetch.session import Allowed
+from actors.backends.kept_directories import KeptDirectories, KeptVolumes
 from actors.backends.s3 import S3Objects
 from actors.backends.work_directories import WorkDirectories
 from actors.core.cluster.peers import Peers
+from actors.core.files.work_port import WORK_ROOT
 from actors.core.security.sealing import Vault
 from actors.core.security.url_policy import parse_networks
 from actors.core.store.view import View
-from actors.errors import InvalidInput, NotFound
-from actors.execution.workspaces import Workspaces, WorkSweeper
+from actors.errors import InvalidInput, NotFound, Unavailable
+from actors.execution.folder_keeper import FolderKeeper
+from actors.execution.kept_folders import KeptFolders
+from actors.execution.workspaces import Workspaces
+from actors.files.node_files import NodeFiles
 from actors.homes.results import ResultHome
-from jobd.config import ExecutionSection
+from actors.runtime import Clock
+from jobd.config import Config, ExecutionSection
 from jobd.config_sections.s3 import S3Section
 from jobd.node.wiring.actors import PinnedActors
 from jobd.node.wiring.files import FILES
 
 _KEY: Final = "execution.download_networks"
+
+
+def open_kept_folders(
+    view: View, files: NodeFiles, clock: Clock, data: Path, config: Config
+) -> KeptFolders:
+    """Return the service for the folders that outlive their attempts."""
+    sockets = engine_sockets(config.execution.container.address, os.environ)
+    store = KeptDirectories(WorkDirectories(data / WORK_ROOT), partial(_volumes, sockets))
+    return KeptFolders(store, view, files.threads, clock, config.storage.failed_folders.keep_ms)
+
+
+def _volumes(sockets: Sequence[str]) -> KeptVolumes:
+    """Connect to Docker or Podman, from a thread. Only then does the node import their package."""
+    from actors.backends.job_supervisor.containers.docker.kept_volumes import DockerVolumes
+
+    if (address := asyncio.run(find_engine(filterfalse(is_cri, sockets)))) is None:
+        raise Unavailable(
+            "the container engine that has the job's folder is not running",
+            remedy="`jobctl node doctor NODE` checks the engine.",
+        )
+    return DockerVolumes(address)
 
 
 def start_workspaces(
@@ -34,14 +66,15 @@ def start_workspaces(
     data: Path,
     settings: ExecutionSection,
     vault: Vault,
+    kept: KeptFolders,
 ) -> Workspaces:
     """Spawn the actors that delete old results and directories, and return the slots' service."""
-    directories = WorkDirectories(data / "work")
+    directories = WorkDirectories(data / WORK_ROOT)
     actors.spawn(addresses.RESULTS, lambda: ResultHome(view, peers))
-    actors.spawn(addresses.WORK_SWEEPER, lambda: WorkSweeper(view, directories))
+    actors.spawn(addresses.FOLDERS, lambda: FolderKeeper(kept))
     allowed = Allowed(parse_networks(settings.download_networks), _KEY)
     open_objects = partial(_open_objects, settings.s3, vault)
-    return Workspaces(directories, data / FILES, partial(download, allowed), open_objects)
+    return Workspaces(directories, data / FILES, partial(download, allowed), open_objects, kept)
 
 
 def _open_objects(settings: S3Section, vault: Vault, check: Callable[[], None]) -> S3Objects:

@@ -4,14 +4,20 @@ from __future__ import annotations
 
 import os
 import random
+import shutil
 import signal
-import subprocess
 
 import pytest
 
 from tests.integration.containers.test_containers import lines, submit
 from tests.integration.containers.test_recovery import kill_node_and_supervisor, running_job
-from tests.integration.job_files.conftest import artifacts, succeeded, upload, work_directories
+from tests.integration.job_files.conftest import (
+    artifacts,
+    kept_files,
+    succeeded,
+    upload,
+    work_directories,
+)
 from tests.integration.node_process import until
 
 pytestmark = pytest.mark.slow
@@ -30,6 +36,24 @@ def test_any_user_can_work_with_the_files_and_nothing_is_left_behind(engine, nod
     job_id = submit(node, "./train", user="1234", files=files, artifacts=["model/", "*.csv", "x/y"])
     assert artifacts(node, succeeded(node, job_id)) == {"a.csv": b"/jobd/work\n", "model/w": LARGE}
     assert node.job(job_id)["detail"] == "no artifact matches x/y"
+    assert kept_files(node, job_id, "path=data") == {"data/no": b""}
+    node.call("DELETE", f"/jobs/{job_id}")
+    until(lambda: is_cleared(engine, node, job_id))
+
+
+def test_the_folder_of_a_failed_container_is_kept_without_the_container(engine, node):
+    script = (
+        "mkdir a; mv in a/w; echo 1 > a.txt; ln -s /bin bin; ln -s ../../bin/busybox up; exit 3"
+    )
+    job_id = submit(node, script, files=[upload(node, {"in": LARGE})])
+    assert node.ended(job_id)["state"] == "failed"
+    assert kept_files(node, job_id) == {"a/w": LARGE, "a.txt": b"1\n"}
+    outside = "path=bin&path=bin/busybox&path=up&path=../../bin"
+    assert kept_files(node, job_id, f"path=a.txt&{outside}") == {"a.txt": b"1\n"}
+    until(lambda: all(n.endswith(".folder") for n in engine.containers() if job_id in n))
+    (directory,) = work_directories(node, job_id)
+    shutil.rmtree(directory)  # as if the node had deleted it while the engine was away
+    kill_node_and_supervisor(node)
     until(lambda: is_cleared(engine, node, job_id))
 
 
@@ -87,8 +111,12 @@ def test_artifacts_survive_the_death_of_the_node_and_its_job_supervisor(engine, 
     until(lambda: is_cleared(engine, node, job_id))
 
 
-def test_a_container_whose_artifacts_cannot_be_copied_out_is_kept(engine, node, tmp_path):
-    job_id = running_job(node, "echo w > model; echo up; sleep 600", artifacts=["model"])
+def test_artifacts_that_cannot_be_copied_out_download_after_a_restart(
+    engine, node, jobctl, tmp_path
+):
+    job_id = running_job(
+        node, "echo w | tee model > other; echo up; sleep 600", artifacts=["model"]
+    )
     (directory,) = work_directories(node, job_id)
     (directory / "artifacts.tar.part").symlink_to("/dev/full")
     (name,) = [name for name in engine.containers() if job_id in name]
@@ -96,10 +124,10 @@ def test_a_container_whose_artifacts_cannot_be_copied_out_is_kept(engine, node, 
     job = node.ended(job_id)
     assert (job["state"], job["reason"]) == ("failed", "artifacts")
     assert "No space left on device" in job["detail"]
-    rescue = job["detail"].split("`")[1].removeprefix("sudo ")
-    environment = getattr(engine, "client_environment", None)
-    subprocess.run(rescue, shell=True, cwd=tmp_path, env=environment, check=True)
-    assert [each.read_text() for each in tmp_path.rglob("model")] == ["w\n"]
+    kill_node_and_supervisor(node)
+    succeeded(node, submit(node, "true"))
+    ran = jobctl(*job["detail"].split("`")[1].split()[1:], "--to", str(tmp_path))
+    assert {each.name: each.read_text() for each in tmp_path.iterdir()} == {"model": "w\n"}, ran.err
 
 
 def test_a_copy_that_fails_in_the_middle_of_a_large_file_ends_its_job(engine, node):

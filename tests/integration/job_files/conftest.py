@@ -52,7 +52,16 @@ def fetch(node: NodeProcess, path: str, body: bytes | None = None) -> tuple[int,
 
 def artifacts(node: NodeProcess, job_id: str, query: str = "") -> dict[str, bytes]:
     """Download a job's archive, and return its regular files."""
-    status, _, body = fetch(node, f"/jobs/{job_id}/archive?{query}")
+    return _files_in(node, f"/jobs/{job_id}/archive?{query}")
+
+
+def kept_files(node: NodeProcess, job_id: str, query: str = "") -> dict[str, bytes]:
+    """Download the archive of a job's kept folder, and return its regular files."""
+    return _files_in(node, f"/jobs/{job_id}/folder/archive?{query}")
+
+
+def _files_in(node: NodeProcess, path: str) -> dict[str, bytes]:
+    status, _, body = fetch(node, path)
     assert status == 200, body
     with tarfile.open(fileobj=io.BytesIO(body)) as tar:
         return {each.name: tar.extractfile(each).read() for each in tar if each.isreg()}

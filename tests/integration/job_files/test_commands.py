@@ -13,6 +13,7 @@ from actors.core.files.listing import read_listing
 from tests.integration.job_files.conftest import (
     artifacts,
     fetch,
+    kept_files,
     succeeded,
     upload,
     work_directories,
@@ -154,8 +155,8 @@ def test_artifacts_that_cannot_be_kept_fail_the_job_and_stay_on_the_node(node):
     succeeded(node, node.submit(cmd="true", artifacts=["."]))  # the slots have moved on
     (directory,) = work_directories(node, job["id"])
     assert "FILE_SET_BYTES" in job["detail"]
-    assert str(directory) in job["detail"]
-    assert (directory / "files" / "model").read_text() == "weights\n"
+    assert f"jobctl job download {job['id']}" in job["detail"]
+    assert kept_files(node, job["id"], "path=model") == {"model": b"weights\n"}
     (directory / "files" / "sparse").unlink()
 
 

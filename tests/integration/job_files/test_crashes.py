@@ -7,7 +7,7 @@ import time
 
 import pytest
 
-from tests.integration.job_files.conftest import artifacts, succeeded, work_directories
+from tests.integration.job_files.conftest import artifacts, kept_files, succeeded, work_directories
 from tests.integration.node_process import until
 
 
@@ -35,9 +35,11 @@ def test_files_from_before_a_restart_of_the_machine_are_kept_but_not_trusted(nod
     node.start()
     job = node.ended(job_id)
     assert (job["state"], job["reason"]) == ("failed", "node_lost")
-    assert str(directory) in job["detail"]
+    assert f"jobctl job download {job_id}" in job["detail"]
     assert not node.call("GET", f"/jobs/{job_id}/results")["items"]
-    assert (directory / "files" / "model").read_text() == "w\n"
+    (folder,) = node.call("GET", f"/jobs/{job_id}/folders?uncollected=true")["items"]
+    assert folder["was_lost"]
+    assert kept_files(node, job_id, "artifacts=true") == {"model": b"w\n"}
 
 
 @pytest.mark.slow

@@ -37,7 +37,7 @@ def test_a_cancel_ends_the_wait_and_the_artifacts_stay_on_the_node(node):
     (directory,) = work_directories(node, job_id)
     assert (directory / "files/model").read_text() == "w\n"
     (attempt,) = node.call("GET", f"/jobs/{job_id}/attempts")["items"]
-    assert "(FILE_SETS)" in attempt["detail"] and "they stay on its node" in attempt["detail"]
+    assert "(FILE_SETS)" in attempt["detail"] and "gets them from its node" in attempt["detail"]
 
 
 def test_the_wait_is_explained(node):

@@ -38,6 +38,10 @@ features:
     title: Artifacts
     refused:
       js: a job of type js has no working directory, so no artifacts
+  kept_folder:
+    title: "[A kept folder](../guides/files.md#look-into-a-failed-job) after a failure or an unmatched pattern"
+    refused:
+      js: a job of type js has no working directory, so no artifacts
   pipeline_step:
     title: "[Pipeline steps](../guides/pipelines.md) that pass on their output"
   fan_out:

@@ -26,7 +26,7 @@ from jobd.cli.base.tunnels import open_tunnel
 from jobd.cli.jobs.job_forward import Forward, check_forwards
 from jobd.dev.free_port import free_port
 from tests.integration.containers.engines import Engine, running_engine
-from tests.integration.job_files.conftest import artifacts, succeeded
+from tests.integration.job_files.conftest import artifacts, kept_files, succeeded
 from tests.integration.job_types.programs import spec_of
 from tests.integration.node_process import NodeProcess, Refused, until
 from tests.integration.tunnels.forwards import Listening, client_of, forwarded
@@ -92,6 +92,10 @@ class Cell:
     def artifacts(self):
         job_id = succeeded(self.node, self.submit("write", artifacts=["out.txt"]))
         assert artifacts(self.node, job_id) == {"out.txt": b"made"}
+
+    def kept_folder(self):
+        job_id = succeeded(self.node, self.submit("write", artifacts=["otu.txt"]))
+        assert kept_files(self.node, job_id, "path=*.txt") == {"out.txt": b"made"}
 
     def pipeline_step(self):
         echo = spec_of(self.node, self.type, "echo", {})

@@ -92,6 +92,8 @@ COMMANDS = {
     "list_job_files": "job files",
     "get_listing_chunk": "job download",
     **dict.fromkeys(["list_results", "read_job_chunks"], "job download"),
+    **dict.fromkeys(["list_job_folders", "open_job_folder", "read_folder_chunks"], "job download"),
+    "list_folder_files": "job files",
     "list_jobs": "job list",
     "list_gpus": "gpu list",
     "list_pools": "pool list",
@@ -172,7 +174,9 @@ EXEMPT = {
     **dict.fromkeys(["create_session", "end_session", "get_session"], "for browsers"),
     **dict.fromkeys(["fetch_batches", "produce_batch"], "for the client library"),
     **dict.fromkeys(["add_chunks", "put_file_set"], "`--send`, and `files` in a spec"),
-    **dict.fromkeys(["get_job_archive", "get_job_file"], "for `curl` and browsers"),
+    **dict.fromkeys(
+        ["get_folder_archive", "get_job_archive", "get_job_file"], "for `curl` and browsers"
+    ),
     "upload_archive": "for `curl`, which can't split files into chunks",
     "get_liveness": "a probe for orchestrators and balancers; `status` says more",
     "get_openapi": "a document for programs",

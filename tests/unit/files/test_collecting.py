@@ -150,12 +150,12 @@ def archive_of_ray(top, file):
 
 
 def archive_of_containerd(top, file):
-    cri_files.write_artifacts(top.parents[2], Patterns(["out"]), file)
+    cri_files.write_artifacts(top, Patterns(["out"]), file)
 
 
 @pytest.mark.parametrize("write_to", [archive_of_ray, archive_of_containerd])
 def test_unreadable_entries_in_a_container_or_on_ray_are_named(top, write_to):
-    work = cri_files.work_directory(top)
+    work = cri_files.work_directory(top, top)
     kept, skipped = unreadable_entries(work)
     with without_root():
         write_to(work, archive := io.BytesIO())

@@ -21,6 +21,8 @@ from actors.folders.packing import Packed, pack, walk
 from actors.model import keys
 from actors.model.job_files import Artifacts, FileSource, Upload
 from actors.model.spec import JobSpec
+from jobd.config import Config
+from jobd.node.wiring.workspaces import open_kept_folders
 from tests.small_disk import shrink_disk
 from tests.unit.files.nodes import cluster, pass_time
 from tests.unit.files.test_nodes import MIB, damage, on_loop
@@ -69,8 +71,9 @@ class Bench:
     def __init__(self, node, directory):
         self.node, self.files, self.network = node, node.files, SlowNetwork()
         self.directories = WorkDirectories(directory / "work")
+        self.kept = open_kept_folders(node.state, node.files, node.host.clock, directory, Config())
         self.workspaces = Workspaces(
-            self.directories, directory, self.network.download, lambda _: self.network
+            self.directories, directory, self.network.download, lambda _: self.network, self.kept
         )
 
     def prepare(self, number, spec):
@@ -160,7 +163,7 @@ async def test_the_wait_for_room_among_the_sets_ends(tmp_path):
         problem = (await it.run(1)).problem
         assert "already has 1 file sets (FILE_SETS)" in problem
         assert "FILE_BUSY_WAIT_S" in problem
-        assert problem.endswith(f"they stay on its node in {it.directories.path(attempt(1))}")
+        assert problem.endswith("`jobctl job download a` gets them from its node")
         assert (it.directories.path(attempt(1)) / "files/out").read_text() == "1"
         pass_time([it.node], limits.FILE_PIN_S)
         it.node.open_session()  # wakes the controller

@@ -1,9 +1,8 @@
-"""The directories of attempts: an interrupted fill starts again, and leftovers go after a day."""
+"""The directories of attempts: an interrupted fill starts again, and any tree can be deleted."""
 
 from __future__ import annotations
 
 import os
-import time
 
 import pytest
 
@@ -11,11 +10,10 @@ from actors.backends.checkpoints import CheckpointDirectories
 from actors.backends.work_directories import WorkDirectories
 from actors.core.files.listing import FileEntry, digest_of
 from actors.errors import Cancelled, ReadOnly
-from actors.limits import UNCOLLECTED_KEEP_S
 from jobd.dev.parent import _remove_leftover
 from tests.small_disk import shrink_disk
 
-OPEN, ENDED = "attempt/a/00000/0001", "attempt/b/00000/0001"
+OPEN = "attempt/a/00000/0001"
 DEEP = 1100  # beyond Python's recursion limit, and the longest path
 ENTRIES = [FileEntry("a"), FileEntry("d/b", size_bytes=1, chunks=(digest_of(b"x"),))]
 
@@ -31,18 +29,6 @@ def test_an_attempt_is_ready_only_once_all_of_its_files_are_there(tmp_path):
     directories.fill(OPEN, ENTRIES, None, lambda _: b"x")
     assert directories.stage(OPEN) == "ready"
     assert (directories.path(OPEN) / "files/d/b").read_bytes() == b"x"
-
-
-def test_a_sweep_deletes_a_directory_a_day_after_its_attempt_has_gone(tmp_path):
-    directories, now_ms = WorkDirectories(tmp_path / "work"), int(time.time() * 1000)
-    for attempt in (OPEN, ENDED):
-        directories.fill(attempt, ENTRIES, None, lambda _: b"x")
-    (directories.path(ENDED) / "files/d").chmod(0o500)
-    directories.sweep((), now_ms)  # a stale view, which lacks the open attempt
-    directories.sweep([OPEN], now_ms + (UNCOLLECTED_KEEP_S - 3600) * 1000)
-    assert directories.stage(ENDED) == "ready"
-    directories.sweep([OPEN], now_ms + (UNCOLLECTED_KEEP_S + 3600) * 1000)
-    assert [path.parent.parent.parent.name for path in tmp_path.rglob("b")] == ["a.00000.0001"]
 
 
 def dig(top, outside, levels=DEEP):
@@ -96,13 +82,3 @@ def test_a_fill_stops_when_others_use_up_the_room(tmp_path, monkeypatch):
     with pytest.raises(ReadOnly, match="min_free"):
         WorkDirectories(tmp_path / "work").fill(OPEN, entries, None, read)
     assert max(seen) < 19 * len(piece)
-
-
-def test_a_sweep_deletes_the_partial_archive_of_a_lost_attempt_at_once(tmp_path):
-    directories = WorkDirectories(tmp_path / "work")
-    directories.describe(ENDED, [])
-    (partial := directories.path(ENDED) / "artifacts.tar.part").touch()
-    directories.sweep([ENDED], 0)
-    assert partial.exists()
-    directories.sweep([], 0)
-    assert not partial.exists()

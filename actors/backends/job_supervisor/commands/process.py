@@ -241,7 +241,11 @@ class Process:
         code = os.waitstatus_to_exitcode(self._status)
         reason, detail = self._why(code)
         said = failure if reason == "exit" else Failure(detail)
-        if left := _named(self._left_files()):
+        left, cause, left_in = _named(self._left_files()), self.attempt.cause, ""
+        if left and (code or cause) and cause != "killed":  # its node may keep them
+            left_in = f"{self.attempt.directory}/work"
+            self.attempt.log_note(f"the job has left these files in its folder: {left}")
+        elif left:
             self.attempt.log_note(
                 "the job's temporary working directory is deleted with these files:"
                 f" {left}; to keep them, use `artifacts` or --get"
@@ -256,10 +260,11 @@ class Process:
             signal=-code if code < 0 else None,
             cpu_ms=round((self._usage.ru_utime + self._usage.ru_stime) * 1000),
             max_rss_bytes=_own_rss_bytes(self._usage),
+            left_in=left_in,
         )
 
     def _left_files(self) -> list[str]:
-        """Return the files of the directory that is deleted, without hidden ones and caches."""
+        """Return the files of a temporary working directory, without hidden ones and caches."""
         if self.attempt.launch.command.cwd is not None:
             return []
         try:

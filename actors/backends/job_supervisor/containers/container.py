@@ -15,6 +15,8 @@ Invariants
 3. The journal records that a container may run before it starts, and its result before it is
    removed. A missing container has therefore never run, or was removed by someone else.
 4. A container is always removed. If it may still be running, its end is reported only after that.
+5. A working directory that the node may want to keep is handed over before the end is reported. If
+   that fails, the exited container stays until the next sweep for leftovers.
 """
 
 from __future__ import annotations
@@ -43,11 +45,11 @@ from actors.backends.job_supervisor.containers.output_queue import OutputQueue
 from actors.backends.job_supervisor.containers.problems import NO_ANSWER, REMOVED, CannotStartError
 from actors.backends.job_supervisor.containers.upkeep import remove
 from actors.backends.job_supervisor.containers.volumes import with_volumes_ready
-from actors.backends.job_supervisor.containers.work import copy_out
+from actors.backends.job_supervisor.containers.work import copy_out, has_unmatched
 from actors.backends.job_supervisor.runner import Left
 from actors.core.supervisor.log_record import STDERR
 from actors.core.supervisor.supervisor_protocol import ExitReason
-from actors.limits import OUTPUT_BYTES, UNCOLLECTED_KEEP_S
+from actors.limits import OUTPUT_BYTES
 
 _ENGINE_AWAY_S: Final = 60.0  # a start waits so long for an engine that doesn't answer
 _AGAIN_S: Final = 0.5
@@ -144,6 +146,7 @@ class Container:
         self._on_loop = on_loop
         self._is_new = not self.is_continued
         self._may_have_run = left is not None and left.spawned is not None
+        self._is_removable = True
         self._is_told = False  # that it runs
         self._is_engine_away = False
         self._was_engine_away = False
@@ -174,8 +177,6 @@ class Container:
         else:
             if exit_ is not None:
                 self._ask(listener.ended, exit_)
-                if exit_.artifacts_error:  # the container has the only copy
-                    time.sleep(UNCOLLECTED_KEEP_S)
             self._remove()
         self._tell(listener.removed)
 
@@ -188,7 +189,7 @@ class Container:
         self._answers.acquire()
 
     def _remove(self) -> None:
-        if not self._is_new:
+        if not self._is_new and self._is_removable:
             remove(self._engine, self.attempt.key)
 
     def _run(self) -> Exit | None:
@@ -280,6 +281,9 @@ class Container:
         handle.read_rest()
         work = launch.work
         uncopied = copy_out(handle, work) if work is not None and work.artifacts else ""
+        was_stopped = self.kill_at != NEVER
+        if work is not None and (found.code or uncopied or was_stopped or has_unmatched(work)):
+            self._is_removable = self._engine.keep_folder(self.attempt.key, Path(work.directory))
         if why := handle.loss(was_away=self._was_engine_away):
             raise _LostError(why)
         try:

@@ -121,9 +121,6 @@ class Handle(Protocol):
     def copy_artifacts(self, patterns: Patterns, archive: BinaryIO) -> None:
         """Write the matching files to a tar archive. Raises CopyError, OSError, TarError."""
 
-    def rescue_command(self) -> str:
-        """Return the command with which an operator copies the working directory."""
-
 
 class OnPause(Protocol):
     """Is told of an attempt whose container was paused, or goes on."""
@@ -143,6 +140,16 @@ class Engine(Protocol):
 
     def clear(self, attempt: str) -> None:
         """Kill an attempt's container, and remove it with all that belongs to it alone."""
+
+    def keep_folder(self, attempt: str, directory: Path) -> bool:
+        """Make an attempt's working directory outlast `clear`, for the node to read.
+
+        `directory` is the attempt's directory on the node. Returns False if that is impossible for
+        now, so that the exited container has to stay.
+        """
+
+    def drop_folder(self, attempt: str) -> None:
+        """Remove everything that `keep_folder` has left in the engine."""
 
     def signal(self, container: str, number: int) -> None:
         """Send a signal to the program of a container."""

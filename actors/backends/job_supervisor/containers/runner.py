@@ -12,6 +12,7 @@ import time
 from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
 from functools import partial
+from pathlib import Path
 from typing import Final
 
 from actors.backends.job_supervisor.attempt import NEVER, Attempt
@@ -26,7 +27,7 @@ from actors.backends.job_supervisor.containers.images import Images
 from actors.backends.job_supervisor.containers.meter import Meter
 from actors.backends.job_supervisor.containers.shell import stop_signal
 from actors.backends.job_supervisor.containers.shell_threads import run_shell
-from actors.backends.job_supervisor.containers.upkeep import remove_but, tidy
+from actors.backends.job_supervisor.containers.upkeep import remove_leftovers, tidy
 from actors.backends.job_supervisor.loop_calls import LoopCalls
 from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.runner import Left
@@ -52,7 +53,8 @@ _NO_EXEC: Final = (
 class Containers:
     """The containers that run. Implements `Runner` and `ShellRunner`."""
 
-    def __init__(self, engine: Engine, images: Images, poller: Poller) -> None:
+    def __init__(self, engine: Engine, images: Images, poller: Poller, work: Path) -> None:
+        self._work = work  # the node's directories of attempts
         self._engine = engine
         self._images = images
         self._meter = Meter()
@@ -69,7 +71,7 @@ class Containers:
     def recover(self, left: Sequence[Left]) -> Collection[str]:
         """Keep what `start` can continue, and have all else removed once the engine answers."""
         self._left = {each.attempt: each for each in left if not each.was_restarted}
-        _in_thread(partial(remove_but, self._engine, self._is_known))
+        _in_thread(partial(remove_leftovers, self._engine, self._is_known, self._work))
         _in_thread(partial(self._engine.watch, self._noticed))
         _in_thread(partial(tidy, self._images))
         return tuple(self._left)

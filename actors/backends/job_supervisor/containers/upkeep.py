@@ -5,11 +5,14 @@ from __future__ import annotations
 import time
 from collections.abc import Callable
 from contextlib import suppress
+from itertools import filterfalse
+from pathlib import Path
 from typing import Final
 
 from actors.backends.job_supervisor.containers.engine import Engine, EngineAwayError
 from actors.backends.job_supervisor.containers.images import Images
 from actors.backends.job_supervisor.containers.problems import CannotStartError
+from actors.backends.job_supervisor.spool import directory_name
 
 _AGAIN_S: Final = 1.0
 _TIDY_S: Final = 3600.0
@@ -23,15 +26,24 @@ def remove(engine: Engine, attempt: str) -> None:
     _insist(lambda: engine.clear(attempt))
 
 
-def remove_but(engine: Engine, is_kept: Callable[[str], bool]) -> None:
-    """End and remove all of our containers, except those of some attempts."""
+def remove_leftovers(engine: Engine, is_known: Callable[[str], bool], work: Path) -> None:
+    """End and remove the containers of unknown attempts, now and from time to time.
+
+    An attempt's working directory stays for as long as the node has its directory in `work`.
+    """
 
     def clear() -> None:
-        for attempt in engine.attempts():
-            if not is_kept(attempt):
+        for attempt in filterfalse(is_known, engine.attempts()):
+            directory = work / directory_name(attempt)
+            if not directory.exists():
+                engine.clear(attempt)
+                engine.drop_folder(attempt)
+            elif engine.keep_folder(attempt, directory):
                 engine.clear(attempt)
 
-    _insist(clear)
+    while True:
+        _insist(clear)
+        time.sleep(_TIDY_S)
 
 
 def tidy(images: Images) -> None:

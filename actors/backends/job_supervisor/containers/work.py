@@ -6,6 +6,8 @@ The artifacts become a tar archive that is never unpacked: the node reads it int
 from __future__ import annotations
 
 import tarfile
+from contextlib import suppress
+from pathlib import Path
 from typing import Final
 
 from actors.backends.job_supervisor.containers.engine import CopyError, Handle, Image
@@ -15,6 +17,7 @@ from actors.backends.job_supervisor.work_files import entries_of
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
+from actors.core.files.work_port import ARCHIVE
 from actors.core.supervisor.supervisor_protocol import Launch, Work
 
 WORK: Final = f"/{CONTAINER_WORK}"
@@ -49,8 +52,18 @@ def copy_out(handle: Handle, work: Work) -> str:
             handle.copy_artifacts(Patterns(work.artifacts), archive)
     except (CopyError, OSError, tarfile.TarError) as error:
         why = getattr(error, "strerror", None) or error
-        return (
-            f"its artifacts can't be copied out of the container ({why}); for a day, you can get "
-            f"them on its node with `{handle.rescue_command()}`"
-        )
+        return f"its artifacts can't be copied out of the container ({why})"
     return ""
+
+
+def has_unmatched(work: Work) -> bool:
+    """Return whether a pattern matches nothing in the archive that `copy_out` has written."""
+    unmatched = work.artifacts
+    with (
+        suppress(OSError, tarfile.TarError),
+        tarfile.open(Path(work.directory, ARCHIVE), "r:") as tar,
+    ):
+        while unmatched and (member := tar.next()) is not None:
+            unmatched = Patterns(unmatched).unmatched([member.name])
+            tar.members.clear()  # type: ignore[attr-defined]
+    return bool(unmatched)

@@ -12,6 +12,7 @@ from typing import Final
 
 from actors.backends.cri import messages as cri
 from actors.backends.cri.client import Cri, info_of
+from actors.backends.job_supervisor.complaints import complain
 from actors.backends.job_supervisor.containers.cri.creation import (
     OWN_SIGNAL_LABEL,
     SIGNAL_LABEL,
@@ -19,6 +20,7 @@ from actors.backends.job_supervisor.containers.cri.creation import (
 )
 from actors.backends.job_supervisor.containers.cri.directories import Directories
 from actors.backends.job_supervisor.containers.cri.errors import refusing, responding
+from actors.backends.job_supervisor.containers.cri.files import move_files
 from actors.backends.job_supervisor.containers.cri.handle import CriHandle
 from actors.backends.job_supervisor.containers.cri.request import SHELL
 from actors.backends.job_supervisor.containers.engine import (
@@ -62,6 +64,21 @@ class CriEngine:
             for sandbox in self._client.sandboxes(self._site.labels(attempt)):
                 self._client.remove_sandbox(sandbox.id)
         self._site.directories.remove(attempt)
+
+    def keep_folder(self, attempt: str, directory: Path) -> bool:
+        """Move an attempt's working directory into its directory on the node."""
+        try:
+            move_files(self._site.directories.of(attempt).disk, directory)
+        except OSError as error:
+            complain(f"the container of {attempt} stays for its folder: {error.strerror}")
+            with responding():
+                for each in self._client.containers(self._site.labels(attempt)):
+                    self._client.stop(each.id, 0)
+            return False
+        return True
+
+    def drop_folder(self, attempt: str) -> None:
+        """Do nothing, because containerd has no part of a kept folder."""
 
     def signal(self, container: str, number: int) -> None:
         """Send a signal to the program of a container. CRI itself can only send SIGKILL."""

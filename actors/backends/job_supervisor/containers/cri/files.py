@@ -26,6 +26,7 @@ from actors.backends.work_directories import write_files
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
+from actors.core.files.work_port import MOUNTED
 from actors.core.supervisor.supervisor_protocol import Launch, Work
 from actors.errors import JobdError
 from actors.folders.collecting import artifacts_in, stand_in
@@ -40,9 +41,17 @@ class _GivenUpError(Exception):
     """Ends the writing of files that nobody needs any more."""
 
 
-def work_directory(disk: Path) -> Path:
-    """Return where a container's working directory is on this machine."""
-    return disk / _FILES / CONTAINER_WORK
+def work_directory(disk: Path, directory: Path) -> Path:
+    """Return where a container's working directory is, before or after `move_files`."""
+    moved = directory / MOUNTED
+    return (moved if moved.exists() else disk / _FILES) / CONTAINER_WORK
+
+
+def move_files(disk: Path, directory: Path) -> None:
+    """Move a working directory into its attempt's directory on the node. Raises OSError."""
+    if (disk / _FILES / CONTAINER_WORK).exists():
+        (disk / _FILES).chmod(0o700)  # other users can pass through the new parent
+        (disk / _FILES).rename(directory / MOUNTED)
 
 
 def own_mount(disk: Path, launch: Launch) -> Mount:
@@ -126,11 +135,11 @@ def fetch_output(disk: Path, path: Path, most: int) -> None:
         shutil.copyfile(source, path, follow_symlinks=False)
 
 
-def write_artifacts(disk: Path, patterns: Patterns, file: BinaryIO) -> None:
+def write_artifacts(top: Path, patterns: Patterns, file: BinaryIO) -> None:
     """Write the matching files to a tar archive. Raises CopyError, OSError."""
     skipped: list[Skipped] = []
     try:
-        artifacts = artifacts_in(work_directory(disk), patterns, skipped)
+        artifacts = artifacts_in(top, patterns, skipped)
     except JobdError as error:
         raise CopyError(error.message) from None
     with tarfile.open(fileobj=file, mode="w") as archive:

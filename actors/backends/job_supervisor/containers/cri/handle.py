@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import shlex
 import signal
 import time
 from collections.abc import Callable
@@ -155,8 +154,6 @@ class CriHandle:
 
     def copy_artifacts(self, patterns: Patterns, archive: BinaryIO) -> None:
         """Write the matching files to a tar archive."""
-        write_artifacts(self._places.disk, patterns, archive)
-
-    def rescue_command(self) -> str:
-        """Return the command with which an operator copies the working directory."""
-        return shlex.join(["sudo", "cp", "-r", str(work_directory(self._places.disk)), "."])
+        assert self._launch.work is not None, "a job with artifacts has a directory"
+        top = work_directory(self._places.disk, Path(self._launch.work.directory))
+        write_artifacts(top, patterns, archive)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Final
 
@@ -75,3 +75,12 @@ def refusing(what: str) -> Iterator[None]:
         if any(part in why.lower() for part in _STOPPING):
             raise
         raise cannot(what, why) from None
+
+
+def remove_if_possible(remove: Callable[..., None], name: str, **how: bool) -> None:
+    """Remove a container or a volume, unless it is gone or in use."""
+    try:
+        remove(name, **how)
+    except APIError as error:
+        if error.status_code not in (404, 409):  # it went meanwhile, is going, or others use it
+            raise

@@ -5,15 +5,21 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Collection
 from contextlib import suppress
+from pathlib import Path
 from typing import Final
 
 from docker.api.client import APIClient
 from docker.errors import APIError
 
-from actors.backends.job_supervisor.containers.docker.daemon import Daemon
+from actors.backends.job_supervisor.containers.docker.daemon import Daemon, remove_if_possible
 from actors.backends.job_supervisor.containers.docker.execution import DockerExecution
 from actors.backends.job_supervisor.containers.docker.handle import DockerHandle
 from actors.backends.job_supervisor.containers.docker.images import find_image, pull
+from actors.backends.job_supervisor.containers.docker.kept_volumes import (
+    drop_volume,
+    keep_volume,
+    kept_attempts,
+)
 from actors.backends.job_supervisor.containers.docker.mounts import VOLUME
 from actors.backends.job_supervisor.containers.engine import (
     ATTEMPT_LABEL,
@@ -45,20 +51,31 @@ class DockerEngine:
         return DockerHandle(self._daemon, attempt, launch, log)
 
     def attempts(self) -> Collection[str]:
-        """Return the attempts that have a container."""
+        """Return the attempts that have a container or a kept volume."""
         with self._client() as client:
             found = client.containers(all=True, filters={"label": self._ours})
-        return [each["Labels"][ATTEMPT_LABEL] for each in found]
+            kept = kept_attempts(client, self._daemon.owner)
+        return {*(each["Labels"][ATTEMPT_LABEL] for each in found), *kept}
+
+    def keep_folder(self, attempt: str, directory: Path) -> bool:
+        """Pin an attempt's work volume with a container that never starts."""
+        with self._client() as client:
+            return keep_volume(client, self._daemon.owner, attempt, directory)
+
+    def drop_folder(self, attempt: str) -> None:
+        """Remove an attempt's kept volume."""
+        with self._client() as client:
+            drop_volume(client, attempt)
 
     def clear(self, attempt: str) -> None:
         """Kill and remove an attempt's container, and the volumes that were made for it."""
         wanted = [self._ours, f"{ATTEMPT_LABEL}={attempt}"]
         with self._client() as client:
             for found in client.containers(all=True, filters={"label": wanted}):
-                _remove(client.remove_container, found["Id"], v=True, force=True)
+                remove_if_possible(client.remove_container, found["Id"], v=True, force=True)
             prefix = f"{name_of(attempt)}{VOLUME}"
             for found in client.volumes(filters={"name": prefix})["Volumes"] or ():
-                _remove(client.remove_volume, found["Name"])
+                remove_if_possible(client.remove_volume, found["Name"])
 
     def signal(self, container: str, number: int) -> None:
         """Send a signal to the first process of a container."""
@@ -103,7 +120,7 @@ class DockerEngine:
         # With a second filter, Podman 4 would list the volumes that match either of them.
         for found in client.volumes(filters={"dangling": True})["Volumes"] or ():
             if (found["Labels"] or {}).get(OWNER_LABEL) == self._daemon.owner:
-                _remove(client.remove_volume, found["Name"])
+                remove_if_possible(client.remove_volume, found["Name"])
 
     # -- images
 
@@ -142,11 +159,3 @@ def _run_inside(client: APIClient, container: str, command: list[str]) -> bool:
         return bool(client.exec_inspect(run)["ExitCode"] == 0)
     except APIError:  # the container is paused, has ended, or may start no more processes
         return False
-
-
-def _remove(remove: Callable[..., None], name: str, **how: bool) -> None:
-    try:
-        remove(name, **how)
-    except APIError as error:
-        if error.status_code not in (404, 409):  # it went meanwhile, is going, or others use it
-            raise

@@ -35,7 +35,6 @@ from actors.backends.job_supervisor.containers.engine import (
     name_of,
 )
 from actors.backends.job_supervisor.containers.problems import ENGINE_STOPPED, NOT_STARTED
-from actors.backends.job_supervisor.containers.work import WORK
 from actors.core.files.patterns import Patterns
 from actors.core.supervisor.supervisor_protocol import Launch
 
@@ -236,10 +235,6 @@ class DockerHandle:
             except OSError as error:
                 failure = error
         raise failure
-
-    def rescue_command(self) -> str:
-        """Return the command with which an operator copies the working directory."""
-        return f"docker cp {self._id[:12]}:{WORK} ."
 
 
 def _ms(text: str) -> int:

@@ -43,11 +43,16 @@ _DIRECTORY_BIT: Final = 1 << 31  # of a mode, as the engine reports it
 _Members = Iterator[tuple[tarfile.TarInfo, TarReader]]  # each with the reader of its data
 
 
+def work_volume(container: str) -> str:
+    """Return the name of the volume that is a container's working directory."""
+    return f"{container}{VOLUME}work"
+
+
 def work_mount(container: str, labels: Mapping[str, str]) -> dict[str, Any]:
     """Return the mount of a container's working directory."""
     return {
         "Type": "volume",
-        "Source": f"{container}{VOLUME}work",
+        "Source": work_volume(container),
         "Target": WORK,
         "VolumeOptions": {"Labels": labels},
     }

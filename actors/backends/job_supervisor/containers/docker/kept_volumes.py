@@ -1,0 +1,121 @@
+"""Keep the work volume of an attempt, and read it through a container that never starts.
+
+That *reader* pins the volume, so the job's own container, whose environment has its secrets, can be
+removed as usual. The reader lacks the labels by which older job supervisors find leftovers.
+"""
+
+from __future__ import annotations
+
+import io
+from collections.abc import Collection, Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from typing import Any, Final
+
+from docker.api.client import APIClient
+from docker.errors import APIError
+from docker.errors import NotFound as NotInEngine
+
+from actors.backends.disk import sync_path
+from actors.backends.job_supervisor.complaints import complain
+from actors.backends.job_supervisor.containers.docker.daemon import Daemon, remove_if_possible
+from actors.backends.job_supervisor.containers.docker.files import PIECE_BYTES, Pieces, archive_at
+from actors.backends.job_supervisor.containers.docker.work import work_volume
+from actors.backends.job_supervisor.containers.engine import EngineAwayError, name_of
+from actors.backends.job_supervisor.containers.work import WORK
+from actors.core.files.work_port import IN_ENGINE
+from actors.errors import NotFound, Unavailable
+from actors.folders.tar_reader import Readable
+
+_OWNER_LABEL: Final = "jobd.folder_owner"
+_ATTEMPT_LABEL: Final = "jobd.folder_of"
+
+
+def _reader_of(attempt: str) -> str:
+    return f"{name_of(attempt)}.folder"
+
+
+def _inspect(client: APIClient, name: str) -> dict[str, Any] | None:
+    with suppress(NotInEngine):
+        return dict(client.inspect_container(name))
+    return None
+
+
+def keep_volume(client: APIClient, owner: str, attempt: str, directory: Path) -> bool:
+    """Create an attempt's reader, as `Engine.keep_folder` describes."""
+    original, volume = _inspect(client, name_of(attempt)), work_volume(name_of(attempt))
+    if original is None or all(mount.get("Name") != volume for mount in original["Mounts"]):
+        return True
+    mount = {"Type": "volume", "Source": volume, "Target": WORK, "VolumeOptions": {"NoCopy": True}}
+    request = {
+        "Image": original["Image"],
+        "Entrypoint": ["/never-started"],
+        "Labels": {_OWNER_LABEL: owner, _ATTEMPT_LABEL: attempt},
+        "HostConfig": {"NetworkMode": "none", "Mounts": [mount]},
+    }
+    try:
+        (directory / IN_ENGINE).touch()
+        sync_path(directory)
+    except OSError as error:
+        complain(f"the folder of {attempt} can't be marked: {error.strerror}")
+    try:
+        if _inspect(client, _reader_of(attempt)) is None:
+            client.create_container_from_config(request, _reader_of(attempt))
+    except APIError as error:
+        complain(f"the container of {attempt} stays for its folder: {error.explanation}")
+        return bool(original["State"]["Running"])
+    return True
+
+
+def kept_attempts(client: APIClient, owner: str) -> list[str]:
+    """Return the attempts that have a reader."""
+    found = client.containers(all=True, filters={"label": f"{_OWNER_LABEL}={owner}"})
+    return [each["Labels"][_ATTEMPT_LABEL] for each in found]
+
+
+def drop_volume(client: APIClient, attempt: str) -> None:
+    """Remove an attempt's work volume, with the containers that pin it."""
+    for name in (_reader_of(attempt), name_of(attempt)):
+        remove_if_possible(client.remove_container, name, v=True, force=True)
+    remove_if_possible(client.remove_volume, work_volume(name_of(attempt)))
+
+
+class DockerVolumes:
+    """Implements `KeptVolumes`, in the node."""
+
+    def __init__(self, host: str) -> None:
+        self._daemon = Daemon(host, owner="")
+
+    @contextmanager
+    def _client(self) -> Iterator[APIClient]:
+        try:
+            with self._daemon.client() as client:
+                yield client
+        except EngineAwayError as error:
+            raise Unavailable(
+                f"the container engine that has the job's folder is not responding: {error}",
+                remedy="`jobctl node doctor NODE` checks the engine.",
+            ) from None
+
+    @contextmanager
+    def archive(self, attempt: str) -> Iterator[Readable]:
+        """Open the archive of a whole volume. In a deeper path, the engine would follow links."""
+        with self._client() as client:
+            found = _inspect(client, _reader_of(attempt)) or _inspect(client, name_of(attempt))
+            if found is None:
+                raise NotFound("the container that kept the job's folder was removed outside JobD")
+            with archive_at(client, found["Id"], WORK) as pieces:
+                yield io.BufferedReader(Pieces(pieces), PIECE_BYTES)
+
+    def sizes(self, attempts: Collection[str]) -> dict[str, int]:
+        """Return the size of each attempt's volume."""
+        with self._client() as client:
+            sizes = {
+                each["Name"]: each["UsageData"]["Size"] for each in client.df()["Volumes"] or ()
+            }
+        return {each: max(0, sizes.get(work_volume(name_of(each)), 0)) for each in attempts}
+
+    def drop(self, attempt: str) -> None:
+        """Remove an attempt's volume."""
+        with self._client() as client:
+            drop_volume(client, attempt)

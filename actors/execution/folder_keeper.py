@@ -1,0 +1,157 @@
+"""The `/folders` actor: it serves this node's kept folders to all nodes, and deletes old ones.
+
+The work runs in tasks of the node's file service.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Awaitable, Callable, Iterator
+from functools import partial
+from itertools import count
+from typing import Final
+
+import msgspec
+
+from actors import addresses
+from actors.core.files.kept import KeptFolder, Selection
+from actors.execution.folder_readings import FolderSet
+from actors.execution.keep_awake import StayAwake
+from actors.execution.kept_folders import KeptFolders
+from actors.files.messages import ReadChunks, RunFileTask
+from actors.runtime import (
+    After,
+    Answered,
+    Ask,
+    Context,
+    Effect,
+    Effects,
+    Failed,
+    LoopActor,
+    PassOn,
+    Tell,
+    handles,
+)
+
+_log: Final = logging.getLogger(__name__)
+_SWEEP_EVERY_S: Final = 600.0
+_TIDY_EVERY_S: Final = 10.0
+_TASKS: Final = count()  # a task would cancel another task of the same name
+
+
+class FindFolders(msgspec.Struct, frozen=True):
+    """Answered with FoundFolders."""
+
+    job_id: str
+
+
+class FoundFolders(msgspec.Struct, frozen=True):
+    """The folders that a node keeps of one job."""
+
+    folders: tuple[KeptFolder, ...]
+
+
+class OpenFolder(msgspec.Struct, frozen=True):
+    """Answered with a FolderSet. Ask again until that has a summary."""
+
+    selection: Selection
+
+
+class ReadFolder(msgspec.Struct, frozen=True):
+    """Answered with ChunkData. Ask again if it fails with Busy."""
+
+    selection: Selection
+    chunks: ReadChunks
+
+
+class ForgetFolders(msgspec.Struct, frozen=True):
+    """A job has been deleted."""
+
+    job_id: str
+
+
+FOLDER_TYPES: Final = (FindFolders, FolderSet, FoundFolders, OpenFolder, ReadFolder)
+
+
+class _Sweep(msgspec.Struct, frozen=True):
+    pass
+
+
+class _Tidy(msgspec.Struct, frozen=True):
+    pass
+
+
+class FolderKeeper(LoopActor):
+    """One per node."""
+
+    mailbox_limit = 10_000
+
+    def __init__(self, folders: KeptFolders) -> None:
+        super().__init__()
+        self._folders = folders
+        self._readings = folders.readings
+        self._was_asked = False  # for files, since the last tidying
+
+    def _task(self, work: Callable[[], Awaitable[object]]) -> RunFileTask:
+        return RunFileTask(f"{self.address}/{next(_TASKS)}", lambda _: work())
+
+    def on_start(self) -> Effects:
+        """Wait for the first sweep."""
+        return [After(_SWEEP_EVERY_S, _Sweep(), key="sweep")]
+
+    def on_stop(self) -> None:
+        """Stop reading."""
+        self._readings.close()
+
+    @handles(FindFolders)
+    def find(self, message: FindFolders, context: Context) -> Effects:
+        """List the folders of a job."""
+
+        async def work() -> FoundFolders:
+            return FoundFolders(tuple(await self._folders.of_job(message.job_id)))
+
+        return [PassOn(addresses.FILES, self._task(work))]
+
+    @handles(OpenFolder)
+    def open(self, message: OpenFolder, context: Context) -> Effects:
+        """Describe the set of a selection."""
+        return self._serve(partial(self._readings.describe, message.selection))
+
+    @handles(ReadFolder)
+    def read(self, message: ReadFolder, context: Context) -> Effects:
+        """Send chunks of a selection."""
+        return self._serve(partial(self._readings.read, message.selection, message.chunks))
+
+    def _serve(self, work: Callable[[], Awaitable[object]]) -> Iterator[Effect]:
+        yield PassOn(addresses.FILES, self._task(work))
+        if not self._was_asked:
+            self._was_asked = True
+            yield Tell(addresses.KEEP_AWAKE, StayAwake("sending files"))
+            yield After(_TIDY_EVERY_S, _Tidy(), key="tidy")
+
+    @handles(_Tidy)
+    def tidy(self, message: _Tidy, context: Context) -> Effects:
+        """Release the selections that clients have left."""
+        self._was_asked = False
+        return [After(_TIDY_EVERY_S, _Tidy(), key="tidy")] if self._readings.tidy() else None
+
+    @handles(ForgetFolders)
+    def forget(self, message: ForgetFolders, context: Context) -> Effects:
+        """Delete the folders of a job."""
+        return [Tell(addresses.FILES, self._task(partial(self._folders.forget, message.job_id)))]
+
+    @handles(_Sweep)
+    def sweep(self, message: _Sweep, context: Context) -> Effects:
+        """Delete the folders that have expired."""
+        return [Ask(addresses.FILES, self._task(self._folders.sweep), None, timeout_s=None)]
+
+    @handles(Answered)
+    def answered(self, message: Answered, context: Context) -> Effects:
+        """Wait for the next sweep."""
+        return self.on_start()
+
+    @handles(Failed)
+    def failed(self, message: Failed, context: Context) -> Effects:
+        """Try again in the next sweep."""
+        _log.warning("old working directories can't be deleted: %s", message.error)
+        return self.on_start()

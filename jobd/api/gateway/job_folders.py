@@ -1,0 +1,104 @@
+"""Find and read the kept folders of jobs for the API, at the nodes that have them."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import deque
+from collections.abc import AsyncGenerator, Collection, Iterable, Sequence
+from itertools import islice
+from typing import Any, Final, NamedTuple
+
+import msgspec
+
+from actors import addresses, limits
+from actors.core.cluster.peers import Peers
+from actors.core.files.bundle import Chunk
+from actors.core.files.kept import KeptFolder, Selection
+from actors.core.store.view import View
+from actors.errors import ActorDied, ActorUnavailable, AskTimeout, Busy, DeadLetter, NodeUnreachable
+from actors.execution.folder_keeper import FindFolders, OpenFolder, ReadFolder
+from actors.execution.folder_readings import FolderSet
+from actors.files.node_files import NodeFiles
+from actors.model import keys
+from actors.runtime import LoopHost
+from actors.store.forwarding import at_node
+
+_SCHEMA: Final = 6  # of the first nodes that serve folders
+_AGAIN_S: Final = 0.2
+_WHAT: Final = "the job's folder"
+
+
+class Source(NamedTuple):
+    """Files of a kept folder, and the node that has them."""
+
+    node: str
+    selection: Selection
+
+
+class JobFolders:
+    """The kept folders of all nodes. Methods raise NodeUnreachable, and that node's errors."""
+
+    def __init__(self, host: LoopHost, view: View, peers: Peers, files: NodeFiles) -> None:
+        self._host = host
+        self._view = view
+        self._peers = peers
+        self._files = files
+
+    def may_keep(self, node: str) -> bool:
+        """Return whether a node is still a member, and new enough to serve folders."""
+        entry = self._view.get(keys.node(node))
+        return node == self._peers.node or (entry is not None and entry.noun.level >= _SCHEMA)
+
+    async def _ask(self, node: str, message: msgspec.Struct) -> Any:
+        if node == self._peers.node:
+            return await self._host.ask(addresses.FOLDERS, message)
+        if node not in self._peers.reachable():
+            raise NodeUnreachable.at(node, _WHAT)
+        try:
+            return await self._host.ask(at_node(node, addresses.FOLDERS), message)
+        except (ActorDied, ActorUnavailable, AskTimeout, DeadLetter) as error:
+            raise NodeUnreachable.at(node, _WHAT, str(error)) from error
+
+    async def find(self, job_id: str, nodes: Collection[str]) -> tuple[list[KeptFolder], list[str]]:
+        """Return the folders that some nodes keep of a job, and the nodes that are unreachable."""
+        folders: list[KeptFolder] = []
+        away: list[str] = []
+
+        async def ask(node: str) -> None:
+            try:
+                folders.extend((await self._ask(node, FindFolders(job_id))).folders)
+            except NodeUnreachable:
+                away.append(node)
+
+        await asyncio.gather(*map(ask, nodes))
+        return sorted(folders, key=lambda folder: folder.attempt), sorted(away)
+
+    async def describe(self, source: Source) -> FolderSet:
+        """Return the set of some files, or after a moment the progress of hashing them."""
+        found: FolderSet = await self._ask(source.node, OpenFolder(source.selection))
+        return found
+
+    async def digest(self, source: Source) -> str:
+        """Wait until some files are hashed, and return the digest of their set."""
+        while (summary := (await self.describe(source)).summary) is None:
+            pass
+        return summary.digest
+
+    async def first_chunks(self, source: Source, digests: Sequence[str]) -> list[Chunk]:
+        """Return the first of these chunks, or none if the node has yet to reach them."""
+        node, selection = source
+        try:
+            return await self._files.others.read_at(
+                node, digests, lambda asked: self._ask(node, ReadFolder(selection, asked))
+            )
+        except Busy:
+            await asyncio.sleep(_AGAIN_S)
+            return []
+
+    async def read(self, source: Source, digests: Iterable[str]) -> AsyncGenerator[bytes, None]:
+        """Yield chunks in order."""
+        wanted = deque(digests)
+        while wanted:
+            for _, data in await self.first_chunks(source, list(islice(wanted, limits.LIST_ITEMS))):
+                wanted.popleft()
+                yield data

@@ -1,0 +1,293 @@
+"""Handlers that list and download the working directories that nodes keep of attempts.
+
+Secrets in these files aren't masked, so reading them needs the scope `run`.
+"""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Annotated, Any, Final
+
+import msgspec
+
+from actors import limits
+from actors.core.cluster.node_names import name_of
+from actors.core.files.bundle import bundle
+from actors.core.files.kept import KeptFolder, Selection
+from actors.core.files.listing import FileEntry
+from actors.core.job.artifacts import has_own_folder, is_uncollected
+from actors.core.scheduling.waiting import spec_of
+from actors.core.spec.job_types import JOB_TYPES
+from actors.core.store.view import View
+from actors.errors import NodeUnreachable, NotFound
+from actors.files.listing_pages import ListingPages
+from actors.files.node_files import tar_of
+from actors.folders.archives import tar_size
+from actors.model import keys
+from actors.model.job import TERMINAL, Summary
+from jobd.api.base.reading import beside_loop
+from jobd.api.base.stamp import stamp
+from jobd.api.gateway.job_folders import Source
+from jobd.api.history.past_jobs import view_of
+from jobd.api.jobs.job_files import BYTES, TAR, ChunksBody, JobFilePage, file_page
+from jobd.api.jobs.job_results import TaskQuery
+from jobd.api.routing.call import Call, Pieces, Reply
+from jobd.api.routing.cursor import read_cursor
+from jobd.api.routing.query import ListQuery, Page, ReadQuery, TaskIndex
+from jobd.api.routing.route import Route
+from jobd.api.views.job_views import find_job, job_with_task, node_of_attempt, progress_of
+
+_Attempt = Annotated[int, msgspec.Meta(ge=0, lt=10_000)]
+_Path = Annotated[str, msgspec.Meta(max_length=limits.FILE_PATH_BYTES)]
+_Paths = Annotated[tuple[_Path, ...], msgspec.Meta(max_length=limits.ARTIFACT_PATTERNS)]
+
+
+class FolderView(msgspec.Struct, frozen=True, kw_only=True):
+    """The working directory that a node keeps of an attempt.
+
+    If the attempt `was_lost`, as in a restart of its machine, the files may be incomplete.
+    """
+
+    task: int
+    attempt: int
+    node: str
+    expires_at: str
+    was_lost: bool
+
+
+class FolderPage(Page[FolderView], frozen=True):
+    """A job's folders, sorted by task and attempt. `unreachable` names nodes that may have more."""
+
+    unreachable: list[str] = []
+
+
+class FolderSetView(msgspec.Struct, frozen=True, kw_only=True):
+    """Files of a kept folder as a file set. `set` is null while the node is still hashing them.
+
+    `skipped` lists the first files that can't be part of a set, such as links that lead outside.
+    """
+
+    attempt: int
+    set: str | None
+    read_bytes: int
+    skipped: tuple[str, ...]
+
+
+class FoldersQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """Which folders to list. With `uncollected`, only those that stand in for a task's result."""
+
+    task: TaskIndex | None = None
+    uncollected: bool = False
+
+
+class FolderQuery(TaskQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """Which files of which folder."""
+
+    attempt: _Attempt = 0
+    path: _Paths = ()
+    artifacts: bool = False
+
+
+class FolderFilesQuery(ListQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """Which files of which folder to list."""
+
+    task: TaskIndex = 0
+    attempt: _Attempt = 0
+    path: _Paths = ()
+
+
+async def list_job_folders(call: Call[FoldersQuery, None]) -> Reply:
+    """List the working directories that nodes keep of a job's attempts.
+
+    A folder is kept after a failure, if a pattern of `artifacts` has matched nothing, or if the
+    artifacts could not be collected.
+    """
+    view = await view_of(call.gateway, call.path("id"))
+    items, away = await _find(call, view, call.query.task, call.query.uncollected)
+    return Reply(FolderPage(items, None, [name_of(call.gateway.view, node) for node in away]))
+
+
+async def _find(
+    call: Call[Any, Any], view: View, task: int | None, only_uncollected: bool = False
+) -> tuple[list[FolderView], list[str]]:
+    """Ask the nodes of a job's attempts. Return their folders, and the unreachable nodes."""
+    job_id, service, state = call.path("id"), call.gateway.job_folders, call.gateway.view
+    tasks, spec = job_with_task(view, job_id, task or 0).tasks, spec_of(view, job_id)
+    attempts: dict[str, Summary] = {}
+    for index in range(tasks) if task is None else [task]:
+        progress = progress_of(view, job_id, index)
+        ended = progress.last if progress is not None else ()
+        for summary in ended[-1:] if only_uncollected else ended:
+            key, has_failed = keys.attempt(job_id, index, summary.n), summary.outcome != "succeeded"
+            if not only_uncollected or (has_failed and is_uncollected(state, key, spec, None)):
+                attempts[key] = summary
+    nodes = {summary.node for summary in attempts.values()}
+    folders, away = await service.find(job_id, set(filter(service.may_keep, nodes)))
+    items = [
+        _folder_view(folder, attempts[folder.attempt])
+        for folder in folders
+        if folder.attempt in attempts and (folder.is_uncollected or not only_uncollected)
+    ]
+    return items, away
+
+
+def _folder_view(folder: KeptFolder, summary: Summary) -> FolderView:
+    return FolderView(
+        task=keys.attempt_parts(folder.attempt)[1],
+        attempt=summary.n,
+        node=summary.node,
+        expires_at=stamp(folder.until_ms),
+        was_lost=summary.outcome == "lost",
+    )
+
+
+async def _source(call: Call[Any, Any], *, is_open: bool = False) -> Source:
+    """Return the files that a request names. If they are open, their node needn't be searched."""
+    job_id, query = call.path("id"), call.query
+    view, n = await view_of(call.gateway, job_id), query.attempt
+    node = node_of_attempt(view, job_id, query.task, n) if is_open else None
+    is_running = view.get(keys.attempt(job_id, query.task, n)) is not None
+    if node is None or is_running or not call.gateway.job_folders.may_keep(node):
+        found, away = await _find(call, view, query.task)
+        if not (folders := [each for each in found if n in (0, each.attempt)]):
+            if away:
+                raise NodeUnreachable.at(away[0], "the job's folder")
+            raise _no_folder(view, job_id, query.task, n)
+        node, n = folders[-1].node, folders[-1].attempt
+    attempt, artifacts = keys.attempt(job_id, query.task, n), spec_of(view, job_id).artifacts
+    if isinstance(query, FolderQuery) and query.artifacts and not query.path:
+        return Source(node, Selection(attempt, artifacts.paths if artifacts else (), True))
+    return Source(node, Selection(attempt, query.path or (".",)))
+
+
+def _no_folder(view: View, job_id: str, task: int, n: int) -> NotFound:
+    spec = spec_of(view, job_id)
+    if JOB_TYPES[spec.type].files == "container" and not (spec.files or spec.artifacts):
+        remedy = "A container has a folder only if it has `files` or `artifacts` (--send or --get)."
+    elif not has_own_folder(spec):
+        remedy = "JavaScript jobs, jobs in pools and commands with a `cwd` leave no folder."
+    elif find_job(view, job_id).noun.state not in TERMINAL:
+        remedy = "Wait for the job to end, or look inside with `jobctl job exec`."
+    else:
+        remedy = (
+            "A node keeps a folder only after a failure or an unmatched pattern, by default for a "
+            "day. It deletes the folder earlier if it needs the space."
+        )
+    whose = f"attempt {n} of " * bool(n) + f"task {task} of " * spec.fanned_out
+    return NotFound(f"no node keeps a folder of {whose}job {job_id}", remedy=remedy)
+
+
+async def open_job_folder(call: Call[FolderQuery, None]) -> Reply:
+    """Describe files of a kept folder as a file set. Repeat this request until it has a `set`.
+
+    Each `path` is a file, a folder or a pattern. Without any, you get all files, or with
+    `artifacts` only the job's artifacts. The `attempt` 0 is the latest that has a folder. The node
+    hashes the files where they are, and writes nothing to its disk.
+    """
+    source = await _source(call)
+    found = await call.gateway.job_folders.describe(source)
+    return Reply(
+        FolderSetView(
+            attempt=keys.attempt_parts(source.selection.attempt)[2],
+            set=found.summary.digest if found.summary is not None else None,
+            read_bytes=found.read_bytes,
+            skipped=found.skipped,
+        )
+    )
+
+
+async def read_folder_chunks(call: Call[FolderQuery, ChunksBody]) -> Reply:
+    """Download chunks of a kept folder. Give the parameters with which you got its `set`.
+
+    The response is a bundle with the first of the requested chunks. If it is empty, the node has
+    yet to reach them, so repeat the request.
+    """
+    source = await _source(call, is_open=True)
+    chunks = await call.gateway.job_folders.first_chunks(source, call.body.digests)
+    return Reply(bundle(chunks), headers={"Content-Disposition": "attachment"})
+
+
+async def _entries(
+    call: Call[Any, None], source: Source, after: str = "", limit: int = limits.FILE_SET_ENTRIES
+) -> list[FileEntry]:
+    folders = call.gateway.job_folders
+    pages = await ListingPages.open(await folders.digest(source), partial(folders.read, source))
+    entries = await pages.select("", after, limit)
+    if call.query.path and not (entries or after):
+        raise NotFound(
+            f"the folder of job {call.path('id')} contains no {', '.join(call.query.path)}",
+            remedy=f"`jobctl job files {call.path('id')} --folder` lists its files.",
+        )
+    return entries
+
+
+async def list_folder_files(call: Call[FolderFilesQuery, None]) -> Reply:
+    """List the files, folders and links in a kept folder. This waits until they are hashed."""
+    after, source = read_cursor(call.query), await _source(call)
+    return Reply(file_page(await _entries(call, source, after, call.query.limit + 1), call.query))
+
+
+async def get_folder_archive(call: Call[FolderQuery, None]) -> Pieces:
+    """Download files of a kept folder as a tar archive. This waits until they are hashed."""
+    source = await _source(call)
+    entries = await _entries(call, source)
+    pieces = tar_of(entries, partial(call.gateway.job_folders.read, source))
+    size_bytes = await beside_loop(lambda: tar_size(entries))
+    return Pieces(pieces, TAR, size_bytes, f"{call.path('id')}.tar")
+
+
+_ERRORS: Final = ("node_unreachable", "too_large")
+ROUTES: Final = (
+    Route(
+        "GET",
+        "/jobs/{id}/folders",
+        "read",
+        list_job_folders,
+        "List a job's kept folders",
+        query=FoldersQuery,
+        returns=FolderPage,
+    ),
+    Route(
+        "GET",
+        "/jobs/{id}/folder",
+        "run",
+        open_job_folder,
+        "Describe a kept folder as a file set",
+        query=FolderQuery,
+        returns=FolderSetView,
+        errors=_ERRORS,
+    ),
+    Route(
+        "GET",
+        "/jobs/{id}/folder/files",
+        "run",
+        list_folder_files,
+        "List the files in a kept folder",
+        query=FolderFilesQuery,
+        returns=JobFilePage,
+        errors=_ERRORS,
+    ),
+    Route(
+        "GET",
+        "/jobs/{id}/folder/archive",
+        "run",
+        get_folder_archive,
+        "Download a kept folder as a tar archive",
+        query=FolderQuery,
+        returns=bytes,
+        produces=TAR,
+        errors=_ERRORS,
+    ),
+    Route(
+        "POST",
+        "/jobs/{id}/folder/chunks",
+        "run",
+        read_folder_chunks,
+        "Download chunks of a kept folder",
+        query=FolderQuery,
+        body=ChunksBody,
+        returns=bytes,
+        produces=BYTES,
+        errors=_ERRORS,
+    ),
+)

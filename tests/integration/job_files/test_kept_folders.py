@@ -1,0 +1,122 @@
+"""A job's files stay within reach after a failure, a mistyped `--get` or a failed collection."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import shutil
+import socket
+
+import pytest
+
+from actors.core.text.sizes import size_text
+from actors.errors import NotFound
+from jobd.client import Client
+from jobd.dev.free_port import free_port
+from tests.integration.doors.conftest import Laptop
+from tests.integration.faults.test_disks import fill, small_disk  # noqa: F401
+from tests.integration.job_files.conftest import fetch, kept_files, succeeded, work_directories
+from tests.integration.node_process import running, until
+
+
+def client_of(node):
+    return Client(
+        json.loads((node.data / "run/node.json").read_text())["cluster"], token=node.token
+    )
+
+
+def test_a_mistyped_get_prints_the_commands_that_fetch_the_results(node, tmp_path):
+    jobctl = Laptop(node, tmp_path)
+    ran = jobctl("run", "--get", "modle/", "--", "sh", "-c", "mkdir model; echo w > model/w")
+    listing, download = (line.split()[1:] for line in ran.err.splitlines() if "--folder" in line)
+    assert ran.code == 0 and b"model/w" in jobctl(*listing).out
+    assert jobctl(*download).code == 0
+    assert (tmp_path / "model/w").read_text() == "w\n"
+
+
+def test_the_library_reads_the_folder_of_each_failed_attempt(node, tmp_path):
+    retry = {"max_attempts": 2, "delay": "1ms"}
+    job_id = node.submit(
+        shell="echo $JOBD_ATTEMPT > n; : > a; exit 1", artifacts=["a"], retry=retry
+    )
+    node.ended(job_id)
+    with client_of(node) as client:
+        assert [each.attempt for each in client.folders(job_id)] == [1, 2]
+        assert [each.path for each in client.list_files(job_id, folder=True)] == ["a", "n"]
+        client.download_files(job_id, "n", to=tmp_path / "last", folder=True)
+        client.download_files(job_id, to=tmp_path / "first", folder=True, attempt=1)
+        with pytest.raises(NotFound, match="no node keeps a folder of attempt 3"):
+            client.download_files(job_id, to=tmp_path, folder=True, attempt=3)
+    assert [(tmp_path / each / "n").read_text() for each in ("first", "last")] == ["1\n", "2\n"]
+    node.call("DELETE", f"/jobs/{job_id}")
+    until(lambda: not work_directories(node, job_id))
+
+
+def test_a_failed_command_without_artifacts_keeps_its_folder_unless_that_is_empty(node):
+    job_id, empty = node.submit(shell="echo 1 > core; exit 1"), node.submit(cmd="false")
+    assert node.ended(job_id)["state"] == node.ended(empty)["state"] == "failed"
+    assert kept_files(node, job_id) == {"core": b"1\n"}
+    assert not work_directories(node, empty)
+
+
+def test_a_success_keeps_no_folder(node):
+    job_id = succeeded(node, node.submit(shell=": > a", artifacts=["a"]))
+    until(lambda: not work_directories(node, job_id))
+    status, _, body = fetch(node, f"/jobs/{job_id}/folder")
+    assert status == 404 and b"only after a failure" in body
+
+
+@pytest.mark.parametrize("limit", ["timeout", "total_timeout"])
+@pytest.mark.slow
+def test_a_timeout_keeps_the_folder(node, limit):
+    job_id = node.submit(shell=": > a; sleep 600", artifacts=["b"], **{limit: "3s"})
+    assert node.ended(job_id)["state"] == "failed"
+    assert kept_files(node, job_id) == {"a": b""}
+
+
+@pytest.mark.slow
+def test_the_failed_tasks_of_a_fan_out_download_into_numbered_folders(node, tmp_path):
+    shell = ": > a; : > b; [ $JOBD_TASK_INDEX = 0 ]"
+    job_id = node.submit(shell=shell, artifacts=["a"], tasks=3, fail_fast=False)
+    node.ended(job_id)
+    ran = Laptop(node, tmp_path)("job", "download", job_id, "--folder", "b")
+    assert sorted(tmp_path.glob("*/*")) == [tmp_path / "1/b", tmp_path / "2/b"], ran.err
+
+
+@pytest.fixture
+def voter_and_worker(small_disk, tmp_path):  # noqa: F811
+    """The worker has a small disk, and is behind NAT: its advertised address accepts nobody."""
+    address = f"127.0.0.1:{free_port()}"
+    with running(tmp_path / "cloud", f"--cluster={address}") as voter, socket.socket() as router:
+        router.bind(("127.0.0.1", 0))
+        token = voter.call("POST", "/cluster/join-tokens", {})["token"]
+        joining = ("--name=pc", "--join", address, "--join-token", token)
+        hidden = {
+            "JOBD_CFG_CLUSTER__ROLE": "worker",
+            "JOBD_CFG_CLUSTER__ADVERTISE": f"127.0.0.1:{router.getsockname()[1]}",
+        }
+        own = f"--cluster=127.0.0.1:{free_port()}"
+        with running(small_disk / "pc", own, *joining, environment=hidden) as worker:
+            yield voter, worker
+
+
+@pytest.mark.slow
+def test_a_model_that_a_full_worker_cannot_collect_downloads_intact(voter_and_worker, tmp_path):
+    voter, worker = voter_and_worker
+    (folder := tmp_path / "laptop").mkdir()
+    jobctl, size_bytes = Laptop(voter, folder), shutil.disk_usage(worker.data).free * 6 // 10
+    shell = f": > other; head -c {size_bytes} /dev/urandom | tee model | sha256sum"
+    job = voter.ended(voter.submit(shell=shell, artifacts=["model"], placement={"node": "pc"}))
+    assert job["reason"] == "artifacts"
+    assert f"of {size_text(size_bytes)} could not be kept" in job["detail"]
+    log, download = voter.logs(job["id"]), job["detail"].split("`")[-2].split()[1:]
+    worker.end()
+    assert "pc is unreachable" in jobctl(*download).err
+    worker.start()
+    until(lambda: voter.call("GET", f"/jobs/{job['id']}/folders")["items"])
+    fill(worker.data.parent)
+    ran = jobctl(*download)
+    assert [each.name for each in folder.iterdir()] == ["model"], ran.err
+    assert hashlib.sha256((folder / "model").read_bytes()).hexdigest() in str(log)
+    with client_of(voter) as client:
+        assert client.download_files(job["id"], to=tmp_path / "again").size_bytes == size_bytes

@@ -1,0 +1,207 @@
+"""Which folders a node keeps, and how it reads them without storing a chunk."""
+
+import io
+import random
+import tarfile
+import threading
+from contextlib import asynccontextmanager
+
+import pytest
+
+from actors.core.files.kept import Selection
+from actors.core.files.listing import digest_of
+from actors.core.files.patterns import Patterns
+from actors.errors import Busy, Corrupt, InvalidInput, NotFound
+from actors.execution import folder_readings
+from actors.files.messages import ReadChunks
+from actors.folders import in_place
+from actors.folders.in_place import ArchiveInPlace, FolderInPlace
+from actors.model import keys
+from tests.unit.files.nodes import cluster, pass_time
+from tests.unit.files.test_nodes import MIB, on_loop
+from tests.unit.files.test_workspaces import Bench
+
+HOUR_S = 3600
+
+
+def go_on(*_):
+    pass
+
+
+@asynccontextmanager
+async def bench_in(directory):
+    async with cluster(1) as (node,):
+        yield Bench(node, directory)
+
+
+async def fail(bench, job, task=0, is_uncollected=False):
+    """Let an attempt leave a file and end, as its slot does."""
+    attempt = keys.attempt(job, task, 1)
+    bench.directories.fill(attempt, [], None, bytes)
+    (bench.directories.path(attempt) / "files/out").write_text(job)
+    pass_time([bench.node], 1)
+    await bench.kept.keep(attempt, is_uncollected)
+    await bench.kept.settle(attempt, is_uncollected)
+    return attempt
+
+
+@pytest.mark.limits(KEPT_FOLDERS=3)
+@on_loop
+async def test_the_job_with_the_most_folders_loses_its_oldest(tmp_path):
+    async with bench_in(tmp_path) as bench:
+        spared = [await fail(bench, "model", is_uncollected=True), await fail(bench, "training")]
+        tasks = [await fail(bench, "many", task) for task in range(5)]
+        assert set(bench.directories.attempts()) == {*spared, *tasks[-2:]}
+
+
+@on_loop
+async def test_a_restart_keeps_the_deadline_and_a_crash_gets_a_day(tmp_path):
+    async with bench_in(tmp_path) as bench:
+        failed, crashed = await fail(bench, "failed"), keys.attempt("crashed", 0, 1)
+        bench.directories.describe(crashed, [])
+        (partial_archive := bench.directories.path(crashed) / "artifacts.tar.part").touch()
+        for hours, left in ((23, {failed, crashed}), (2, {crashed}), (23, set())):
+            pass_time([bench.node], hours * HOUR_S)
+            await Bench(bench.node, tmp_path).kept.sweep()
+            assert set(bench.directories.attempts()) == left
+            assert not partial_archive.exists()
+
+
+@on_loop
+async def test_cleaning_spares_uncollected_artifacts_and_folders_that_are_being_read(tmp_path):
+    async with bench_in(tmp_path) as bench:
+        await fail(bench, "failed")
+        await fail(bench, "model", is_uncollected=True)
+        read = await fail(bench, "read")
+        await bench.kept.readings.describe(Selection(read, (".",)))
+        items = {item.name: item for item in await bench.kept.items()}
+        assert [name for name, item in items.items() if item.is_expendable] == ["failed"]
+        await bench.kept.delete(items["model"], 0)
+        assert len(bench.directories.attempts()) == 2
+        pass_time([bench.node], 25 * HOUR_S)
+        await bench.kept.sweep()
+        assert bench.directories.attempts() == [read]
+
+
+@pytest.mark.limits(FOLDER_READINGS=1)
+@on_loop
+async def test_requests_do_not_wait_for_the_hashing_of_a_large_folder(tmp_path, monkeypatch):
+    (top := tmp_path / "top").mkdir()
+    (top / "a").write_bytes(b"data")
+    may_finish = threading.Event()
+
+    def open_slowly(selection, progress):
+        may_finish.wait(60)
+        return FolderInPlace(top, Patterns(selection.patterns), progress)
+
+    first, second = (Selection(keys.attempt(job, 0, 1), (".",)) for job in "ab")
+    asked = ReadChunks((digest_of(b"data"),), MIB)
+    async with cluster(1) as (node,):
+        readings = folder_readings.FolderReadings(open_slowly, node.files.threads, node.host.clock)
+        monkeypatch.setattr(folder_readings, "_ANSWER_S", 0.01)
+        assert (await readings.describe(first)).summary is None
+        with pytest.raises(Busy, match="still reading"):
+            await readings.read(first, asked)
+        with pytest.raises(Busy, match="FOLDER_READINGS"):
+            await readings.describe(second)
+        may_finish.set()
+        monkeypatch.setattr(folder_readings, "_ANSWER_S", 60)
+        for selection in (first, second, first):  # each makes the node forget the other
+            assert (await readings.read(selection, asked)).data == b"data"
+
+
+# -- links
+
+
+@pytest.fixture
+def top(tmp_path):
+    for folder, text in (("top/in", "own"), ("outside", "private")):
+        (tmp_path / folder).mkdir(parents=True)
+        (tmp_path / folder / "a").write_text(text)
+    return tmp_path / "top"
+
+
+def contents(folder):
+    return {folder.read(chunk, go_on) for entry in folder.packed.entries for chunk in entry.chunks}
+
+
+def swap_for_a_link(folder, target):
+    folder.rename(target.with_name("gone"))
+    folder.symlink_to(target)
+
+
+@pytest.mark.parametrize("pattern", [".", "far", "far/a", "up/*", "hop", "../outside", "**/a"])
+def test_no_link_or_pattern_leads_out_of_a_folder(top, pattern):
+    for name, target in (("far", top.parent / "outside"), ("up", "../outside"), ("hop", "far/a")):
+        (top / name).symlink_to(target)
+    assert contents(FolderInPlace(top, Patterns([pattern, "in"]), go_on)) == {b"own"}
+
+
+def test_a_link_in_place_of_the_folder_itself_is_not_followed(top):
+    swap_for_a_link(top, top.parent / "outside")
+    assert not FolderInPlace(top, Patterns(["."]), go_on).packed.entries
+
+
+def test_a_link_that_appears_during_the_walk_is_not_followed(top):
+    def progress(_):
+        if not (top / "in").is_symlink():
+            swap_for_a_link(top / "in", top.parent / "outside")
+
+    assert not contents(FolderInPlace(top, Patterns(["."]), progress))
+
+
+def test_a_link_that_appears_after_the_walk_is_not_followed(top):
+    folder = FolderInPlace(top, Patterns(["."]), go_on)
+    swap_for_a_link(top / "in", top.parent / "outside")
+    with pytest.raises(InvalidInput, match="changed"):
+        contents(folder)
+
+
+# -- archives
+
+
+class Archive:
+    def __init__(self, **files):
+        self.opened = 0
+        self.files = files
+
+    def open(self):
+        self.opened += 1
+        data = io.BytesIO()
+        with tarfile.open(fileobj=data, mode="w") as tar:
+            for name, content in self.files.items():
+                member = tarfile.TarInfo(f"work/{name}")
+                member.size = len(content)
+                tar.addfile(member, io.BytesIO(content))
+        return io.BytesIO(data.getvalue())
+
+
+def test_an_archive_is_read_once_more_unless_a_request_goes_far_back(monkeypatch):
+    monkeypatch.setattr(in_place, "_RECENT_BYTES", 2 * MIB)
+    archive = Archive(other=b"x", model=random.Random(1).randbytes(5 * MIB))
+    folder = ArchiveInPlace(archive.open, 1, Patterns(["model"]), go_on)
+    (entry,) = folder.packed.entries
+    steps = iter([True, True])
+
+    def interrupt():
+        if not next(steps, False):
+            raise Busy("later")
+
+    with pytest.raises(Busy):
+        folder.read(entry.chunks[1], interrupt)
+    for index, opened in ((1, 2), (0, 2), (2, 2), (4, 2), (3, 2), (0, 3)):
+        assert (
+            folder.read(entry.chunks[index], go_on) == archive.files["model"][index * MIB :][:MIB]
+        )
+        assert archive.opened == opened
+    with pytest.raises(NotFound):
+        folder.read(digest_of(b"x"), go_on)
+
+
+@pytest.mark.parametrize("later", [{"a": b"2"}, {"b": b"1"}])
+def test_an_archive_that_has_changed_is_not_served(later):
+    archive = Archive(a=b"1")
+    folder = ArchiveInPlace(archive.open, 1, Patterns(["."]), go_on)
+    archive.files = later
+    with pytest.raises(Corrupt, match="changed"):
+        contents(folder)
