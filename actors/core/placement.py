@@ -355,7 +355,7 @@ def _out_of_space(spec: JobSpec, room: NodeRoom) -> list[Reason]:
     message = room.conditions.get(DISK_FULL) or room.conditions.get(READ_ONLY)
     if not message and spec.executor == "container":
         message = room.conditions.get(ENGINE_DISK_FULL)
-    return [Reason("disk", message, False)] if message else []
+    return [Reason(DISK_FULL, message, False)] if message else []
 
 
 def shape_of(spec: JobSpec) -> Shape:

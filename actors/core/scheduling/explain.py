@@ -28,7 +28,7 @@ from actors.core.job.files import holders_for, lacking_bytes
 from actors.core.job.finish import loss_due_at
 from actors.core.job.task_set import census
 from actors.core.job.work import Work, load, load_job
-from actors.core.placement import NodeRoom
+from actors.core.placement import DISK_FULL, NodeRoom
 from actors.core.recurrence.times import next_ms
 from actors.core.scheduling.pool_report import pool_reasons
 from actors.core.spec.job_types import JOB_TYPES
@@ -263,9 +263,9 @@ def _on_nodes(
         reasons.append(_reason("executor", text))
     elif all(node["reasons"] for node in lacking):
         suitable = [node for node in lacking if not _never_fits(node)]
-        reasons += _full_disks(suitable)
-        if reasons and len(reasons) == len(suitable):
-            return reasons, lacking
+        full = list(_full_disks(suitable))
+        if full and len(full) == len(suitable):
+            return full, lacking
         forever = all(map(_never_fits, lacking))
         text = (
             "no node meets the job's requirements"
@@ -279,9 +279,9 @@ def _on_nodes(
 def _full_disks(nodes: Iterable[dict[str, Any]]) -> Iterator[dict[str, Any]]:
     for node in nodes:
         for reason in node["reasons"]:
-            if reason["code"] == "disk":
+            if reason["code"] == DISK_FULL:
                 text = f"waiting for space on node {node['name']}: {reason['message']}"
-                yield _reason("disk", text, node=node["node"])
+                yield _reason(DISK_FULL, text, node=node["node"])
 
 
 def _never_fits(node: dict[str, Any]) -> bool:
