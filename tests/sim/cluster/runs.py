@@ -72,12 +72,15 @@ class RunCampaign(Campaign):
 
     def _plan_clients(self) -> None:
         self._begun: list[str] = []
-        drawn = [draw_pipeline(self.rng, f"p{i}") for i in range(_PIPELINES)]
+        drawn = [self._draw(f"p{i}") for i in range(_PIPELINES)]
         for mapping in (_CHILD, *drawn):
             self.sim.clients.put_pipeline(mapping)
         self._plan(self.rng.choice((2, 6, 14)), self._submit)
         self._plan(self.rng.randint(0, 6), self._stop)
         self._plan(self.rng.randint(0, 10), self._answer)
+
+    def _draw(self, name: str) -> dict[str, Any]:
+        return draw_pipeline(self.rng, name)
 
     def _submit(self) -> None:
         self.sim.clients.trigger(f"p{self.rng.randrange(_PIPELINES)}", self._begun.append)
