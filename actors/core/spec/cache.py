@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from typing import Any, Final
 
@@ -10,6 +11,8 @@ from actors.core.spec.kinds import BOOLEAN, Field, Kind, duration, either, integ
 from actors.core.spec.problems import Path, Problems
 from actors.model.cache import Cache
 
+# An absolute path, unless it belongs to the system. The group is the path.
+_NODE_PATH: Final = re.compile(r"""(?:^|[\s"'=<>])(~?/(?!(?:s?bin|dev|usr)/)\w[\w./-]{0,200})""")
 _TTL: Final = duration(1)
 _FIELDS: Final = {
     "ttl": Field("ttl_ms", _TTL, "how long the result may be reused"),
@@ -52,6 +55,17 @@ def check_cache(values: Values, problems: Problems) -> None:
             f"JobD can't tell when {unseen} changes; set cache.version (--cache-version), and "
             "change the version whenever that happens",
         )
+
+
+def cache_warnings(written: Values) -> Iterator[tuple[Path, str]]:
+    """Warn if the command of a cached job seems to use a file of its node, without a version."""
+    cache, args = written.get("cache"), written.get("args")
+    if not cache or (isinstance(cache, dict) and cache.get("version") is not None):
+        return
+    words = (written.get("cmd"), written.get("shell"), *(args if isinstance(args, list) else ()))
+    if written.get("type") != "wasm" and (found := _NODE_PATH.search(" ".join(map(str, words)))):
+        remedy = "send it in `files`, or set cache.version"
+        yield ("cache",), f"the cached result is reused even if {found[1]} changes; {remedy}"
 
 
 def _uncacheable(values: Values) -> str:

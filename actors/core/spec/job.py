@@ -22,7 +22,7 @@ from typing import Any, Final
 
 import msgspec
 
-from actors.core.spec.cache import check_cache
+from actors.core.spec.cache import cache_warnings, check_cache
 from actors.core.spec.document import read_document
 from actors.core.spec.files import check_files
 from actors.core.spec.form import ALSO, AS_WRITTEN, COMMON, REQUIRED, SecretName
@@ -141,6 +141,7 @@ def job_warnings(obj: Values) -> Iterator[tuple[Path, str]]:
         if isinstance(obj.get(key), dict) and obj[key].get("max_attempts") is None:
             yield (key,), "the job won't be retried unless you set max_attempts"
     yield from gpu_variable_warnings(obj)
+    yield from cache_warnings(obj)
 
 
 def read_job(

@@ -6,7 +6,7 @@ import pytest
 from msgspec.structs import replace
 
 from actors.core.job.cache_key import IGNORED, KEYED, differences, parts_of
-from actors.core.spec.job import job_from_mapping
+from actors.core.spec.job import job_from_mapping, job_warnings
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.state import State
 from actors.errors import InvalidSpec
@@ -144,3 +144,12 @@ def test_malformed_keys_beside_the_setting_are_reported(bad):
     for job in (python, PINNED | dict.fromkeys(("image", "files", "artifacts", "trigger"), bad)):
         with pytest.raises(InvalidSpec):
             read(job, "1h")
+
+
+def test_a_path_on_the_node_gets_a_warning_unless_there_is_a_version():
+    def warnings(shell, cache="1h"):
+        return [text for _, text in job_warnings(COMMAND | {"shell": shell, "cache": cache})]
+
+    assert "even if /srv/data changes" in warnings("sort --from=/srv/data")[0]
+    assert not warnings("sort /srv/data", {"ttl": "1h", "version": 1})
+    assert not warnings(f"/usr/bin/sed s/a/b/ ./in/data {URL} 2>/dev/null")
