@@ -43,7 +43,7 @@ SPECS = [
     trigger: {cron: "* * * * *", catchup: {mode: last, max_runs: 3}, dst: {gap: skip}}}""",
     """{name: c, type: js, code: "1;\\n2;", modules: {a_ms: "3;"}, idempotent: true,
     node_lost: {then: fail}, trigger: {every: 1h, anchor: "2027-01-01T00:00:00Z", paused: false,
-    starting_deadline: 2d, catchup: {window: 1d}}}""",
+    starting_deadline: 2d, catchup: {window: 1d}}, cache: {ttl: 7d, version: 2, refresh: true}}""",
     f"""{{name: d, type: command, cmd: ls, artifacts: {{paths: [out/], keep: 1d}},
     files: [{{set: {"a" * 64}, source: src, target: in}}], interactive: true}}""",
 ]
@@ -67,7 +67,8 @@ def test_every_field_of_a_spec_is_written_back() -> None:
     for spec in specs:
         assert parse_job(as_yaml([written_job(spec)]).encode(), now_ms=NOW_MS) == spec
     untested = set(JobSpec.__struct_fields__).difference(*map(normal_form, specs))
-    assert untested == {"batch", "input_digest", "module_digest", "server", "source"}
+    by_the_node = {"batch", "cache_lookup", "input_digest", "module_digest", "server", "source"}
+    assert untested == by_the_node
 
 
 @pytest.mark.parametrize(

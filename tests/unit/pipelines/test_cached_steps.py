@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import msgspec
 import pytest
 
 from actors.core import dag
 from actors.model import keys
-from actors.model.codec import encode
+from actors.model.codec import decode, encode
 from tests.unit.jobs.test_files import A, leave
 from tests.unit.pipelines.test_advance import World
 
@@ -33,3 +34,16 @@ def test_a_cached_step_and_a_run_without_the_cache_need_schema_6():
     run_id = given.new_id()
     begun = dag.trigger(given.state, "p", run_id=run_id, inputs={}, now_ms=0, no_cache=True)
     assert dict(begun.ops)[keys.run(run_id)][0] == 6
+
+
+def test_records_from_before_the_cache_are_read_whole():
+    given = World({"a": {"type": "command", "cmd": "true"}})
+    given.go_on()
+    head = given.state.get(keys.definition(given.run.definition)).noun
+    for kind, record, added in (
+        ("spec", given.spec_of("a"), "cache"),
+        ("run", given.run, "no_cache"),
+        ("definition", head, "has_cached_steps"),
+    ):
+        older = msgspec.structs.astuple(record)[: record.__struct_fields__.index(added)]
+        assert decode(kind, b"\x01" + msgspec.msgpack.encode(older)) == record
