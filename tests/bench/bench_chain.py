@@ -1,7 +1,7 @@
 """Chains of steps as a pipeline, beside Celery's, Prefect's and Dagster's; and many runs at once.
 
-Run: scripts/bench chain [PART...] [--rounds N] [--runs N]; parts: chain peers many, and when asked
-for, since each installs a hundred packages into an environment of its own: prefect dagster.
+Run: scripts/bench chain [PART...] [--rounds N] [--runs N]; parts: chain peers many cached, and when
+asked for, since each installs a hundred packages into an environment of its own: prefect dagster.
 The workload is Windmill's published one: 40 x fibo(10) and 10 x fibo(33) in sequence, in Python. A
 step of JobD is a process of its own, a task of Celery a call in a worker that runs already: the
 time of bare processes, one after the other, is told beside. Chains of `true` show what a
@@ -32,7 +32,7 @@ from tests.bench.peers import Peer, missing, peers
 from tests.bench.report import Report, percentile
 from tests.integration.node_process import NodeProcess, running
 
-PARTS: Final = ("chain", "peers", "many")
+PARTS: Final = ("chain", "peers", "many", "cached")
 FLOWS: Final = ("prefect", "dagster")
 _FIBO: Final = "f=lambda n: n if n<2 else f(n-1)+f(n-2)\nprint(f({n}))"
 _PYTHON: Final = os.path.realpath(sys.executable)
@@ -108,6 +108,24 @@ def chains(report: Report, directory: Path, rounds: int, parts: set[str]) -> Non
             report.add(
                 f"{what}, JobD / bare processes", ratio, "x", at_most=_AGAINST_BARE.get(what)
             )
+
+
+def cached(report: Report, directory: Path, rounds: int) -> None:
+    """Run ten cached steps that pass 1 MiB along, first with a new version and then again."""
+    job = {"type": "command", "shell": "head -c 1M /dev/urandom >data", "artifacts": ["data"]}
+    first_s, again_s = [], []
+    with running(directory / "cached", "--slots", "2") as node:
+        client = Client(node)
+        for version in range(rounds):
+            pipeline = chain_of("cached", 10, job | {"cache": {"ttl": "1h", "version": version}})
+            for step in pipeline["jobs"].values():
+                step["files"] = [{"step": name} for name in step.get("needs", ())]
+            client.call("PUT", "/pipelines/cached", pipeline)
+            first_s.append(run_pipeline(client, "cached"))
+            again_s.append(run_pipeline(client, "cached"))
+            assert not any(job["attempt"] for job in client.call("GET", "/jobs?limit=10")["items"])
+    report.add("10 cached steps, first run", statistics.median(first_s), "s")
+    report.add("10 cached steps, repeated", statistics.median(again_s), "s", at_most=1)
 
 
 def _celery(peer: Peer, count: int, n: int) -> float:
@@ -195,10 +213,12 @@ def main() -> None:
         parts.remove("peers")
     with tempfile.TemporaryDirectory(dir=asked.dir) as name:
         report = Report("chain", Path(name))
-        if parts - {"many"}:
+        if parts - {"many", "cached"}:
             chains(report, Path(name), asked.rounds, parts)
         if "many" in parts:
             many(report, Path(name), asked.runs)
+        if "cached" in parts:
+            cached(report, Path(name), asked.rounds)
         report.keep()
 
 
