@@ -62,7 +62,7 @@ def disk(session: Session, reference: str, form: str) -> None:
 @click.option("--dry-run", is_flag=True, help="Only show what would be deleted.")
 @output_option
 @pass_session
-def prune(session: Session, reference: str, form: str, **asked: Any) -> None:
+def prune(session: Session, /, reference: str, form: str, **asked: Any) -> None:
     """Free space on a node, even if its disk is full.
 
     By default, this deletes everything that is unused and can be recreated, such as pulled images,
