@@ -676,6 +676,14 @@ FILE_REREAD_FILES: Final = 2_000
 FILE_MISSING: Final = 8_192
 # A transfer between nodes that makes no progress for this long fails.
 FILE_SILENT_S: Final = 600
+# Datasets in a cluster. A further name gets Conflict.
+DATASETS: Final = 1_000
+# Files, folders and links in a dataset. A push with more gets TooLarge before it sends anything.
+DATASET_ENTRIES: Final = 4_000_000
+# How long a node keeps the chunks of an interrupted push of a dataset, so that it can resume.
+DATASET_PUSH_KEEP_S: Final = 7 * 24 * 3600
+# Requests of pushes that a node passes on to one other node at a time. Further requests wait.
+DATASET_BUNDLES: Final = 4
 # The default share of the disk for file sets (`storage.files.max_percent`). Spare sets are then
 # deleted.
 FILES_DISK_PERCENT: Final = 50

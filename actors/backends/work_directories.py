@@ -20,7 +20,7 @@ from __future__ import annotations
 import logging
 import os
 import pwd
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Final
@@ -75,11 +75,13 @@ class WorkDirectories:
         user: str | None,
         read: Read,
         check: Check = _go_on,
+        add: Callable[[Path], None] = lambda _: None,
     ) -> None:
-        """Write an attempt's working directory, which belongs to `user`."""
+        """Write an attempt's working directory, which belongs to `user`. `add` completes it."""
         files = self._begin(attempt, check) / FILES
         files.mkdir(0o700)
         write_files(entries, files, read, check)
+        add(files)
         if user is not None:
             _hand_over(files, user, check)
         self._finish(attempt)

@@ -14,12 +14,13 @@ P5  A job that has waited long for GPUs reserves capacity on the node that lacks
 P6  Of the nodes that fit, those that hold a job's files rank first. A job never waits for them.
 P7  A job that names a pool fits only on the pool's holder. It takes a slot of the pool, and nothing
     of the node. The pool's free resources are not known: the pool itself makes the job wait.
+P8  A job fits only on a node that holds all of its datasets.
 """
 
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Iterable, Mapping
+from collections.abc import Container, Iterable, Mapping
 from typing import Final, NamedTuple
 
 import msgspec
@@ -147,7 +148,8 @@ class NodeRoom(NamedTuple):
     """What a node has free, its cards included.
 
     `own_slots` are by executor (P2), and the `pools` that it holds are by name (P7). Its
-    `conditions` are by name too, each with its message.
+    `conditions` are by name too, each with its message. `lacked` has the digests of the file sets
+    that only other nodes hold (P8).
     """
 
     capacity: NodeCapacity
@@ -155,6 +157,7 @@ class NodeRoom(NamedTuple):
     own_slots: Mapping[str, Slots] = {}
     pools: Mapping[str, PoolRoom] = {}
     conditions: Mapping[str, str] = {}
+    lacked: Container[str] = ()
 
     @property
     def node(self) -> str:
@@ -183,7 +186,9 @@ class NodeRoom(NamedTuple):
         if used := own.get(spec.type):
             own, slots = {**own, spec.type: Slots(used.total, used.free - slots)}, 0
         left = now.with_free(now.slots_free - slots, now.free - spec.resources)
-        return NodeRoom(left, beside(self.cards, gpus), own, self.pools, self.conditions)
+        return NodeRoom(
+            left, beside(self.cards, gpus), own, self.pools, self.conditions, self.lacked
+        )
 
 
 class Reason(NamedTuple):
@@ -216,7 +221,7 @@ class Placed(msgspec.Struct, frozen=True):
 def feasible(spec: JobSpec, room: NodeRoom) -> list[Reason]:
     """Return the reasons why a node can't start a job now. The list is empty if it can."""
     node = room.capacity
-    reasons = _wrong_node(spec, node) + _out_of_space(spec, room)
+    reasons = _wrong_node(spec, node) + _out_of_space(spec, room) + _without_data(spec, room)
     if (name := spec.placement.pool) is not None:
         if (pool := room.pools.get(name)) is None:
             return [Reason("executor", f"does not hold pool {name}", True)]
@@ -245,6 +250,7 @@ def fits(spec: JobSpec, room: NodeRoom) -> bool:
         room.slots_for(spec).free <= 0
         or spec.resources.beyond(node.free)
         or _wrong_node(spec, node)
+        or (spec.files and _without_data(spec, room))
         or (room.conditions and _out_of_space(spec, room))
     ):
         return False
@@ -358,10 +364,16 @@ def _out_of_space(spec: JobSpec, room: NodeRoom) -> list[Reason]:
     return [Reason(DISK_FULL, message, False)] if message else []
 
 
+def _without_data(spec: JobSpec, room: NodeRoom) -> list[Reason]:
+    names = [source.dataset for source in spec.datasets if source.set in room.lacked]
+    return [Reason("dataset", f"the node doesn't have the dataset {name}", True) for name in names]
+
+
 def shape_of(spec: JobSpec) -> Shape:
     """Return all of a spec that `feasible` looks at."""
     labels = tuple(sorted(spec.placement.labels.items()))
-    return spec.type, spec.resources, spec.gpu, spec.placement.node, labels, spec.placement.pool
+    where = spec.placement.node, labels, spec.placement.pool, spec.datasets
+    return spec.type, spec.resources, spec.gpu, *where
 
 
 def _rendezvous(tie: str, node: str) -> bytes:

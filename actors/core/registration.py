@@ -48,6 +48,8 @@ _HASHED_IF_SET: Final = (
     "serve",
     "server",
     "interactive",
+    "dataset",
+    "copy",
     "cache",
     "cache_lookup",
     "keeps_a_week",
@@ -139,7 +141,8 @@ def _fingerprint(template: JobSpec, wanted: RegistrationSpec, principal: str) ->
     placement = _hashed(msgspec.structs.asdict(template.placement))
     artifacts = template.artifacts and _hashed(msgspec.structs.asdict(template.artifacts))
     parts = {"trigger": trigger, "placement": placement, "artifacts": artifacts}
-    spec = _hashed(msgspec.structs.asdict(template) | parts)
+    files = [_hashed(msgspec.structs.asdict(source)) for source in template.files]
+    spec = _hashed(msgspec.structs.asdict(template) | parts | {"files": files})
     options = wanted._asdict() | {"job": ""}
     del options["idempotent"], options["retry"]  # the template has these
     asked = _hashed(options)

@@ -36,7 +36,7 @@ from actors.model import keys
 from actors.model.spec import JobSpec
 from actors.runtime import Ask, Effect
 
-_Step = Literal["prepare", "look", "collect", "keep", "discard"]
+_Step = Literal["prepare", "look", "check", "collect", "keep", "discard"]
 
 INTERRUPTED: Final = Ending(
     "preempted", "interrupted", detail="its node restarted while it was fetching the job's files"
@@ -62,6 +62,7 @@ class AttemptFiles:
         self._problem: str | None = None  # of preparing: None until that is over, then "" for none
         self._collected: Collected | None = None
         self._is_kept = False
+        self._changed: str | None = None  # like `_problem`, for the check of the datasets
         self.may_have_run: bool | None = None  # None until `look` has been answered
 
     def _ask(self, step: _Step, work: Callable[[NodeFiles], Awaitable[Any]]) -> Iterator[Effect]:
@@ -80,6 +81,8 @@ class AttemptFiles:
             self._problem = value
         elif tag.step == "look":
             self.may_have_run = value
+        elif tag.step == "check":
+            self._changed = value
         elif tag.step == "collect":
             self._collected = value
         elif tag.step == "keep":
@@ -116,14 +119,21 @@ class AttemptFiles:
 
     def must_collect(self, exit_: ExitRecord) -> bool:
         """Return whether the finish has to wait for `collect`."""
+        if self._changed is None:
+            if self._spec.datasets and exit_.started_ms and exit_.reason != "spawn":
+                return True
+            self._changed = ""
         result = self._collected.result if self._collected is not None else None
         if result is not None and self._view.get(keys.file_set(result.set)) is None:
             self._collected = None  # the set has expired while the finish could not be committed
         return self._collected is None and has_artifacts(self._spec, exit_)
 
     def collect(self, ending: Ending) -> Iterator[Effect]:
-        """Store the artifacts as a file set, and upload them if the attempt has succeeded."""
-        asked = (self._attempt, self._spec, ending.outcome == "succeeded")
+        """Check the datasets, then store the artifacts, and upload them after a success."""
+        if self._changed is None:
+            check = partial(self._workspaces.check_datasets, self._attempt, self._spec)
+            return self._ask("check", check)
+        asked = (self._attempt, self._spec, ending.outcome == "succeeded" and not self._changed)
         work = partial(self._workspaces.collect, *asked, is_stopping=self._is_stopping)
         return self._ask("collect", work)
 
@@ -136,6 +146,9 @@ class AttemptFiles:
         """Return the ending with the attempt's artifacts, or with the failure of its files."""
         if self._problem and exit_.reason == "spawn":
             return replace(ending, reason="files")
+        if self._changed and ending.outcome in ("succeeded", "failed"):
+            detail = "; ".join(filter(None, (self._changed, ending.detail)))
+            ending = replace(ending, outcome="failed", reason="files", detail=detail, output=None)
         if exit_.artifacts_error:
             remedy = f"; {how_to_fetch(self._attempt)}" if has_own_folder(self._spec) else ""
             return with_artifacts(ending, Collected(problem=exit_.artifacts_error + remedy))

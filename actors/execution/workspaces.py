@@ -13,7 +13,7 @@ import traceback
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import ExitStack, suppress
 from functools import partial
-from pathlib import Path
+from pathlib import Path, PurePosixPath
 from typing import Final, Protocol, TypeVar
 
 from msgspec.structs import replace
@@ -25,19 +25,21 @@ from actors.core.files.objects import OpenObjects
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import FILES, Check, Download, Stage
 from actors.core.job.artifacts import SKIPPED_TOLD, Collected, first_skipped, how_to_fetch
+from actors.core.job.launch import with_own_volume
 from actors.core.job.work import brief
 from actors.core.spec.job_types import JOB_TYPES
-from actors.core.supervisor.supervisor_protocol import Launch, Work
+from actors.core.supervisor.supervisor_protocol import Launch, Volume, Work
 from actors.core.text.sizes import size_text
 from actors.errors import Busy, Corrupt, JobdError, NodeUnreachable, NotFound, ReadOnly
 from actors.execution.kept_folders import KeptFolders
+from actors.execution.trees import Trees
 from actors.execution.uploads import Uploads
 from actors.execution.url_files import UrlFiles
 from actors.files.node_files import NodeFiles
 from actors.files.threads import Worker
 from actors.folders.packing import Packed, Store
 from actors.model import keys
-from actors.model.job_files import Artifacts, JobResult
+from actors.model.job_files import Artifacts, FileSource, JobResult
 from actors.model.spec import JobSpec
 
 T = TypeVar("T")
@@ -55,9 +57,15 @@ class WorkStore(Protocol):
         """Return how far an attempt has got."""
 
     def fill(
-        self, attempt: str, entries: Sequence[FileEntry], user: str | None, read: Read, check: Check
+        self,
+        attempt: str,
+        entries: Sequence[FileEntry],
+        user: str | None,
+        read: Read,
+        check: Check,
+        add: Callable[[Path], None] = ...,
     ) -> None:
-        """Write an attempt's working directory, and make the attempt ready."""
+        """Write an attempt's working directory, let `add` complete it, and make it ready."""
 
     def describe(self, attempt: str, entries: Sequence[FileEntry]) -> None:
         """Write the list of the files that an attempt's container gets, and make it ready."""
@@ -89,8 +97,10 @@ class Workspaces:
         download: Download,
         open_objects: OpenObjects,
         kept: KeptFolders,
+        trees: Trees,
     ) -> None:
         self.kept = kept
+        self._trees = trees
         self.store = store
         self._chunks = chunks
         self._urls = UrlFiles(download, open_objects)
@@ -131,7 +141,9 @@ class Workspaces:
             await self._uploads.check(spec.artifacts.uploads, files)
         in_use = self._in_use.setdefault(attempt, ExitStack())
         parts: list[Part] = []
-        for source in spec.files:
+        for source in spec.datasets:
+            await self._trees.enter(attempt, source, may_write=not _runs_apart(spec))
+        for source in _copied(spec):
             digest = source.set or await self._urls.set_of(source, files)
             in_use.enter_context(files.using(digest))
             await files.fetch(digest)
@@ -154,10 +166,14 @@ class Workspaces:
                     worker.call(files.fetch(source.set))
                 return files.store.read(chunk)
 
+        def add_datasets(top: Path) -> None:
+            for source in spec.datasets:
+                self._trees.place(source, top, worker)
+
         if not _runs_apart(spec):
             entries = lay_out(parts)
             worker.call(files.holdings.spare_disk(sum(entry.size_bytes for entry in entries)))
-            self.store.fill(attempt, entries, spec.user, read, worker.check)
+            self.store.fill(attempt, entries, spec.user, read, worker.check, add_datasets)
             return
         entries = lay_out(parts, CONTAINER_WORK if _has_volume(spec) else "")
         for chunk in {chunk for entry in entries for chunk in entry.chunks}:
@@ -169,7 +185,13 @@ class Workspaces:
         directory = self.store.path(attempt)
         if not _runs_apart(spec):
             return replace(launch, cwd=launch.cwd or str(directory / FILES))
-        first = CONTAINER_WORK if _has_volume(spec) else spec.files[0].target.strip("/")
+        for source in spec.datasets:
+            tree = str(self._trees.store.path(source.set))
+            target = str(PurePosixPath("/", CONTAINER_WORK, source.folder))
+            launch = with_own_volume(launch, Volume(tree, target, read_only=True, is_own=True))
+        if not (_has_volume(spec) or _copied(spec)):
+            return launch
+        first = CONTAINER_WORK if _has_volume(spec) else _copied(spec)[0].target.strip("/")
         work = Work(
             directory=str(directory),
             chunks=str(self._chunks),
@@ -178,6 +200,19 @@ class Workspaces:
             artifacts=spec.artifacts.paths if spec.artifacts is not None else (),
         )
         return replace(launch, work=work)
+
+    async def check_datasets(self, attempt: str, spec: JobSpec, files: NodeFiles) -> str:
+        """Return why an attempt that has exited may have read wrong data, or an empty text."""
+        for source in spec.datasets:
+            try:
+                if not source.copy and await self._trees.was_changed(attempt, source.set):
+                    return (
+                        f"a job changed the files of the dataset {source.dataset}, so "
+                        "the node restores them; a job that writes to a dataset needs `copy: true`"
+                    )
+            except Exception as error:
+                return f"the dataset {source.dataset} could not be checked: {_final_cause(error)}"
+        return ""
 
     async def collect(
         self,
@@ -279,6 +314,10 @@ def _final_cause(error: Exception) -> str:
 def _runs_apart(spec: JobSpec) -> bool:
     """Return whether a job can't see the node's disk, so that its supervisor copies its files."""
     return JOB_TYPES[spec.type].files == "container" or spec.placement.pool is not None
+
+
+def _copied(spec: JobSpec) -> list[FileSource]:
+    return [source for source in spec.files if not source.dataset]
 
 
 def _has_volume(spec: JobSpec) -> bool:

@@ -8,13 +8,14 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Iterator
-from typing import ClassVar, Final
+from typing import ClassVar, Final, get_args
 
 from actors.core.cluster.peers import Peers
 from actors.core.store.view import Change, View
 from actors.errors import Cancelled, JobdError
 from actors.files.messages import CopySet, ReadChunks, RunFileTask
 from actors.files.node_files import NodeFiles
+from actors.files.pushes import Pushes, PushStep
 from actors.files.upkeep import Upkeep
 from actors.model import keys
 from actors.runtime import Context, Effect, Effects, LoopHost, ReplyTo, handles
@@ -25,7 +26,7 @@ _STAY_AWAKE_EVERY_S: Final = 10.0
 
 
 class FileKeeper(StoreActor):
-    """One per node. `stay_awake` is called regularly while other nodes need its chunks."""
+    """One per node. `stay_awake` is called regularly while chunks leave or a dataset arrives."""
 
     follows: ClassVar = ("fileset", "node", "session")
     mailbox_limit = 10_000
@@ -44,6 +45,7 @@ class FileKeeper(StoreActor):
         self._stay_awake = stay_awake
         self._next_call_s = 0.0
         self._upkeep = Upkeep(host, view, peers, files, stay_awake)
+        self._pushes = Pushes(view, peers.node, files, host.clock)
         self._tasks: set[asyncio.Task[object]] = set()
         self._named: dict[str, set[asyncio.Task[object]]] = {}
 
@@ -100,11 +102,21 @@ class FileKeeper(StoreActor):
     @handles(ReadChunks)
     def read_chunks(self, message: ReadChunks, context: Context) -> Effects:
         """Send chunks to another node."""
+        self._keep_awake()
+        self._answer(lambda: self._files.serve(message), context.reply)
+        return None
+
+    @handles(*get_args(PushStep))
+    def push(self, message: PushStep, context: Context) -> Effects:
+        """Receive a part of a dataset."""
+        self._keep_awake()
+        self._answer(lambda: self._pushes.answer(message), context.reply)
+        return None
+
+    def _keep_awake(self) -> None:
         if (now_s := self.clock.monotonic_s()) >= self._next_call_s:
             self._next_call_s = now_s + _STAY_AWAKE_EVERY_S
             self._stay_awake()
-        self._answer(lambda: self._files.serve(message), context.reply)
-        return None
 
     @handles(CopySet)
     def copy_set(self, message: CopySet, context: Context) -> Effects:

@@ -82,6 +82,7 @@ class NodeFiles:
         self.holdings = Holdings(host, view, peers, store, self.threads)
         self.others = PeerChunks(host, view, peers, self.threads)
         self.fetches = Transfers()
+        self.checks = Transfers()  # of pushed datasets
         self.durability = Durability(host, view, peers, self.holdings, self.copy)
         self.using = self.holdings.using
         self.make_durable = self.durability.ensure
@@ -92,6 +93,7 @@ class NodeFiles:
         """Cancel all transfers, and close the store."""
         await self.durability.close()
         await self.fetches.close()
+        await self.checks.close()
         await self.holdings.close()
         await self.threads.run(self.store.close)
         self.threads.close()

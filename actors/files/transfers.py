@@ -22,7 +22,7 @@ class Transfer:
         self.task = asyncio.ensure_future(work(self))
 
 
-Work = Callable[[Transfer], Coroutine[Any, Any, None]]
+Work = Callable[[Transfer], Coroutine[Any, Any, object]]
 
 
 class Transfers:
@@ -71,7 +71,7 @@ class Transfers:
             return known
         transfer = self._running[digest] = Transfer(work)
 
-        def forget(task: asyncio.Future[None]) -> None:
+        def forget(task: asyncio.Future[object]) -> None:
             if self._running.get(digest) is transfer:
                 del self._running[digest]
             if not task.cancelled():

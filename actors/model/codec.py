@@ -19,6 +19,7 @@ from actors.model.cache import CachedResult
 from actors.model.certificate import Authority, NodeCertificate
 from actors.model.client_key import ClientKey
 from actors.model.content import Content
+from actors.model.dataset import Dataset
 from actors.model.file_set import FileSet
 from actors.model.hook import Delivery, HookRecord
 from actors.model.idempotency import IdempotencyKey
@@ -72,7 +73,13 @@ _LATER_FIELDS: Final = [
 
 def _schema_of_spec(spec: JobSpec) -> int:
     is_of_5 = spec.type in TYPES_OF_SCHEMA_5 or spec.has_container_options
-    least = 6 if spec.has_free_ports else 5 if is_of_5 or spec.placement.pool is not None else 1
+    least = (
+        6
+        if spec.has_free_ports or spec.datasets
+        else 5
+        if is_of_5 or spec.placement.pool is not None
+        else 1
+    )
     for schema, read, defaults in _LATER_FIELDS:
         if read(spec) != defaults:
             return max(schema, least)
@@ -87,6 +94,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     CachedResult: lambda _: 6,
     Content: lambda _: 2,
     Cursor: lambda cursor: 5 if cursor.metadata else 4,
+    Dataset: lambda _: 6,
     Definition: lambda head: (
         6 if head.has_cached_steps else 5 if head.has_newer_steps else 2 if head.is_packed else 1
     ),
@@ -106,7 +114,11 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     PoolLease: lambda _: 5,
     RetentionPolicy: lambda _: 6,
     Run: lambda run: (
-        6 if run.caller or run.no_cache else 2 if run.inputs_digest or run.outputs_digest else 1
+        6
+        if run.caller or run.datasets or run.no_cache
+        else 2
+        if run.inputs_digest or run.outputs_digest
+        else 1
     ),
     Token: lambda token: 6 if token.only else 1,
     Topic: lambda _: 4,
@@ -126,6 +138,7 @@ NOUNS: Final[dict[str, Any]] = {
     "consumer": str,
     "content": Content | bytes,
     "cursor": Cursor,
+    "dataset": Dataset,
     "definition": Definition | bytes,
     "delivery": Delivery,
     "fileref": bool,

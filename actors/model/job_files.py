@@ -14,8 +14,8 @@ KEEP_MS: Final = 7 * 24 * 3600 * 1000
 class FileSource(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     """One entry of a spec's `files`.
 
-    A stored spec has `set` or `url` in every entry. A client replaces a path with the set that it
-    has sent, a run replaces a `step` with its job, and a node adds the set of a job's result.
+    A stored spec has `set`, `url` or `dataset` in every entry. A client replaces a path with the
+    set that it has sent, a run replaces a `step` with its job, and a node adds the set of a result.
     """
 
     set: str = ""  # the digest of a file set
@@ -27,6 +27,13 @@ class FileSource(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     artifact: str = ""  # the file or folder to take from a result; empty for all of it
     url: str = ""
     sha256: str = ""  # of the file at `url`
+    dataset: str = ""  # a name; a job's spec also has the `set` that it had at acceptance
+    copy: bool = False  # the job gets a copy of the dataset that it may change
+
+    @property
+    def folder(self) -> str:
+        """Where a dataset appears."""
+        return self.target or self.dataset
 
 
 class Upload(msgspec.Struct, frozen=True, array_like=True):

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from actors.model.certificate import Authority, NodeCertificate
     from actors.model.client_key import ClientKey
     from actors.model.content import Content
+    from actors.model.dataset import Dataset
     from actors.model.file_set import FileSet
     from actors.model.hook import Delivery, HookRecord
     from actors.model.idempotency import IdempotencyKey
@@ -73,6 +74,7 @@ CACHED: Final[Key[CachedResult]] = "cache/"
 CERTIFICATES: Final[Key[NodeCertificate]] = "certificate/"
 CURSORS: Final[Key[Cursor]] = "cursor/"
 DEFINITIONS: Final[Key[Definition | bytes]] = "definition/"
+DATASETS: Final[Key[Dataset]] = "dataset/"
 DELIVERIES: Final[Key[Delivery]] = "delivery/"
 FILE_REFERENCES: Final[Key[bool]] = "fileref/"
 FILE_SETS: Final[Key[FileSet]] = "fileset/"
@@ -236,6 +238,11 @@ def reference(digest: str, owner: str) -> Key[bool]:
 def references_of(digest: str) -> Key[bool]:
     """The prefix of all references to content."""
     return f"reference/{digest}/"
+
+
+def dataset(name: str) -> Key[Dataset]:
+    """The current contents of a dataset."""
+    return f"dataset/{name}"
 
 
 def file_set(digest: str) -> Key[FileSet]:

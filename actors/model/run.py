@@ -52,6 +52,7 @@ class Run(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     outputs_digest: str = ""
     caller: str = ""  # the narrow token that started it; `principal` then defined the pipeline
     no_cache: bool = False  # its steps run even if their results are cached
+    datasets: dict[str, str] = {}  # the set that each name had when the run began
 
 
 class Step(msgspec.Struct, frozen=True, array_like=True, kw_only=True):

@@ -228,6 +228,11 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
         )
 
     @property
+    def datasets(self) -> tuple[FileSource, ...]:
+        """The entries of `files` that name datasets, which need schema 6."""
+        return self.files and tuple(source for source in self.files if source.dataset)
+
+    @property
     def has_free_ports(self) -> bool:
         """Whether its container publishes on any free port, which needs schema 6."""
         ports = self.backend.get("ports", ()) if self.type == "container" else ()

@@ -20,7 +20,7 @@ from jobd.api.cluster import (
     node_changes,
     node_disk,
 )
-from jobd.api.files import file_sets
+from jobd.api.files import dataset_pushes, datasets, file_sets
 from jobd.api.history import sql
 from jobd.api.jobs import (
     job_files,
@@ -74,6 +74,8 @@ ROUTES: Final[tuple[Route, ...]] = (
     *kv.ROUTES,
     *modules.ROUTES,
     *file_sets.ROUTES,
+    *datasets.ROUTES,
+    *dataset_pushes.ROUTES,
     *registrations.ROUTES,
     *schedule_preview.ROUTES,
     *schedules.ROUTES,

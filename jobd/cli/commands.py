@@ -51,6 +51,7 @@ _SECTIONS: Final = {
         "why": ("why:why", "Trace a job or a pipeline run back to its original cause."),
     },
     "Work with data": {
+        "dataset": ("jobs.dataset:dataset", "Keep large folders on a node, for jobs to share."),
         "stream": (
             "streams.stream:stream",
             "Manage topics, and produce and consume their records.",

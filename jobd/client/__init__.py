@@ -25,6 +25,7 @@ from jobd.api.broadcasts.broadcast_views import BroadcastDetail, BroadcastView, 
 from jobd.api.cluster.client_keys import ClientKeyPut, ClientKeyView
 from jobd.api.cluster.gpus import ForeignProcess, GpuHolder, GpuPause, GpuView
 from jobd.api.cluster.join_tokens import JoinTokenView
+from jobd.api.files.datasets import DatasetView
 from jobd.api.gateway.results import NodeStatus
 from jobd.api.jobs.job_files import JobFileView, ResultView
 from jobd.api.jobs.job_folders import FolderView
@@ -90,6 +91,7 @@ from jobd.client.prefetch import Consumed
 from jobd.client.producer import AsyncProducer, Producer
 from jobd.client.sections import Stored
 from jobd.client.streams import Records
+from jobd.files.dataset_push import Pushed
 from jobd.files.download import Downloaded
 
 __all__ = [
@@ -123,6 +125,7 @@ __all__ = [
     "CronPreview",
     "CursorMove",
     "CursorView",
+    "DatasetView",
     "Delivery",
     "DeliveryView",
     "Diagnosis",
@@ -184,6 +187,7 @@ __all__ = [
     "PreviewedFire",
     "ProblemDetails",
     "Producer",
+    "Pushed",
     "QueryResult",
     "QuorumView",
     "Record",

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Self, TypeVar
 
 from jobd.client.broadcasts import Broadcasts
+from jobd.client.datasets import Datasets
 from jobd.client.groups import Groups
 from jobd.client.hooks import Hooks, Triggers
 from jobd.client.job_files import FileVerbs
@@ -24,6 +25,7 @@ class Api(JobVerbs[C], FileVerbs[C], EventVerbs[C], NodeVerbs[C]):
     """The methods and sections of a client. C is `Blocking` or `Awaited`."""
 
     kv: KeyValues[C] = KeyValues()
+    datasets: Datasets[C] = Datasets()
     secrets: Secrets[C] = Secrets()
     broadcasts: Broadcasts[C] = Broadcasts()
     pipelines: Pipelines[C] = Pipelines()

@@ -56,7 +56,7 @@ class Download:
         before: Before | None = None,
         overwrite: bool = False,
     ) -> None:
-        patterns, listing = Patterns(paths or ["."]), _listing(read_chunks, digest)
+        patterns, listing = Patterns(paths or ["."]), fetch_listing(read_chunks, digest)
         wanted = [entry for entry in listing if patterns.covers(entry.path)]
         entries = select(wanted, "", inside)
         if os.name == "nt":
@@ -79,7 +79,7 @@ class Download:
         entries, present = self._entries, self._present
         missing = [piece for entry in entries for piece in present.missing_pieces(entry)]
         total = sum(size_bytes for _, size_bytes in missing)
-        chunks = _fetch(self._read_chunks, missing)
+        chunks = fetch_chunks(self._read_chunks, missing)
         unpack(
             entries,
             present.directory,
@@ -96,13 +96,14 @@ class Download:
         )
 
 
-def _listing(read_chunks: ReadChunks, digest: str) -> list[FileEntry]:
+def fetch_listing(read_chunks: ReadChunks, digest: str) -> list[FileEntry]:
+    """Return the entries of a set. Raises Corrupt, InvalidInput."""
     chunks = dict(_read(read_chunks, [digest]))
-    chunks.update(_fetch(read_chunks, read_root(digest, chunks[digest]).pages))
+    chunks.update(fetch_chunks(read_chunks, read_root(digest, chunks[digest]).pages))
     return read_listing(digest, chunks.__getitem__)
 
 
-def _fetch(read_chunks: ReadChunks, pieces: Sequence[Piece]) -> Iterator[Chunk]:
+def fetch_chunks(read_chunks: ReadChunks, pieces: Sequence[Piece]) -> Iterator[Chunk]:
     """Yield chunks in the order of `pieces`."""
     for chunks in overlapped(lambda wanted: _read(read_chunks, wanted), _requests(pieces)):
         yield from chunks

@@ -60,6 +60,7 @@ class Sent:
             (source["set"], "/".join(names_of(source.get("target", ""))))
             for source in (spec or {}).get("files", ())
             if is_digest(source.get("set", ""))
+            and "dataset" not in source
             and not source.get("job")
             and not source.get("target", "").startswith("/")
         ]

@@ -11,7 +11,7 @@ from typing import Final, Literal, TypeVar
 A = TypeVar("A")
 T = TypeVar("T")
 
-Phase = Literal["reading", "sending", "copying", "receiving"]
+Phase = Literal["scanning", "reading", "sending", "copying", "receiving"]
 Progress = Callable[[Phase, int, int], object]  # receives the bytes done, and the bytes in all
 
 _AT_ONCE: Final = 4  # requests under way; enough to keep the network busy while a node syncs

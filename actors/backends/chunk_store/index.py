@@ -34,6 +34,12 @@ TRANSFERS: Final = "SELECT count(*) FROM pin WHERE NOT is_marked AND digest NOT 
 
 IS_MARKED: Final = "SELECT 1 FROM pin WHERE digest = ? AND is_marked"
 
+COLLECTED: Final = """
+SELECT parent, sum(size_bytes) FROM edge
+WHERE parent IN (SELECT digest FROM pin WHERE substr(digest, 1, length(:prefix)) = :prefix)
+GROUP BY parent
+"""
+
 MISSING_CHILDREN: Final = """
 SELECT child, size_bytes FROM edge WHERE parent = ? AND child NOT IN (SELECT digest FROM chunk)
 """

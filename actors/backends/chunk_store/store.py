@@ -259,6 +259,21 @@ class DiskChunks:
             _add_edges(db, name, ((digest, len(data)) for digest, data in chunks))
         self._write(chunks)
 
+    def offer(self, name: str, digests: Sequence[str]) -> list[str]:
+        """Keep those of these chunks that are here under a pinned name, and return the others."""
+        with self._locked() as db, db:
+            sizes = {digest: self._size(db, digest) for digest in digests}
+            _add_edges(db, name, ((digest, size) for digest, size in sizes.items() if size))
+        return [digest for digest, size_bytes in sizes.items() if not size_bytes]
+
+    def collected(self, prefix: str) -> dict[str, int]:
+        """Return the bytes that are kept under each pinned name with this prefix."""
+        if not self._exists:
+            return {}
+        with self._locked() as db:
+            rows = db.execute(index.COLLECTED, {"prefix": bytes.fromhex(prefix)})
+            return {name.hex(): size_bytes for name, size_bytes in rows}
+
     def _write(self, chunks: Sequence[Chunk]) -> None:
         with self._locked() as db:
             new = {digest: data for digest, data in chunks if self._size(db, digest) is None}

@@ -9,7 +9,6 @@ project, so uv is told never to install it, not even for a package that requires
 
 from __future__ import annotations
 
-import ctypes
 import fcntl
 import importlib.metadata
 import importlib.util
@@ -22,6 +21,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
+from actors.backends.disk import sync_file_system
 from actors.backends.python import READY
 from actors.backends.python.retention import remove, remove_unused
 
@@ -71,7 +71,7 @@ def _build(path: Path, python: str, requirements: list[str]) -> None:
     _uv("pip", "install", "--python", str(path), "--override", overrides.name, "--", *requirements)
     (packages,) = path.glob("lib/*/site-packages")
     _add_own(packages)
-    _sync(path)  # or after a power loss, the mark could be there without the packages
+    sync_file_system(path)  # or after a power loss, the mark could be there without the packages
     (path / READY).touch()
 
 
@@ -85,13 +85,6 @@ def _add_own(packages: Path) -> None:
     version = importlib.metadata.version("jobd-cluster")
     (about := packages / f"jobd_cluster-{version}.dist-info").mkdir()
     (about / "METADATA").write_text(f"Name: jobd-cluster\nVersion: {version}\n")
-
-
-def _sync(path: Path) -> None:
-    """Write out the file system that holds a path."""
-    fd = os.open(path, os.O_RDONLY)
-    ctypes.CDLL(None).syncfs(fd)
-    os.close(fd)
 
 
 def _uv(*arguments: str) -> None:

@@ -13,6 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
+from actors.core.cluster.lacked_sets import LackedSets
 from actors.core.cluster.pool_lease import lease_of, standbys, will_be_taken
 from actors.core.gpu.admission import card_rooms
 from actors.core.placement import NodeCapacity, NodeRoom, Offer, Reason, Slots, feasible
@@ -75,7 +76,9 @@ def recorded_room(view: View, node: str) -> NodeRoom | None:
         cordoned=entry.noun.cordoned,
     )
     own_slots = {name: Slots(slots, slots) for name, slots in profile.own_slots.items()}
-    return NodeRoom(capacity, card_rooms(profile.cards, ()), own_slots)
+    return NodeRoom(
+        capacity, card_rooms(profile.cards, ()), own_slots, lacked=LackedSets(view, node)
+    )
 
 
 def obstacles(view: View, node: str, spec: JobSpec) -> list[Reason] | None:

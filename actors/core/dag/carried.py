@@ -13,6 +13,7 @@ from typing import Any, Final
 import msgspec
 
 from actors import limits
+from actors.core.files.references import drop
 from actors.core.records import content
 from actors.core.spec.kinds import JSON
 from actors.core.spec.problems import Problems, TooManyProblemsError
@@ -95,5 +96,9 @@ def let_go(view: View, run_id: str, run: Run, going: Container[str]) -> content.
     parts = [content.release(view, own, digest, going) for digest in held]
     return content.Change(
         tuple(check for part in parts for check in part.checks),
-        (*(op for part in parts for op in part.ops), (own, None)),
+        (
+            *(op for part in parts for op in part.ops),
+            *drop(own, run.datasets.values()),
+            (own, None),
+        ),
     )

@@ -23,6 +23,7 @@ from actors.core.dag.expression import Expression, judge
 from actors.core.dag.graph import STATUSES, Node, split_status
 from actors.core.dag.lineage import is_within
 from actors.core.dag.rerun import earlier_item, place_of_items
+from actors.core.dag.run_datasets import with_datasets
 from actors.core.dag.spans import run_span
 from actors.core.dag.states import first_step, move_step
 from actors.core.dag.step_files import with_jobs
@@ -237,6 +238,7 @@ def _job(draft: Draft, name: str, mapping: dict[str, Any]) -> Step:
     job_id = draft.new_id()
     try:
         files = with_jobs(draft.view, draft.run_id, draft.steps, spec.files)
+        files = with_datasets(draft.view, run, files)
         accepted = accept(
             draft.view,
             msgspec.structs.replace(spec, files=files),

@@ -20,6 +20,7 @@ from actors import limits
 from actors.core.dag.carried import keep_inputs, not_carried
 from actors.core.dag.definition import plan_of, refer
 from actors.core.dag.draft import run_event
+from actors.core.dag.run_datasets import keep_datasets
 from actors.core.dag.states import first_run
 from actors.core.records import buckets
 from actors.core.spec.json_schema import value_problems
@@ -113,10 +114,11 @@ def begin(view: View, run_id: str, run: Run, now_ms: int) -> Txn | NotBegun:
             "busy",
             f"the limit of {limits.RUNS} runs (RUNS), including finished runs, has been reached",
         )
-    reference = refer(view, run.definition)
-    if reference is None:
+    reference, plan = refer(view, run.definition), plan_of(view, run.definition)
+    if reference is None or plan is None:
         return NotBegun("pipeline", f"the definition of {run.pipeline} no longer exists")
     check, op = reference
+    run, named = keep_datasets(view, run_id, run, plan.spec)
     try:
         run, held = keep_inputs(view, run_id, run)
     except TooLarge as error:
@@ -124,8 +126,8 @@ def begin(view: View, run_id: str, run: Run, now_ms: int) -> Txn | NotBegun:
     fine, hour = buckets.buckets_of(run_id)
     key = keys.run(run_id)
     return Txn(
-        checks=(absent(key), absent(fine), absent(hour), check, *held.checks),
-        ops=((key, encode(run)), op, *held.ops),
+        checks=(absent(key), absent(fine), absent(hour), check, *held.checks, *named.checks),
+        ops=((key, encode(run)), op, *held.ops, *named.ops),
         events=(run_event("triggered", run_id, run),),
         now_ms=now_ms,
     )

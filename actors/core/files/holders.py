@@ -9,7 +9,8 @@ H2  A node removes its mark only after a transaction has committed that leaves i
     holders. Its view may be old, and a `hold` of its previous session may still be on its way, so
     the view alone doesn't tell. A node has at most one undecided transaction for each set.
 H3  A set is promised to be on a majority of the voters only when the record shows that it is.
-H4  While a set is in use, a node doesn't release the last copy, or a copy that the voters need.
+H4  While a set is in use, a node doesn't release the last copy, a copy that the voters need, or
+    a copy of a dataset, because jobs run only where their datasets are.
     Releasing a copy of an idle set takes back the promise, so the set must be uploaded again.
 H5  Every transaction checks the revision of the set's record.
 H6  If a set in use has too few copies, the voters that lack it copy it, in the order of their rank.
@@ -23,6 +24,7 @@ from typing import Final, Literal, get_args
 from msgspec.structs import replace
 
 from actors import limits
+from actors.core.files.datasets import dataset_of
 from actors.core.files.listing import Summary
 from actors.core.files.references import holders_of, is_in_use, no_such_set
 from actors.core.store.txn import Txn, absent, at
@@ -120,7 +122,8 @@ def release(
     others = tuple(holder for holder in record.holders if holder != node)
     is_short = lacking(record.copies, others, voters) > 0
     if is_in_use(view, digest, record):
-        if node in record.holders and (not others or (is_short and not is_damaged)):
+        is_needed = is_short or dataset_of(view, digest)
+        if node in record.holders and (not others or (is_needed and not is_damaged)):
             return None
         return _write(view, digest, replace(record, holders=others), now_ms)
     rest = replace(record, holders=others, copies="none" if is_short else record.copies)

@@ -56,6 +56,12 @@ class ChunkStore(Protocol):
     def collect(self, name: str, chunks: Sequence[Chunk]) -> None:
         """Store chunks under a pinned temporary name, while their set has no digest yet."""
 
+    def offer(self, name: str, digests: Sequence[str]) -> list[str]:
+        """Keep those of these chunks that are here under a pinned name, and return the others."""
+
+    def collected(self, prefix: str) -> dict[str, int]:
+        """Return the bytes that are kept under each pinned name with this prefix."""
+
     def mark(self, digest: str) -> Summary | None:
         """Check and sync a pinned set, and keep it until `unmark`. Return None if it is incomplete.
 

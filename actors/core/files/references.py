@@ -20,6 +20,7 @@ from collections.abc import Iterable
 from msgspec.structs import replace
 
 from actors import limits
+from actors.core.cluster.lacked_sets import is_member
 from actors.core.records.content import Change
 from actors.core.store.txn import Check, Op, Txn, at
 from actors.core.store.view import View
@@ -80,14 +81,7 @@ def holders_of(view: View, digest: str) -> tuple[str, ...]:
     """Return the nodes that hold a set, including those that are away but not removed ones."""
     entry = view.get(keys.file_set(digest))
     holders = entry.noun.holders if entry is not None else ()
-    return tuple(node for node in holders if _is_member(view, node))
-
-
-def _is_member(view: View, node: str) -> bool:
-    if view.get(keys.node(node)) is not None:
-        return True
-    session = view.get(keys.session(node))
-    return session is not None and session.noun.state == "up"
+    return tuple(node for node in holders if is_member(view, node))
 
 
 # -- expiry

@@ -7,6 +7,7 @@ S2  The transaction that stores a spec also refers to its sets, and the transact
     spec drops those references. A set that a user has sent must be durable by then.
 S3  A job waits while every holder of one of its sets is away. If a set has no holder left, the job
     is claimed, and its attempt fails with the reason `files`.
+S4  A job's spec also has the set of each dataset, but a template doesn't (`files/datasets.py`).
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
+from actors.core.files.datasets import as_seen, check_held, contents_of
 from actors.core.files.patterns import names_of
 from actors.core.files.references import drop, gain, holders_of
 from actors.core.records.content import Change
@@ -40,7 +42,16 @@ def keep_files(view: View, owner: str, spec: JobSpec) -> tuple[JobSpec, Change]:
     if not spec.files:
         return spec, Change()
     spec = replace(spec, files=_resolved(view, spec.files))
+    if spec.datasets and keys.kind(owner) == "spec":
+        spec = replace(spec, files=tuple(_with_contents(view, each) for each in spec.files))
     return spec, gain(view, owner, _sets(spec))
+
+
+def _with_contents(view: View, source: FileSource) -> FileSource:
+    """A retry and a step already have their contents, which they keep unless those are lost."""
+    if not source.dataset or holders_of(view, source.set):
+        return source
+    return replace(source, set=contents_of(view, source.dataset))
 
 
 def check_sent(view: View, spec: JobSpec) -> tuple[Check, ...]:
@@ -50,8 +61,12 @@ def check_sent(view: View, spec: JobSpec) -> tuple[Check, ...]:
     """
     if not spec.files:
         return ()
-    sent = [each.set for each in _resolved(view, spec.files) if each.set and not each.job]
-    return gain(view, "", sent, sent=True).checks
+    for source in spec.datasets:
+        check_held(view, source.dataset, _with_contents(view, source).set)
+    found = _resolved(view, spec.files)
+    sent = [each.set for each in found if each.set and not (each.job or each.dataset)]
+    named = dict.fromkeys(as_seen(view, source.dataset) for source in spec.datasets)
+    return (*named, *gain(view, "", sent, sent=True).checks)
 
 
 def drop_files(view: View, owner: keys.Key[JobSpec]) -> tuple[Op, ...]:
@@ -101,7 +116,7 @@ def numbered(source: FileSource, index: int) -> str:
 def _resolved(view: View, sources: tuple[FileSource, ...]) -> tuple[FileSource, ...]:
     found: list[FileSource] = []
     for i, source in enumerate(sources):
-        if source.set or source.url:
+        if source.set or source.url or source.dataset:
             found.append(source)
         elif problem := _problem(view, source):
             raise InvalidSpec([Problem(f"$.files[{i}]", 0, 0, problem)])

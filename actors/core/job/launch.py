@@ -130,16 +130,19 @@ def _limits(spec: JobSpec, usual: JobType[Any, Any]) -> dict[str, Any]:
 
 def with_checkpoint(launched: Launch, checkpoint: Checkpoint, directory: str) -> Launch:
     """Add a checkpoint directory to a launch. A container gets it at the checkpoint's `path`."""
-    container, path = launched.container, directory
-    if container is not None:
-        path = checkpoint.path
-        container = replace(
-            container,
-            volumes=(*container.volumes, Volume(directory, path, is_own=True)),
-            volume_roots=(*container.volume_roots, directory),  # for old supervisors
-        )
+    path = directory if launched.container is None else checkpoint.path
+    launched = with_own_volume(launched, Volume(directory, path, is_own=True))
     environment = launched.environment | {"JOBD_CHECKPOINT": path}
-    return replace(launched, environment=environment, container=container, checkpoint=directory)
+    return replace(launched, environment=environment, checkpoint=directory)
+
+
+def with_own_volume(launched: Launch, volume: Volume) -> Launch:
+    """Mount a part of the data directory, if the launch has a container."""
+    if (container := launched.container) is None:
+        return launched
+    roots = (*container.volume_roots, volume.source)  # for old supervisors
+    container = replace(container, volumes=(*container.volumes, volume), volume_roots=roots)
+    return replace(launched, container=container)
 
 
 def in_pool(launched: Launch, view: View, attempt: str, now_ms: int, *, adopts: bool) -> Launch:

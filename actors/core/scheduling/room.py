@@ -13,11 +13,12 @@ M3  Only its holder claims for a pool, so other nodes take a pool's state from t
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Container, Iterable, Mapping
 from typing import Final
 
 import msgspec
 
+from actors.core.cluster.lacked_sets import LackedSets
 from actors.core.cluster.peers import Peers
 from actors.core.gpu.admission import card_rooms
 from actors.core.placement import NodeCapacity, NodeRoom, Offer, Placed, PoolRoom, Slots
@@ -52,6 +53,7 @@ def room_beside(
     offers: Mapping[str, Offer] = {},
     pools: Mapping[str, PoolRoom] = {},
     conditions: Mapping[str, str] = {},
+    lacked: Container[str] = (),
 ) -> NodeRoom:
     """Return what a node has free beside what is held of it."""
     free = total.total - Resources.sum([taken.resources for taken in held])
@@ -61,7 +63,7 @@ def room_beside(
         shared += (used := executors.count(name))
         own[name] = Slots(offer.slots, offer.slots - used)
     return NodeRoom(
-        total.with_free(shared, free), card_rooms(cards, grants), own, pools, conditions
+        total.with_free(shared, free), card_rooms(cards, grants), own, pools, conditions, lacked
     )
 
 
@@ -114,7 +116,13 @@ class Room:
         held = self._held.get(node, {}).values()
         total = said._replace(cordoned=cordoned(self._view, node))
         return room_beside(
-            total, heartbeat.gpus, held, heartbeat.all_offers, heartbeat.pools, heartbeat.details
+            total,
+            heartbeat.gpus,
+            held,
+            heartbeat.all_offers,
+            heartbeat.pools,
+            heartbeat.details,
+            LackedSets(self._view, node),
         )
 
 

@@ -66,8 +66,11 @@ def _program(spec: JobSpec) -> dict[str, Any]:
 
 
 def _files(spec: JobSpec) -> list[dict[str, Any]]:
-    """Return the entries of `files`, without the sets that the node has added for other jobs."""
-    return [normal_form(replace(each, set="") if each.job else each) for each in spec.files]
+    """Return the entries of `files`, without the sets that the node has added."""
+    return [
+        normal_form(replace(each, set="") if each.job or each.dataset else each)
+        for each in spec.files
+    ]
 
 
 def _artifacts(artifacts: Artifacts) -> dict[str, Any]:

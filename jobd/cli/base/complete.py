@@ -152,6 +152,11 @@ def _secrets(client: Client, typed: str) -> Iterator[Proposal]:
         yield secret["name"], f"of {secret['updated_at']}"
 
 
+def _datasets(client: Client, typed: str) -> Iterator[Proposal]:
+    for dataset in client.get("/datasets", limit=LIMIT)["items"]:
+        yield dataset["name"], ", ".join(dataset["nodes"])
+
+
 def _pools(client: Client, typed: str) -> Iterator[Proposal]:
     for pool in client.get("/pools")["items"]:
         yield pool["name"], pool["kind"] or ""
@@ -191,6 +196,7 @@ POOL: Final = Live("pool", _pools, kind="pool")
 RUN: Final = Live("run", _runs, kind="run")
 BROADCAST: Final = Live("broadcast", _broadcasts, kind="broadcast")
 SCHEDULE: Final = Live("schedule", _schedules, kind="schedule")
+DATASET: Final = Live("dataset", _datasets, kind="dataset")
 SECRET: Final = Live("secret", _secrets, kind="secret")
 TOKEN: Final = Live("token", _tokens, kind="token")
 TOPIC: Final = Live("topic", _topics, kind="stream")

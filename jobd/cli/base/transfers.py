@@ -88,16 +88,16 @@ class _Meter:
         now_s = time.monotonic()
         if self._start is None or self._start[0] != phase:
             self._start = (phase, now_s, done)
-        if now_s < self._due_s or not total:
+        if now_s < self._due_s or not (total or done):
             return
         _, since_s, first = self._start
-        amount = f"{size_text(done)} of {size_text(total)}"
+        amount = f"{size_text(done)} of {size_text(total)}" if total else size_text(done)
         if now_s > since_s:
             amount += f", {size_text(int((done - first) / (now_s - since_s)))}/s"
         doing = f"{phase} {self._subject}" + (" to other nodes" if phase == "copying" else "")
         if self.line.on:
             self._due_s = now_s + _REDRAW_S
-            bar = ("#" * (_BAR_CHARS * done // total)).ljust(_BAR_CHARS, "-")
+            bar = ("#" * (_BAR_CHARS * done // total if total else 0)).ljust(_BAR_CHARS, "-")
             self.line.show(f"{doing} [{bar}] {amount}")
         else:
             self._due_s = now_s + _LOGGED_S

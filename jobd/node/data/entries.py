@@ -35,6 +35,7 @@ DATA_ENTRIES: Final = (
     "state.*",
     "tls",
     "topics",
+    "trees",
     "wasm",
     "work",
 )

@@ -36,6 +36,7 @@ from actors.execution.pool_link import PoolLink
 from actors.execution.scheduler import Scheduler
 from actors.execution.slot import ExecutorSlot
 from actors.execution.supervisor_link import LinkLost, Reach, SupervisorLink
+from actors.execution.trees import Trees
 from actors.model.gpu import Card
 from actors.model.node import NodeRecord
 from actors.model.spec import pool_executor
@@ -70,14 +71,15 @@ def start_execution(
     describe: Callable[[], NodeRecord],
     probe: GpuProbe,
     kept: KeptFolders,
+    trees: Trees,
     cluster: Callable[[], str],
 ) -> None:
     """Spawn the actors that run attempts, under one parent. `ports` are by executor."""
-    parent, node = addresses.EXECUTION, directory.node_id
+    parent, node, data = addresses.EXECUTION, directory.node_id, directory.path
     start_gpus(actors, state, node, probe, settings.gpu)
     pool_link = partial(PoolLink, view=state, cluster=cluster, open_secret=vault.open)
-    _start_links(actors, directory.path, ports, settings.pools, pool_link)
-    job_types, cores = _configured(settings, directory.path), len(os.sched_getaffinity(0))
+    _start_links(actors, data, ports, settings.pools, pool_link)
+    job_types, cores = _configured(settings, data), len(os.sched_getaffinity(0))
     offers = {t.name: Offer(t.slots or cores) for t in job_types.values() if t.slots is not None}
     cards = partial(_cards, actors)
     slot = partial(
@@ -89,9 +91,9 @@ def start_execution(
         job_types=job_types,
         cards=cards,
         is_worker=peers.is_worker,
-        checkpoints=_start_checkpoints(actors, directory.path / "checkpoints"),
+        checkpoints=_start_checkpoints(actors, data / "checkpoints"),
         check_volumes=with_checked_volumes,
-        workspaces=start_workspaces(actors, state, peers, directory.path, settings, vault, kept),
+        workspaces=start_workspaces(actors, state, peers, data, settings, vault, kept, trees),
     )
     scheduler = partial(
         Scheduler, state, peers, total=capacity, offers=offers, cards=cards, free_port=free_port

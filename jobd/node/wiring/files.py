@@ -9,9 +9,12 @@ from typing import Final
 
 from actors import addresses, limits
 from actors.backends.chunk_store import DiskChunks
+from actors.backends.tree_directories import TreeDirectories
 from actors.core.cluster.peers import Peers
 from actors.core.store.view import View
 from actors.execution.keep_awake import StayAwake
+from actors.execution.tree_keeper import TreeKeeper
+from actors.execution.trees import Trees
 from actors.files.keeper import FileKeeper
 from actors.files.node_files import NodeFiles
 from actors.homes.file_sets import FileSetHome
@@ -36,6 +39,13 @@ def start_files(
     actors: PinnedActors, host: LoopHost, view: View, peers: Peers, files: NodeFiles
 ) -> None:
     """Spawn the keeper of this node's file sets, and the controller that expires them."""
-    stay_awake = partial(host.tell, addresses.KEEP_AWAKE, StayAwake("sending files"))
+    stay_awake = partial(host.tell, addresses.KEEP_AWAKE, StayAwake("transferring files"))
     actors.spawn(addresses.FILES, lambda: FileKeeper(host, view, peers, files, stay_awake))
     actors.spawn(addresses.FILE_SETS, lambda: FileSetHome(view, peers))
+
+
+def start_trees(actors: PinnedActors, view: View, node: str, files: NodeFiles, data: Path) -> Trees:
+    """Spawn the keeper of this node's unpacked datasets, and return the slots' service."""
+    trees = Trees(TreeDirectories(data / "trees"), view, node, files)
+    actors.spawn(addresses.TREES, lambda: TreeKeeper(view, node, trees))
+    return trees

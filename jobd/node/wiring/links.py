@@ -23,6 +23,7 @@ from actors.core.tunnel import TUNNEL_TYPES
 from actors.errors import Forbidden
 from actors.execution.folder_keeper import FOLDER_TYPES
 from actors.files.messages import FILE_TYPES
+from actors.files.pushes import PUSH_TYPES
 from actors.model import keys
 from actors.model.epoch import Epoch
 from actors.runtime import LoopHost
@@ -47,6 +48,7 @@ NODE_TYPES: Final = (
     ReadRange,
     *COPY_TYPES,
     *FILE_TYPES,
+    *PUSH_TYPES,
     *FOLDER_TYPES,
     *FORMATION_TYPES,
     *JOIN_TYPES,

@@ -41,7 +41,9 @@ from actors.errors import DataDirectory, JobdError, StorageFailed
 from actors.execution.agent import ClaimsForbidden, Leave
 from actors.execution.gpus import Gpus
 from actors.execution.kept_folders import KeptFolders
+from actors.execution.trees import Trees
 from actors.files.node_files import NodeFiles
+from actors.files.pushes import UnfinishedPushes
 from actors.files.spare_sets import SpareSets
 from actors.history.audit_trail import AuditTrail
 from actors.history.load_series import LoadSeries
@@ -94,7 +96,7 @@ from jobd.node.wiring.diagnostics import NodeDiagnostics
 from jobd.node.wiring.disk import open_disk
 from jobd.node.wiring.disk_space import DiskSpace, set_floor
 from jobd.node.wiring.execution import start_execution, supervisor_ports
-from jobd.node.wiring.files import open_chunks, start_files
+from jobd.node.wiring.files import open_chunks, start_files, start_trees
 from jobd.node.wiring.gpus import gpu_probe
 from jobd.node.wiring.groups import start_groups
 from jobd.node.wiring.hooks import open_fetch, repairs_of, start_hooks
@@ -275,6 +277,7 @@ class Node:
             describe=self._describe,
             probe=self._probe,
             kept=self._kept_folders(),
+            trees=self._start_trees(),
             cluster=lambda: self._group.epoch.cluster,
         )
         start_pool_leases(actors, state, self.peers.node, self._config.execution.pools)
@@ -288,6 +291,12 @@ class Node:
         kept = open_kept_folders(self.state, self.files, self.host.clock, data, self._config)
         self._disk_users.append(kept)
         return kept
+
+    def _start_trees(self) -> Trees:
+        data = self._directory.path
+        trees = start_trees(self._actors, self.state, self.peers.node, self.files, data)
+        self._disk_users += trees, UnfinishedPushes(self.files)
+        return trees
 
     def _follow_upgrades(self) -> None:
         node = NodeUnderChange(self.host, self._actors, self.state)

@@ -26,6 +26,7 @@ from actors.core.store.view import View
 from actors.errors import InvalidInput, NotFound, Unavailable
 from actors.execution.folder_keeper import FolderKeeper
 from actors.execution.kept_folders import KeptFolders
+from actors.execution.trees import Trees
 from actors.execution.workspaces import Workspaces
 from actors.files.node_files import NodeFiles
 from actors.homes.results import ResultHome
@@ -67,6 +68,7 @@ def start_workspaces(
     settings: ExecutionSection,
     vault: Vault,
     kept: KeptFolders,
+    trees: Trees,
 ) -> Workspaces:
     """Spawn the actors that delete old results and directories, and return the slots' service."""
     directories = WorkDirectories(data / WORK_ROOT)
@@ -74,7 +76,9 @@ def start_workspaces(
     actors.spawn(addresses.FOLDERS, lambda: FolderKeeper(kept))
     allowed = Allowed(parse_networks(settings.download_networks), _KEY)
     open_objects = partial(_open_objects, settings.s3, vault)
-    return Workspaces(directories, data / FILES, partial(download, allowed), open_objects, kept)
+    return Workspaces(
+        directories, data / FILES, partial(download, allowed), open_objects, kept, trees
+    )
 
 
 def _open_objects(settings: S3Section, vault: Vault, check: Callable[[], None]) -> S3Objects:

@@ -10,11 +10,13 @@ import pytest
 from msgspec.structs import replace
 
 from actors import limits
+from actors.backends.tree_directories import TreeDirectories
 from actors.backends.work_directories import WorkDirectories
 from actors.core.files.listing import FileEntry, digest_of
 from actors.core.files.work_port import ARCHIVE
 from actors.core.job.artifacts import Collected
 from actors.execution import workspaces as module
+from actors.execution.trees import Trees
 from actors.execution.workspaces import Workspaces
 from actors.folders.archives import TAR_END, tar_header
 from actors.folders.packing import Packed, pack, walk
@@ -73,7 +75,12 @@ class Bench:
         self.directories = WorkDirectories(directory / "work")
         self.kept = open_kept_folders(node.state, node.files, node.host.clock, directory, Config())
         self.workspaces = Workspaces(
-            self.directories, directory, self.network.download, lambda _: self.network, self.kept
+            self.directories,
+            directory,
+            self.network.download,
+            lambda _: self.network,
+            self.kept,
+            Trees(TreeDirectories(directory / "trees"), node.state, node.name, node.files),
         )
 
     def prepare(self, number, spec):

@@ -1,0 +1,173 @@
+"""Receive the datasets that clients push to this node, directly or through another node.
+
+A client hashes and sends in one pass, so the set has no digest until the end. Meanwhile, a pin that
+is named after the dataset keeps the chunks. That pin is the only state of a push.
+"""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import ClassVar, Final
+
+import msgspec
+
+from actors import limits
+from actors.core.files.bundle import unbundle
+from actors.core.files.listing import read_listing
+from actors.core.files.packs import BLOCK_BYTES, totals
+from actors.core.storage.disk_users import DiskItem
+from actors.core.store.view import View
+from actors.core.text.sizes import size_text
+from actors.errors import Corrupt, NotFound, ReadOnly
+from actors.files.node_files import NodeFiles
+from actors.files.threads import Worker
+from actors.files.transfers import Transfer
+from actors.model import keys
+from actors.runtime import Clock
+
+_CHECK_WAIT_S: Final = 3.0
+
+
+class BeginPush(msgspec.Struct, frozen=True):
+    """Fails unless the node has room for a dataset and for its unpacked files."""
+
+    name: str
+    files: int
+    size_bytes: int
+
+
+class OfferChunks(msgspec.Struct, frozen=True):
+    """Keep these chunks for a push. Answered with the digests of those that are missing."""
+
+    name: str
+    digests: tuple[str, ...]
+
+
+class PushChunks(msgspec.Struct, frozen=True):
+    """Store a bundle of chunks for a push."""
+
+    bulk: ClassVar = "bundle"
+
+    name: str
+    bundle: bytes
+
+
+class CheckPush(msgspec.Struct, frozen=True):
+    """Check a pushed set and hold it. Answered with PushChecked, after a few seconds at most."""
+
+    digest: str
+
+
+class PushChecked(msgspec.Struct, frozen=True):
+    """The totals of a dataset that the node holds, unless it is still checking or lacks data."""
+
+    is_checking: bool = False
+    is_held: bool = False
+    files: int = 0
+    size_bytes: int = 0
+
+
+class EndPush(msgspec.Struct, frozen=True):
+    """Stop keeping the chunks of a push."""
+
+    name: str
+
+
+PushStep = BeginPush | OfferChunks | PushChunks | CheckPush | EndPush
+PUSH_TYPES: Final = (BeginPush, CheckPush, EndPush, OfferChunks, PushChecked, PushChunks)
+
+
+class Pushes:
+    """The pushes to one node."""
+
+    def __init__(self, view: View, node: str, files: NodeFiles, clock: Clock) -> None:
+        self._view = view
+        self._node = node
+        self._files = files
+        self._clock = clock
+
+    async def answer(self, step: PushStep) -> object:
+        """Take one step of a push. Raises InvalidInput, TooLarge, ReadOnly, Busy."""
+        files, store = self._files, self._files.store
+        match step:
+            case BeginPush():
+                await self._check_room(step)
+            case OfferChunks(name, digests):
+                return await files.threads.run(lambda: store.offer(self._pinned(name), digests))
+            case PushChunks(name, bundle):
+                await files.holdings.make_room(len(bundle))
+                await files.threads.run(lambda: store.collect(self._pinned(name), unbundle(bundle)))
+                files.uploaded_bytes += len(bundle)
+            case CheckPush(digest):
+                work = partial(self._hold, digest)
+                task = (await files.checks.advance(digest, work, _CHECK_WAIT_S)).task
+                return task.result() if task.done() else PushChecked(is_checking=True)
+            case EndPush(name):
+                await files.threads.run(store.unpin, _pin_of(name))
+        return None
+
+    def _pinned(self, name: str) -> str:
+        """Renew the pin of a push. Its last use lies in the future, so that sweeps spare it."""
+        longer_s = limits.DATASET_PUSH_KEEP_S - limits.FILE_UPLOAD_KEEP_S
+        self._files.store.pin(_pin_of(name), self._clock.now_ms() + longer_s * 1000)
+        return _pin_of(name)
+
+    async def _check_room(self, push: BeginPush) -> None:
+        """Assume that earlier contents are unchanged. Each bundle is checked again anyway."""
+        files, old = self._files, self._view.get(keys.dataset(push.name))
+        files.holdings.check_recordable(_pin_of(push.name))
+        size_bytes, count = push.size_bytes, push.files
+        if old is not None and files.holdings.is_held(old.noun.set):
+            size_bytes, count = size_bytes - old.noun.size_bytes, count - old.noun.files
+        arrived = await files.threads.run(files.store.collected, _pin_of(""))
+        left_bytes = push.size_bytes - arrived.get(_pin_of(push.name), 0)
+        chunk_bytes = max(0, min(size_bytes, left_bytes))
+        needed = chunk_bytes + max(0, size_bytes + count * BLOCK_BYTES)
+        await files.holdings.make_room(chunk_bytes)
+        await files.holdings.spare_disk(needed)
+        spare_bytes = max(0, (await files.threads.run(files.store.usage)).spare_bytes)
+        if needed > spare_bytes:
+            raise ReadOnly(
+                f"the dataset and its unpacked copy need {size_text(needed)}, but node "
+                f"{self._node} has room for only {size_text(spare_bytes)}"
+            )
+
+    async def _hold(self, digest: str, _: Transfer) -> PushChecked:
+        files = self._files
+
+        def count(worker: Worker) -> tuple[int, int]:
+            def read(chunk: str) -> bytes:
+                worker.check()
+                return files.store.read(chunk)
+
+            return totals(read_listing(digest, read), read)
+
+        try:
+            found = await files.threads.run_long("disk", count)
+        except (NotFound, Corrupt):
+            return PushChecked()
+        with files.using(digest):
+            await files.holdings.pin(digest)
+            return PushChecked(False, await files.holdings.hold(digest) is not None, *found)
+
+
+class UnfinishedPushes:
+    """The `DiskUser` of the chunks that interrupted pushes have left."""
+
+    def __init__(self, files: NodeFiles) -> None:
+        self._files = files
+
+    async def items(self) -> list[DiskItem]:
+        """List the pushes by the names of their datasets."""
+        found = await self._files.threads.run(self._files.store.collected, _pin_of(""))
+        names = {keys.last(bytes.fromhex(pin).decode()): size for pin, size in found.items()}
+        return [DiskItem(kind="push", name=n, size_bytes=names[n], is_spare=True) for n in names]
+
+    async def delete(self, item: DiskItem, wanted_bytes: int) -> None:
+        """Delete the chunks of a push. If it is still running, it sends them again."""
+        await self._files.threads.run(self._files.store.unpin, _pin_of(item.name))
+        await self._files.holdings.sweep()
+
+
+def _pin_of(name: str) -> str:
+    return keys.dataset(name).encode().hex()

@@ -1,0 +1,18 @@
+"""`dataset/<name>`: a name for a file set that stays on the nodes that hold it."""
+
+from __future__ import annotations
+
+import msgspec
+
+
+class Dataset(msgspec.Struct, frozen=True, array_like=True):
+    """The current contents of a dataset. `node` received them last, or ran the job that made them.
+
+    `files` and `size_bytes` describe the files that a job sees, not the packs that contain them.
+    """
+
+    set: str
+    files: int
+    size_bytes: int
+    node: str
+    updated_ms: int

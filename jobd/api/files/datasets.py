@@ -1,0 +1,162 @@
+"""Handlers for /datasets: list, create, download and delete datasets."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, Final
+
+import msgspec
+
+from actors import limits
+from actors.core.cluster.node_names import name_of
+from actors.core.files import datasets
+from actors.core.files.references import holders_of
+from actors.core.store.view import View
+from actors.errors import InvalidInput
+from actors.model import keys
+from actors.model.dataset import Dataset
+from actors.model.ids import ID_RE, NAME_RE
+from jobd.api.base.stamp import Stamp, stamp
+from jobd.api.routing.call import Call, Reply
+from jobd.api.routing.cursor import page_of
+from jobd.api.routing.query import ChangeQuery, ListQuery, Page, ReadQuery
+from jobd.api.routing.route import Route
+
+Digest = Annotated[str, msgspec.Meta(pattern="^[0-9a-f]{64}$", max_length=64)]
+Digests = Annotated[list[Digest], msgspec.Meta(min_length=1, max_length=limits.FILE_MISSING)]
+
+
+class DatasetView(msgspec.Struct, frozen=True, kw_only=True):
+    """A dataset. `set` is the digest of its contents, and `nodes` are the names of its holders.
+
+    It is `lost` if no node of the cluster has it any more. Push it again to repair it.
+    """
+
+    name: str
+    set: str
+    files: int
+    size_bytes: int
+    nodes: list[str]
+    lost: bool
+    updated_at: Stamp
+
+
+class DatasetPage(Page[DatasetView], frozen=True):
+    """A page of datasets, sorted by name."""
+
+
+class DatasetBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """The job, and its task, whose artifacts become the dataset."""
+
+    job: Annotated[str, msgspec.Meta(pattern=f"^{ID_RE.pattern}$")]
+    task: Annotated[int, msgspec.Meta(ge=0, lt=limits.TASKS)] = 0
+
+
+class DatasetChunksBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """The contents that are being downloaded, and the digests of the next chunks."""
+
+    set: Digest
+    digests: Digests
+
+
+def name_in_path(call: Call[Any, Any]) -> str:
+    """Return the dataset that a request names. Raises InvalidInput."""
+    name = call.path("name")
+    if not NAME_RE.fullmatch(name):
+        raise InvalidInput(
+            f"{name[:80]!r} is not a valid name for a dataset",
+            remedy="Use up to 63 lower-case letters, digits, dots, dashes and underscores.",
+        )
+    return name
+
+
+def _shown(view: View, name: str, dataset: Dataset) -> DatasetView:
+    nodes = sorted(name_of(view, node) for node in holders_of(view, dataset.set))
+    return DatasetView(
+        name=name,
+        set=dataset.set,
+        files=dataset.files,
+        size_bytes=dataset.size_bytes,
+        nodes=nodes,
+        lost=not nodes,
+        updated_at=stamp(dataset.updated_ms),
+    )
+
+
+async def list_datasets(call: Call[ListQuery, None]) -> Reply:
+    """List the datasets, with their sizes and the nodes that hold them."""
+    view = call.gateway.view
+    page = page_of(call, keys.DATASETS, lambda name, entry: _shown(view, name, entry.noun))
+    return Reply(DatasetPage(*page))
+
+
+async def get_dataset(call: Call[ReadQuery, None]) -> Reply:
+    """Get a dataset's size, and the nodes that hold it."""
+    view, name = call.gateway.view, name_in_path(call)
+    return Reply(_shown(view, name, datasets.find(view, name).noun))
+
+
+async def put_dataset(call: Call[ChangeQuery, DatasetBody]) -> Reply:
+    """Create or replace a dataset with the artifacts of a job. They stay where they are."""
+    gateway, name = call.gateway, name_in_path(call)
+    await gateway.barrier()
+    result = gateway.job_files.result(call.body.job, call.body.task)
+    return Reply(_shown(gateway.view, name, await gateway.datasets.name_result(name, result)))
+
+
+async def delete_dataset(call: Call[ChangeQuery, None]) -> Reply:
+    """Delete a dataset. Jobs and runs that were already accepted keep its contents."""
+    return Reply(revision=await call.gateway.datasets.delete(name_in_path(call)))
+
+
+async def read_dataset_chunks(call: Call[ReadQuery, DatasetChunksBody]) -> Reply:
+    """Download a bundle with the first of these chunks of a dataset's file set."""
+    view, name, digest = call.gateway.view, name_in_path(call), call.body.set
+    datasets.check_held(view, name, datasets.contents_of(view, name))
+    datasets.check_unchanged(view, name, [digest])
+    bundle = await call.gateway.job_files.chunks(digest, call.body.digests)
+    return Reply(bundle, headers={"Content-Disposition": "attachment"})
+
+
+ROUTES: Final = (
+    Route(
+        "GET",
+        "/datasets",
+        "read",
+        list_datasets,
+        "List datasets",
+        query=ListQuery,
+        returns=DatasetPage,
+    ),
+    Route(
+        "GET",
+        "/datasets/{name}",
+        "read",
+        get_dataset,
+        "Get a dataset",
+        query=ReadQuery,
+        returns=DatasetView,
+    ),
+    Route(
+        "PUT",
+        "/datasets/{name}",
+        "run",
+        put_dataset,
+        "Make a dataset from a job's artifacts",
+        body=DatasetBody,
+        returns=DatasetView,
+        errors=("conflict",),
+    ),
+    Route("DELETE", "/datasets/{name}", "run", delete_dataset, "Delete a dataset", status=204),
+    Route(
+        "POST",
+        "/datasets/{name}/chunks",
+        "run",
+        read_dataset_chunks,
+        "Download chunks of a dataset",
+        query=ReadQuery,
+        body=DatasetChunksBody,
+        returns=bytes,
+        produces="application/octet-stream",
+        errors=("conflict", "node_unreachable"),
+    ),
+)

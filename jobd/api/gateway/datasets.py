@@ -1,0 +1,100 @@
+"""Write the records of datasets, and pass pushes on to their nodes without storing anything."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+from typing import Any, Final
+
+from actors import addresses, limits
+from actors.core.cluster.node_names import name_of, with_node_names
+from actors.core.cluster.peers import Peers
+from actors.core.files import datasets
+from actors.core.store.level import is_about_to_rise, not_yet
+from actors.core.store.txn import Txn
+from actors.errors import JobdError, NodeUnreachable, ReadOnly, TooLarge, Unavailable
+from actors.files.pushes import BeginPush, CheckPush, EndPush, PushChecked, PushStep
+from actors.model import keys
+from actors.model.codec import encode
+from actors.model.dataset import Dataset
+from actors.model.job_files import JobResult
+from actors.runtime import LoopHost
+from actors.store.forwarding import at_node
+from jobd.api.gateway.peer_reader import AWAY
+from jobd.api.gateway.repeats import Repeats
+
+_STEP_S: Final = 120.0  # a slow link may have other bundles ahead
+
+
+class Datasets:
+    """The cluster's datasets."""
+
+    def __init__(self, repeats: Repeats, host: LoopHost, peers: Peers) -> None:
+        self._state = repeats.state
+        self._writer = repeats.writer
+        self._clock = repeats.clock
+        self._host = host
+        self._peers = peers
+        self._relayed: dict[str, asyncio.Semaphore] = {}
+
+    async def begin(self, node: str, push: BeginPush) -> str:
+        """Check that a push can succeed, and return the contents that it will replace."""
+        datasets.check_count(self._state, push.name)
+        txn = Txn((), ((keys.dataset(push.name), encode(Dataset("", 0, 0, node, 0))),))
+        if not is_about_to_rise(self._state, txn) and (error := not_yet(self._state, txn)):
+            raise error
+        replaced = datasets.contents_of(self._state, push.name)
+        await self.ask(node, push)
+        return replaced
+
+    async def finish(self, node: str, name: str, digest: str, replaces: str) -> PushChecked:
+        """Have a node check a pushed set, and name the set if it is complete. Raises Conflict."""
+
+        def decide() -> Txn:
+            datasets.check_unchanged(self._state, name, (replaces, digest))
+            record = Dataset(digest, found.files, found.size_bytes, node, self._clock.now_ms())
+            return datasets.put(self._state, name, record)
+
+        found: PushChecked = await self.ask(node, CheckPush(digest))
+        if found.is_held:
+            await self._writer.write(decide)
+            with suppress(JobdError):  # the pin also expires
+                await self.ask(node, EndPush(name))
+        return found
+
+    async def ask(self, node: str, step: PushStep) -> Any:
+        """Have a node take one step of a push. Raises its error, NodeUnreachable."""
+        address = addresses.FILES if node == self._peers.node else at_node(node, addresses.FILES)
+        name = name_of(self._state, node)
+        try:
+            async with self._relayed.setdefault(node, asyncio.Semaphore(limits.DATASET_BUNDLES)):
+                if node == self._peers.node or node in self._peers.reachable():
+                    return await self._host.ask(address, step, timeout_s=_STEP_S)
+            cause = ""
+        except AWAY as error:
+            cause = f": {error.message}"
+        except ReadOnly as error:  # clients would wait for a read-only node, or try another node
+            remedy = f"See `jobctl node disk {name}`, free some space, and push again."
+            raise TooLarge(with_node_names(self._state, error.message), remedy=remedy) from None
+        # Clients wait for an unavailable node, which is worthwhile only in the middle of a push.
+        away = (NodeUnreachable if isinstance(step, BeginPush) else Unavailable)(
+            f"node {name} can't be reached{cause}",
+            remedy="Check that its machine is awake and online, and push again to continue.",
+        )
+        if isinstance(away, NodeUnreachable):
+            away.node = node
+        raise away
+
+    async def name_result(self, name: str, result: JobResult) -> Dataset:
+        """Create or replace a dataset with the artifacts of a job. Raises Conflict, NotFound."""
+        now_ms = self._clock.now_ms()
+        record = Dataset(result.set, result.files, result.size_bytes, result.node, now_ms)
+        await self._writer.write(lambda: datasets.put(self._state, name, record))
+        return record
+
+    async def delete(self, name: str) -> int:
+        """Delete a dataset, and return the revision. Raises NotFound."""
+        revision: int = await self._writer.write(
+            lambda: datasets.delete(self._state, name, self._clock.now_ms()), frees=True
+        )
+        return revision

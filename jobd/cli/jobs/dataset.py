@@ -1,0 +1,135 @@
+"""`jobctl dataset`: keep large folders on a node, where jobs use them without a copy."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import closing
+from pathlib import Path
+from typing import Any, Final
+
+import click
+
+from actors.core.text.sizes import size_text
+from jobd.cli.base.client import path_of
+from jobd.cli.base.complete import DATASET, JOB, NODE
+from jobd.cli.base.options import cursor_option, limit_option
+from jobd.cli.base.output import Column, age, note, output_option, print_items
+from jobd.cli.base.session import Session, pass_session
+from jobd.cli.jobs.job_results import task_option
+from jobd.files.sizes import files_text, some_of
+
+_STEPS: Final = {"offer_chunks": "offer", "push_chunks": "chunks", "finish_push": "finish"}
+_COLUMNS: Final[tuple[Column, ...]] = (
+    ("NAME", lambda item: item["name"]),
+    ("FILES", lambda item: f"{item['files']:,}"),
+    ("SIZE", lambda item: size_text(item["size_bytes"])),
+    ("NODES", lambda item: ",".join(item["nodes"]) or "(lost)"),
+    ("UPDATED", lambda item: age(item["updated_at"])),
+)
+
+
+@click.group()
+def dataset() -> None:
+    """Keep large folders on a node, for jobs to share.
+
+    Give a dataset to a job with `jobctl run --dataset NAME:TARGET`.
+    """
+
+
+@dataset.command("push")
+@click.argument("name", type=DATASET)
+@click.argument("folder", type=click.Path(path_type=Path))
+@click.option(
+    "--node",
+    type=NODE,
+    help="The node that keeps the dataset.  [default: its last node, or the cluster's only node]",
+)
+@pass_session
+def push_dataset(session: Session, name: str, folder: Path, node: str | None) -> None:
+    """Create or replace a dataset with everything in a folder.
+
+    Only the parts that the node lacks are sent. If a push is interrupted, run the same command
+    again to resume it. Jobs that were already accepted keep the earlier contents.
+    """
+    from jobd.cli.base.transfers import transferring
+    from jobd.files.dataset_push import push
+
+    client, path = session.client, f"{path_of('dataset', name)}/push"
+
+    def request(step: str, node_id: str, body: Any) -> Any:
+        answer = client.transfer(
+            "POST", f"{path}/{node_id}/{_STEPS[step]}" if node_id else path, body
+        )
+        return answer.json if answer.body else None
+
+    with closing(client), transferring(name) as progress:
+        pushed = push(request, folder, node or "", progress)
+    if pushed.left_out:
+        note(f"jobctl: warning: left out sockets, devices or pipes: {some_of(pushed.left_out)}")
+    contents = files_text(pushed.files, pushed.size_bytes)
+    note(f"dataset/{name} has {contents} on {pushed.node}; sent {size_text(pushed.sent_bytes)}")
+
+
+@dataset.command("create")
+@click.argument("name", type=DATASET)
+@click.option("--job", required=True, type=JOB, help="The job whose artifacts to use.")
+@task_option
+@pass_session
+def create_dataset(session: Session, name: str, job: str, task: int) -> None:
+    """Create or replace a dataset with the artifacts of a job.
+
+    The files stay where they are, and no longer expire.
+    """
+    body = {"job": session.job_id(job), "task": task}
+    made = session.client.request("PUT", path_of("dataset", name), body=body).json
+    contents = files_text(made["files"], made["size_bytes"])
+    note(f"dataset/{name} has {contents} on {', '.join(made['nodes'])}")
+
+
+@dataset.command("list")
+@limit_option
+@cursor_option
+@output_option
+@pass_session
+def list_datasets(session: Session, limit: int, cursor: str | None, form: str) -> None:
+    """List the datasets, with their sizes and nodes."""
+    body = session.client.get("/datasets", limit=limit, cursor=cursor)
+    print_items(form, body, kind="dataset", columns=_COLUMNS, key="name")
+
+
+@dataset.command("download")
+@click.argument("name", type=DATASET)
+@click.option(
+    "--to",
+    "folder",
+    type=click.Path(path_type=Path),
+    help="The folder to create.  [default: the dataset's name]",
+)
+@pass_session
+def download(session: Session, name: str, folder: Path | None) -> None:
+    """Download a dataset into a new folder."""
+    from jobd.cli.base.transfers import transferring
+    from jobd.files.dataset_download import download_dataset
+
+    client, path, folder = session.client, path_of("dataset", name), folder or Path(name)
+    found = client.get(path)
+
+    def read(digests: Sequence[str]) -> bytes:
+        wanted = {"set": found["set"], "digests": digests}
+        return client.transfer("POST", f"{path}/chunks", wanted).body
+
+    with closing(client), transferring(name) as progress:
+        download_dataset(read, found["set"], folder, progress)
+    note(f"downloaded {files_text(found['files'], found['size_bytes'])} to {folder}")
+
+
+@dataset.command("delete")
+@click.argument("name", type=DATASET)
+@pass_session
+def delete_dataset(session: Session, name: str) -> None:
+    """Delete a dataset.
+
+    Jobs and runs that were already accepted keep its contents.
+    """
+    session.client.request("DELETE", path_of("dataset", name))
+    note(f"dataset/{name} deleted")

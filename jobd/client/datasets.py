@@ -1,0 +1,94 @@
+"""The `datasets` section of both clients."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from functools import partial
+from pathlib import Path
+from typing import Any, Final, TypeVar
+
+import msgspec
+
+from jobd.api.files.datasets import DatasetPage, DatasetView
+from jobd.client.flow import Call, Flow, Items, Work, pages
+from jobd.client.jobs import JobLike, id_of
+from jobd.client.json_value import json_of
+from jobd.client.operation import Operation, body_of, nothing, operation, read, reads_as
+from jobd.client.verb import Section, listing, verb
+from jobd.files.dataset_download import download_dataset
+from jobd.files.dataset_push import Pushed, Step, push
+from jobd.files.transfer import Progress
+
+C = TypeVar("C")
+
+_STEP_S: Final = 60.0  # for which a step of a push may wait for the receiving node
+
+
+class Datasets(Section[C]):
+    """Large folders that stay on a node. Jobs use them as `files: [{"dataset": name}]`."""
+
+    @verb
+    def push(
+        self,
+        name: str,
+        folder: str | os.PathLike[str],
+        *,
+        node: str = "",
+        progress: Progress | None = None,
+    ) -> Flow[Pushed]:
+        """Create or replace a dataset, and send only the parts that its node lacks.
+
+        A new dataset needs a `node` if the cluster has several. Other threads call `progress` with
+        the phase, the bytes done and the total. Raises InvalidInput, TooLarge, NodeUnreachable, and
+        Conflict if another push has replaced the dataset meanwhile.
+        """
+        pushed: Pushed = yield Work(
+            lambda call: push(partial(_request, call, name), Path(folder), node, progress)
+        )
+        return pushed
+
+    @verb
+    def create(self, name: str, job: JobLike, *, task: int = 0) -> Operation[DatasetView]:
+        """Create or replace a dataset with the artifacts of a job. Raises NotFound."""
+        body = json_of({"job": id_of(job), "task": task})
+        return operation("put_dataset", reads_as(DatasetView), params={"name": name}, body=body)
+
+    @verb
+    def get(self, name: str) -> Operation[DatasetView]:
+        """Return a dataset's size and nodes. Raises NotFound."""
+        return _get(name)
+
+    @listing
+    def list(self) -> Items[DatasetView]:
+        """Yield the datasets by name."""
+        return pages("list_datasets", DatasetPage)
+
+    @verb
+    def download(self, name: str, to: str | os.PathLike[str]) -> Flow[DatasetView]:
+        """Download a dataset into a new folder. Raises NotFound, Conflict, NodeUnreachable."""
+        found: DatasetView = yield _get(name)
+        yield Work(lambda call: download_dataset(partial(_read, call, found), found.set, Path(to)))
+        return found
+
+    @verb
+    def delete(self, name: str) -> Operation[None]:
+        """Delete a dataset. Jobs that were already accepted keep its contents. Raises NotFound."""
+        return operation("delete_dataset", nothing, params={"name": name}, again="once")
+
+
+def _get(name: str) -> Operation[DatasetView]:
+    return read("get_dataset", reads_as(DatasetView), params={"name": name})
+
+
+def _request(call: Call, name: str, step: Step, node: str, body: Any) -> Any:
+    params = {"name": name, "node": node} if node else {"name": name}
+    data = body if isinstance(body, bytes) else json_of(body)
+    response = call(operation(step, body_of, params=params, body=data, takes_s=_STEP_S))
+    return msgspec.json.decode(response or b"null")
+
+
+def _read(call: Call, dataset: DatasetView, digests: Sequence[str]) -> bytes:
+    params, body = {"name": dataset.name}, json_of({"set": dataset.set, "digests": digests})
+    data: bytes = call(read("read_dataset_chunks", body_of, params=params, body=body))
+    return data

@@ -1,0 +1,69 @@
+"""The format of pushed datasets."""
+
+import random
+
+import pytest
+
+from actors import limits
+from actors.core.files.listing import FileEntry, digest_of
+from actors.core.files.packs import MARKER, Member, cut, index_of, paths_of, totals
+from actors.errors import InvalidInput
+from actors.folders.dataset_writing import write_dataset
+
+FOLDER = Member("a", kind="directory")
+LINK = Member("a", kind="link", target=".")
+
+
+def packs_of(members):
+    return [tuple(member for member, _ in pack) for pack in cut((each, 0) for each in members)]
+
+
+def set_of(*indexes):
+    entries = [MARKER]
+    for number, data in enumerate(indexes):
+        index, contents = paths_of(number)
+        entries += FileEntry(index, "file", len(data), (digest_of(data),)), FileEntry(contents)
+    return entries, {digest_of(data): data for data in indexes}.__getitem__
+
+
+def test_a_new_file_changes_only_its_own_pack():
+    members = [Member(f"{number:06}.jpg", 20_000) for number in range(5_000)]
+    before, after = packs_of(members[:70] + members[71:]), packs_of(members)
+    assert len(before) > 50
+    assert len(set(after) - set(before)) <= 2
+
+
+@pytest.mark.parametrize("mib", [2, 4, 16])
+def test_the_largest_dataset_fits_into_a_file_set(mib):
+    """Large files between small ones make the most packs."""
+    rng, count = random.Random(1), limits.FILE_SET_BYTES // (mib << 20)
+    sizes = (size for _ in range(count) for size in (mib << 20, 0))
+    packs = sum(1 for _ in cut((Member(str(rng.random()), size), 0) for size in sizes))
+    assert 2 * packs < limits.FILE_SET_ENTRIES
+
+
+@pytest.mark.parametrize(
+    "indexes",
+    [
+        [[Member("../a")]],
+        [[Member("/a")]],
+        [[Member("a/b")]],
+        [[Member("a")], [Member("a")]],
+        [[LINK], [Member("a/b")]],
+        [[FOLDER, Member("b"), Member("a/c")]],
+        [[FOLDER, Member("a/b", kind="link", target="../..")]],
+        [[Member("a", 1)]],
+        [[Member("a", 1), Member("b", -1)]],
+        [["text"]],
+    ],
+)
+def test_a_malformed_index_is_neither_accepted_nor_unpacked(indexes, tmp_path):
+    entries, read = set_of(*map(index_of, indexes))
+    with pytest.raises(InvalidInput):
+        totals(entries, read)
+    with pytest.raises(InvalidInput):
+        write_dataset(entries, tmp_path, read)
+
+
+def test_a_folder_continues_in_the_next_pack():
+    assert totals(*set_of(index_of([FOLDER]), index_of([Member("a/b"), Member("a.txt")]))) == (2, 0)
