@@ -52,6 +52,19 @@ def test_a_pipeline_is_written_run_approved_and_rerun(tab: Tab) -> None:
     expect(tab.row("publish").get_by_role("link", name="succeeded")).to_have_count(2)
 
 
+def test_the_graph_marks_a_cached_step_and_links_to_the_original_log(tab: Tab) -> None:
+    step = {"type": "command", "shell": "echo prepared"}
+    jobs = {"prepare": step | {"cache": "1h"}, "train": step | {"needs": ["prepare"]}}
+    tab.node.call("PUT", "/pipelines/twice", {"name": "twice", "jobs": jobs})
+    for _ in range(2):
+        run = tab.node.call("POST", "/pipelines/twice/trigger", {})["run_id"]
+        tab.node.call("GET", f"/runs/{run}?wait=60s")
+    tab.log_in(f"/run?id={run}&step=prepare")
+    expect(tab.main.get_by_label("Graph").locator(".step")).to_contain_text(["cached", "succeeded"])
+    tab.main.get_by_text("There is no log").get_by_role("link").click()
+    expect(tab.main.get_by_role("log")).to_contain_text("prepared")
+
+
 def test_a_failure_stays_listed_when_another_step_of_that_name_succeeds(tab: Tab) -> None:
     tab.node.ended(tab.node.submit(name="check", shell="echo on its own; false"))
     tolerated = {"type": "command", "shell": "echo harmless; false", "continue_on_failure": True}

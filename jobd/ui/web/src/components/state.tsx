@@ -101,7 +101,7 @@ export function StepState({ step }: { step: StepView }) {
   return step.state === "running" ? (
     <Running since={step.started_at} />
   ) : (
-    <State state={stepState(step)} />
+    <State state={stepState(step)}>{step.reason === "cached" ? "cached" : undefined}</State>
   );
 }
 

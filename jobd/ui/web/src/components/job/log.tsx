@@ -10,6 +10,7 @@ import { readWholeLog } from "@/lib/whole-log";
 import { Download } from "../download";
 import { Loaded } from "../feedback";
 import { Choice, NoMatch, Search } from "../filters";
+import { Linked } from "../link";
 import { Ansi } from "./ansi";
 
 const placeOf = (line: Line, attempt: number) => ({ line: line.seq + 1, attempt, q: null });
@@ -194,7 +195,13 @@ export function Log({ job }: { job: JobDetail }) {
           ) : (
             <NoMatch noun="line" filters={{ q, line }}>
               <p className="empty mute">
-                {job.finished_at ? "The log is empty." : "The job has not written any output yet."}
+                {job.reason === "cached" ? (
+                  <Linked text={`There is no log, because this job ${job.detail}.`} kind="job" />
+                ) : job.finished_at ? (
+                  "The log is empty."
+                ) : (
+                  "The job has not written any output yet."
+                )}
               </p>
             </NoMatch>
           )
