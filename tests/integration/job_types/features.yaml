@@ -42,6 +42,8 @@ features:
     title: "[A kept folder](../guides/files.md#look-into-a-failed-job) after a failure or an unmatched pattern"
     refused:
       js: a job of type js has no working directory, so no artifacts
+  cache:
+    title: "[Cached results](../guides/cache.md)"
   pipeline_step:
     title: "[Pipeline steps](../guides/pipelines.md) that pass on their output"
   fan_out:

@@ -97,6 +97,12 @@ class Cell:
         job_id = succeeded(self.node, self.submit("write", artifacts=["otu.txt"]))
         assert kept_files(self.node, job_id, "path=*.txt") == {"out.txt": b"made"}
 
+    def cache(self):
+        setting = {"ttl": "1h", "version": 1}  # the container's image has no digest
+        for n, attempts in ((1, 1), (1, 0), (2, 1)):
+            job_id = self.submit("read", {"in/data.json": b'{"a": %d}' % n}, cache=setting)
+            assert (self.output(job_id), self.node.job(job_id)["attempt"]) == ({"a": n}, attempts)
+
     def pipeline_step(self):
         echo = spec_of(self.node, self.type, "echo", {})
         steps = {
