@@ -13,90 +13,124 @@ import click
 # The sections of `jobctl --help`, with each command's entry point and summary.
 _SECTIONS: Final = {
     "Run jobs": {
-        "run": ("jobs.job_create:run", "Run a command as a job and stream its output."),
-        "ps": ("jobs.job:list_", "List jobs, newest first. Short for `job list`."),
-        "logs": ("jobs.job_results:logs", "Show a job's log. Short for `job logs`."),
-        "get": ("jobs.job:get", "Show a job and its output. Short for `job get`."),
-        "exec": ("jobs.job_exec:exec_", "Run a command in a running job. Short for `job exec`."),
-        "job": ("jobs.job:job", "Create, inspect and cancel jobs."),
-        "gpu": ("cluster.gpu:gpu", "List GPUs, pause them, and check whether a job would fit."),
-        "top": ("cluster.top:top", "Show a live view of nodes, slots, the queue and jobs."),
-        "ui": ("ui:ui", "Open the admin UI in your browser."),
+        "run": ("jobd.cli.jobs.job_create:run", "Run a command as a job and stream its output."),
+        "ps": ("jobd.cli.jobs.job:list_", "List jobs, newest first. Short for `job list`."),
+        "logs": ("jobd.cli.jobs.job_results:logs", "Show a job's log. Short for `job logs`."),
+        "get": ("jobd.cli.jobs.job:get", "Show a job and its output. Short for `job get`."),
+        "exec": (
+            "jobd.cli.jobs.job_exec:exec_",
+            "Run a command in a running job. Short for `job exec`.",
+        ),
+        "job": ("jobd.cli.jobs.job:job", "Create, inspect and cancel jobs."),
+        "gpu": (
+            "jobd.cli.cluster.gpu:gpu",
+            "List GPUs, pause them, and check whether a job would fit.",
+        ),
+        "top": (
+            "jobd.cli.cluster.top:top",
+            "Show a live view of nodes, slots, the queue and jobs.",
+        ),
+        "ui": ("jobd.cli.ui:ui", "Open the admin UI in your browser."),
     },
     "Automate": {
-        "apply": ("apply.apply:apply", "Create or update resources from spec files."),
-        "validate": ("apply.apply:validate", "Check spec files without contacting a node."),
-        "plan": ("apply.apply:plan", "Preview how jobs and pipelines would run."),
+        "apply": ("jobd.cli.apply.apply:apply", "Create or update resources from spec files."),
+        "validate": (
+            "jobd.cli.apply.apply:validate",
+            "Check spec files without contacting a node.",
+        ),
+        "plan": ("jobd.cli.apply.apply:plan", "Preview how jobs and pipelines would run."),
         "diff": (
-            "apply.apply:diff",
+            "jobd.cli.apply.apply:diff",
             "Compare spec files with the jobs and pipelines in the cluster.",
         ),
-        "schedule": ("triggers.schedule:schedule", "Manage schedules."),
-        "pipeline": ("pipelines.pipeline:pipeline", "Define and run pipelines."),
-        "runs": ("pipelines.run:runs", "Inspect, cancel, approve and rerun pipeline runs."),
+        "schedule": ("jobd.cli.triggers.schedule:schedule", "Manage schedules."),
+        "pipeline": ("jobd.cli.pipelines.pipeline:pipeline", "Define and run pipelines."),
+        "runs": (
+            "jobd.cli.pipelines.run:runs",
+            "Inspect, cancel, approve and rerun pipeline runs.",
+        ),
         "trigger": (
-            "triggers.trigger:trigger",
+            "jobd.cli.triggers.trigger:trigger",
             "Manage triggers for events, webhooks, streams and servers.",
         ),
         "hook": (
-            "triggers.hook:hook",
+            "jobd.cli.triggers.hook:hook",
             "Manage hooks, which send webhooks or start jobs on events.",
         ),
-        "event": ("triggers.event:event", "Emit, list and follow events."),
-        "broadcast": ("broadcast:broadcast", "Run a job on every node and combine the outputs."),
+        "event": ("jobd.cli.triggers.event:event", "Emit, list and follow events."),
+        "broadcast": (
+            "jobd.cli.broadcast:broadcast",
+            "Run a job on every node and combine the outputs.",
+        ),
         "import": (
-            "importers.import_:import_",
+            "jobd.cli.importers.import_:import_",
             "Convert another scheduler's configuration to JobD specs.",
         ),
-        "why": ("why:why", "Trace a job or a pipeline run back to its original cause."),
+        "why": ("jobd.cli.why:why", "Trace a job or a pipeline run back to its original cause."),
     },
     "Work with data": {
-        "dataset": ("jobs.dataset:dataset", "Keep large folders on a node, for jobs to share."),
+        "dataset": (
+            "jobd.cli.jobs.dataset:dataset",
+            "Keep large folders on a node, for jobs to share.",
+        ),
         "stream": (
-            "streams.stream:stream",
+            "jobd.cli.streams.stream:stream",
             "Manage topics, and produce and consume their records.",
         ),
-        "kv": ("kv:kv", "Read and write the key-value store."),
-        "secret": ("access.secret:secret", "Manage the secrets that jobs use."),
+        "kv": ("jobd.cli.kv:kv", "Read and write the key-value store."),
+        "secret": ("jobd.cli.access.secret:secret", "Manage the secrets that jobs use."),
         "module": (
-            "jobs.module:module",
+            "jobd.cli.jobs.module:module",
             "Manage stored JavaScript modules, which jobs can run by name.",
         ),
-        "sql": ("sql:sql", "Query the history of jobs, runs and events with SQL."),
+        "sql": ("jobd.cli.sql:sql", "Query the history of jobs, runs and events with SQL."),
     },
     "Manage the cluster": {
         "status": (
-            "cluster.node:status",
+            "jobd.cli.cluster.node:status",
             "Show the node's status and the number of jobs in each state.",
         ),
-        "node": ("cluster.node:node", "List, troubleshoot, upgrade, configure and drain nodes."),
-        "cluster": ("cluster.cluster:cluster", "Show the cluster's status and manage its members."),
+        "node": (
+            "jobd.cli.cluster.node:node",
+            "List, troubleshoot, upgrade, configure and drain nodes.",
+        ),
+        "cluster": (
+            "jobd.cli.cluster.cluster:cluster",
+            "Show the cluster's status and manage its members.",
+        ),
         "pool": (
-            "cluster.pool:pool",
+            "jobd.cli.cluster.pool:pool",
             "Show the Ray and Kubernetes clusters in which jobs can run.",
         ),
-        "backup": ("cluster.backup:backup", "Create, verify and restore backups."),
+        "backup": ("jobd.cli.cluster.backup:backup", "Create, verify and restore backups."),
     },
     "Manage access": {
-        "login": ("access.invite:login", "Log in to a cluster with an invite."),
-        "invite": ("access.invite:invite", "Invite a person or a node to the cluster."),
-        "context": ("access.context:context", "Manage saved cluster connections."),
-        "token": ("access.token:token", "Create, list and revoke API tokens."),
-        "audit": ("access.audit:audit", "Show the audit trail, newest record first."),
+        "login": ("jobd.cli.access.invite:login", "Log in to a cluster with an invite."),
+        "invite": ("jobd.cli.access.invite:invite", "Invite a person or a node to the cluster."),
+        "context": ("jobd.cli.access.context:context", "Manage saved cluster connections."),
+        "token": ("jobd.cli.access.token:token", "Create, list and revoke API tokens."),
+        "audit": ("jobd.cli.access.audit:audit", "Show the audit trail, newest record first."),
     },
     "Other commands": {
-        "api": ("api:api", "Send a request to the HTTP API and print the response body."),
-        "actor": ("cluster.actor:actor", "Inspect the actors inside a node."),
-        "store": ("cluster.store:store", "Migrate, export or import the state of a stopped node."),
-        "dev": ("cluster.dev:dev", "Simulate failures in a cluster started with `jobd dev`."),
-        "completion": ("completion:completion", "Print a shell completion script for jobctl."),
-        "version": ("version:version", "Show the version of jobctl."),
+        "api": ("jobd.cli.api:api", "Send a request to the HTTP API and print the response body."),
+        "actor": ("jobd.cli.cluster.actor:actor", "Inspect the actors inside a node."),
+        "store": (
+            "jobd.cli.cluster.store:store",
+            "Migrate, export or import the state of a stopped node.",
+        ),
+        "dev": (
+            "jobd.cli.cluster.dev:dev",
+            "Simulate failures in a cluster started with `jobd dev`.",
+        ),
+        "completion": (
+            "jobd.cli.completion:completion",
+            "Print a shell completion script for jobctl.",
+        ),
+        "version": ("jobd.cli.version:version", "Show the version of jobctl."),
     },
 }
 ENTRY_POINTS: Final = {
-    name: f"jobd.cli.{place}"
-    for section in _SECTIONS.values()
-    for name, (place, _) in section.items()
+    name: place for section in _SECTIONS.values() for name, (place, _) in section.items()
 }
 # Other names for a group's commands. Every `list` is also called `ls`.
 _ALIASES: Final = {
