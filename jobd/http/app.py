@@ -9,7 +9,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Final
 
-from aiohttp import web
+from aiohttp import web, web_app
 from aiohttp.http_exceptions import HttpProcessingError
 from aiohttp.log import server_logger
 from prometheus_client import CollectorRegistry, generate_latest
@@ -91,6 +91,7 @@ def build_app(
         client_max_size=limits.BODY_BYTES,
         middlewares=[front(allowed_hosts, guard.refuse, trusted_proxies, record), guard.middleware],
     )
+    app.on_cleanup.append(_forget_handlers)
     table, bodies = route_table(), Bodies()
     last_parts = _last_parts(table)
     for path, route in table:
@@ -140,9 +141,16 @@ def build_metrics_app(
         return web.Response(body=generate_latest(registry), headers={"Content-Type": _METRICS})
 
     app = web.Application(middlewares=[front(allowed_hosts, log_refusal)])
+    app.on_cleanup.append(_forget_handlers)
     app.router.add_get("/metrics", metrics)
     app.on_response_prepare.append(add_security_headers)
     return app
+
+
+async def _forget_handlers(app: web.Application) -> None:
+    """Empty aiohttp's global cache of handlers, which would keep a stopped node in memory."""
+    if cache := getattr(web_app, "_cached_build_middleware", None):
+        cache.cache_clear()
 
 
 async def serve(app: web.Application, host: str, port: int) -> tuple[web.AppRunner, int]:

@@ -1,15 +1,17 @@
-"""A worker restarts in place whenever it wakes from sleep, so its earlier state must be freed."""
+"""A worker restarts in place after each long absence, so its earlier state must be freed."""
 
 from tests.integration.node_process import NodeProcess, until
 
 # The first node acts as if a snapshot had arrived. The second skips ahead, a minute at a time.
 _PROGRAM = """
-import asyncio, runpy, sys, time, weakref
+import asyncio, runpy, sys, time, urllib.request, weakref
 from jobd.node import boot
 
 sys.modules["uvloop"] = None  # its timers don't use `time.monotonic`
 
-async def restart(config, directory, node, *addresses):
+async def restart(config, directory, node, http, metrics):
+    for url in (f"http://{http}/healthz", f"http://{metrics}/metrics"):
+        (await asyncio.to_thread(urllib.request.urlopen, url)).close()
     boot._announce = skip
     weakref.finalize(node, print, "the first node is freed", file=sys.stderr).atexit = False
     node.arrived.set_result(None)
