@@ -24,7 +24,7 @@ _STUCK_MS: Final = 60
 _ASK_AGAIN_MS: Final = 200
 _LEARNER_ASKS_MS: Final = 1_000
 _SNAPSHOT_AGAIN_MS: Final = 5_000
-_FORGET_MS: Final = 60_000
+_FORGET_MS: Final = 86_400_000  # so that a learner needs no snapshot after a night's sleep
 SILENT_MS: Final = 10_000  # a node that goes on from a snapshot says nothing for less
 
 

@@ -59,6 +59,13 @@ def test_what_is_executed_while_a_snapshot_is_sent_is_had_for_who_takes_it() -> 
     assert catch_up.kept_from(["me"], "me", 20, 0) == 12
 
 
+@pytest.mark.parametrize(("hours", "dropped"), [(16, 12), (24, 20)])
+def test_commands_are_kept_for_a_worker_that_sleeps_for_a_night(hours: int, dropped: int) -> None:
+    catch_up = CatchUp(ExecutedCommands())
+    catch_up.heard("pc", _packet(imaged=12), 0)
+    assert catch_up.kept_from(["me"], "me", 20, hours * 3_600_000) == dropped
+
+
 def test_a_snapshot_is_needed_only_when_nobody_has_the_commands() -> None:
     catch_up = CatchUp(ExecutedCommands())
     too_old = Fetched(first=1, commands=(), oldest=5)
