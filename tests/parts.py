@@ -13,13 +13,14 @@ _SCRIPTS = Path(__file__).parents[1] / "scripts"
 
 PARTS = frozenset(
     {"browser", "cgroup", "docker", "fish", "fuse", "gpu", "netns", "redis", "registry", "rocksdb"}
-    | {"npm", "root", "schemathesis", "tmux", "zsh"}
+    | {"jq", "npm", "root", "schemathesis", "tmux", "zsh"}
     | {"compiler", "models", "processes"}  # of C; of the Hugging Face Hub; of the whole machine
     | {"conda", "wine"}  # of scripts/test-elsewhere
     | {"kafka"}  # its clients: kcat, and those that the tests install
     | {"history"}  # of Git, with the commits of the releases
     | {"faketime"}  # for the accelerated year
     | {"ray"}  # of scripts/ray
+    | {"zensical"}  # the generator of the website
 )
 
 

@@ -10,13 +10,17 @@ from typing import NamedTuple
 ROOT = Path(__file__).resolve().parents[2]
 
 FENCE = re.compile(r"^```(\w*)[^\n]*\n(.*?)^```$", re.MULTILINE | re.DOTALL)
-RUNNABLE = r"<!-- {} -->\s*\n(?P<fence>```(?P<language>\w+)\n(?P<code>.*?)^```$)"
+RUNNABLE = (
+    r"^<!-- {0} -->\s*\n(?P<fence>```(?P<language>\w+)\n(?P<code>.*?)^```$)"
+    r"|^<!-- {0} (?P<step>run|until): (?P<command>[^\n]+) -->$"
+)
+FILE_NAME = re.compile(r"(?:#|//|;;) ([\w/-]+\.\w+)\n")
 LINK = re.compile(r"\[[^\]]*\]\(([^)\s]+)\)")
 HEADING = re.compile(r"^#+ +(.+?) *$", re.MULTILINE)
 
 
 class Block(NamedTuple):
-    """A runnable block: the line of its fence, its language and its code."""
+    """A code block, or a hidden step whose language is `run` or `until`."""
 
     line: int
     language: str
@@ -29,10 +33,15 @@ def pages() -> list[Path]:
 
 
 def blocks(text: str, mark: str = "test") -> Iterator[Block]:
-    """Yield the blocks that a `<!-- test -->` line, or one with another mark, makes runnable."""
+    """Yield the blocks that follow a `<!-- MARK -->` line, and the hidden steps with that mark."""
     for found in re.finditer(RUNNABLE.format(mark), text, re.MULTILINE | re.DOTALL):
-        line = text.count("\n", 0, found.start("fence")) + 1
-        yield Block(line, found["language"], found["code"])
+        line = text.count("\n", 0, found.start("step" if found["step"] else "fence")) + 1
+        yield Block(line, found["step"] or found["language"], found["command"] or found["code"])
+
+
+def files(text: str) -> dict[str, str]:
+    """Return the code blocks whose first line is a comment with a file name, by that name."""
+    return {name[1]: code for _, code in FENCE.findall(text) if (name := FILE_NAME.match(code))}
 
 
 def links(text: str) -> Iterator[str]:

@@ -1,16 +1,13 @@
 """Run a page's blocks as its reader would: in a shell, in order, in one directory.
 
-A `console` block is a session: `$ ` begins a command, `> ` continues it, the lines below are what
-it prints (stdout and stderr in the order in which they come). Blocks of a page that follow one
-another are one session, as the reader has one terminal, and all its Python is one program. Ids,
-times, ages, addresses and spaces may differ from the page's; `…` stands for anything, a line of its
-own for any lines.
+"Write an example" in docs/internals/development.md describes the kinds of blocks.
 """
 
 from __future__ import annotations
 
 import os
 import re
+import shlex
 import subprocess
 import sys
 import tempfile
@@ -19,12 +16,18 @@ from itertools import groupby
 from pathlib import Path
 from typing import NamedTuple
 
-from tests.docs.pages import Block
+from tests.docs.pages import FILE_NAME, Block
 
 INTERPRETERS = {
     "bash": ["bash", "-euo", "pipefail", "-c"],
     "console": ["bash", "-uo", "pipefail", "-c"],
     "python": [sys.executable, "-W", "error", "-c"],
+}
+# These commands print something only if the step fails.
+HIDDEN_STEPS = {
+    "run": '{ %s\n} &> ~/.step.log || echo "exit status $?" $(< ~/.step.log)',
+    "until": "SECONDS=0; until { %s; } &> /dev/null; do\n"
+    "((SECONDS < 120)) || { echo timed out; break; }; sleep 0.2; done",
 }
 BETWEEN = "\x1e"  # printed behind each command of a session
 VARYING = (
@@ -60,12 +63,25 @@ def sessions(blocks: Iterable[Block]) -> Iterator[Block]:
 
     A page's Python is one program, as its reader has one prompt; it runs where it begins.
     """
-    for language, group in groupby(_together(list(blocks)), key=lambda block: block.language):
+    runnable = _together([_as_runnable(block) for block in blocks])
+    for language, group in groupby(runnable, key=lambda block: block.language):
         if language == "console":
             together = list(group)
             yield Block(together[0].line, language, "".join(b.code for b in together))
         else:
             yield from group
+
+
+def _as_runnable(block: Block) -> Block:
+    """Turn a file or a hidden step into a silent command of the reader's terminal."""
+    if name := FILE_NAME.match(block.code):
+        path = Path(name[1])
+        command = f"mkdir -p {path.parent} && printf %s {shlex.quote(block.code)} > {path}"
+    elif block.language in HIDDEN_STEPS:
+        command = HIDDEN_STEPS[block.language] % block.code
+    else:
+        return block
+    return Block(block.line, "console", "$ " + command.replace("\n", "\n> ") + "\n")
 
 
 def _together(blocks: list[Block]) -> Iterator[Block]:
@@ -79,14 +95,12 @@ def _together(blocks: list[Block]) -> Iterator[Block]:
 
 
 def commands(session: str) -> Iterator[Command]:
-    """Yield the commands of a session."""
+    """Yield a session's commands. A command continues after a backslash, or at a `>` prompt."""
     for part in re.split(r"^\$ ", session, flags=re.MULTILINE)[1:]:
-        lines = part.splitlines()
-        count = 1
-        while count < len(lines) and lines[count].startswith(">"):
-            count += 1
-        text = "\n".join([lines[0], *(line[2:] for line in lines[1:count])])
-        yield Command(text, "\n".join(lines[count:]))
+        text, *lines = part.splitlines()
+        while lines and (text.endswith("\\") or lines[0].startswith(">")):
+            text += "\n" + re.sub(r"^> ?", "", lines.pop(0))
+        yield Command(text, "\n".join(lines))
 
 
 def agrees(said: str, printed: str) -> bool:
@@ -106,10 +120,13 @@ def run(block: Block, directory: Path, variables: Mapping[str, str]) -> str:
     script = "\n".join(f"{c.text}\n{{ s=$?; printf '{BETWEEN}'; (exit $s); }}" for c in session)
     _, printed = _execute("console", script, directory, variables)
     parts = printed.split(BETWEEN)
-    for command, part in zip(session, [*parts, *[""] * len(session)], strict=False):
-        if not agrees(command.prints, part):
-            return f"$ {command.text}\nthe page says:\n{command.prints}\nit printed:\n{part}"
-    return "" if len(parts) == len(session) + 1 else f"the session ended early:\n{printed}"
+    if len(parts) != len(session) + 1:
+        return f"the session ended early:\n{printed}"
+    return "\n".join(
+        f"$ {command.text}\nthe page says:\n{command.prints}\nit printed:\n{part}"
+        for command, part in zip(session, parts, strict=False)
+        if not agrees(command.prints, part)
+    )
 
 
 def _execute(

@@ -1,13 +1,13 @@
 """The examples of the documentation run: each page's marked blocks, in order, in one directory.
 
-A block is marked by `<!-- test -->` on the line before its fence; bash, python and console
-sessions run as they stand, with this environment's commands first on PATH. A page that needs a
-node finds one as its reader does, in `./jobd-data`: all pages share it. A block that fails, or
-prints something else than its page says, fails its page.
+All pages share a node, which they find where their reader does: in `./jobd-data`, and at the
+default URL.
 """
 
 from __future__ import annotations
 
+import json
+import shutil
 from pathlib import Path
 
 import pytest
@@ -15,13 +15,20 @@ import pytest
 from tests.docs.pages import ROOT, Block, blocks, pages
 from tests.docs.session import agrees, commands, environment, run, sessions
 from tests.integration.node_process import NodeProcess
+from tests.parts import need
 
 EXAMPLES = {
     str(page.relative_to(ROOT)): found
     for page in pages()
     if (found := list(blocks(page.read_text("utf-8"))))
 }
-QUICK = ("README.md", "docs/start/first-node.md", "docs/guides/files.md")
+DEFAULT_URL = "http://127.0.0.1:8080"
+QUICK = (
+    "README.md",
+    "docs/start/first-node.md",
+    "docs/guides/files.md",
+    "docs/guides/failure-lab.md",
+)
 
 
 @pytest.mark.timeout(300)
@@ -30,12 +37,45 @@ QUICK = ("README.md", "docs/start/first-node.md", "docs/guides/files.md")
     [pytest.param(page, marks=() if page in QUICK else pytest.mark.slow) for page in EXAMPLES],
 )
 def test_examples_run(page: str, node: NodeProcess, tmp_path: Path) -> None:
+    if any("| jq " in block.code for block in EXAMPLES[page]):
+        need("jq", shutil.which("jq") is not None, "jq is not installed")
+    url = json.loads((node.data / "run" / "node.json").read_text())["url"]
     (tmp_path / "jobd-data").symlink_to(node.data)
     for name in ("LICENSE", "docs"):
         (tmp_path / name).symlink_to(ROOT / name)
     for block in sessions(EXAMPLES[page]):
-        wrong = run(block, tmp_path, environment(tmp_path))
+        code = block.code.replace(DEFAULT_URL, url)
+        wrong = run(block._replace(code=code), tmp_path, environment(tmp_path))
         assert not wrong, f"{page}:{block.line}\n{wrong}"
+
+
+def problems_of(page: str, directory: Path) -> str:
+    return "".join(run(each, directory, environment(directory)) for each in sessions(blocks(page)))
+
+
+def marked(language: str, code: str) -> str:
+    return f"<!-- test -->\n```{language}\n{code}```\n"
+
+
+@pytest.mark.parametrize("comment", ["#", "//", ";;"])
+def test_a_block_with_a_file_name_is_saved_exactly(tmp_path: Path, comment: str) -> None:
+    code = f"{comment} new/a.py\n$ '$HOME' %s \\\n\n> `b`\n"
+    assert problems_of(marked("python", code), tmp_path) == ""
+    assert (tmp_path / "new" / "a.py").read_text() == code
+
+
+def test_hidden_steps_and_files_share_the_terminal_of_the_page(tmp_path: Path) -> None:
+    page = "<!-- test run: n=0; mkdir -v sub; cd sub -->\n" + marked("yaml", "# a.yaml\n")
+    page += "<!-- test until: ((++n == 2)) -->\n"
+    page += marked("console", "$ echo $n \\\n    ../sub/*\n2 ../sub/a.yaml\n")
+    assert problems_of(page, tmp_path) == ""
+
+
+@pytest.mark.parametrize(
+    ("step", "problem"), [("run: false", "status 1"), ("until: SECONDS=999; false", "timed out")]
+)
+def test_a_failing_hidden_step_is_noticed(tmp_path: Path, step: str, problem: str) -> None:
+    assert problems_of(f"<!-- test {step} -->\n", tmp_path).endswith(f"{problem}\n")
 
 
 def test_marked_blocks_are_found_and_others_are_not() -> None:
