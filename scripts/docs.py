@@ -7,7 +7,6 @@ Each page has one source:
 - the history and import references: `docs_history.py` and `docs_import.py`
 - `reference/job-types.md`: the table of a test, through `docs_features.py`
 - `decisions/README.md`: the titles and subjects of the decisions
-- `README.md`: the titles and first sentences of all other pages
 
 An outdated page fails `scripts/check` and `tests/docs/test_reference.py`. Run `scripts/docs` then.
 """
@@ -39,25 +38,6 @@ DOCS = ROOT / "docs"
 NOTICE = "<!-- Generated from {source} by scripts/docs: change it there. -->\n\n"
 
 GROUP = "# -- "  # opens a group of limits
-SECTIONS = {
-    "start": "Install JobD, run your first jobs and learn the concepts.",
-    "guides": "How to use each feature.",
-    "reference": "Complete listings of keys, commands, routes, errors and limits.",
-    "operations": "How to deploy, secure and maintain JobD.",
-    "internals": "How JobD works, for contributors.",
-}
-# The others stand behind these, by name.
-READ_FIRST = (
-    "install",
-    "first-node",
-    "first-job",
-    "tutorial",
-    "three-machines",
-    "concepts",
-    "glossary",
-    "production",
-    "architecture",
-)
 SUBJECTS = ("Project", "Storage", "Cluster", "Jobs", "Streams", "API and clients", "Security")
 ABOUT_DECISIONS = """\
 # Decisions
@@ -161,41 +141,12 @@ def errors_page() -> str:
     return page
 
 
-def heading(page: Path) -> re.Match[str]:
-    """Return the title of a page and where it stands. Raises ValueError if there is none."""
+def heading(page: Path) -> str:
+    """Return the title of a page. Raises ValueError if there is none."""
     title = re.search(r"^# (.+)$", page.read_text("utf-8"), re.MULTILINE)
     if title is None:
         raise ValueError(f"{page}: a page opens with its title")
-    return title
-
-
-def summary(page: Path) -> str:
-    """Return a page's line of the index: its title, linked, and its first sentence."""
-    title = heading(page)
-    first = re.search(r"^[A-Za-z*`\[][^\n]*(\n[^\n]+)*", title.string[title.end() :], re.MULTILINE)
-    prose = " ".join(first[0].split()) if first else ""
-    sentence = re.split(r"(?<=[.:]) (?=[A-Z])", re.sub(r"\[([^\]]*)\]\([^)]*\)", r"\1", prose))[0]
-    return f"- [{title[1]}]({page.relative_to(DOCS).as_posix()})" + f": {sentence}" * bool(sentence)
-
-
-def place(page: Path) -> tuple[int, str]:
-    """Return where a page stands in its section."""
-    first = page.stem in READ_FIRST
-    return READ_FIRST.index(page.stem) if first else len(READ_FIRST), page.name
-
-
-def index_page() -> str:
-    """Return docs/README.md."""
-    text = NOTICE.format(source="the pages themselves") + "# JobD documentation\n"
-    for section, about in SECTIONS.items():
-        pages = sorted((DOCS / section).glob("*.md"), key=place)
-        if pages:
-            lines = "\n".join(summary(page) for page in pages)
-            text += f"\n## {section.capitalize()}\n\n{about}\n\n{lines}\n"
-    return (
-        text
-        + "\n## Decisions\n\n[The major design choices and their reasons](decisions/README.md).\n"
-    )
+    return title[1]
 
 
 def subject(record: Path) -> str:
@@ -210,12 +161,11 @@ def decisions_page() -> str:
     """Return docs/decisions/README.md: the titles of the records, grouped by subject."""
     lines: dict[str, list[str]] = {name: [] for name in SUBJECTS}
     for record in sorted((DOCS / "decisions").glob("[0-9]*.md")):
-        lines[subject(record)].append(f"- [{heading(record)[1]}]({record.name})\n")
+        lines[subject(record)].append(f"- [{heading(record)}]({record.name})\n")
     page = NOTICE.format(source="the titles and subjects of the records") + ABOUT_DECISIONS
     return page + "".join(f"\n## {name}\n\n{''.join(found)}" for name, found in lines.items())
 
 
-# In this order: the index quotes the others.
 PAGES = {
     "reference/limits.md": limits_page,
     "reference/errors.md": errors_page,
@@ -228,7 +178,6 @@ PAGES = {
     "reference/import.md": lambda: NOTICE.format(source="jobd/cli/importers") + import_page(),
     "reference/job-types.md": lambda: NOTICE.format(source=FEATURES) + features_page(),
     "decisions/README.md": decisions_page,
-    "README.md": index_page,
     "../tests/golden/http/openapi.json": openapi_page,
 }
 

@@ -70,16 +70,13 @@ def test_a_path_that_does_not_exist_is_found() -> None:
     assert missing_paths(text) == ["jobd/gone.py", "tests/*.gone"]
 
 
-def test_every_page_can_be_reached_from_the_readme() -> None:
-    seen: set[Path] = set()
-    queue = [ROOT / "README.md"]
-    while queue:
-        page = queue.pop()
-        if page in seen or page.suffix != ".md" or not page.exists():
-            continue
-        seen.add(page)
-        queue += [target(page, link) for link in internal(page)]
-    assert [name(page) for page in pages() if page not in seen] == []
+def test_every_page_is_in_an_index() -> None:
+    readme = ROOT / "README.md"
+    indexes = [ROOT / "docs" / "README.md", ROOT / "docs" / "decisions" / "README.md"]
+    assert name(indexes[0]) in internal(readme)
+    listed = {target(index, link) for index in indexes for link in internal(index)}
+    missing = set(pages()) - listed - {readme}
+    assert not missing, "add these pages to docs/README.md"
 
 
 def test_a_link_in_code_is_no_link() -> None:
