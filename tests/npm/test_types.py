@@ -11,11 +11,10 @@ from click.testing import CliRunner
 from actors.core.spec.registration import registration_schema
 from jobd.cli.jobs.module import module
 from tests.npm.packages import installed
+from tests.docs.pages import FILE_NAME
 from tests.unit.javascript.scripts import ran
 
 GUIDES = Path(__file__).parents[2] / "docs" / "guides"
-FILES = re.compile(r"cat > (\S+\.[jt]s) <<'END'\n(.*?)^END$", re.DOTALL | re.MULTILINE)
-LINES = re.compile(r"echo '(.*)' > (\S+\.[jt]s)$", re.MULTILINE)
 BLOCKS = re.compile(r"^```([jt]s)\n(.*?)^```", re.DOTALL | re.MULTILINE)
 CONTEXT = "/** @type {JobD.Context} */"
 OPTIONS = {
@@ -55,9 +54,10 @@ def test_the_file_is_written_to_the_current_folder(tmp_path, monkeypatch):
 @pytest.mark.slow
 def test_the_examples_of_the_guides_have_the_right_types(tmp_path):
     text = "".join((GUIDES / name).read_text() for name in ("javascript.md", "stream-jobs.md"))
-    files = dict(FILES.findall(text)) | {name: code for code, name in LINES.findall(text)}
+    files = {}
     for number, (ending, code) in enumerate(BLOCKS.findall(text)):
-        files[f"block{number}.{ending}"] = code
+        name = FILE_NAME.match(code)
+        files[name[1] if name else f"block{number}.{ending}"] = code
     assert len(files) >= 9
     typed = {name: code.replace("(ctx)", f"({CONTEXT} ctx)") for name, code in files.items()}
     mistakes = "jobd.store.set('a/b', 1);\nctx.job.nodeID;"
