@@ -10,8 +10,8 @@ from click.testing import CliRunner
 
 from actors.core.spec.registration import registration_schema
 from jobd.cli.jobs.module import module
-from tests.npm.packages import installed
 from tests.docs.pages import FILE_NAME
+from tests.npm.packages import installed
 from tests.unit.javascript.scripts import ran
 
 GUIDES = Path(__file__).parents[2] / "docs" / "guides"

@@ -1,10 +1,9 @@
-"""The guide's example embeds this project's first pages on three nodes, of which one is killed."""
+"""The recipe's example embeds this project's first pages on three nodes, of which one is killed."""
 
 from __future__ import annotations
 
 import json
 import os
-import re
 import subprocess
 import sys
 
@@ -18,9 +17,8 @@ from tests.parts import need
 
 
 def _example(environment):
-    """Return the guide's program, whose jobs also get these variables."""
-    guide = (ROOT / "docs" / "guides" / "python.md").read_text("utf-8")
-    (code,) = re.findall(r"^```python\n(# embed\.py.*?)^```$", guide, re.MULTILINE | re.DOTALL)
+    """Return the recipe's program, whose jobs also get these variables."""
+    code = (ROOT / "docs" / "examples" / "embed.py").read_text("utf-8")
     assert code.count("idempotent=True") == 1
     return code.replace("idempotent=True", f"idempotent=True, environment={environment!r}")
 

@@ -1,20 +1,22 @@
-"""The guide's fine-tuning recipe runs from a laptop's folder, with its real model, on a CPU.
+"""The fine-tuning recipe runs from a laptop's folder, with its real model, on a CPU.
 
 The job is a command with a Python that has the recipe's packages, because the test has neither a
-GPU nor the image. The script, the files, the artifacts and the checkpoint are those of the guide.
+GPU nor the image. The script, the files, the artifacts and the checkpoint are those of the page.
 """
 
 from __future__ import annotations
 
 import json
+import shutil
 import subprocess
 
 import pytest
 import yaml
 
 from tests.bench.environments import interpreter
+from tests.docs.pages import ROOT, files
 from tests.integration.doors.conftest import Laptop
-from tests.integration.gpu.test_search import REACH, block
+from tests.integration.gpu.test_search import REACH
 from tests.integration.node_process import running
 from tests.parts import need
 
@@ -30,8 +32,9 @@ def test_the_model_is_trained_on_the_node_and_arrives_on_the_laptop(tmp_path):
     folder = tmp_path / "laptop"
     (folder / "texts").mkdir(parents=True)
     (folder / "texts" / "a.txt").write_text("JobD runs jobs.\nFiles travel with them.\n")
-    (folder / "train.py").write_text(block("# train.py"))
-    recipe = yaml.safe_load(block("# train.yaml"))
+    shutil.copy(ROOT / "docs" / "examples" / "train.py", folder)
+    page = (ROOT / "docs" / "recipes" / "fine-tune.md").read_text("utf-8")
+    recipe = yaml.safe_load(files(page)["train.yaml"])
     assert recipe["volumes"] == ["cache:/root/.cache"], "HF_HOME stands in for it"
     spec = {key: recipe[key] for key in ("name", "files", "artifacts", "checkpoint")}
     environment = REACH | {"HF_HOME": str(tmp_path / "models")}

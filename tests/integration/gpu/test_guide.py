@@ -1,4 +1,4 @@
-"""The guide to GPUs: its sessions run, and a node with a card takes each of its specs."""
+"""The guide to GPUs: its sessions run, and a node with a card takes its recipes' specs."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.docs.pages import ROOT, blocks
+from tests.docs.pages import ROOT, blocks, files
 from tests.docs.session import environment, run, sessions
 from tests.integration.doors.conftest import Jobctl
 from tests.integration.node_process import running, until
@@ -16,7 +16,14 @@ from tests.nvml.machine import RTX_4090, Machine
 pytestmark = pytest.mark.slow
 
 GUIDE = (ROOT / "docs" / "guides" / "gpu.md").read_text("utf-8")
-SPECS = re.findall(r"^```yaml\n(.*?^type: .*?)^```$", GUIDE, re.MULTILINE | re.DOTALL)
+SPECS = [
+    files((ROOT / "docs" / page).read_text("utf-8"))[name]
+    for page, name in [
+        ("guides/servers.md", "ollama.yaml"),
+        ("recipes/ollama.md", "answers.yaml"),
+        ("recipes/fine-tune.md", "train.yaml"),
+    ]
+]
 
 
 def test_its_sessions_run_and_its_specs_ask_for_what_a_card_has(
@@ -28,7 +35,6 @@ def test_its_sessions_run_and_its_specs_ask_for_what_a_card_has(
         until(lambda: node.call("GET", "/gpus")["items"])
         for block in sessions(blocks(GUIDE, "test with a GPU")):
             assert not run(block, tmp_path, environment(tmp_path))
-        assert len(SPECS) >= 3
         for name in ("prompts.txt", "train.py"):
             (tmp_path / name).touch()
         (tmp_path / "texts").mkdir()
@@ -38,8 +44,3 @@ def test_its_sessions_run_and_its_specs_ask_for_what_a_card_has(
             ran = Jobctl(data)("gpu", "simulate", "-f", str(file))
             assert (ran.code, re.sub(r"jobctl: .* would send .*\n", "", ran.err)) == (0, ""), spec
             assert b"GPU" not in ran.out, spec
-
-
-def test_its_python_is_python() -> None:
-    for code in re.findall(r"^```python\n(.*?)^```$", GUIDE, re.MULTILINE | re.DOTALL):
-        compile(code, "gpu.md", "exec")

@@ -1,6 +1,6 @@
-"""The guide's search by meaning, with its real model, over this project's first pages.
+"""The recipe's search by meaning, with its real model, over this project's first pages.
 
-On a CPU, so without the request for a card; all else is as the guide has it.
+On a CPU, so without the request for a card; all else is as the recipe has it.
 """
 
 from __future__ import annotations
@@ -20,29 +20,21 @@ from tests.parts import need
 
 pytestmark = pytest.mark.slow
 
-GUIDE = (ROOT / "docs" / "guides" / "gpu.md").read_text("utf-8")
+RECIPE = (ROOT / "docs" / "recipes" / "embeddings.md").read_text("utf-8")
 # How a machine reaches the Hub: a job has only what its spec names.
 REACH = {k: v for k, v in os.environ.items() if k.startswith(("HF_", "SSL_CERT")) or "PROXY" in k}
-
-
-def block(first_line: str) -> str:
-    """Return the guide's block that begins with this line."""
-    found = re.search(
-        rf"^```\w+\n({re.escape(first_line)}.*?)^```$", GUIDE, re.MULTILINE | re.DOTALL
-    )
-    assert found, first_line
-    return found[1]
 
 
 @pytest.mark.timeout(300)
 def test_a_question_from_a_laptop_finds_the_right_note(tmp_path: Path) -> None:
     folder = tmp_path / "laptop"
     shutil.copytree(ROOT / "docs" / "start", folder / "notes")
-    program = block("# search.py").replace("onnxruntime-gpu[cuda,cudnn]", "onnxruntime")
+    program = (ROOT / "docs" / "examples" / "search.py").read_text("utf-8")
+    program = program.replace("onnxruntime-gpu[cuda,cudnn]", "onnxruntime")
     (folder / "search.py").write_text(program)
     locked = {"UV_CONSTRAINT": ROOT / "scripts" / "requirements-search.lock"}
     variables = [f"--env={name}={value}" for name, value in (REACH | locked).items()]
-    index, ask = (shlex.split(line)[2:] for line in block("jobctl run -t python").splitlines())
+    index, ask = (shlex.split(line)[2:] for line in re.findall(r"(?m)^jobctl run .*", RECIPE))
     ask[-1] = "Do I have to install a database for JobD?"
 
     with running(tmp_path / "data") as node:
