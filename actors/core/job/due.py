@@ -29,17 +29,18 @@ from actors.core.store.view import View
 from actors.core.timing.due import earliest
 from actors.model import keys
 from actors.model.event import EventDraft
-from actors.model.job import TERMINAL, Job, JobState, Task
+from actors.model.job import TERMINAL, Job, JobState, Progress, Task
 from actors.model.spec import Concurrency
 
 
 def due_at(view: View, key: str) -> int | None:
     """When an entity has something due next (Unix milliseconds), None when nothing is ahead.
 
-    `key` is a job, a task, an attempt, an idempotency key or a closed bucket. A terminal job has
-    nothing due here: `evict.Retention` orders these.
+    `key` is a job, a task, an attempt, an idempotency key or a closed bucket. A finished job or
+    task has nothing due here, and its spec isn't decoded.
     """
-    if view.get(key) is None:
+    found = view.get(key)
+    if found is None or (isinstance(found.noun, Progress) and found.noun.state in TERMINAL):
         return None
     if keys.is_under(key, keys.JOBS):
         work = load_job(view, keys.last(key))

@@ -80,7 +80,7 @@ class Finished:
             self._forget(key)
         elif isinstance(record := entry.noun, Job):
             if record.state in TERMINAL:
-                spec = self._state.get(keys.spec(keys.last(key)))
+                spec = self._state.peek(keys.spec(keys.last(key)))
                 assert spec is not None, "a job has its spec"
                 self._add("job", key, job.kept_since_ms(record, spec.noun), part_of(record))
         elif isinstance(record, Run):
@@ -229,6 +229,6 @@ class Finished:
 
 def _stands_alone(state: State, job_id: str, record: Job) -> bool:
     """Return whether a job is a unit of its own that can be retried."""
-    spec = state.get(keys.spec(job_id))
+    spec = state.peek(keys.spec(job_id))
     assert spec is not None, "a job has its spec"
     return not part_of(record) and spec.noun.batch is None and spec.noun.server is None

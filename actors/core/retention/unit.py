@@ -32,7 +32,7 @@ class Unit(msgspec.Struct, gc=False):
 
 def measure_job(state: State, job_id: str, unit: Unit) -> Iterator[None]:
     """Add a job's records to a unit. This yields after each task, and the state may then change."""
-    spec = state.get(keys.spec(job_id))
+    spec = state.peek(keys.spec(job_id))
     if spec is None:
         return
     unit.size_bytes += _size(state, keys.job(job_id)) + _size(state, keys.spec(job_id))
@@ -40,7 +40,7 @@ def measure_job(state: State, job_id: str, unit: Unit) -> Iterator[None]:
     _add_blobs(state, unit, spec.noun.input_digest, spec.noun.module_digest)
     for index in range(spec.noun.tasks):
         unit.size_bytes += _size(state, keys.task(job_id, index))
-        if (output := state.get(key := keys.output(job_id, index))) is not None:
+        if (output := state.peek(key := keys.output(job_id, index))) is not None:
             unit.size_bytes += _size(state, key)
             _add_blobs(state, unit, output.noun.digest)
         yield

@@ -73,6 +73,13 @@ class State:
             self._nouns[key] = entry
         return entry
 
+    def peek(self, key: Key[_Record]) -> Entry[_Record] | None:
+        """Like `get`, but leave the cache alone, for a record that won't be read again soon."""
+        stored = self._values.get(key)
+        if stored is None or not is_readable(stored[1]):
+            return None
+        return self._nouns.get(key) or Entry(stored[0], decode(keys.kind(key), stored[1]))
+
     def raw(self, key: str) -> tuple[int, bytes] | None:
         """Return (revision, stored bytes) of a key, or None."""
         return self._values.get(key)
@@ -107,9 +114,8 @@ class State:
             return
         end = before or prefix + "\U0010ffff"
         for key in order.irange(minimum=prefix, maximum=end, inclusive=(True, False), reverse=True):
-            revision, value = self._values[key]
-            if is_readable(value):
-                yield key, self._nouns.get(key) or Entry(revision, decode(keys.kind(key), value))
+            if (entry := self.peek(key)) is not None:
+                yield key, entry
 
     def count(self, prefix: str) -> int:
         """Return the number of keys with a prefix, which may be just a kind."""
