@@ -6,6 +6,7 @@ The decisions and their rules are in `actors/core/files/holders.py`.
 from __future__ import annotations
 
 import asyncio
+import logging
 from collections import Counter
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import contextmanager
@@ -18,6 +19,8 @@ from actors.core.cluster.peers import Peers
 from actors.core.files import holders
 from actors.core.files.listing import Summary
 from actors.core.files.port import ChunkStore, ChunkUsage
+from actors.core.retention.room import Room
+from actors.core.retention.usage import GetUsage, Usage
 from actors.core.store.level import is_about_to_rise, not_yet
 from actors.core.store.txn import Committed, Txn
 from actors.core.store.view import View
@@ -27,6 +30,7 @@ from actors.files.threads import FileThreads
 from actors.runtime import LoopHost
 from actors.store.replica_messages import SubmitTxn
 
+_log: Final = logging.getLogger(__name__)
 T = TypeVar("T")
 Guard = Callable[[Txn], Txn]  # adds checks of the uploader's token, or raises if that has ended
 _PAUSE_S: Final = 0.05
@@ -219,7 +223,7 @@ class Holdings:
                 remedy="Leave some files out, raise that setting, or give the node a larger disk.",
             )
         if size_bytes and size_bytes > usage.room_bytes:
-            await self.evict(size_bytes - usage.room_bytes)
+            await self._free(size_bytes - usage.room_bytes)
             usage = await self._usage()
             if size_bytes > usage.room_bytes:
                 rule = (
@@ -238,7 +242,7 @@ class Holdings:
         """Evict sets if that may let the disk spare this many bytes for a working directory."""
         usage = await self._usage()
         if size_bytes and 0 < size_bytes - usage.spare_bytes <= usage.used_bytes:
-            await self.evict(size_bytes - usage.spare_bytes)
+            await self._free(size_bytes - usage.spare_bytes)
 
     async def evict(self, size_bytes: int) -> int:
         """Free this many bytes if possible, least recently used sets first. Return how many."""
@@ -259,6 +263,43 @@ class Holdings:
                     expected = freed = await self._sweep_all(before)
                     unswept = 0
             return await self._sweep_all(before) if unswept else freed
+
+    async def _free(self, size_bytes: int) -> None:
+        """Evict spare sets, and then kept jobs and runs if their sets can make up the rest."""
+        size_bytes -= await self.evict(size_bytes)
+        if size_bytes <= 0 or not self._peers.in_contact:
+            return
+        async with self._evicting:
+            sizes = await self._kept_sets()
+            if sum(sizes.values()) < size_bytes:
+                return
+            usage: Usage = await self._host.ask(addresses.EVICTOR, GetUsage())
+            before = (await self._usage()).used_bytes
+            for digest, _ in sizes.most_common():  # the largest sets cost the fewest jobs
+                is_free = await self._free_kept(digest, usage.recorded)
+                if is_free and await self._sweep_all(before) >= size_bytes:
+                    return
+
+    async def _kept_sets(self) -> Counter[str]:
+        """Return the sizes of the sets on this disk that only kept jobs and runs hold."""
+        sizes, now_ms = Counter[str](), self._now_ms()
+        room = Room(self._view, self._view.revision + 1, now_ms)
+        for digest, used_ms in (await self._threads.run(self._store.marked)).items():
+            record = holders.record_of(self._view, digest)
+            is_idle = used_ms < now_ms - limits.FILE_PIN_S * 1000 and not self._in_use[digest]
+            if record is not None and is_idle and room.can_free(digest):
+                sizes[digest] = record.size_bytes
+            await asyncio.sleep(0)
+        return sizes
+
+    async def _free_kept(self, digest: str, recorded: int) -> bool:
+        while await self._commit(lambda now_ms: Room(self._view, recorded, now_ms).free(digest)):
+            pass
+        if not await self.release(digest, "room"):
+            return False
+        self.evictions += 1
+        _log.warning("made room for files by deleting the set %s of finished jobs or runs", digest)
+        return True
 
     async def _sweep_all(self, used_before: int) -> int:
         await self.sweep(limits.FILE_PIN_S)

@@ -19,22 +19,28 @@ from actors.core.history.history_gate import HistoryGate
 from actors.core.ownership.eviction import EvictionTurns
 from actors.core.ownership.homes import Homes
 from actors.core.retention.finished import KINDS, PREFIXES, Finished
+from actors.core.retention.usage import GetUsage, Usage
 from actors.core.store.state import State
 from actors.core.store.view import Change
 from actors.core.timing.ageing import Ageing
 from actors.history.recorder import GetRecorded, Recorded
 from actors.model import keys
-from actors.runtime import After, Context, Effect, Effects, Tell, handles
+from actors.runtime import After, Context, Effect, Effects, Reply, ReplyTo, Tell, handles
 from actors.store.store_actor import StoreActor
 
 _log: Final = logging.getLogger(__name__)
 _READ_PER_TURN: Final = 256
 _EVICTED_PER_TXN: Final = 128
 _SHORTEST_PAUSE_S: Final = 1.0
+_ANSWER_S: Final = 3.0
 _LONGEST_PAUSE_S: Final = 10.0  # short enough to keep up with the feed while the history is down
 
 
 class _Tick(msgspec.Struct, frozen=True):
+    pass
+
+
+class _Answer(msgspec.Struct, frozen=True):
     pass
 
 
@@ -49,6 +55,7 @@ class Evictor(StoreActor):
         self._peers = peers
         self._homes = Homes(state, peers)
         self._turns = {kind: EvictionTurns() for kind in KINDS}
+        self._askers: list[ReplyTo | None] = []
         self.gates = {
             kind: HistoryGate(state, peers, partial(_say_unrecorded, kind)) for kind in KINDS
         }
@@ -92,6 +99,8 @@ class Evictor(StoreActor):
             return
         ageing_ms = self._ageing.now_ms()
         is_busy = self._finished.advance(ageing_ms, _READ_PER_TURN)
+        if not is_busy:
+            yield from self._answer()
         next_ms = self._finished.next_ms()
         pause_s = _LONGEST_PAUSE_S if next_ms is None else (next_ms - ageing_ms) / 1000
         for kind in KINDS:
@@ -115,6 +124,24 @@ class Evictor(StoreActor):
             for gate in self.gates.values():
                 gate.record(message.revision)
         return self.decide() if self._cursor == self.view.revision else self.read_feed()
+
+    @handles(GetUsage)
+    def get_usage(self, message: GetUsage, context: Context) -> Iterator[Effect]:
+        """Respond as soon as the index has caught up."""
+        if not self._askers:
+            yield After(_ANSWER_S, _Answer(), key="answer")
+        self._askers.append(context.reply)
+        yield from self.decide()
+
+    @handles(_Answer)
+    def answer_anyway(self, message: _Answer, context: Context) -> Effects:
+        """Respond from an incomplete index, before the requests time out."""
+        return self._answer()
+
+    def _answer(self) -> Iterator[Effect]:
+        while self._askers:
+            usage = Usage(self._finished.used_bytes, self.gates["job"].watermark())
+            yield Reply(self._askers.pop(), usage)
 
 
 def _say_unrecorded(kind: str) -> None:

@@ -35,7 +35,7 @@ class HistoryGate:
 
         While history is down none may but the oldest `too_many`: the store must not grow.
         """
-        below = self._watermark()
+        below = self.watermark()
         going = [each for each in keys if self._ended_below(each, below)]
         if going or too_many <= 0:
             return going
@@ -55,7 +55,7 @@ class HistoryGate:
         entry = self._view.get(key)
         return entry is not None and entry.revision < revision
 
-    def _watermark(self) -> int:
+    def watermark(self) -> int:
         """Return the revision below which a majority of voters has all that ended in history."""
         voters, node = self._peers.voters(), self._peers.node
         if voters == (node,):

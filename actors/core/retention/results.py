@@ -38,10 +38,14 @@ def expire(view: View, key: Key[JobResult], reuses: Reuses, as_of: int, now_ms: 
     due_ms = expiry_of(view, key, reuses)
     if due_ms is None or due_ms > now_ms:
         return None
+    run = view.get(keys.run(run_of(view, key)))
+    return deletion(view, key, now_ms) if run is None or run.revision <= as_of else None
+
+
+def deletion(view: View, key: Key[JobResult], now_ms: int) -> Txn | None:
+    """Return the transaction that deletes a result, unless a rerun or a new policy comes first."""
     checks = [same_policy(view)]
     if (run := view.get(run_key := keys.run(run_of(view, key)))) is not None:
-        if run.revision > as_of:
-            return None
         checks.append(at(run_key, run.revision))  # X3
     txn = delete_results(view, [key], now_ms)
-    return txn and with_checks(txn, tuple(checks))
+    return txn and with_checks(txn, checks)

@@ -14,7 +14,6 @@ from actors.core.ownership.homes import Homes
 from actors.core.supervisor.supervisor_protocol import CAPABILITIES, ExitRecord, Start, encode_frame
 from actors.homes.broadcasts import BroadcastHome
 from actors.homes.consumers import Consumers
-from actors.homes.evictor import Evictor
 from actors.homes.hooks import Hooks
 from actors.homes.jobs import JobHome
 from actors.homes.registrations import RegistrationHome
@@ -43,7 +42,6 @@ class DecidingNode(NodeThread):
         for address, make in {
             addresses.API: lambda: ApiDoor(node.gateway, node.clock.now_ms),
             addresses.JOB_CALLS: lambda: JobCalls(state, node.clock.monotonic_s),
-            addresses.EVICTOR: lambda: Evictor(state, peers),
             addresses.HOME: lambda: JobHome(state, peers),
             addresses.SCHEDULES: lambda: ScheduleHome(state, peers, lambda _: None),
             addresses.REGISTRATIONS: lambda: RegistrationHome(state, peers),

@@ -10,7 +10,6 @@ from actors import addresses
 from actors.core.ownership.homes import Homes
 from actors.history.recorder import CatchUp, GetRecorded, Recorded
 from actors.homes.broadcasts import BroadcastHome
-from actors.homes.evictor import Evictor
 from actors.homes.file_sets import FileSetHome
 from actors.homes.jobs import JobHome
 from actors.homes.registrations import RegistrationHome
@@ -63,7 +62,6 @@ class ControlledNode(Facade):
             addresses.task_set(""), lambda at: TaskSet(state, keys.last(at), homes), idle_s=60
         )
         for address, controller in (
-            (addresses.EVICTOR, Evictor),
             (addresses.HOME, JobHome),
             (addresses.REGISTRATIONS, RegistrationHome),
             (addresses.RESULTS, ResultHome),

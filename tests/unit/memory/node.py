@@ -38,6 +38,7 @@ from actors.execution.run_log import RunLog
 from actors.execution.scheduler import Scheduler
 from actors.files.node_files import NodeFiles
 from actors.history.load_series import LoadSeries
+from actors.homes.evictor import Evictor
 from actors.model import keys
 from actors.model.certificate import Authority
 from actors.model.codec import encode
@@ -190,6 +191,7 @@ class MemoryNode:
         host.spawn(Dropped, addresses.IMAGE)
         host.spawn(lambda: EventBus(0, [], observe=self._observe), addresses.EVENT_BUS)
         host.spawn(lambda: LoadSeries(self._load), addresses.LOAD_SERIES)
+        host.spawn(lambda: Evictor(self.state, self.peers), addresses.EVICTOR)
         host.spawn(lambda: Wakeups(self.state), addresses.WAKEUPS)
         host.spawn(lambda: RunLog(self.logs, cast(Any, self.artifacts)), addresses.RUN_LOG)
 

@@ -1,0 +1,16 @@
+"""The question that other parts of a node ask the evictor, and its answer."""
+
+from __future__ import annotations
+
+import msgspec
+
+
+class GetUsage(msgspec.Struct, frozen=True):
+    """Answered with a Usage, once the evictor's index is complete or after a few seconds."""
+
+
+class Usage(msgspec.Struct, frozen=True):
+    """How much of the budget is in use, and the revision below which the history has everything."""
+
+    used_bytes: int
+    recorded: int
