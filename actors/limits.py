@@ -183,6 +183,8 @@ FINISHED_KEEP_S: Final = 14 * 24 * 3600
 # The default budget for finished jobs and runs that are no longer recent. Beyond it, some of them
 # leave the store early.
 KEPT_BYTES: Final = 64 * 1024 * 1024
+# The largest budget that you can set. A larger one is rejected with InvalidInput.
+KEPT_MOST_BYTES: Final = 256 * 1024 * 1024
 # The most runs that fit in that budget, including sub-runs.
 KEPT_RUNS: Final = 2_500
 # How long the store remembers that the jobs of an hour have left it, so that no id is used twice.
@@ -597,7 +599,7 @@ LOG_KEEP_S: Final = 7 * 24 * 3600
 ARTIFACT_KEEP_S: Final = LOG_KEEP_S
 # The default of `storage.outputs.max_size`. Beyond that, the oldest large outputs are deleted, but
 # none within TERMINAL_KEEP_S.
-ARTIFACT_KEEP_BYTES: Final = 4 * 1024 * 1024 * 1024
+ARTIFACT_KEEP_BYTES: Final = LOG_KEEP_BYTES
 # Logs and outputs that a worker has yet to copy to a voter. Beyond that, the oldest are skipped.
 UNCOPIED_RESULTS: Final = 100_000
 # How long a voter keeps an incomplete copy of a log or an output.

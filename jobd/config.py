@@ -122,6 +122,17 @@ class FailedFoldersSection(msgspec.Struct, frozen=True, forbid_unknown_fields=Tr
         return duration_ms(self.keep) or 0
 
 
+class SizeSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """storage.logs and storage.outputs: the size beyond which the oldest are deleted."""
+
+    max_size: Annotated[str, _SIZE] = f"{limits.LOG_KEEP_BYTES // 2**30}GiB"
+
+    @property
+    def max_bytes(self) -> int:
+        """The size in bytes."""
+        return size(self.max_size) or 0
+
+
 class StorageSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """storage: the engine of the image, and the history."""
 
@@ -129,6 +140,8 @@ class StorageSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     history: HistorySection = HistorySection()
     failed_folders: FailedFoldersSection = FailedFoldersSection()
     files: FilesSection = FilesSection()
+    logs: SizeSection = SizeSection()
+    outputs: SizeSection = SizeSection()
     min_free: Annotated[str, _FLOOR] = "auto"
 
     @property

@@ -12,6 +12,7 @@ import msgspec
 
 from actors import addresses, limits
 from actors.core.job.launch import FiledOutput
+from actors.core.records.retention_policy import default_policy
 from actors.core.spec import read_output
 from actors.core.storage.ports import ArtifactStore, JobLogStore
 from actors.core.storage.result_copies import (
@@ -25,6 +26,7 @@ from actors.core.storage.result_copies import (
 from actors.core.timing.ageing import Ageing
 from actors.errors import JobdError, NotFound
 from actors.model import keys
+from actors.model.retention import RetentionPolicy
 from actors.runtime import After, Context, Effect, Effects, Fail, Reply, Tell, ThreadActor, handles
 
 _log: Final = logging.getLogger(__name__)
@@ -94,6 +96,14 @@ class Copies(NamedTuple):
     inbox: Inbox
 
 
+class Keeping(NamedTuple):
+    """How long the cluster keeps logs and outputs, and how much of them this node keeps."""
+
+    policy: Callable[[], RetentionPolicy] = default_policy
+    logs_bytes: int = limits.LOG_KEEP_BYTES
+    outputs_bytes: int = limits.ARTIFACT_KEEP_BYTES
+
+
 class _Prune(msgspec.Struct, frozen=True):
     pass
 
@@ -105,12 +115,17 @@ class RunLog(ThreadActor):
     is_urgent = True  # a slot is held until its log is archived
 
     def __init__(
-        self, logs: JobLogStore, artifacts: ArtifactStore, copies: Copies | None = None
+        self,
+        logs: JobLogStore,
+        artifacts: ArtifactStore,
+        copies: Copies | None = None,
+        keeping: Keeping | None = None,
     ) -> None:
         super().__init__()
         self._logs = logs
         self._artifacts = artifacts
         self._copies = copies
+        self._keeping = keeping or Keeping()
 
     def on_start(self) -> Effects:
         """Start the timer for retention."""
@@ -218,8 +233,9 @@ class RunLog(ThreadActor):
         """Delete the oldest logs and artifacts above the limits."""
         with suppress(JobdError):  # the disk refuses: the next round does it
             now_ms = self._ageing.now_ms()
-            self._logs.prune(now_ms, limits.LOG_KEEP_S, limits.LOG_KEEP_BYTES)
-            self._artifacts.prune(now_ms, limits.ARTIFACT_KEEP_S, limits.ARTIFACT_KEEP_BYTES)
+            keeping, policy = self._keeping, self._keeping.policy()
+            self._logs.prune(now_ms, policy.logs_ms // 1000, keeping.logs_bytes)
+            self._artifacts.prune(now_ms, policy.artifacts_ms // 1000, keeping.outputs_bytes)
             if self._copies is not None:
                 self._copies.inbox.prune()
         return [After(_PRUNE_EVERY_S, _Prune(), key="prune")]

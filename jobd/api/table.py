@@ -19,6 +19,7 @@ from jobd.api.cluster import (
     join_tokens,
     node_changes,
     node_disk,
+    retention,
 )
 from jobd.api.files import dataset_pushes, datasets, file_sets
 from jobd.api.history import sql
@@ -87,6 +88,7 @@ ROUTES: Final[tuple[Route, ...]] = (
     *sql.ROUTES,
     *audit_trail.ROUTES,
     *cluster.ROUTES,
+    *retention.ROUTES,
     *diagnostics.ROUTES,
     *node_disk.ROUTES,
     *node_changes.ROUTES,

@@ -25,6 +25,7 @@ from jobd.api.broadcasts.broadcast_views import BroadcastDetail, BroadcastView, 
 from jobd.api.cluster.client_keys import ClientKeyPut, ClientKeyView
 from jobd.api.cluster.gpus import ForeignProcess, GpuHolder, GpuPause, GpuView
 from jobd.api.cluster.join_tokens import JoinTokenView
+from jobd.api.cluster.retention import RetentionView
 from jobd.api.files.datasets import DatasetView
 from jobd.api.gateway.results import NodeStatus
 from jobd.api.jobs.job_files import JobFileView, ResultView
@@ -195,6 +196,7 @@ __all__ = [
     "Records",
     "Redelivered",
     "ResultView",
+    "RetentionView",
     "RunBegun",
     "RunDetail",
     "RunStory",

@@ -18,6 +18,7 @@ from jobd.api.base.message import ApiReply
 from jobd.api.cluster.actor_tree import ActorPage
 from jobd.api.cluster.cluster import NodePage
 from jobd.api.cluster.gpus import GpuPage, GpuPause, GpuView
+from jobd.api.cluster.retention import RetentionBody, RetentionView
 from jobd.api.gateway import NodeStatus
 from jobd.api.triggers.events import Emitted, EventPageView, EventView
 from jobd.api.views.cluster_views import ClusterView
@@ -117,6 +118,24 @@ class NodeVerbs(Verbs[C]):
     def cluster(self) -> Operation[ClusterView]:
         """Return the members of the cluster, and the state of its consensus."""
         return operation("get_cluster", reads_as(ClusterView))
+
+    @verb
+    def retention(self) -> Operation[RetentionView]:
+        """Return how long finished jobs and runs, logs and artifacts are kept."""
+        return read("get_retention", reads_as(RetentionView))
+
+    @verb
+    def set_retention(
+        self,
+        *,
+        finished: str | None = None,
+        logs: str | None = None,
+        artifacts: str | None = None,
+        budget: str | None = None,
+    ) -> Operation[None]:
+        """Change some ages, such as `30d`, or the budget, such as `128MiB`. It needs `admin`."""
+        body = msgspec.json.encode(RetentionBody(finished, logs, artifacts, budget))
+        return operation("set_retention", nothing, body=body)
 
     @verb
     def list_nodes(self) -> Operation[list[NodeView]]:

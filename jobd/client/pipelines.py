@@ -144,6 +144,11 @@ class Runs(Section[C]):
         return operation("rerun", reads_as(RunBegun), params=_id(run), body=body, key=key)
 
     @verb
+    def delete(self, run: JobLike | RunBegun) -> Operation[None]:
+        """Delete a finished run with its jobs, logs and artifacts. Raises NotFound, Conflict."""
+        return operation("delete_run", nothing, params=_id(run), again="once", takes_s=60.0)
+
+    @verb
     def answer(
         self, run: JobLike | RunBegun, step: str, *, approve: bool, comment: str = ""
     ) -> Operation[RunDetail]:

@@ -47,6 +47,8 @@ REMOTE_KEYS: Final = (
     "storage.files.max_percent",
     "storage.history.parquet",
     "storage.history.retention",
+    "storage.logs.max_size",
+    "storage.outputs.max_size",
     "storage.min_free",
 )
 DROPPING: Final = "To drop all remote settings, delete that file and restart the node."

@@ -56,19 +56,19 @@ class Days:
             self._drop_before(oldest + timedelta(days=1))
 
     def forget(self, job_id: str) -> bool:
-        """Delete a job's rows, also from Parquet; its events stay, as those of the store do."""
+        """Delete the rows of a job or a run, also from Parquet. Its events stay."""
         found = False
         for table in TABLES:
-            if not table.job:
+            if not table.owner:
                 continue
-            where = f"where {table.job} = $1"
+            where = f"where {table.owner} = $1"
             with self._file.transaction():
                 gone = self._value(f"delete from {table.stored} {where}", [job_id])
             found = found or bool(gone)
             for path in self._paths(table.name, day_of(job_id)):
                 source = f"read_parquet('{_quoted(path)}')"
                 if self._value(f"select count(*) from {source} {where}", [job_id]):
-                    self._rewrite(table, path, f"from {source} where {table.job} <> $1", [job_id])
+                    self._rewrite(table, path, f"from {source} where {table.owner} <> $1", [job_id])
                     found = True
         self._file.large.forget(job_id)
         return found

@@ -25,8 +25,8 @@ class Column(NamedTuple):
 class Table(NamedTuple):
     """A table. `day` is the column whose day says which Parquet file a row goes to.
 
-    Those of `hidden` hold records as the store had them, for the API; views leave them out. `job`
-    is the column with a job's id, if there is one.
+    Those of `hidden` hold records as the store had them, for the API; views leave them out. `owner`
+    is the column with the id of the job or run whose deletion takes the row, if there is one.
     """
 
     name: str
@@ -34,7 +34,7 @@ class Table(NamedTuple):
     day: str
     columns: tuple[Column, ...]
     hidden: tuple[Column, ...] = ()
-    job: str = "job_id"
+    owner: str = "job_id"
 
     @property
     def all_columns(self) -> tuple[Column, ...]:
@@ -149,7 +149,7 @@ JOBS: Final = Table(
         _CAUSE,
     ),
     (Column("record", "BLOB", "The job as the store had it, msgpack"),),
-    job="id",
+    owner="id",
 )
 ATTEMPTS: Final = Table(
     "attempts",
@@ -237,7 +237,7 @@ RUNS: Final = Table(
         _CAUSE,
     ),
     (Column("record", "BLOB", "The run with its steps as the store had it, msgpack"),),
-    job="",
+    owner="id",
 )
 STEPS: Final = Table(
     "steps",
@@ -260,7 +260,7 @@ STEPS: Final = Table(
         _number("run_ms", "The time from start to finish"),
         _time("run_finished_at", "When the run finished"),
     ),
-    job="",
+    owner="run_id",
 )
 EVENTS: Final = Table(
     "events",
@@ -285,7 +285,7 @@ EVENTS: Final = Table(
             "VARCHAR",
         ),
     ),
-    job="",
+    owner="",
 )
 SAMPLES: Final = Table(
     "node_samples",
@@ -305,6 +305,6 @@ SAMPLES: Final = Table(
         _number("gpu_busy", "GPU utilization; 1.5 means one and a half busy GPUs", "DOUBLE"),
         _number("gpu_used_bytes", "Memory in use on all of the node's GPUs, by any program"),
     ),
-    job="",
+    owner="",
 )
 TABLES: Final = (ATTEMPTS, EVENTS, JOBS, SAMPLES, OUTPUTS, RUNS, STEPS, TASKS)

@@ -39,7 +39,7 @@ class CopyHistory(msgspec.Struct, frozen=True, array_like=True):
 
 
 class DeleteJob(msgspec.Struct, frozen=True, array_like=True):
-    """Forget a job, its attempts and outputs; answered with whether it was there."""
+    """Forget a job, or the run with this id. The response says whether it was there."""
 
     job_id: str
 

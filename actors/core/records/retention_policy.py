@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from actors import limits
+from actors.core.store.state import State
 from actors.core.store.txn import Check, absent, at
 from actors.core.store.view import View
 from actors.model import keys
@@ -22,6 +23,12 @@ def default_policy() -> RetentionPolicy:
 def policy_of(view: View) -> RetentionPolicy:
     """Return the policy that is in force."""
     entry = view.get(keys.RETENTION)
+    return default_policy() if entry is None else entry.noun
+
+
+def stored_policy(state: State) -> RetentionPolicy:
+    """Like `policy_of`, but safe in any thread, because it leaves the state's cache alone."""
+    entry = state.peek(keys.RETENTION)
     return default_policy() if entry is None else entry.noun
 
 

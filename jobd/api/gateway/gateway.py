@@ -54,6 +54,7 @@ from jobd.api.gateway.pipelines import Pipelines
 from jobd.api.gateway.reads import Reads
 from jobd.api.gateway.registrations import Registrations
 from jobd.api.gateway.repeats import Repeats
+from jobd.api.gateway.retention import Retention
 from jobd.api.gateway.schedules import Schedules
 from jobd.api.gateway.secrets import Secrets
 from jobd.api.gateway.servers import Servers
@@ -111,6 +112,7 @@ class Gateway:
         self.servers = Servers(repeats, reads, own.explain)
         self.modules = Modules(state, writer, clock=clock, check=own.check_module)
         self.pipelines = Pipelines(repeats, reads.wait)
+        self.retention = Retention(repeats, host)
         self.kv = KeyValues(repeats)
         self.tokens = Tokens(repeats)
         self.logins = Logins(repeats)

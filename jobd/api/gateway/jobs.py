@@ -2,34 +2,28 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Callable
-from typing import Final
 
 import msgspec
 
 from actors.core.job import KeyUse, accept, cancel, evict, held_by, retry_job
-from actors.core.job.cache import forget
 from actors.core.records import buckets
 from actors.core.store.txn import Txn, with_checks
 from actors.core.store.view import Entry
 from actors.errors import Conflict, NotFound
 from actors.model import keys
-from actors.model.cache import CacheLookup
 from actors.model.cause import Cause
 from actors.model.idempotency import hash_key
-from actors.model.ids import id_time_ms, is_id
+from actors.model.ids import is_id
 from actors.model.job import TERMINAL, Job
 from actors.model.spec import JobSpec
 from actors.runtime.messages.trace import CURRENT
 from jobd.api.gateway import Submitted
+from jobd.api.gateway.eviction import evict_now
 from jobd.api.gateway.repeats import Repeats, check_body, check_room, is_recent_id, ttl_s_of
 from jobd.api.gateway.secrets import SpecCheck
 from jobd.api.gateway.writer import check_match
 from jobd.api.views.job_views import revision_of
-
-_AHEAD_S: Final = 30  # more is not drift between the clocks of nodes
-_BUCKET_PAUSE_S: Final = 0.5
 
 
 class _Identity(msgspec.Struct, frozen=True):
@@ -44,6 +38,7 @@ class Jobs:
     """Accepts, cancels and deletes jobs."""
 
     def __init__(self, repeats: Repeats, check: SpecCheck) -> None:
+        self._repeats = repeats
         self._state = repeats.state
         self._writer = repeats.writer
         self._clock = repeats.clock
@@ -236,28 +231,12 @@ class Jobs:
                 what = "a step of run" if entry.noun.run else "part of broadcast"
                 raise Conflict(
                     f"job {job_id} is {what} {keys.last(holder)}",
-                    remedy="the job is deleted together with its run or broadcast",
+                    remedy="the job is deleted together with its run (`jobctl runs delete`) or "
+                    "broadcast",
                 )
             return evict(self._state, [job_id], now_ms=self._clock.now_ms())
 
-        # A job's bucket is closed before its record goes, and only once it is past (ten seconds).
-        ahead_s = (id_time_ms(job_id) - self._clock.now_ms()) // 1000
-        if ahead_s > _AHEAD_S:
-            raise Conflict(
-                f"job {job_id} was submitted {ahead_s} s ahead of this node's clock",
-                remedy="the clock was set back: delete the job once the clock has caught up",
-            )
-        while self._state.get(keys.job(job_id)) is not None:
-            if await self._writer.write(decide, frees=True) is None:
-                await asyncio.sleep(_BUCKET_PAUSE_S)
-
-    async def uncache(self, job_id: str, lookup: CacheLookup) -> None:
-        """Delete the result that a job produced from the cache."""
-
-        def decide() -> Txn | None:
-            return forget(self._state, job_id, lookup, self._clock.now_ms())
-
-        await self._writer.write(decide, frees=True)
+        await evict_now(self._repeats, keys.job(job_id), decide)
 
     def find(self, job_id: str) -> Entry[Job]:
         """Return the record of a job. Raises NotFound."""

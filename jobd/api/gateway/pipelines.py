@@ -8,6 +8,7 @@ from typing import Any, Final
 
 from actors import limits
 from actors.core import dag, schedule
+from actors.core.dag.evict import in_use
 from actors.core.dag.narrow import trigger_for
 from actors.core.dag.step_files import refer_to_sets
 from actors.core.pipeline_spec import ReadPipeline
@@ -33,6 +34,7 @@ from actors.model.target import Target
 from actors.model.trigger import TriggerRecord
 from actors.runtime.messages.trace import CURRENT
 from jobd.api.gateway import RequestKey, Written
+from jobd.api.gateway.eviction import evict_now
 from jobd.api.gateway.refusal import refusal
 from jobd.api.gateway.repeats import Repeats
 from jobd.api.gateway.writer import check_match, check_place
@@ -298,6 +300,27 @@ class Pipelines:
             return txn if txn is not None else entry.revision
 
         return await self._writer.write(decide, frees=True)
+
+    async def delete_run(self, run_id: str) -> None:
+        """Evict a finished run, which releases its jobs and sub-runs. Raises Conflict."""
+
+        def decide() -> Txn | None:
+            if (entry := self._state.get(keys.run(run_id))) is None:
+                return None
+            if entry.noun.state not in RUN_TERMINAL:
+                raise Conflict(f"run {run_id} has not finished", remedy="cancel it first")
+            if self._state.get(keys.run(entry.noun.of_run)) is not None:
+                raise Conflict(
+                    f"run {run_id} is a step of run {entry.noun.of_run}", remedy="delete that run"
+                )
+            if run_id in (reused := in_use(self._state)):
+                raise Conflict(
+                    f"run {reused[run_id]} is reusing the steps of run {run_id}",
+                    remedy="wait for the rerun to finish, or cancel it",
+                )
+            return dag.evict_runs(self._state, [run_id], now_ms=self._clock.now_ms(), reused=reused)
+
+        await evict_now(self._repeats, keys.run(run_id), decide)
 
     async def answer(
         self, run_id: str, step: str, *, approve: bool, comment: str, principal: str

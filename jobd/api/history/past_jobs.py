@@ -39,7 +39,9 @@ async def check_present(gateway: Gateway, job_id: str) -> None:
     """Reject a change to a job that is only in the history. Raises NotFound, Conflict."""
     if await view_of(gateway, job_id) is not gateway.view:
         raise Conflict(
-            f"job {job_id} has moved to the history", remedy="Submit its spec as a new job."
+            f"job {job_id} has moved to the history",
+            remedy="Submit its spec as a new job. `jobctl cluster retention` sets how long jobs "
+            "can be run again.",
         )
 
 

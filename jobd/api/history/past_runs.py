@@ -36,7 +36,9 @@ async def check_present(gateway: Gateway, run_id: str) -> None:
     await summary_of(gateway, run_id)
     if gateway.view.get(keys.run(run_id)) is None:
         raise Conflict(
-            f"run {run_id} has moved to the history", remedy="Trigger its pipeline again."
+            f"run {run_id} has moved to the history",
+            remedy="Trigger its pipeline again. `jobctl cluster retention` sets how long runs "
+            "can be run again.",
         )
 
 

@@ -14,7 +14,8 @@ import msgspec
 from actors import limits
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import names_of
-from actors.core.store.view import Entry
+from actors.core.job.results import expires_ms
+from actors.core.store.view import Entry, View
 from actors.errors import InvalidInput, NotFound
 from actors.files.listing_pages import ListingPages
 from actors.folders.archives import tar_size
@@ -110,15 +111,17 @@ class ChunksBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 async def list_results(call: Call[ListQuery, None]) -> Reply:
     """List the file sets that a job's tasks have left as `artifacts`.
 
-    Results outlive the job's record, and are kept for the time that `artifacts.keep` gives.
+    Results outlive the job's record, and are kept for the time that `artifacts.keep` or the
+    cluster's retention gives.
     """
     job_id = call.path("id")
     if not call.gateway.job_files.has_results(job_id):
         await view_of(call.gateway, job_id)  # an unknown job is an error
-    return Reply(ResultPage(*page_of(call, keys.results_of(job_id), _result_view)))
+    shown = partial(_result_view, call.gateway.view)
+    return Reply(ResultPage(*page_of(call, keys.results_of(job_id), shown)))
 
 
-def _result_view(task: str, entry: Entry[JobResult]) -> ResultView:
+def _result_view(view: View, task: str, entry: Entry[JobResult]) -> ResultView:
     result = entry.noun
     return ResultView(
         task=int(task),
@@ -130,7 +133,7 @@ def _result_view(task: str, entry: Entry[JobResult]) -> ResultView:
         skipped=result.skipped,
         node=result.node,
         created_at=stamp(result.created_ms),
-        expires_at=stamp(result.expires_ms),
+        expires_at=stamp(expires_ms(view, result)),
     )
 
 

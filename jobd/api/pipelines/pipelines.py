@@ -100,11 +100,15 @@ class TriggerBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     no_cache: bool = False
 
 
-class RunBegun(msgspec.Struct, frozen=True):
-    """A run that was started and stored durably. Use the key to repeat the request safely."""
+class RunBegun(msgspec.Struct, frozen=True, omit_defaults=True):
+    """A run that was started and stored durably. Use the key to repeat the request safely.
+
+    In a rerun, `lost_artifacts` lists the steps that run again because their artifacts are gone.
+    """
 
     run_id: str
     idempotency_key: str
+    lost_artifacts: list[str] = []
 
 
 async def put_pipeline(call: Call[ChangeQuery, bytes]) -> Reply:

@@ -7,12 +7,14 @@ from typing import Final
 import msgspec
 
 from actors.core.dag.layers import layers_of
+from actors.core.dag.rerun import repeated_for_artifacts
 from actors.model import keys
 from actors.model.run import RUN_TERMINAL, RunState
 from jobd.api.history.callers import own_run
 from jobd.api.history.past_runs import check_present, summary_of
 from jobd.api.pipelines.graph_svg import draw
 from jobd.api.pipelines.pipelines import RunBegun
+from jobd.api.pipelines.run_deletion import delete_run
 from jobd.api.pipelines.run_list import RunList, page_of_runs
 from jobd.api.routing.call import Call, Reply, once
 from jobd.api.routing.cursor import make_cursor
@@ -141,7 +143,8 @@ async def rerun(call: Call[ChangeQuery, RerunBody]) -> Reply:
         cause=await submitter_of(call),
     )
     location = {"Location": f"/api/v1/runs/{new_id}"}
-    return once(written, RunBegun(new_id, written.key), headers=location)
+    lost = repeated_for_artifacts(call.gateway.view, new_id)
+    return once(written, RunBegun(new_id, written.key, lost), headers=location)
 
 
 async def answer_gate(call: Call[ChangeQuery, GateBody]) -> Reply:
@@ -181,6 +184,15 @@ ROUTES: Final = (
         returns=RunDetail,
         etag=True,
         subject=own_run,
+    ),
+    Route(
+        "DELETE",
+        "/runs/{id}",
+        "write",
+        delete_run,
+        "Delete a finished run",
+        status=204,
+        errors=("conflict",),
     ),
     Route(
         "GET",

@@ -9,6 +9,7 @@ from typing import Annotated, Any, Final, Literal
 import msgspec
 
 from actors.core.cluster.pool_lease import node_of
+from actors.core.history.past_job import PastJob
 from actors.core.job import whole
 from actors.core.job.finish import adoption_note
 from actors.core.spec.job_types import JOB_TYPES
@@ -61,7 +62,8 @@ class JobView(msgspec.Struct, frozen=True, kw_only=True):
     """A job, as it appears in a list. Times are RFC 3339, or null if they haven't happened yet.
 
     A job is `running` once it has been handed over to its `pool`. Until the pool has started it,
-    `pool_wait` says what it is waiting for there.
+    `pool_wait` says what it is waiting for there. An `archived` job is only in the history, and
+    can't be retried.
     """
 
     id: str
@@ -93,6 +95,7 @@ class JobView(msgspec.Struct, frozen=True, kw_only=True):
     batch: BatchView | None = None
     pool: str | None = None
     pool_wait: str | None = None
+    archived: bool = False
 
 
 class JobDetail(JobView, frozen=True, kw_only=True):
@@ -285,6 +288,7 @@ def _fields(view: View, job_id: str, entry: Entry[Job]) -> dict[str, Any]:
         "exit_code": last.exit_code if last is not None and ended else None,
         "signal": last.signal if last is not None and ended else None,
         "cancel_requested": job.cancel_ms > 0,
+        "archived": isinstance(view, PastJob),
         "retry_of": job.retry_of,
         "cause": cause_view(job.cause),
         "run": job.run or None,

@@ -109,7 +109,7 @@ class RunView(msgspec.Struct, frozen=True, kw_only=True):
 
     `inputs_summary` is a short form of its inputs for people to read, such as `env=prod`. `gates`
     lists the first three steps that need approval. `caller` is the id of the narrow token that
-    started the run, if any.
+    started the run, if any. An `archived` run is only in the history, and can't be rerun.
     """
 
     id: str
@@ -132,6 +132,7 @@ class RunView(msgspec.Struct, frozen=True, kw_only=True):
     inputs_summary: str = ""
     gates: list[WaitingGate] = []
     caller: str | None = None
+    archived: bool = False
 
 
 class RunDetail(RunView, frozen=True, kw_only=True):
@@ -313,6 +314,7 @@ def _run(view: View, run_id: str, run: Run, revision: int, steps: dict[str, int]
         "of_step": run.of_step or None,
         "cause": None if cause is None else {"kind": cause.kind, "id": cause.id},
         "revision": revision,
+        "archived": view.get(keys.run(run_id)) is None,
         "caller": run.caller or None,
         "inputs_summary": _inputs_summary(view, run),
     }

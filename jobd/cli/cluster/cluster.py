@@ -22,6 +22,7 @@ from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.watch import watch, watch_option
 from jobd.cli.cluster.ca import ca
 from jobd.cli.cluster.node_names import node_id
+from jobd.cli.cluster.retention import retention
 
 _MEMBERS: Final[tuple[Column, ...]] = (
     ("ID", lambda item: item["id"]),
@@ -161,6 +162,7 @@ def _exposed_secrets(session: Session) -> list[str]:
 
 
 cluster.add_command(ca)
+cluster.add_command(retention)
 
 
 @cluster.group()

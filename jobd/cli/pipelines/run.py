@@ -194,6 +194,19 @@ def cancel(session: Session, references: tuple[str, ...], reason: str) -> None:
 
 
 @runs.command()
+@click.argument("references", metavar="RUN…", type=RUN, nargs=-1, required=True)
+@pass_session
+def delete(session: Session, references: tuple[str, ...]) -> None:
+    """Delete finished runs with their jobs, logs and artifacts.
+
+    You can give a pipeline's name if it has exactly one run.
+    """
+    for run_id in [session.one_run(reference) for reference in references]:
+        session.client.request("DELETE", f"/runs/{run_id}")
+        note(f"run/{run_id} deleted")
+
+
+@runs.command()
 @click.argument("reference", metavar="RUN", type=RUN)
 @click.option(
     "--from",
@@ -231,6 +244,8 @@ def rerun(
         path, body={"from": since} | ({"no_cache": True} if no_cache else {})
     )
     run_id = str(answer.json["run_id"])
+    for step in answer.json.get("lost_artifacts", ()):
+        note(f"step {step} runs again, because its artifacts have expired or been lost")
     if form == "table":
         click.echo(run_id)
     else:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
 from functools import partial
 from pathlib import Path
 
@@ -12,27 +11,31 @@ from actors.backends.disk import disk_usage
 from actors.backends.job_logs import JobLogs
 from actors.backends.result_copies import DiskInbox, DiskOutbox
 from actors.core.cluster.peers import Peers
-from actors.core.store.view import View
+from actors.core.records.retention_policy import stored_policy
+from actors.core.store.state import State
 from actors.execution.result_copier import ResultCopier
-from actors.execution.run_log import Copies, RunLog
+from actors.execution.run_log import Copies, Keeping, RunLog
+from jobd.config import Config
 from jobd.node.wiring.actors import PinnedActors
 
 
 def start_job_logs(
     actors: PinnedActors,
-    view: View,
+    state: State,
     peers: Peers,
     data: Path,
     outputs: Artifacts,
-    pools: Collection[str] = (),
+    config: Config,
 ) -> None:
     """Spawn the actor that owns the logs and outputs in `data`, and the one that sends them."""
+    sizes = config.storage.logs.max_bytes, config.storage.outputs.max_bytes
+    keeping = Keeping(partial(stored_policy, state), *sizes)
 
     def run_log() -> RunLog:
-        logs = JobLogs(data, pools)
+        logs = JobLogs(data, config.execution.pools)
         outbox = DiskOutbox(data, logs.archived, outputs)
         inbox = DiskInbox(data, logs.archived, outputs, partial(disk_usage, data))
-        return RunLog(logs, outputs, Copies(outbox, inbox))
+        return RunLog(logs, outputs, Copies(outbox, inbox), keeping)
 
     actors.spawn(addresses.RUN_LOG, run_log)
-    actors.spawn(addresses.RESULT_COPIER, lambda: ResultCopier(view, peers))
+    actors.spawn(addresses.RESULT_COPIER, lambda: ResultCopier(state, peers))

@@ -241,9 +241,7 @@ class Node:
         parts = (self._disk, self._config, self._directory, self._group, self.links, callbacks)
         start_replica(actors, self.host, *parts)
         actors.spawn(addresses.WAKEUPS, lambda: Wakeups(state))
-        start_job_logs(
-            actors, state, self.peers, data, self._artifacts, self._config.execution.pools
-        )
+        start_job_logs(actors, state, self.peers, data, self._artifacts, self._config)
         actors.spawn(addresses.PEER_DOOR, lambda: PeerDoor(self.gateway.past.forget))
         self._space.start(actors, self._config.execution.container.address, self._is_gone)
         self.host.entities(

@@ -54,7 +54,7 @@ def test_a_job_looks_as_it_did_but_for_the_values_of_its_environment(past: Past)
             then["spec"].pop("environment", {}), ""
         )
         now["revision"] = then["revision"]  # of a fan-out it is the largest of its tasks
-        assert now == then
+        assert now == then | {"archived": True}
 
 
 def test_its_attempts_output_artifacts_log_and_events_are_there(past: Past) -> None:

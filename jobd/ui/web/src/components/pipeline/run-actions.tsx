@@ -1,4 +1,5 @@
 import { Action } from "../action";
+import { Archived } from "../archived";
 import { pageOf } from "@/lib/address";
 import { json } from "@/lib/api";
 import { verb } from "@/lib/command";
@@ -15,6 +16,7 @@ export function Rerun({
   label: string;
   main?: boolean;
 }) {
+  if (run.archived) return <Archived label={label} noun="run" />;
   const place = from === "start" ? "the start" : from === "failed" ? "the failed steps" : from;
   return (
     <Action
@@ -22,7 +24,7 @@ export function Rerun({
       title={`Rerun ${run.pipeline} from ${place}`}
       main={main}
       scopes={["run"]}
-      note="This starts a new run with the same definition and inputs."
+      note="This starts a new run with the same definition and inputs. An earlier step also runs again if its artifacts are needed and have expired."
       command={() => ({ ...verb("run", "rerun", run.id, "--from", from), ...json({ from }) })}
       goTo={({ run_id }: RunBegun) => pageOf("run", run_id)}
     />

@@ -1,0 +1,40 @@
+"""Read and change the cluster's retention policy for the API."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from msgspec.structs import replace
+
+from actors import addresses
+from actors.core.records.retention_policy import policy_of, same_policy
+from actors.core.retention.usage import GetUsage, Usage
+from actors.core.store.txn import Txn
+from actors.model import keys
+from actors.model.codec import encode
+from actors.runtime import LoopHost
+from jobd.api.gateway.repeats import Repeats
+
+
+class Retention:
+    """Writes `cluster/retention`, and asks the evictor about the budget."""
+
+    def __init__(self, repeats: Repeats, host: LoopHost) -> None:
+        self._state = repeats.state
+        self._writer = repeats.writer
+        self._clock = repeats.clock
+        self._host = host
+
+    async def used_bytes(self) -> int:
+        """Return how much of the budget the kept jobs and runs use."""
+        usage: Usage = await self._host.ask(addresses.EVICTOR, GetUsage())
+        return usage.used_bytes
+
+    async def change(self, fields: Mapping[str, int]) -> int:
+        """Change some fields of the policy, even on a full disk. Return the revision."""
+
+        def decide() -> Txn:
+            put = (keys.RETENTION, encode(replace(policy_of(self._state), **fields)))
+            return Txn((same_policy(self._state),), (put,), now_ms=self._clock.now_ms())
+
+        return await self._writer.write(decide, frees=True)

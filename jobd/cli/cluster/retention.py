@@ -1,0 +1,48 @@
+"""`jobctl cluster retention`: show or change how long the cluster keeps things."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import click
+
+from jobd.cli.base.output import output_option, print_lines, print_one
+from jobd.cli.base.session import Session, pass_session
+
+
+@click.command()
+@click.option("--finished", metavar="AGE", help="How long jobs and runs can be run again.")
+@click.option("--logs", metavar="AGE", help="How long job logs are kept.")
+@click.option("--artifacts", metavar="AGE", help="How long artifacts and large outputs are kept.")
+@click.option("--budget", metavar="SIZE", help="The space for finished jobs and runs.")
+@output_option
+@pass_session
+def retention(session: Session, form: str, **settings: str | None) -> None:
+    """Show or change how long finished work, logs and artifacts are kept.
+
+    A change needs the admin scope. It also applies to existing data, so a shorter age deletes older
+    data at once. A spec's own `artifacts.keep` wins over --artifacts.
+
+    \b
+    Example:
+      jobctl cluster retention --finished 14d --logs 30d --artifacts 30d
+    """
+    if changes := {name: text for name, text in settings.items() if text is not None}:
+        session.client.request("POST", "/cluster/retention", body=changes)
+    body = session.client.get("/cluster/retention")
+    if form == "table":
+        print_lines(_lines(body))
+    else:
+        print_one(form, body, name="cluster/retention")
+
+
+def _lines(body: dict[str, Any]) -> list[str]:
+    # The parser of specs comes with these, and no other `cluster` command needs it.
+    from actors.core.spec.quantity import duration_text
+    from actors.core.text.sizes import size_text
+
+    ages = ("finished", "logs", "artifacts")
+    return [
+        *(f"{name:<10} {duration_text(body[f'{name}_ms'])}" for name in ages),
+        f"budget     {size_text(body['budget_bytes'])}, {size_text(body['used_bytes'])} in use",
+    ]

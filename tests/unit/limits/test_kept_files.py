@@ -1,0 +1,132 @@
+"""The files and artifacts of kept jobs and runs, and the settings for their retention."""
+
+from __future__ import annotations
+
+import io
+import os
+import tarfile
+
+import pytest
+
+from actors.core.job import Ending
+from actors.core.storage.ports import DiskUsage
+from actors.model.job_files import JobResult
+from tests.integration.node_process import Refused
+from tests.unit.limits.node import STEP
+from tests.unit.limits.reaching import refused
+from tests.unit.limits.test_kept import DAY_S, HOUR_S, half_failed, ran, rerun
+from tests.unit.limits.test_runs import finish, put, trigger
+
+
+def send(node, size_bytes: int = 600_000) -> str:
+    data, info = io.BytesIO(), tarfile.TarInfo("out")
+    info.size = size_bytes
+    with tarfile.open(fileobj=data, mode="w") as archive:
+        archive.addfile(info, io.BytesIO(os.urandom(size_bytes)))
+    headers = {"Content-Type": "application/x-tar"}
+    return node.call("POST", "/filesets", data.getvalue(), headers=headers)["set"]
+
+
+def leave(node, job_id: str) -> str:
+    ending = Ending("succeeded", "exit", result=JobResult(set=send(node), files=1, size_bytes=1))
+    node.do(lambda: node.node.end(node.node.start(job_id), ending))
+    return job_id
+
+
+def settings(node, **changes: str) -> dict:
+    node.call("POST", "/cluster/retention", changes)
+    node.pass_time(0)
+    return node.call("GET", "/cluster/retention")
+
+
+@pytest.fixture
+def small(node):
+    """A node that has room for a megabyte of files."""
+    node.node.files.holdings._store._disk = lambda _: DiskUsage(0, 2_000_000)
+    return node
+
+
+def test_a_kept_job_makes_room_but_a_recent_job_does_not(small) -> None:
+    large, tiny = (ran(small, files=[{"set": send(small, size)}]) for size in (600_000, 10))
+    small.pass_time(HOUR_S / 2)
+    with pytest.raises(Refused, match="room"):
+        send(small)
+    small.pass_time(DAY_S)
+    assert small.stored("job") == [large, tiny]
+    send(small)
+    assert small.stored("job") == [tiny]
+
+
+def test_a_kept_run_makes_room_once_its_pipeline_has_other_files(small) -> None:
+    put(small, "p", a=STEP | {"files": [{"set": send(small)}]})
+    run_id = finish(small, trigger(small, "p"))["id"]
+    small.pass_time(DAY_S)
+    with pytest.raises(Refused, match="room"):
+        send(small)
+    assert small.stored("run") == [run_id]
+    put(small, "p", a=STEP)
+    send(small)
+    assert small.stored("run") == []
+
+
+def test_a_failed_run_holds_old_artifacts_until_the_room_is_needed(small) -> None:
+    steps = {"a": STEP | {"artifacts": ["out"]}, "b": STEP | {"needs": ["a"]}}
+    put(small, "p", **steps, c=STEP | {"needs": ["b"], "files": [{"step": "a"}]})
+    run_id = trigger(small, "p")
+    small.pass_time(0)
+    leave(small, *small.stored("job"))
+    finish(small, run_id, code=1)
+    small.pass_time(DAY_S)
+    with pytest.raises(Refused, match="room"):
+        send(small)
+    small.pass_time(8 * DAY_S)
+    assert small.stored("result")
+    send(small)
+    assert small.call("POST", f"/runs/{run_id}/rerun", {})["lost_artifacts"] == ["a"]
+
+
+def test_a_new_age_applies_to_existing_artifacts_without_their_own(node) -> None:
+    plain = leave(node, node.submit(artifacts=["out"]))
+    week = leave(node, node.submit(artifacts={"paths": ["out"], "keep": "7d"}))
+    assert node.call("GET", f"/jobs/{week}")["spec"]["artifacts"]["keep_ms"] == 7 * DAY_S * 1000
+    settings(node, artifacts="30d")
+    node.pass_time(8 * DAY_S)
+    (result,) = node.call("GET", f"/jobs/{plain}/results")["items"]
+    assert (result["created_at"][:10], result["expires_at"][:10]) == ("2027-01-15", "2027-02-14")
+    assert len(node.stored("result")) == 1
+    settings(node, artifacts="1d")
+    assert node.stored("result") == []
+
+
+def test_a_new_age_applies_to_kept_jobs(node) -> None:
+    job_id = ran(node)
+    settings(node, finished="90d")
+    node.pass_time(60 * DAY_S)
+    assert node.stored("job") == [job_id]
+    assert settings(node)["used_bytes"] > 0
+    assert settings(node, finished="1h")["used_bytes"] == 0
+    node.pass_time(1)
+    assert node.stored("job") == []
+
+
+@pytest.mark.limits("KEPT_MOST_BYTES")
+def test_bad_settings_change_nothing(node) -> None:
+    before = settings(node, budget="256MiB")
+    refused("KEPT_MOST_BYTES", lambda: settings(node, logs="1d", budget="257MiB")).advises("size")
+    for age in ("", "59m", "soon", "99999d"):
+        with pytest.raises(Refused, match="`logs` can"):
+            settings(node, logs=age)
+    assert settings(node) == before
+
+
+def test_a_run_cannot_be_deleted_while_it_is_needed(node) -> None:
+    first = half_failed(node)
+    second = rerun(node, first)
+    for run_id, why in ((first, "is reusing"), (second, "has not finished")):
+        with pytest.raises(Refused, match=why):
+            node.call("DELETE", f"/runs/{run_id}")
+    finish(node, second, code=1)
+    node.pass_time(DAY_S)
+    node.call("DELETE", f"/runs/{first}")
+    assert (node.stored("run"), len(node.stored("job"))) == ([second], 1)
+    assert finish(node, rerun(node, second))["state"] == "succeeded"
