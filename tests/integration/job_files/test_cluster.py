@@ -38,6 +38,14 @@ def test_steps_on_different_nodes_pass_files_and_any_node_serves_the_result(thre
     assert artifacts(three.nodes[3], steps["test"]["job"]) == {"both": LARGE * 2}
 
 
+def test_any_node_reuses_a_result_that_a_worker_has_cached(three):
+    spec = command("date +%N >n", artifacts=["n"], placement={"node": "n4"}, cache="1h")
+    first = succeeded(three.nodes[2], three.nodes[1].submit(**spec))
+    hit = three.nodes[3].ended(three.nodes[2].submit(**spec))
+    assert hit["reason"] == "cached"
+    assert artifacts(three.nodes[3], hit["id"]) == artifacts(three.nodes[3], first)
+
+
 def test_an_accepted_job_has_its_files_after_the_node_that_took_them_has_died(three):
     first, worker = three.nodes[1], three.nodes[4]
     worker.stop()
