@@ -75,8 +75,6 @@ def due(view: View, key: str, *, now_ms: int, rand: float) -> Txn | None:
 
 def _job_due_at(view: View, work: Work) -> int | None:
     job, spec = work.job, work.spec
-    if job.state in TERMINAL:
-        return None
     times = [_expires_at(view, work), _total_at(work)]
     if not spec.fanned_out or job.state == "scheduled":
         times.append(_attempt_due_at(work))

@@ -228,7 +228,7 @@ def test_a_run_looks_as_it_did_and_leads_to_its_jobs(past: Past) -> None:
     ended = node.call("GET", f"/runs/{run_id}?wait=30s")
     assert ended["state"] == "failed"
     until(lambda: not node.call("GET", "/status")["jobs"], 40)  # they go behind their run
-    assert node.call("GET", f"/runs/{run_id}") == ended
+    assert node.call("GET", f"/runs/{run_id}") == ended | {"archived": True}
     assert [run["id"] for run in node.call("GET", "/runs?pipeline=p")["items"]] == [run_id]
     node.call("PUT", "/pipelines/gated", {"name": "gated", "jobs": {"ask": {"gate": {}}}})
     open_id = node.call("POST", "/pipelines/gated/trigger", {})["run_id"]

@@ -3,20 +3,23 @@
 from __future__ import annotations
 
 import resource
+import shutil
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
 import pytest
+from msgspec.structs import replace
 
 from actors.backends.artifacts import Artifacts
 from actors.backends.job_logs import JobLogs
 from actors.backends.job_supervisor.log_writer import LogWriter
 from actors.backends.job_supervisor.spool import Spool
+from actors.core.records.retention_policy import default_policy
 from actors.core.supervisor.supervisor_protocol import ExitRecord
-from actors.errors import ReadOnly
-from actors.execution.run_log import Archive, Archived, Forget, ReadLog, RunLog
+from actors.errors import NotFound, ReadOnly
+from actors.execution.run_log import Archive, Archived, Forget, Keeping, ReadLog, RunLog
 from actors.model.ids import make_id
 from actors.runtime import SimHost
 
@@ -55,6 +58,24 @@ def answer(host: SimHost, message: object) -> Callable[[], Any]:
     future = host.ask("/run_log", message)
     host.run_for(1.0)
     return future.get
+
+
+def test_logs_and_outputs_follow_the_current_policy(tmp_path: Path) -> None:
+    logs, outputs, host = JobLogs(tmp_path), Artifacts(tmp_path / "artifacts"), SimHost(1)
+    policy = replace(default_policy(), artifacts_ms=3_600_000)
+    host.spawn(lambda: RunLog(logs, outputs, keeping=Keeping(lambda: policy)), "/run_log")
+    ended_attempt(tmp_path)
+    answer(host, Archive(ATTEMPT, b"1"))()
+    shutil.rmtree(tmp_path / "spool")
+    assert outputs.jobs() == {JOB}
+    host.run_for(2 * 3600)
+    assert not outputs.jobs()
+    answer(host, ReadLog(ATTEMPT, 0, 10))()
+    policy = replace(policy, logs_ms=3_600_000)
+    host.run_for(120)
+    with pytest.raises(NotFound):
+        answer(host, ReadLog(ATTEMPT, 0, 10))()
+    logs.close()
 
 
 def restarts(host: SimHost) -> int:
