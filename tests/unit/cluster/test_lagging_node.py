@@ -17,6 +17,7 @@ from actors.core import dag
 from actors.core.cluster.session import open_session
 from actors.core.files.bundle import bundle
 from actors.core.files.listing import build_listing
+from actors.core.files.packs import MARKER
 from actors.core.job import accept
 from actors.core.security.invite_text import parse_node_invite, parse_person_invite
 from actors.core.store.txn import Txn
@@ -29,6 +30,7 @@ from actors.errors import (
     PreconditionFailed,
     Unauthenticated,
 )
+from actors.files.keeper import FileKeeper
 from actors.folders.archives import TAR_END
 from actors.model import keys
 from actors.model.certificate import Authority, CertificateRequest, Issued, NodeCertificate
@@ -37,6 +39,7 @@ from actors.model.event import Event
 from actors.model.file_set import FileSet
 from actors.model.hook import Delivery
 from actors.model.ids import make_id
+from actors.model.job_files import JobResult
 from actors.model.level import Level
 from actors.model.node import NodeRecord
 from actors.runtime import Context, Effects, LoopActor, Reply, handles
@@ -363,6 +366,69 @@ async def add_chunks(a: Node, b: Node) -> None:
     summary, chunks = build_listing([])
     await b.ask("add_chunks", bundle(chunks.items()), digest=summary.digest)
     assert (await b.ask("put_file_set", digest=summary.digest)).value.state == "stored"
+
+
+# -- datasets
+
+NO_PACKS = build_listing([MARKER])
+
+
+async def named(node: Node) -> str:
+    """Make the dataset `d` from a job's artifacts, and return the job."""
+    votes_alone(node)
+    digest, job_id = (await node.ask("upload_archive", TAR_END)).value.set, await submitted(node)
+    result = JobResult(set=digest, files=0, size_bytes=0)
+    node.order.add(Txn((), ((keys.result(job_id, 0), encode(result)),)))
+    await node.ask("put_dataset", {"job": job_id}, name="d")
+    return job_id
+
+
+def receiving(node: Node) -> dict[str, Any]:
+    """Open a session that the node has yet to see, and return the parameters of a push to it."""
+    host = node.host
+    host.spawn(lambda: FileKeeper(host, node.state, node.peers, node.files), addresses.FILES)
+    node.order.add(open_session(node.state, node.name, 1, node.name, 5))
+    return {"name": "d", "node": node.name}
+
+
+@case
+async def put_dataset(a: Node, b: Node) -> None:
+    await b.ask("put_dataset", {"job": await named(a)}, name="e")
+    assert seen(a, keys.dataset("e")).set == seen(a, keys.dataset("d")).set
+
+
+@case
+async def delete_dataset(a: Node, b: Node) -> None:
+    await named(a)
+    await b.ask("delete_dataset", name="d")
+    assert seen(a, keys.dataset("d")) is None
+
+
+@case
+async def begin_push(a: Node, b: Node) -> None:
+    await named(a)
+    begun = await b.ask("begin_push", {"node": b.name}, **receiving(b))
+    assert begun.value.replaces == seen(a, keys.dataset("d")).set
+
+
+@case
+async def offer_chunks(a: Node, b: Node) -> None:
+    offer = {"digests": list(NO_PACKS.chunks)}
+    assert (await b.ask("offer_chunks", offer, **receiving(b))).value.missing == offer["digests"]
+
+
+@case
+async def push_chunks(a: Node, b: Node) -> None:
+    await b.ask("push_chunks", bundle(NO_PACKS.chunks.items()), **receiving(b))
+    assert b.files.store.read(NO_PACKS.summary.digest)
+
+
+@case
+async def finish_push(a: Node, b: Node) -> None:
+    await push_chunks(a, b)
+    await named(a)
+    end = {"set": NO_PACKS.summary.digest}
+    await refused(b.ask("finish_push", end, name="d", node=b.name), Conflict)
 
 
 # -- topics
