@@ -6,6 +6,7 @@ the history, and it is rebuilt from whatever the store still holds.
 
 from __future__ import annotations
 
+import errno
 import logging
 import time
 from collections.abc import Iterator
@@ -139,21 +140,29 @@ class HistoryFile:
 
     # -- opening
 
+    @disk_refusing("the history can't be opened")
     def _open(self) -> duckdb.DuckDBPyConnection:
         self.directory.mkdir(mode=0o700, parents=True, exist_ok=True)
         self.parquet.mkdir(mode=0o700, exist_ok=True)
         try:
+            return self._open_file()
+        except (duckdb.Error, _Foreign) as error:
+            self._move_aside(str(error).splitlines()[0])
+        return self._open_file()
+
+    def _open_file(self) -> duckdb.DuckDBPyConnection:
+        """Open or create the file. Raises OSError if the disk is full, duckdb.Error, _Foreign."""
+        paths = (self.directory / name for name in (f"{_NAME}.wal", _NAME))
+        new = [path for path in paths if not path.exists()]
+        try:
             return self._checked(self._connect())
         except duckdb.Error as error:
-            if any(sign in str(error) for sign in _NO_ROOM):
-                raise ReadOnly(
-                    f"the history can't be opened: {error}",
-                    remedy="free some space on the disk of the data directory",
-                ) from error
-            self._move_aside(str(error).splitlines()[0])
-        except _Foreign as error:
-            self._move_aside(str(error))
-        return self._checked(self._connect())
+            if not any(sign in str(error) for sign in _NO_ROOM):
+                raise
+            if self.directory / _NAME in new:  # the next try would take it for a damaged history
+                for path in new:
+                    path.unlink(missing_ok=True)
+            raise OSError(errno.ENOSPC, str(error)) from error
 
     def _connect(self) -> duckdb.DuckDBPyConnection:
         """Open the file, waiting for an earlier process to be gone. Raises duckdb.Error."""

@@ -8,11 +8,13 @@ P2  A process that is unresponsive or starts too slowly is killed. Its successor
     since restarts add to the load of an overloaded machine. The next request starts the successor,
     after a delay that doubles as long as the processes are short-lived.
 P3  Only the process knows which rows it has stored, so the history actor asks again after an error.
+P4  A process that had no room to open the history gets no successor while the disk is full.
 """
 
 from __future__ import annotations
 
 import asyncio
+import errno
 import logging
 import os
 import signal
@@ -22,6 +24,7 @@ from collections.abc import Callable, Coroutine
 from typing import Any, Final
 
 from actors import addresses
+from actors.backends.disk import disk_usage
 from actors.core.history.history import Batch
 from actors.core.history.history_port import HistoryLost, ReadRange, Stored, Where, Write
 from actors.errors import ActorUnavailable, JobdError, Unavailable
@@ -62,6 +65,7 @@ class HistoryProcess:
         self._began_s = 0.0
         self._pause_s = 0.0
         self._starts = 0
+        self._lacked_room = False
         self._start_at_s = 0.0
         self._patience_s = _START_S
         self._kill_at_s: float | None = None  # while the process has no link
@@ -162,6 +166,8 @@ class HistoryProcess:
             self._patience_s = min(2 * self._patience_s, _LONGEST_START_S)
 
     def _start(self) -> None:
+        if self._lacked_room and disk_usage(self._directory.path).is_full:
+            raise OSError("the disk is full")
         if self._link is None:
             self._link = self._bind()
         self._starts += 1
@@ -207,6 +213,7 @@ class HistoryProcess:
         self._let_go()
         status = os.waitstatus_to_exitcode(os.waitpid(self._pid, 0)[1])
         self._pid = None
+        self._lacked_room = status == errno.ENOSPC
         soon = self._loop.time() - self._began_s < _STEADY_S
         longer_s = min(max(2 * self._pause_s, _FIRST_PAUSE_S), _LONGEST_PAUSE_S)
         self._pause_s = longer_s if soon else _FIRST_PAUSE_S

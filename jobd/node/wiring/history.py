@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import argparse
 import asyncio
+import errno
 import logging
 import os
 import resource
@@ -22,6 +23,7 @@ from actors.backends.history.records import HistoryReading
 from actors.backends.history.sql import HistorySql
 from actors.backends.history.store import HistoryStore
 from actors.backends.process_title import set_title
+from actors.errors import ReadOnly
 from actors.history.store import (
     MESSAGES,
     NODE,
@@ -61,9 +63,14 @@ def main() -> None:
     os.umask(0o077)
     most = limits.HISTORY_PROCESS_MIB << 20
     resource.setrlimit(resource.RLIMIT_DATA, (most, most))
-    asyncio.run(_serve(options))
+    status = 0
+    try:
+        asyncio.run(_serve(options))
+    except ReadOnly as error:
+        _log.warning("%s", error.message)
+        status = errno.ENOSPC
     logging.shutdown()
-    os._exit(0)  # else DuckDB may print what it calls leaks into the node's own log
+    os._exit(status)  # else DuckDB may print what it calls leaks into the node's own log
 
 
 def _limit_stacks() -> None:

@@ -133,6 +133,22 @@ def test_a_node_starts_again_on_a_disk_that_has_no_byte_free(small_disk: Path) -
         assert node.call("GET", f"/nodes/{node.call('GET', '/status')['node']}/disk")["items"]
 
 
+def test_a_history_without_room_waits_quietly_and_leaves_no_debris(
+    small_disk: Path, tmp_path: Path
+) -> None:
+    (small_disk / "data.log").symlink_to(tmp_path / "log")
+    without_reserve = {"JOBD_CFG_STORAGE__MIN_FREE": "0B"}
+    with running(small_disk / "data", environment=without_reserve) as node:
+        filler, query = fill(small_disk), {"sql": "select 1"}
+        for _ in range(2):
+            with pytest.raises(Refused, match="the disk is full"):
+                node.call("POST", "/query", query)
+        filler.unlink()
+        node.call("POST", "/query", query)
+        assert node.log().count("history process exited") == 1 and "Traceback" not in node.log()
+        assert not list(node.data.glob("history/*aside*"))
+
+
 @pytest.mark.parametrize("directory", ["log", "events"])
 def test_a_failed_sync_ends_the_node_with_its_reason_and_nothing_is_lost(
     tmp_path: Path, directory: str
