@@ -101,7 +101,8 @@ class NodeAudit:
 
     def _note_counted(self, drafts: list[AuditDraft]) -> None:
         for draft in drafts:
-            if len(self._waiting) < limits.AUDIT_QUEUE:
+            # Weeks of refusals on a full disk must leave room for the prune that repairs it.
+            if len(self._waiting) < limits.AUDIT_QUEUE // 2:
                 self.note(draft)
         if self._window is None and (self._refusals.is_open or self._frequent.is_open):
             loop = asyncio.get_running_loop()

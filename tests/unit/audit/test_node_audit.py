@@ -123,6 +123,18 @@ def test_the_queue_is_bounded(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -
     play(tmp_path, scenario)
 
 
+@pytest.mark.limits(AUDIT_QUEUE=4)
+def test_refusals_leave_room_in_the_queue_for_a_prune(tmp_path: Path) -> None:
+    async def scenario(audit: NodeAudit, log: AuditSegments) -> None:
+        for number in range(9):
+            audit.deny(draft(f"operation{number}", outcome=f"cause{number}"))
+        with recorded(audit, draft("prune"), frees_space=True):
+            pass
+        await written(log, 3)
+
+    play(tmp_path, scenario)
+
+
 def test_what_is_broken_off_is_unknown(tmp_path: Path) -> None:
     async def scenario(audit: NodeAudit, log: AuditSegments) -> None:
         with pytest.raises(asyncio.CancelledError), recorded(audit, draft()):
