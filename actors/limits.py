@@ -751,7 +751,8 @@ HISTORY_SPILL_BYTES: Final = 1024 * 1024 * 1024
 HISTORY_KEEP_BYTES: Final = 10 * 1024 * 1024 * 1024
 
 # -- audit
-# Audit records that are not yet written. Further changes are rejected with Busy.
+# Audit records that are not yet written. Further changes are rejected with Busy. Refusals and other
+# counted records are dropped once half as many are waiting.
 AUDIT_QUEUE: Final = 10_000
 # Kinds of rejected request that are recorded in ten minutes. Further kinds are combined.
 AUDIT_REFUSALS: Final = 60
@@ -768,6 +769,8 @@ AUDIT_KEEP_S: Final = 365 * 24 * 3600
 DISK_PERCENT: Final = 95
 # The largest default of `storage.min_free`. A disk with more free space always takes new work.
 DISK_FLOOR_BYTES: Final = 10 * 1024**3
+# A disk also counts as full if fewer inodes than this, and fewer than 5% of them, are free.
+DISK_FLOOR_INODES: Final = 1_000
 # The free space, as a multiple of `storage.min_free`, at which caches and old job logs are deleted.
 DISK_LOW_FLOORS: Final = 3
 # An image or another item that was used this recently is deleted only if the disk is nearly full.

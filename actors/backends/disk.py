@@ -13,6 +13,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Final
 
+from actors import limits
 from actors.core.storage.ports import DiskUsage
 from actors.core.text.sizes import size_text
 from actors.errors import JobdError, ReadOnly, StorageFailed
@@ -61,7 +62,10 @@ def disk_usage(path: Path) -> DiskUsage:
     """Return how full the file system of a path in a data directory is. Raises OSError."""
     found = os.statvfs(path)
     used = (found.f_blocks - found.f_bfree) * found.f_frsize
-    return DiskUsage(used, used + found.f_bavail * found.f_frsize, _min_free_bytes(path))
+    total = used + found.f_bavail * found.f_frsize
+    # File systems without a limit on inodes report a total of 0, or -1 free.
+    lacks_inodes = 0 <= found.f_favail < min(limits.DISK_FLOOR_INODES, found.f_files // 20)
+    return DiskUsage(used, total, _min_free_bytes(path), lacks_inodes)
 
 
 def _min_free_bytes(path: Path) -> int | None:

@@ -39,7 +39,7 @@ class Reserve:
             elif self._fd is not None and disk.free_bytes < whole // 2 < self._size_bytes:
                 os.ftruncate(self._fd, whole // 2)
                 self._size_bytes = whole // 2
-            if self._fd is not None and disk.excess_bytes:
+            if self._fd is not None and (disk.excess_bytes or disk.is_full):
                 # Only with a `src_dir_fd`, which is unused here, does Python follow the link.
                 os.link(f"/proc/self/fd/{self._fd}", self._path, src_dir_fd=self._fd)
 

@@ -13,8 +13,8 @@ from contextlib import suppress
 from typing import Final, NamedTuple
 
 from actors import limits
-from actors.core.storage.cleaning import has_shrunk, in_cleaning_order, is_named, next_deletion
-from actors.core.storage.disk_users import DiskItem, Disks, DiskUser
+from actors.core.storage.cleaning import has_shrunk, in_cleaning_order, named_items, next_deletion
+from actors.core.storage.disk_users import DiskItem, Disks, DiskUser, UnmeasuredError
 from actors.core.text.sizes import size_text
 from actors.errors import JobdError
 from actors.runtime import Clock
@@ -55,12 +55,11 @@ class DiskCleaner:
     async def prune(self, named: Collection[tuple[str, str]], *, dry_run: bool) -> Outcome:
         """Delete the items with these kinds and names, or else all spare items that are unused."""
         owners, problems = await _listed([*self._users, *self._manual] if named else self._users)
-        chosen = [] if named else [item for item in owners if item.is_spare and not item.kept_for]
-        for kind, name in named:
-            found = [item for item in owners if is_named(item, kind, name)]
-            chosen += [item for item in found if item not in chosen]
-            if not found:
-                problems.append(f"the node has no {kind} {name}")
+        if named:
+            chosen, refusals = named_items(owners, named)
+            problems = problems + refusals if refusals else []  # other items don't matter
+        else:
+            chosen = [item for item in owners if item.is_spare and not item.kept_for]
         deleted = []
         # Releasing files takes a commit, for which the other deletions make room.
         for item in sorted(chosen, key=lambda item: item.kind == "files"):
@@ -106,6 +105,9 @@ async def _listed(users: Sequence[DiskUser]) -> tuple[dict[DiskItem, DiskUser], 
         try:
             async with asyncio.timeout(limits.DISK_STEP_S):
                 owners.update(dict.fromkeys(await user.items(), user))
+        except UnmeasuredError as error:
+            owners.update(dict.fromkeys(error.items, user))
+            problems.add(str(error))
         except (JobdError, OSError) as error:
             problems.add(f"some items can't be listed: {_cause(error)}")
 

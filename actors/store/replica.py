@@ -140,7 +140,7 @@ class ConsensusReplica(LoopActor):
             return "the disk is full"
         if self._has_room:
             return None
-        return "the disk's free space is below storage.min_free"
+        return "the disk's free space is below storage.min_free, or it is out of inodes"
 
     def group_status(self) -> GroupStatus:
         """Return the state of consensus."""

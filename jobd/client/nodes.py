@@ -183,13 +183,15 @@ class NodeVerbs(Verbs[C]):
         volumes: Sequence[str] = (),
         images: Sequence[str] = (),
         folders: Sequence[str] = (),
+        build_cache: bool = False,
         dry_run: bool = False,
     ) -> Operation[DiskReport]:
         """Delete the named items on a node, or else all unused items that can be recreated.
 
         The result lists the deleted `items`. Check its `problems` for items that had to stay.
         """
-        asked = {"volumes": volumes, "images": images, "folders": folders, "dry_run": dry_run}
+        names = {"volumes": volumes, "images": images, "folders": folders}
+        asked = {**names, "build_cache": build_cache, "dry_run": dry_run}
         return operation(
             "prune_node",
             reads_as(DiskReport),

@@ -64,6 +64,9 @@ def _space(directory: Path, usage: DiskUsage, refusal: str) -> Finding:
         f"Free up space until more than {size_text(usage.low_bytes)} is free. "
         "`jobctl node disk NODE` shows what you can delete."
     )
+    if usage.lacks_inodes:
+        fact = f"the disk of {directory} has too few free inodes"
+        remedy = "Delete folders that hold many files, for example with `jobctl node prune NODE`."
     if refusal:
         return problem("disk", f"{fact}, so the node {refusal}", remedy)
     if usage.excess_bytes:

@@ -56,7 +56,14 @@ class CriStore:
 
     def volumes(self) -> list[Stored]:
         """List the volumes."""
-        return [Stored(each.name, size_of(each)) for each in self._volumes.glob("*")]
+        return [Stored(each.name, 0) for each in self._volumes.glob("*")]
+
+    def sizes(self) -> dict[tuple[str, str], int]:
+        """Measure the volumes."""
+        return {("volume", each.name): size_of(each) for each in self._volumes.glob("*")}
+
+    def remove_build_cache(self) -> None:
+        """Do nothing, because containerd builds no images."""
 
     def remove_volume(self, name: str) -> None:
         """Delete a volume."""

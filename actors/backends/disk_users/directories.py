@@ -13,7 +13,7 @@ from typing import Final
 from actors.core.storage.disk_users import DiskItem
 from actors.errors import Conflict
 
-_WORTH_LISTING_BYTES: Final = 2**20
+WORTH_LISTING_BYTES: Final = 2**20
 
 
 def size_of(top: Path) -> int:
@@ -64,7 +64,7 @@ class OtherData:
             DiskItem(kind="data", name=entry.name, size_bytes=size_bytes, kept_for="the node")
             for entry in self._data.iterdir()
             if entry.name not in self._covered
-            and (size_bytes := size_of(entry)) >= _WORTH_LISTING_BYTES
+            and (size_bytes := size_of(entry)) >= WORTH_LISTING_BYTES
         ]
 
     async def delete(self, item: DiskItem, wanted_bytes: int) -> None:

@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 from urllib.parse import quote
 
 from actors import limits
 from actors.backends.container_engine import call_engine, describe_engine
 from actors.backends.disk_users.engine_store import Stored
+from actors.core.storage.disk_users import BUILD_CACHE
+
+_OF_AN_ATTEMPT: Final = re.compile(r"(jobd-.+)\.volume-\w+")  # named after its container
 
 
 class DockerStore:
@@ -28,7 +32,7 @@ class DockerStore:
 
     def _containers(self) -> Iterator[tuple[str, dict[str, Any]]]:
         for each in self._call("GET", "/containers/json?all=1"):
-            yield f"container {(each['Names'] or [each['Id']])[0].lstrip('/')}", each
+            yield f"container {_name(each)}", each
 
     def root(self) -> Path:
         """Return the engine's data directory."""
@@ -61,18 +65,34 @@ class DockerStore:
             for user, each in self._containers()
             for mount in each.get("Mounts") or ()
         }
-        return [
-            Stored(
-                each["Name"],
-                max(0, (each.get("UsageData") or {}).get("Size", 0)),  # -1 if it is unknown
-                users.get(each["Name"], ""),
-            )
-            for each in self._call("GET", "/system/df?type=volume").get("Volumes") or ()
-        ]
+        names = (each["Name"] for each in self._call("GET", "/volumes").get("Volumes") or ())
+        return [Stored(e, 0, users.get(e, "")) for e in names if not _OF_AN_ATTEMPT.fullmatch(e)]
+
+    def sizes(self) -> dict[tuple[str, str], int]:
+        """Measure all in one request, because Docker before version 23 refuses a second."""
+        usage = self._call("GET", "/system/df?type=volume&type=container&type=build-cache")
+        sizes = {("container", _name(e)): e.get("SizeRw", 0) for e in usage.get("Containers") or ()}
+        for each in usage.get("Volumes") or ():
+            size_bytes = max(0, (each.get("UsageData") or {}).get("Size", 0))  # -1 if unknown
+            if (own := _OF_AN_ATTEMPT.fullmatch(each["Name"])) is None:
+                sizes["volume", each["Name"]] = size_bytes
+            elif ("container", own[1]) in sizes:  # otherwise it counts as a kept folder
+                sizes["container", own[1]] += size_bytes
+        if cache := usage.get("BuildCache"):
+            sizes[BUILD_CACHE] = sum(each["Size"] for each in cache if not each.get("Shared"))
+        return sizes
+
+    def remove_build_cache(self) -> None:
+        """Delete the parts of the build cache that no build is using."""
+        self._call("POST", "/build/prune?all=1")
 
     def remove_volume(self, name: str) -> None:
         """Delete a volume."""
         self._call("DELETE", f"/volumes/{quote(name, safe='')}")
+
+
+def _name(container: dict[str, Any]) -> str:
+    return str((container["Names"] or [container["Id"]])[0]).lstrip("/")
 
 
 def _bare(image_id: str) -> str:

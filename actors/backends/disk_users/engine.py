@@ -3,22 +3,26 @@
 from __future__ import annotations
 
 import asyncio
-import re
 from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
-from typing import Final
 
+from actors import limits
 from actors.backends.disk import disk_usage
+from actors.backends.disk_users.directories import WORTH_LISTING_BYTES
 from actors.backends.disk_users.docker_store import DockerStore
 from actors.backends.disk_users.engine_store import EngineStore, Stored
 from actors.backends.engine_address import is_cri, socket_of
-from actors.core.storage.disk_users import DiskItem, Disks, RunningJobs
+from actors.core.storage.disk_users import (
+    BUILD_CACHE,
+    DiskItem,
+    Disks,
+    RunningJobs,
+    UnmeasuredError,
+)
 from actors.core.storage.ports import DiskUsage
 from actors.core.text.image_names import short_name
 from actors.errors import Conflict
-
-_OF_AN_ATTEMPT: Final = re.compile(r"jobd-.+\.volume-\w+")  # it goes with its container or folder
 
 
 def open_store(address: str, data: Path) -> EngineStore:
@@ -36,9 +40,9 @@ def with_engine(own: DiskUsage, data: Path, root: Path | None) -> Disks:
         with suppress(OSError):  # the engine runs in a virtual machine, for example
             if root.stat().st_dev == data.stat().st_dev:
                 return Disks(own, is_shared=True)
-            used, total, _ = disk_usage(root)
-            floor = own.min_free_bytes and min(own.min_free_bytes, total // 4)
-            return Disks(own, DiskUsage(used, total, floor))
+            usage = disk_usage(root)
+            floor = own.min_free_bytes and min(own.min_free_bytes, usage.total // 4)
+            return Disks(own, usage._replace(min_free_bytes=floor))
     return Disks(own)
 
 
@@ -85,8 +89,11 @@ class Images:
         )
 
 
-class Volumes:
-    """Implements `DiskUser`. No volume is spare, because its contents may exist nowhere else."""
+class EngineData:
+    """Implements `DiskUser` for volumes, containers and the build cache.
+
+    None of them is spare, because it may belong to another program or exist nowhere else.
+    """
 
     def __init__(self, store: EngineStore, running: RunningJobs) -> None:
         self._store = store
@@ -100,22 +107,43 @@ class Volumes:
         }
 
     async def items(self) -> list[DiskItem]:
-        """List the volumes."""
-        volumes, users = await asyncio.to_thread(self._store.volumes), self._users()
+        """List the items. A volume with too many files to measure must still be deletable."""
+        volumes = await asyncio.to_thread(self._store.volumes)
+        try:
+            async with asyncio.timeout(limits.DISK_STEP_S * 2 / 3):
+                sizes = await asyncio.to_thread(self._store.sizes)
+        except OSError as error:
+            cause = str(error) or "measuring them takes too long"
+            raise UnmeasuredError(
+                f"the sizes of volumes, containers and the build cache are unknown: {cause}",
+                self._items(volumes, {BUILD_CACHE: 0}),
+            ) from None
+        return self._items(volumes, sizes)
+
+    def _items(self, volumes: list[Stored], sizes: Mapping[tuple[str, str], int]) -> list[DiskItem]:
+        users, jobs = self._users(), self._running()
+        kept_for = {("volume", each.id): users.get(each.id, each.user) for each in volumes}
+        for (kind, name), size_bytes in sizes.items():
+            if kind == "container" and size_bytes >= WORTH_LISTING_BYTES:
+                kept_for[kind, name] = next((f"job {e}" for e in jobs if e in name), "the engine")
+        if BUILD_CACHE in sizes:
+            kept_for[BUILD_CACHE] = ""
         return [
             DiskItem(
-                kind="volume",
-                name=each.id,
-                size_bytes=each.size_bytes,
-                kept_for=users.get(each.id, each.user),
+                kind=kind,
+                name=name,
+                size_bytes=sizes.get((kind, name), 0),
+                kept_for=user,
                 is_in_engine=self._store.has_own_volumes,
             )
-            for each in volumes
-            if not _OF_AN_ATTEMPT.fullmatch(each.id)
+            for (kind, name), user in kept_for.items()
         ]
 
     async def delete(self, item: DiskItem, wanted_bytes: int) -> None:
-        """Delete a volume."""
-        if user := self._users().get(item.name):
+        """Delete a volume or the build cache."""
+        if (item.kind, item.name) == BUILD_CACHE:
+            await asyncio.to_thread(self._store.remove_build_cache)
+        elif user := self._users().get(item.name):
             raise Conflict(f"{user} is using it")
-        await asyncio.to_thread(self._store.remove_volume, item.name)
+        else:
+            await asyncio.to_thread(self._store.remove_volume, item.name)

@@ -34,7 +34,13 @@ class EngineStore(Protocol):
         """Delete an image with all of its tags."""
 
     def volumes(self) -> list[Stored]:
-        """List the volumes, which takes as long as `du` does."""
+        """List the volumes, without their sizes."""
+
+    def sizes(self) -> dict[tuple[str, str], int]:
+        """Measure volumes, containers and the build cache, by kind and name. This can be slow."""
+
+    def remove_build_cache(self) -> None:
+        """Delete the parts of the build cache that no build is using."""
 
     def remove_volume(self, name: str) -> None:
         """Delete a volume."""

@@ -15,12 +15,14 @@ def disk_conditions(disks: Disks, node: str) -> dict[str, str]:
         (disks.data, "its disk", DISK_FULL, "jobs"),
         (disks.engine, "its container engine's disk", ENGINE_DISK_FULL, "containers"),
     ):
-        if disk is None or not disk.excess_bytes:
+        if disk is None:
             continue
         fact = f"{which} has {size_text(disk.free_bytes)} free"
         floor = size_text(disk.floor_bytes)
-        if disk.is_full:
+        if disk.lacks_inodes:
+            found[full] = f"{which} has too few free inodes to start {work}"
+        elif disk.is_full:
             found[full] = f"{fact} and needs more than {floor} to start {work}"
-        else:
+        elif disk.excess_bytes:
             found.setdefault(DISK_LOW, f"{fact}, and no {work} will start below {floor}")
     return {name: f"{text}; see `jobctl node disk {node}`" for name, text in found.items()}

@@ -49,8 +49,33 @@ def has_shrunk(before: Disks, now: Disks) -> bool:
     )
 
 
-def is_named(item: DiskItem, kind: str, name: str) -> bool:
-    """Return whether an admin means this item. An image with several tags lists all of them."""
-    if item.kind == kind == "image":
-        return short_name(name) in map(short_name, item.name.split(", "))
-    return (item.kind, item.name) == (kind, name)
+def named_items(
+    items: Iterable[DiskItem], named: Iterable[tuple[str, str]]
+) -> tuple[list[DiskItem], list[str]]:
+    """Return the items with these kinds and names, and a sentence about each name that fails.
+
+    An image is chosen only by all of its tags, because `app:old` may also be `app:latest`.
+    """
+    wanted = {each for kind, name in named for each in _names(kind, name)}
+    missing, chosen, problems = set(wanted), [], []
+    for item in items:
+        names = _names(item.kind, item.name)
+        missing -= names
+        if names <= wanted:
+            chosen.append(item)
+        elif names & wanted:
+            problems.append(
+                f"image {_text(names & wanted)} is also tagged {_text(names - wanted)}; "
+                "name all of its tags to delete it"
+            )
+    return chosen, [*problems, *(f"{kind} {name} was not found" for kind, name in sorted(missing))]
+
+
+def _names(kind: str, name: str) -> set[tuple[str, str]]:
+    if kind == "image":
+        return {(kind, short_name(tag)) for tag in name.split(", ")}
+    return {(kind, name)}
+
+
+def _text(names: Iterable[tuple[str, str]]) -> str:
+    return ", ".join(sorted(name for _, name in names))

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from typing import NamedTuple, Protocol
+from typing import Final, NamedTuple, Protocol
 
 import msgspec
 
 from actors.core.storage.ports import DiskUsage
 from actors.model.spec import JobSpec
+
+BUILD_CACHE: Final = ("cache", "build")  # the kind and name of its item
 
 RunningJobs = Callable[[], Mapping[str, JobSpec]]  # the jobs that run on this machine now, by id
 
@@ -29,6 +31,14 @@ class DiskItem(msgspec.Struct, frozen=True, kw_only=True):
     is_expendable: bool = False
     kept_for: str = ""
     is_in_engine: bool = False
+
+
+class UnmeasuredError(Exception):
+    """The sizes of these items are unknown, but the items can still be deleted."""
+
+    def __init__(self, message: str, items: Sequence[DiskItem]) -> None:
+        super().__init__(message)
+        self.items = items
 
 
 class Disks(NamedTuple):
@@ -55,7 +65,7 @@ class DiskUser(Protocol):
     """The owner of some items. Its methods run on the node's loop, so they must not block."""
 
     async def items(self) -> Sequence[DiskItem]:
-        """List the items. Raises JobdError, OSError."""
+        """List the items. Raises UnmeasuredError, JobdError, OSError."""
 
     async def delete(self, item: DiskItem, wanted_bytes: int) -> None:
         """Delete a listed item. If it has many parts, those beyond `wanted_bytes` may stay.

@@ -188,6 +188,7 @@ class DiskUsage(NamedTuple):
     used: int
     total: int
     min_free_bytes: int | None = None
+    lacks_inodes: bool = False
 
     @property
     def free_bytes(self) -> int:
@@ -203,8 +204,8 @@ class DiskUsage(NamedTuple):
 
     @property
     def is_full(self) -> bool:
-        """Whether the floor has been reached. A file system that reports no size is never full."""
-        return self.total > 0 and self.free_bytes <= self.floor_bytes
+        """Whether new work has to wait. A file system that reports no size is never full."""
+        return self.lacks_inodes or (self.total > 0 and self.free_bytes <= self.floor_bytes)
 
     @property
     def spare_bytes(self) -> int:

@@ -8,6 +8,7 @@ import msgspec
 from msgspec import Meta
 
 from actors import limits
+from actors.core.storage.disk_users import BUILD_CACHE
 from jobd.api.cluster.other_node import is_for_this_node, pass_on
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.query import ChangeQuery, ReadQuery
@@ -24,6 +25,7 @@ class PruneBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     volumes: _Names = ()
     images: _Names = ()
     folders: _Names = ()
+    build_cache: bool = False
     dry_run: bool = False
 
 
@@ -46,6 +48,8 @@ async def prune_node(call: Call[ChangeQuery, PruneBody]) -> Reply:
         return await pass_on(call, "prune_node", body=body, takes_s=limits.DISK_REQUEST_S)
     kinds = {"folder": asked.folders, "volume": asked.volumes, "image": asked.images}
     named = [(kind, name) for kind, names in kinds.items() for name in names]
+    if asked.build_cache:
+        named.append(BUILD_CACHE)
     return Reply(await call.gateway.diagnostics.disk.prune(named, dry_run=asked.dry_run))
 
 

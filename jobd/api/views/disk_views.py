@@ -13,6 +13,7 @@ class DiskView(msgspec.Struct, frozen=True):
     """A file system: `data` holds the data directory, and `engine` the container engine's data.
 
     The node starts to delete old data when `low_bytes` are free, and stops work at `floor_bytes`.
+    It also stops work while the file system `lacks_inodes`.
     """
 
     name: str
@@ -20,6 +21,7 @@ class DiskView(msgspec.Struct, frozen=True):
     free_bytes: int
     low_bytes: int
     floor_bytes: int
+    lacks_inodes: bool
 
 
 class DiskItemView(msgspec.Struct, frozen=True):
@@ -54,7 +56,14 @@ def disk_report(disks: Disks, items: list[DiskItem], problems: list[str]) -> Dis
     largest = sorted(items, key=lambda e: (-e.size_bytes, e.kind, e.name))[: limits.DISK_ITEMS]
     return DiskReport(
         [
-            DiskView(name, disk.total, disk.free_bytes, disk.low_bytes, disk.floor_bytes)
+            DiskView(
+                name,
+                disk.total,
+                disk.free_bytes,
+                disk.low_bytes,
+                disk.floor_bytes,
+                disk.lacks_inodes,
+            )
             for name, disk in (("data", disks.data), ("engine", disks.engine))
             if disk is not None
         ],

@@ -59,6 +59,7 @@ def disk(session: Session, reference: str, form: str) -> None:
 @click.option(
     "--folder", "folders", multiple=True, metavar="JOB_ID", help="Delete this job's kept folders."
 )
+@click.option("--build-cache", is_flag=True, help="Delete Docker's unused build cache.")
 @click.option("--dry-run", is_flag=True, help="Only show what would be deleted.")
 @output_option
 @pass_session
@@ -92,6 +93,9 @@ def _print(form: str, reference: str, report: dict[str, Any], lines: list[str]) 
         print_lines([*lines, *more])
     else:
         print_one(form, report, name=f"node/{reference}")
+    for each in report["disks"]:
+        if each["lacks_inodes"]:
+            note(f"the {each['name']} disk has too few free inodes; delete items with many files")
     for problem in report["problems"]:
         note(f"jobctl: {problem}")
 
@@ -101,4 +105,6 @@ def _deleted_with(item: dict[str, Any]) -> str:
         return ""
     if item["spare"]:
         return "prune"
+    if item["kind"] == "cache":
+        return "prune --build-cache"
     return f"prune --{item['kind']}" if item["kind"] in ("volume", "image", "folder") else ""

@@ -19,7 +19,7 @@ class DiskMetrics(Collector):
 
     def collect(self) -> Iterator[Metric]:
         """Ask the file system."""
-        used, total, _ = self._usage()
+        used, total, *_ = self._usage()
         read_only = int(self._read_only() is not None)
         yield GaugeMetricFamily(
             "jobd_disk_used_bytes", "Space used on the data directory's file system", used

@@ -15,7 +15,7 @@ from actors.backends.container_engine import engine_sockets, find_engine, lacks_
 from actors.backends.disk import MIN_FREE, disk_usage
 from actors.backends.disk_reserve import Reserve
 from actors.backends.disk_users.directories import OldLogs, OtherData
-from actors.backends.disk_users.engine import Images, Volumes, open_store, with_engine
+from actors.backends.disk_users.engine import EngineData, Images, open_store, with_engine
 from actors.backends.disk_users.environments import Environments
 from actors.core.job.work import load_job
 from actors.core.storage.disk_users import Disks, DiskUser
@@ -38,16 +38,16 @@ _FIND_ENGINE_S: Final = 5.0
 
 def set_floor(data: Path, min_free_bytes: int | None) -> None:
     """Apply `storage.min_free` to all processes that use a data directory. Raises ConfigError."""
+    content = b"" if min_free_bytes is None else b"%d" % min_free_bytes
+    with suppress(FileNotFoundError):
+        if (data / MIN_FREE).read_bytes() == content:
+            return  # the disk may be full, and a ZFS dataset even shrinks as its pool fills
     most_bytes = disk_usage(data).total // 4  # cleaning starts at three times the floor
     if min_free_bytes and min_free_bytes > most_bytes:
         raise ConfigError(
             f"storage.min_free is more than a quarter of the disk of {data}",
-            remedy=f"Give less than {size_text(most_bytes)}.",
+            remedy=f"Set it to less than {size_text(most_bytes)}.",
         )
-    content = b"" if min_free_bytes is None else b"%d" % min_free_bytes
-    with suppress(FileNotFoundError):
-        if (data / MIN_FREE).read_bytes() == content:
-            return  # the disk may be full
     write_atomically(data / MIN_FREE, content)
 
 
@@ -103,7 +103,7 @@ class DiskSpace:
         store = await asyncio.to_thread(open_store, address, data)
         self._engine_root = await asyncio.to_thread(store.root)
         self._users.append(Images(store, data / "containers/images", self._running))
-        self._manual.append(Volumes(store, self._running))
+        self._manual.append(EngineData(store, self._running))
 
     def _measure(self) -> Disks:
         self._directory.check_in_place()

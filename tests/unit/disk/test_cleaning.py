@@ -7,6 +7,8 @@ from types import SimpleNamespace
 
 import pytest
 
+from actors.backends.disk_users.cri_store import CriStore
+from actors.backends.disk_users.engine import EngineData
 from actors.core.storage.disk_users import DiskItem, Disks
 from actors.core.storage.ports import DiskUsage
 from actors.core.store.state import State
@@ -100,11 +102,27 @@ def test_a_prune_with_names_deletes_only_those_and_explains_each_refusal():
     disk = Disk(500, IMAGE, *PRECIOUS, item("image", "taken"))
     names = ("docker.io/library/mine:latest", "mine:2", "busy", "taken", "typo")
     assert disk.prune(("volume", "a"), *[("image", name) for name in names]).problems == [
-        "the node has no image typo",
+        "image typo was not found",
         "image busy is in use by job 7",
         "image taken was not deleted: a job is using it",
     ]
     assert disk.deleted == PRECIOUS[:2]
+
+
+def test_an_image_stays_unless_all_of_its_tags_are_named():
+    disk = Disk(500, *PRECIOUS)
+    deleted, (problem,) = disk.prune(("image", "mine:2"))
+    assert not deleted and "also tagged mine;" in problem
+    assert disk.prune(("image", PRECIOUS[1].name)) == ([PRECIOUS[1]], [])
+
+
+@pytest.mark.limits(DISK_STEP_S=0.01)
+def test_a_failed_listing_matters_to_a_prune_with_names_only_if_an_item_is_missing():
+    disk = Disk(0, *PRECIOUS)
+    disk.users.append(Hanging())
+    assert disk.prune(("volume", "a")) == ([PRECIOUS[0]], [])
+    cause, missing = disk.prune(("volume", "b")).problems
+    assert "DISK_STEP_S" in cause and missing == "volume b was not found"
 
 
 @pytest.mark.limits(DISK_STEP_S=0.01)
@@ -113,6 +131,18 @@ def test_a_user_that_hangs_does_not_stop_the_others():
     disk.users.insert(0, Hanging())
     deleted, (problem,) = disk.prune()
     assert deleted == [IMAGE] and "DISK_STEP_S" in problem
+
+
+def test_a_volume_that_can_not_be_measured_can_be_deleted(tmp_path):
+    class Slow(CriStore):
+        def sizes(self):
+            raise TimeoutError
+
+    (tmp_path / "hf").mkdir()
+    disk = Disk(0)
+    disk.users.append(EngineData(Slow("", tmp_path), dict))
+    assert "takes too long" in asyncio.run(disk.cleaner.survey()).problems[0]
+    assert not disk.prune(("volume", "hf")).problems and not (tmp_path / "hf").exists()
 
 
 @pytest.mark.limits(DISK_REQUEST_S=0.01)

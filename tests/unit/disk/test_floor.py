@@ -1,11 +1,14 @@
 """The floor of free space, and the thresholds that follow from it."""
 
+import os
 from pathlib import Path
 
 import pytest
 
-from actors.backends.disk import check_room
+from actors.backends.disk import check_room, disk_usage
 from actors.backends.disk_reserve import Reserve
+from actors.core.cluster.disk_conditions import disk_conditions
+from actors.core.storage.disk_users import Disks
 from actors.core.storage.ports import DiskUsage
 from actors.errors import ConfigError
 from jobd.node.wiring.disk_space import set_floor
@@ -38,6 +41,27 @@ def test_the_setting_reaches_every_writer_in_the_data_directory(tmp_path, monkey
     check_room(tmp_path / "work/attempt", 80 * MIB)
     with pytest.raises(ConfigError, match="more than a quarter"):
         set_floor(tmp_path, 26 * MIB)
+
+
+def test_a_node_still_starts_after_its_file_system_has_shrunk(tmp_path, monkeypatch):
+    (tmp_path / "run").mkdir()
+    for total in (100, 30):
+        shrink_disk(monkeypatch, tmp_path, total * MIB)
+        set_floor(tmp_path, 20 * MIB)
+    assert disk_usage(tmp_path).floor_bytes == 20 * MIB
+
+
+@pytest.mark.limits("DISK_FLOOR_INODES")
+@pytest.mark.parametrize(
+    ("inodes", "free", "is_full"),
+    [(10**6, 999, True), (10**6, 1000, False), (900, 800, False), (0, 0, False), (500, -1, False)],
+)
+def test_a_disk_without_inodes_is_full(tmp_path, monkeypatch, inodes, free, is_full):
+    found = os.statvfs_result((1, 1, GIB, GIB, GIB, inodes, free, free, 0, 255))
+    monkeypatch.setattr(os, "statvfs", lambda _: found)
+    disk = disk_usage(tmp_path)
+    assert disk.is_full == is_full
+    assert ("inodes" in disk_conditions(Disks(disk), "pc").get("disk_full", "")) == is_full
 
 
 @pytest.mark.limits(DISK_RESERVE_BYTES=MIB)
