@@ -107,9 +107,7 @@ class Pushes:
         return None
 
     def _pinned(self, name: str) -> str:
-        """Renew the pin of a push. Its last use lies in the future, so that sweeps spare it."""
-        longer_s = limits.DATASET_PUSH_KEEP_S - limits.FILE_UPLOAD_KEEP_S
-        self._files.store.pin(_pin_of(name), self._clock.now_ms() + longer_s * 1000)
+        self._files.store.pin(_pin_of(name), self._clock.now_ms() + _postdated_ms())
         return _pin_of(name)
 
     async def _check_room(self, push: BeginPush) -> None:
@@ -120,7 +118,7 @@ class Pushes:
         if old is not None and files.holdings.is_held(old.noun.set):
             size_bytes, count = size_bytes - old.noun.size_bytes, count - old.noun.files
         arrived = await files.threads.run(files.store.collected, _pin_of(""))
-        left_bytes = push.size_bytes - arrived.get(_pin_of(push.name), 0)
+        left_bytes = push.size_bytes - arrived.get(_pin_of(push.name), (0, 0))[0]
         chunk_bytes = max(0, min(size_bytes, left_bytes))
         needed = chunk_bytes + max(0, size_bytes + count * BLOCK_BYTES)
         await files.holdings.make_room(chunk_bytes)
@@ -154,19 +152,36 @@ class Pushes:
 class UnfinishedPushes:
     """The `DiskUser` of the chunks that interrupted pushes have left."""
 
-    def __init__(self, files: NodeFiles) -> None:
+    def __init__(self, files: NodeFiles, clock: Clock) -> None:
         self._files = files
+        self._clock = clock
 
     async def items(self) -> list[DiskItem]:
         """List the pushes by the names of their datasets."""
         found = await self._files.threads.run(self._files.store.collected, _pin_of(""))
-        names = {keys.last(bytes.fromhex(pin).decode()): size for pin, size in found.items()}
-        return [DiskItem(kind="push", name=n, size_bytes=names[n], is_spare=True) for n in names]
+        recent_ms = self._clock.now_ms() - limits.FILE_PIN_S * 1000
+        return [
+            DiskItem(
+                kind="push",
+                name=keys.last(bytes.fromhex(pin).decode()),
+                size_bytes=size_bytes,
+                used_ms=(used_ms := pinned_ms - _postdated_ms()),
+                is_spare=True,
+                kept_for="a recent push" if used_ms > recent_ms else "",
+            )
+            for pin, (size_bytes, pinned_ms) in found.items()
+            if size_bytes
+        ]
 
     async def delete(self, item: DiskItem, wanted_bytes: int) -> None:
-        """Delete the chunks of a push. If it is still running, it sends them again."""
+        """Delete the chunks of a push. If it has resumed by now, it sends them again."""
         await self._files.threads.run(self._files.store.unpin, _pin_of(item.name))
         await self._files.holdings.sweep()
+
+
+def _postdated_ms() -> int:
+    """The last use of a push's pin lies this far in the future, so that sweeps spare it."""
+    return (limits.DATASET_PUSH_KEEP_S - limits.FILE_UPLOAD_KEEP_S) * 1000
 
 
 def _pin_of(name: str) -> str:

@@ -35,9 +35,8 @@ TRANSFERS: Final = "SELECT count(*) FROM pin WHERE NOT is_marked AND digest NOT 
 IS_MARKED: Final = "SELECT 1 FROM pin WHERE digest = ? AND is_marked"
 
 COLLECTED: Final = """
-SELECT parent, sum(size_bytes) FROM edge
-WHERE parent IN (SELECT digest FROM pin WHERE substr(digest, 1, length(:prefix)) = :prefix)
-GROUP BY parent
+SELECT digest, used_ms, (SELECT total(size_bytes) FROM edge WHERE parent = digest)
+FROM pin WHERE substr(digest, 1, length(:prefix)) = :prefix
 """
 
 MISSING_CHILDREN: Final = """

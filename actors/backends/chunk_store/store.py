@@ -266,13 +266,13 @@ class DiskChunks:
             _add_edges(db, name, ((digest, size) for digest, size in sizes.items() if size))
         return [digest for digest, size_bytes in sizes.items() if not size_bytes]
 
-    def collected(self, prefix: str) -> dict[str, int]:
-        """Return the bytes that are kept under each pinned name with this prefix."""
+    def collected(self, prefix: str) -> dict[str, tuple[int, int]]:
+        """Return the kept bytes and the last use of each pinned name with this prefix."""
         if not self._exists:
             return {}
         with self._locked() as db:
             rows = db.execute(index.COLLECTED, {"prefix": bytes.fromhex(prefix)})
-            return {name.hex(): size_bytes for name, size_bytes in rows}
+            return {name.hex(): (int(size), used_ms) for name, used_ms, size in rows}
 
     def _write(self, chunks: Sequence[Chunk]) -> None:
         with self._locked() as db:

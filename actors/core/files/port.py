@@ -59,8 +59,8 @@ class ChunkStore(Protocol):
     def offer(self, name: str, digests: Sequence[str]) -> list[str]:
         """Keep those of these chunks that are here under a pinned name, and return the others."""
 
-    def collected(self, prefix: str) -> dict[str, int]:
-        """Return the bytes that are kept under each pinned name with this prefix."""
+    def collected(self, prefix: str) -> dict[str, tuple[int, int]]:
+        """Return the kept bytes and the last use of each pinned name with this prefix."""
 
     def mark(self, digest: str) -> Summary | None:
         """Check and sync a pinned set, and keep it until `unmark`. Return None if it is incomplete.

@@ -293,7 +293,7 @@ class Node:
     def _start_trees(self) -> Trees:
         data = self._directory.path
         trees = start_trees(self._actors, self.state, self.peers.node, self.files, data)
-        self._disk_users += trees, UnfinishedPushes(self.files)
+        self._disk_users += trees, UnfinishedPushes(self.files, self._clock)
         return trees
 
     def _follow_upgrades(self) -> None:

@@ -18,6 +18,7 @@ from actors.files.pushes import UnfinishedPushes
 from actors.folders.dataset_reading import LocalPack
 from actors.folders.packing import FileChanged, pack, walk
 from actors.model import keys
+from actors.model.codec import decode
 from actors.model.job_files import FileSource
 from jobd.files.dataset_push import push
 from tests.unit.files.nodes import cluster, pass_time
@@ -127,10 +128,13 @@ async def test_an_interrupted_push_is_kept_for_days_even_under_pressure(world, d
 
 @on_two_nodes
 async def test_chunks_that_the_node_loses_during_a_push_are_sent_again(world):
-    pushes = UnfinishedPushes(world.pc.files)
+    pushes = UnfinishedPushes(world.pc.files, world.pc.host.clock)
 
     async def prune():
+        assert (await pushes.items())[0].kept_for
+        pass_time([world.pc], 3600)
         (item,) = await pushes.items()
+        assert not item.kept_for
         assert (item.name, item.size_bytes) == ("photos", world.pc.used_bytes())
         await pushes.delete(item, 0)
 
@@ -236,3 +240,12 @@ async def test_limits(world):
     await world.push("other")
     (world.folder / "new").touch()
     (await refused_later("DATASET_ENTRIES", world.push("other"))).advises("Split it")
+
+
+def test_records_from_before_datasets_have_none():
+    source = msgspec.convert(["a" * 64, "code", ".", "", "", None, "", "", ""], FileSource)
+    assert source == FileSource(set="a" * 64, target="code", source=".")
+    assert (
+        decode("run", b"\x01" + msgspec.msgpack.encode(["failed", 1, "p", "d", 1, 1])).datasets
+        == {}
+    )
