@@ -6,6 +6,7 @@
     scripts/soak --containers N [--seed S]
     scripts/soak --files N [--seed S]
     scripts/soak --pool ENGINE [--jobs N] [--seed S]
+    scripts/soak --year [--data DIR]
     scripts/soak [--cluster] --report FILE
 
 With --containers N container jobs of all kinds run while the node, its job supervisor and the
@@ -15,6 +16,9 @@ With --files jobs send files and keep artifacts while nodes and clients are kill
 
 With --pool N jobs of all kinds run in a real pool, while the node, its job supervisor, the link and
 a worker are killed. It needs root.
+
+With --year a voter, a PC and a laptop live through a year with an accelerated clock. It needs
+libfaketime.
 
 With --cluster one node of three, or up to two of five, is broken every few seconds, see cluster.py;
 --out names a journal that is gone on with. Otherwise every ten seconds a line of JSON goes to the
@@ -52,6 +56,7 @@ from tests.integration.node_process import NodeProcess, running
 from tests.pools.campaign import soak_pool
 from tests.pools.kubernetes_engine import Kubernetes
 from tests.pools.ray_engine import Ray
+from tests.year.campaign import soak_year
 
 _ROOT = Path(__file__).parents[3]
 _ENGINES = {"kubernetes": Kubernetes, "ray": Ray}
@@ -225,6 +230,7 @@ def main() -> int:
     parser.add_argument("--pool", choices=_ENGINES, help="jobs in a pool under faults")
     parser.add_argument("--jobs", type=int, default=1000, help="of --pool")
     parser.add_argument("--seed", type=int, default=1, help="of --containers, --files and --pool")
+    parser.add_argument("--year", action="store_true", help="a year with an accelerated clock")
     parser.add_argument("--idle", action="store_true", help="submit nothing")
     parser.add_argument("--data", type=Path, help="where the node's data lies, kept afterwards")
     parser.add_argument("--out", type=Path, help="by default in bench-results/")
@@ -234,6 +240,8 @@ def main() -> int:
         return _run_containers(asked)
     if asked.pool:
         return soak_pool(_ENGINES[asked.pool](), asked.jobs, asked.seed)
+    if asked.year:
+        return soak_year(asked.data)
     if asked.files:
         return soak_files(asked.files, asked.seed)
     asked.cluster = asked.cluster or asked.hours is not None

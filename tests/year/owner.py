@@ -1,0 +1,136 @@
+"""The owner's habits. After the setup, the owner uses only the laptop and its first login."""
+
+import json
+import os
+import subprocess
+
+from tests.integration.access.conftest import invite_of
+from tests.integration.python.conftest import write_wheel
+
+_NIGHTLY = """
+name: nightly
+trigger: {cron: "0 2 * * *"}
+files: [settings]
+jobs:
+  fetch:
+    type: command
+    placement: {node: cloud}
+    shell: head -c 100000 /dev/urandom > data && sha256sum data settings | tee sums
+    artifacts: [data, sums]
+  index:
+    type: command
+    placement: {node: pc}
+    files: [{step: fetch, artifact: data}, {step: fetch, artifact: sums}]
+    environment: {PASSWORD: {secret: password}}
+    shell: sha256sum -c sums && test "$PASSWORD" = opensesame && test ! -e OUTAGE
+"""
+_TRAIN = "head -c 30000 /dev/urandom | base64; cat samples samples > model; ! ls OUTAGE >&2"
+_EXPERIMENT = '# /// script\n# dependencies = ["NAME"]\n# ///\nimport NAME\n'
+_CLIENT = "from jobd.client import Client\nwith Client() as client: client.status()"
+_VISIT = """
+import ssl, sys, urllib.request
+context = ssl.create_default_context(cadata=sys.stdin.read())
+urllib.request.urlopen(f"{sys.argv[1]}/healthz", context=context)
+"""
+
+
+class Owner:
+    """Each method raises AssertionError if the owner doesn't get the expected result."""
+
+    def __init__(self, laptop):
+        self._laptop = laptop
+        self._project = laptop.folder / "project"
+        self._project.mkdir()
+        self.outage = laptop.folder / "outage"  # while this file exists, the PC's jobs fail
+        self._lent = None
+
+    def set_up(self, cloud, pc):
+        cloud.install()
+        self.jobctl("login", invite_of(cloud.node))
+        pc.install(self.jobctl("invite", "--node"))
+        self.jobctl("secret", "put", "password", stdin="opensesame")
+        self.edit_pipeline(0)
+
+    def edit_pipeline(self, day):
+        (self._project / "settings").write_text(f"changed on day {day}")
+        (self._project / "nightly.yaml").write_text(_NIGHTLY.replace("OUTAGE", str(self.outage)))
+        self.jobctl("apply", "-f", "nightly.yaml")
+
+    def train(self):
+        """Send new samples to the PC, and get the model back. Return the expected model."""
+        samples, model = os.urandom(100_000), self._project / "model"
+        (self._project / "samples").write_bytes(samples)
+        model.unlink(missing_ok=True)
+        options = ("--name=train", "--node=pc", "--send=samples", "--get=model")
+        shell, fails = _TRAIN.replace("OUTAGE", str(self.outage)), self.outage.exists()
+        self.jobctl("run", *options, "--", "sh", "-c", shell, error="outage" if fails else "")
+        assert fails or model.read_bytes() == samples * 2, "the model is damaged"
+        return samples * 2
+
+    def repeat_failures(self, model):
+        """Rerun the last failed pipeline run, and retry the last failed training."""
+        run = self._json("runs", "list", "--state=failed")["items"][0]["id"]
+        rerun = self._json("runs", "rerun", run, "--wait")["run_id"]
+        steps = self._json("runs", "get", rerun)["graph"]
+        assert [step["name"] for step in steps if step["reused"]] == ["fetch"], steps
+        job = self._json("job", "list", "--state=failed", "--name=train")["items"][0]["id"]
+        job = self._json("job", "retry", job)["id"]
+        self.jobctl("job", "wait", job)
+        self.jobctl("job", "download", job, "--force")
+        assert (self._project / "model").read_bytes() == model, "the retry had other samples"
+
+    def experiment(self, package):
+        """Run a script on the PC that needs an environment with this package."""
+        write_wheel(self._project, package, f"DATA = {os.urandom(100_000).hex()!r}")
+        (self._project / "experiment.py").write_text(_EXPERIMENT.replace("NAME", package))
+        variables = (f"UV_FIND_LINKS={self._project}", "UV_OFFLINE=1", "UV_NO_CONFIG=1")
+        options = (f"--env={each}" for each in variables)
+        self.jobctl("run", "--type=python", "--node=pc", *options, "experiment.py")
+
+    def lend_access(self):
+        """Hand out a token, a login link and invites, which all expire within two days."""
+        token = self._json("token", "create", "guest", "--scope=read", "--ttl=2d")["token"]
+        self.jobctl("--token", token, "ui", "--public")
+        self.jobctl("invite", "--node")
+        self._lent = token, self.jobctl("invite", "colleague")
+
+    def check_expiry(self):
+        token, invite = self._lent
+        self.jobctl("--token", token, "job", "list", error="expired")
+        self.jobctl("login", invite, "--name=late", error="expired")
+
+    def look_around(self):
+        """Use the cluster port and the history, which the daily work doesn't need."""
+        self._python("-c", _CLIENT)
+        assert "train" in self.jobctl("sql", "select distinct name from jobs")
+        self.jobctl("audit", "verify")
+
+    def check_history(self):
+        """The history has the six trainings a week of the last 90 days, and no older ones."""
+        query = "select count(distinct finished_at::date) from jobs where name = 'train'"
+        days = int(self.jobctl("sql", query).split()[-1])
+        assert 77 <= days <= 79, f"the history has {days} days of training"
+
+    def visit(self, url):
+        """Connect to a node's public listener, which checks its certificate."""
+        self._python("-c", _VISIT, url, stdin=self.jobctl("cluster", "ca"))
+
+    def _json(self, *arguments):
+        return json.loads(self.jobctl(*arguments, "--output=json"))
+
+    def jobctl(self, *arguments, **options):
+        return self._python("-m", "jobd.cli", *arguments, **options)
+
+    def _python(self, *arguments, stdin="", error=""):
+        done = subprocess.run(
+            [self._laptop.python, *arguments],
+            input=stdin,
+            cwd=self._project,
+            env={"PATH": os.defpath, "HOME": str(self._laptop.folder)},
+            capture_output=True,
+            text=True,
+            timeout=120,
+        )
+        is_expected = bool(done.returncode) == bool(error) and error in done.stderr
+        assert is_expected, f"{arguments}: {done.stdout[-2000:]}{done.stderr}"
+        return done.stdout.strip()
