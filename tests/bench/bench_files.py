@@ -1,8 +1,10 @@
 """Files to a node and back over a link of 1 Gbit/s, beside rsync over ssh.
 
-Run as root: scripts/bench files [--gib N] [--files N]. It needs rsync, sshd, ip, iptables and tc.
+Run as root: scripts/bench files [--gib N] [--files N] [--dataset-files N] [--only datasets].
+It needs rsync, sshd, ip, iptables and tc.
 The node and sshd run in a network namespace. jobctl logs in with an invite, so both are encrypted.
 JobD's times are those of a whole `jobctl run`: upload, job, collecting and download.
+A dataset's push is compared with plain rsync and one final sync, which is rsync's fastest safe way.
 """
 
 from __future__ import annotations
@@ -11,6 +13,8 @@ import argparse
 import filecmp
 import os
 import shlex
+import shutil
+import statistics
 import subprocess
 import sys
 import tempfile
@@ -46,13 +50,13 @@ class Machines:
         assert status == 0, arguments
         return time.perf_counter() - began, usage.ru_maxrss / 1024
 
-    def rsync(self, source: str, target: str) -> float:
+    def rsync(self, source: str, target: str, flags: str = "--fsync") -> float:
         """Run rsync on the laptop, and return its seconds."""
         known = f"UserKnownHostsFile={self.place}/known_hosts"
         options = ["-oStrictHostKeyChecking=accept-new", f"-o{known}", "-oLogLevel=error"]
         ssh = shlex.join(["ssh", "-F/dev/null", f"-i{self.place}/key", *options])
         began = time.perf_counter()
-        subprocess.run(["rsync", "-a", "--fsync", "-e", ssh, source, target], check=True)
+        subprocess.run(["rsync", "-a", flags, "-e", ssh, source, target], check=True)
         return time.perf_counter() - began
 
     def received_bytes(self) -> int:
@@ -62,10 +66,10 @@ class Machines:
 
 
 @contextmanager
-def machines(place: Path) -> Iterator[Machines]:
+def machines(place: Path, rate: str) -> Iterator[Machines]:
     """Start the remote machine, and log the laptop in."""
     with namespaces([_NODE]) as network, _sshd(place, network):
-        network.limit_rate(_NODE, "1gbit")
+        network.limit_rate(_NODE, rate)
         node = NodeProcess(place / "data")
         node.prefix = network.prefix(_NODE)
         node.environment = {
@@ -148,17 +152,73 @@ def small_files(report: Report, both: Machines, count: int) -> None:
     report.add("  a whole job with these files", run_s, "s")
 
 
+def dataset(report: Report, both: Machines, count: int, file_bytes: int) -> tuple[float, ...]:
+    """Push a dataset and use it. Return the push's seconds, and the MiB of jobctl and the node."""
+    name = f"{count}x{file_bytes}"
+    folder, remote = both.place / name, both.place / f"remote-{name}"
+    for i in range(count):
+        if i % 1000 == 0:
+            (inner := folder / str(i // 1000)).mkdir(parents=True)
+        with (inner / f"{i}.bin").open("wb") as file:
+            file.writelines(os.urandom(min(_MIB, left)) for left in range(file_bytes, 0, -_MIB))
+    os.sync()
+    began = time.perf_counter()
+    both.rsync(f"{folder}/", f"{both.host}:{remote}", "--whole-file")
+    os.sync()
+    rsync_s = time.perf_counter() - began
+    push_s, jobctl_mib = both.jobctl(folder, "dataset", "push", name, ".")
+    first_s, _ = _start_and_end(both, "--dataset", name)
+    pairs = [(_start_and_end(both, "--dataset", name), _start_and_end(both)) for _ in range(3)]
+    start_s, end_s = (statistics.median(a[i] - b[i] for a, b in pairs) for i in (0, 1))
+    node_mib = rss_mib(both.node.pid)[1]
+    for label, value, unit, most in (
+        ("rsync", rsync_s, "s", None),
+        ("push", push_s, "s", None),
+        ("push / rsync", push_s / rsync_s, "x", 1.2),
+        ("first start, which waits for unpacking", first_s, "s", None),
+        ("delay of a later start", start_s, "s", 1),
+        ("delay of that command's end", end_s, "s", None),
+        ("peak of jobctl", jobctl_mib, "MiB", None),
+        ("peak of the node", node_mib, "MiB", None),
+    ):
+        report.add(f"{count:,} x {file_bytes // 1024:,} KiB: {label}", value, unit, at_most=most)
+    for each in (folder, remote):
+        shutil.rmtree(each)
+    return push_s, jobctl_mib, node_mib
+
+
+def _start_and_end(both: Machines, *flags: str) -> tuple[float, float]:
+    """Run a job, and return the seconds until its command ran and until jobctl returned."""
+    began, started = time.time(), both.place / "started"
+    end_s, _ = both.jobctl(both.place, "run", *flags, "--", "touch", str(started))
+    return started.stat().st_mtime - began, end_s
+
+
+def datasets(report: Report, both: Machines, count: int, file_bytes: int) -> None:
+    """Measure a tenth of a dataset, and then all of it."""
+    tenth, whole = (dataset(report, both, n, file_bytes) for n in (count // 10, count))
+    for what, a, b in zip(("time", "jobctl's memory", "node's memory"), tenth, whole, strict=True):
+        report.add(f"{count:,} files / a tenth: {what}", b / a, "x", at_most=12)
+
+
 def main() -> None:
     """Run what the command line asks for."""
     parser = argparse.ArgumentParser(prog="scripts/bench files", description=__doc__)
     parser.add_argument("--gib", type=float, default=2.0)
     parser.add_argument("--files", type=int, default=10_000)
+    parser.add_argument("--dataset-files", type=int, default=200_000)
+    parser.add_argument("--rate", default="1gbit", help="of the link, as tc writes it")
+    parser.add_argument("--only", choices=["jobs", "datasets"])
     asked = parser.parse_args()
     with tempfile.TemporaryDirectory() as directory:
         report = Report("files", Path(directory))
-        with machines(Path(directory)) as both:
-            large_file(report, both, asked.gib)
-            small_files(report, both, asked.files)
+        with machines(Path(directory), asked.rate) as both:
+            if asked.only != "datasets":
+                large_file(report, both, asked.gib)
+                small_files(report, both, asked.files)
+            if asked.only != "jobs":
+                datasets(report, both, asked.dataset_files, 2048)
+                datasets(report, both, 10, round(asked.gib * 1024 / 10) * _MIB)
         report.keep()
 
 
