@@ -25,6 +25,7 @@ import msgspec
 from actors import addresses
 from actors.core import job
 from actors.core.cluster.disk_conditions import disk_conditions
+from actors.core.cluster.lacked_sets import LackedSets
 from actors.core.cluster.peers import Peers
 from actors.core.cluster.pool_lease import attempts_in
 from actors.core.gpu.admission import beside, choose
@@ -157,9 +158,9 @@ class Scheduler(StoreActor):
             cordoned=cordoned(self.view, self._node),
             ready=self._may_claim,
         )
-        held = self._held
+        held, lacked = self._held, LackedSets(self.view, self._node)
         room = room_beside(
-            total, self._cards(), taken, held.offers, held.pools, self._disk_conditions
+            total, self._cards(), taken, held.offers, held.pools, self._disk_conditions, lacked
         )
         if not self._are_cards_withheld:
             return room

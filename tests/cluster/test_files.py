@@ -9,6 +9,7 @@ import pytest
 from actors.folders.archives import pack_tar
 from tests.cluster.cluster import running
 from tests.cluster.files import VERIFY, download, hidden_worker, make_files, upload
+from tests.integration.doors.conftest import Laptop
 from tests.integration.node_process import Refused, until
 
 pytestmark = pytest.mark.slow
@@ -87,3 +88,24 @@ def test_files_travel_from_and_to_workers_that_nobody_can_dial(cluster, tmp_path
         assert after == fetched, "the voters only relayed the artifacts"
         archive = pack_tar(io.BytesIO(download(cluster.nodes[0], first)), store=lambda *_: None)
         assert archive.summary.files == packed.summary.files + 1
+
+
+def test_a_dataset_reaches_a_hidden_worker_that_crashes_and_its_jobs_follow_it(cluster, tmp_path):
+    make_files(tmp_path / "f", random.Random(8), 80 * MIB)
+    voter = cluster.nodes[0]
+    laptop, chunks = Laptop(voter, tmp_path), set(voter.data.glob("files/chunks/*/*"))
+    with hidden_worker(cluster, "trainer") as pc:
+        with laptop.start("dataset", "push", "photos", "f", "--node", "trainer") as pushing:
+            until(lambda: len(list(pc.data.glob("files/chunks/*/*"))) > 8)
+            pc.kill()
+            assert pushing.poll() is None
+            pc.launch()
+        assert pushing.returncode == 0
+        spec = {"shell": f"cd photos && {VERIFY}", "files": [{"dataset": "photos"}]}
+        assert succeeded(voter, voter.submit(**spec, tasks=3))
+        pinned = voter.submit(**spec, placement={"node": "n1"})
+        assert b"doesn't have the dataset photos" in laptop("job", "why", pinned).out
+        assert laptop("dataset", "download", "photos").code == 0
+        subprocess.run(["diff", "-r", "f", "photos"], cwd=tmp_path, check=True)
+    assert set(voter.data.glob("files/chunks/*/*")) <= chunks
+    assert "node trainer can't be reached" in laptop("dataset", "push", "photos", "f").err

@@ -6,11 +6,13 @@ as its author wrote it. A node refuses both (`actors/core/job/files.py`).
 
 from __future__ import annotations
 
+from pathlib import PurePosixPath
 from typing import Any, Final
 
 from actors.core.security.url_policy import parse_url
 from actors.core.spec.job_types import JobType
 from actors.core.spec.kinds import (
+    BOOLEAN,
     LINE,
     Field,
     Kind,
@@ -25,7 +27,7 @@ from actors.core.spec.problems import Path, Problems
 from actors.core.text.object_url import ObjectUrl, is_object_url
 from actors.errors import InvalidInput
 from actors.limits import ARTIFACT_PATTERNS, FILE_SOURCES, TASKS
-from actors.model.ids import ID_RE
+from actors.model.ids import ID_RE, NAME_RE
 from actors.model.job_files import KEEP_MS, Artifacts, FileSource, Upload
 
 _PATH_CHARS: Final = 256
@@ -47,6 +49,14 @@ _SOURCE: Final = {
         "url", LINE, "an HTTP or HTTPS URL of a file, or an s3:// URL of a file or folder"
     ),
     "sha256": Field("sha256", _DIGEST, "the digest that the downloaded file must have"),
+    "dataset": Field(
+        "dataset",
+        text(NAME_RE.pattern, "the name of a dataset"),
+        "a dataset, which the job can only read; its default target is its name",
+    ),
+    "copy": Field(
+        "copy", BOOLEAN, "give the job a copy of the dataset that it may change", "false"
+    ),
     "target": Field(
         "target",
         text(rf"{_NO_PARENT}.+", "a path without `..`", most=_PATH_CHARS),
@@ -61,6 +71,7 @@ _ORIGINS: Final = {
     "step": ("task", "artifact"),
     "job": ("task", "artifact"),
     "url": ("sha256",),
+    "dataset": ("copy",),
 }
 
 
@@ -88,7 +99,9 @@ def _source() -> Kind:
 def _check_origin(given: list[str], path: Path, problems: Problems) -> None:
     origin = next((key for key in _ORIGINS if key in given), None)
     if origin is None:
-        problems.add(path, "say where the files come from, with source, set, step, job or url")
+        problems.add(
+            path, "say where the files come from, with source, set, step, job, url or dataset"
+        )
         return
     for key in given:
         if key not in (origin, "target", *_ORIGINS[origin]):
@@ -204,3 +217,30 @@ def check_files(values: dict[str, Any], job_type: JobType[Any, Any], problems: P
                 "only a container can have an absolute target; give a path inside the working "
                 "directory",
             )
+    _check_datasets(values, job_type, problems)
+
+
+def _check_datasets(
+    values: dict[str, Any], job_type: JobType[Any, Any], problems: Problems
+) -> None:
+    sources = {i: each for i, each in enumerate(values.get("files", ())) if each is not None}
+    folders = {i: PurePosixPath(each.folder) for i, each in sources.items() if each.folder}
+    is_in_pool = getattr(values.get("placement"), "pool", None) is not None
+    for i, source in sources.items():
+        if not source.dataset:
+            continue
+        if is_in_pool:
+            problem = "a job in a pool can't use a dataset, because datasets stay on their nodes"
+        elif job_type.files == "modules":
+            problem = f"a job of type {job_type.name} can't read files, so it can't use a dataset"
+        elif job_type.files == "container" and source.copy:
+            problem = "a container can't use copy; let its command copy the files that it changes"
+        elif job_type.name == "wasm" and not source.copy:
+            problem = "a WebAssembly job sees only its own directory, so it needs `copy: true`"
+        elif not folders[i].name:
+            problem = "a dataset needs a folder of its own as its target, such as `data`"
+        elif any(j != i and other.is_relative_to(folders[i]) for j, other in folders.items()):
+            problem = f"another entry has its target in {source.folder}, which this dataset fills"
+        else:
+            continue
+        problems.add(("files", i), problem)

@@ -159,6 +159,14 @@ _OPTIONS: Final = (
         help="Copy this file or folder into the job's working directory. Repeatable.",
     ),
     click.option(
+        "--dataset",
+        "datasets",
+        multiple=True,
+        metavar="NAME[:TARGET]",
+        help="Let the job read this dataset in the folder TARGET, which defaults to NAME. Only a "
+        "container's TARGET can be absolute. Repeatable.",
+    ),
+    click.option(
         "--get",
         multiple=True,
         metavar="PATH",
@@ -259,7 +267,7 @@ def make_spec(
         "trigger": _trigger(options),
         "placement": _given(node=options["node"], pool=options["pool"]),
         "cwd": options["cwd"],
-        "files": list(options["send"]),
+        "files": [*options["send"], *map(_dataset, options["datasets"])],
         "artifacts": list(options["get"]),
         "cache": _given(ttl=options["cache"], version=options["cache_version"]),
         "user": options["user"],
@@ -274,6 +282,16 @@ def make_spec(
     if type_ == "python":
         return without_large_code(spec, Path((*words, *(argv or ()))[0]))
     return spec
+
+
+def _dataset(text: str) -> dict[str, str]:
+    name, colon, target = text.partition(":")
+    if ":" in target:
+        remedy = "A dataset is always read-only, so it takes no options."
+        raise Failure(
+            f"--dataset must be NAME[:TARGET], not {text!r}", remedy=remedy, exit_code=USAGE
+        )
+    return {"dataset": name} | ({"target": target} if colon else {})
 
 
 def what_runs(

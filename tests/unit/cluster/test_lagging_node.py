@@ -944,6 +944,14 @@ async def an_event_of_before(a: Node, b: Node) -> None:
     assert seen(b, keys.trigger("p")).after[0] >= emitted.revision
 
 
+async def a_dataset_that_is_gone(a: Node, b: Node) -> None:
+    joined(a, a.name)
+    await named(a)
+    b.replica.catch_up()
+    await a.ask("delete_dataset", name="d")
+    await refused(b.ask("submit_job", JOB | {"files": [{"dataset": "d"}]}), NotFound)
+
+
 async def a_trigger_that_is_gone(a: Node, b: Node) -> None:
     """A pipeline that is put again gets back what was deleted by itself."""
     timed = {"trigger": {"event": {"type": "order:*"}}}
@@ -963,6 +971,7 @@ async def a_trigger_that_is_gone(a: Node, b: Node) -> None:
         a_late_repeat,
         an_event_of_before,
         a_trigger_that_is_gone,
+        a_dataset_that_is_gone,
     ],
 )
 def test_nothing_is_accepted_for_what_was(scenario: Case) -> None:
