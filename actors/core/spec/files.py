@@ -147,7 +147,12 @@ _PATTERNS: Final = list_of(
 )
 _ARTIFACTS: Final = {
     "paths": Field("paths", _PATTERNS, "files, folders or glob patterns in the working directory"),
-    **durations("keep", "keep_ms", "how long the artifacts are kept", default="7d"),
+    **durations(
+        "keep",
+        "keep_ms",
+        "how long the artifacts are kept; `jobctl cluster retention` sets the default",
+        default="7d",
+    ),
 }
 
 

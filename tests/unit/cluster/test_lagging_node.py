@@ -210,6 +210,25 @@ async def cancel_run(a: Node, b: Node) -> None:
 
 
 @case
+async def set_retention(a: Node, b: Node) -> None:
+    await a.ask("set_retention", {"logs": "1h"})
+    await b.ask("set_retention", {"finished": "1h"})
+    assert seen(a, keys.RETENTION).logs_ms == seen(a, keys.RETENTION).finished_ms
+
+
+@case
+async def delete_run(a: Node, b: Node) -> None:
+    await a.ask("put_pipeline", PIPELINE, name="p")
+    run_id = make_id(a.host.clock.now_ms() - 60_000, 1)  # old enough to be deleted
+    a.order.add(dag.trigger(a.state, "p", run_id=run_id, inputs={}, now_ms=a.host.clock.now_ms()))
+    b.replica.catch_up()
+    await a.ask("cancel_run", {}, id=run_id)
+    advance(a, run_id)
+    await b.ask("delete_run", id=run_id)
+    assert seen(a, keys.run(run_id)) is None
+
+
+@case
 async def rerun(a: Node, b: Node) -> None:
     run_id = await begun(a)
     b.replica.catch_up()
