@@ -7,11 +7,13 @@ from collections.abc import Callable
 import msgspec
 
 from actors.core.job import KeyUse, accept, cancel, evict, held_by, retry_job
+from actors.core.job.cache import forget
 from actors.core.records import buckets
 from actors.core.store.txn import Txn, with_checks
 from actors.core.store.view import Entry
 from actors.errors import Conflict, NotFound
 from actors.model import keys
+from actors.model.cache import CacheLookup
 from actors.model.cause import Cause
 from actors.model.idempotency import hash_key
 from actors.model.ids import is_id
@@ -237,6 +239,14 @@ class Jobs:
             return evict(self._state, [job_id], now_ms=self._clock.now_ms())
 
         await evict_now(self._repeats, keys.job(job_id), decide)
+
+    async def uncache(self, job_id: str, lookup: CacheLookup) -> None:
+        """Delete the result that a job produced from the cache."""
+
+        def decide() -> Txn | None:
+            return forget(self._state, job_id, lookup, self._clock.now_ms())
+
+        await self._writer.write(decide, frees=True)
 
     def find(self, job_id: str) -> Entry[Job]:
         """Return the record of a job. Raises NotFound."""

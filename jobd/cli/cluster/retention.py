@@ -17,7 +17,7 @@ from jobd.cli.base.session import Session, pass_session
 @click.option("--budget", metavar="SIZE", help="The space for finished jobs and runs.")
 @output_option
 @pass_session
-def retention(session: Session, form: str, **settings: str | None) -> None:
+def retention(session: Session, /, form: str, **settings: str | None) -> None:
     """Show or change how long finished work, logs and artifacts are kept.
 
     A change needs the admin scope. It also applies to existing data, so a shorter age deletes older
