@@ -9,7 +9,7 @@ from __future__ import annotations
 import errno
 import logging
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Final
@@ -74,9 +74,14 @@ def lock_down(connection: duckdb.DuckDBPyConnection) -> None:
 
 
 class HistoryFile:
-    """An open file; `connection` writes, `cursor()` gives connections for other threads."""
+    """An open file; `connection` writes, `cursor()` gives connections for other threads.
 
-    def __init__(self, directory: Path) -> None:
+    After a failed checkpoint, DuckDB refuses all work until the file is opened again. A transaction
+    then calls `on_broken`.
+    """
+
+    def __init__(self, directory: Path, on_broken: Callable[[], None] = lambda: None) -> None:
+        self._on_broken = on_broken
         self.directory = directory
         self.large = LargeValues(directory / "large")
         self._root = self._open()  # runs nothing, so that any thread may branch off at any time
@@ -102,10 +107,13 @@ class HistoryFile:
     @contextmanager
     def transaction(self) -> Iterator[duckdb.DuckDBPyConnection]:
         """Do the writes of a block together, durable at its end, or not at all."""
-        self.connection.begin()
         try:
+            self.connection.begin()
             yield self.connection
             self.connection.commit()
+        except duckdb.FatalException:
+            self._on_broken()
+            raise
         except BaseException:
             with suppress(duckdb.Error):  # a commit that failed has done it
                 self.connection.rollback()

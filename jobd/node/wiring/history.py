@@ -13,6 +13,7 @@ import os
 import resource
 import signal
 import sys
+from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -85,9 +86,9 @@ def _limit_stacks() -> None:
         os.execv(sys.executable, sys.orig_argv)  # noqa: S606 - this same program
 
 
-def _end_hung() -> None:
-    """End at once: nothing else ends a query that heeds no interrupt. The node starts another."""
-    _log.error("a query kept running after its timeout, so the history process is exiting")
+def _end(reason: str) -> None:
+    """Exit at once, even if a query ignores interrupts. The node starts another process."""
+    _log.error("%s, so the history process is exiting", reason)
     os.kill(os.getpid(), signal.SIGKILL)
 
 
@@ -95,11 +96,12 @@ async def _serve(options: argparse.Namespace) -> None:
     ended = asyncio.Event()
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, ended.set)
     host = LoopHost(on_fatal=lambda reason, error: ended.set())
-    file = HistoryFile(options.data / "history")
+    file = HistoryFile(options.data / "history", partial(_end, "DuckDB has had a fatal error"))
+    hung = partial(_end, "a query kept running after its timeout")
     store = HistoryStore(file, keep_days=options.keep_days, parquet=not options.no_parquet)
     host.spawn(lambda: HistoryWriter(store), WRITER)
     host.spawn(lambda: HistoryReader(HistoryReading(file)), READER)
-    host.spawn(lambda: Queries(HistorySql(file, hung=_end_hung)), QUERIES)
+    host.spawn(lambda: Queries(HistorySql(file, hung=hung)), QUERIES)
     directory = os.open(options.run, os.O_PATH | os.O_DIRECTORY)
     link = Link(
         host,

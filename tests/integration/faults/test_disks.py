@@ -4,12 +4,16 @@ from __future__ import annotations
 
 import os
 import subprocess
+import threading
 import time
 from collections.abc import Iterator
+from contextlib import closing
 from pathlib import Path
 
+import duckdb
 import pytest
 
+from actors.backends.history.file import HistoryFile
 from tests.integration.faults.stream import Stream
 from tests.integration.node_process import NodeProcess, Refused, running, until
 from tests.parts import need
@@ -147,6 +151,21 @@ def test_a_history_without_room_waits_quietly_and_leaves_no_debris(
         node.call("POST", "/query", query)
         assert node.log().count("history process exited") == 1 and "Traceback" not in node.log()
         assert not list(node.data.glob("history/*aside*"))
+
+
+def test_a_history_asks_to_be_reopened_after_a_checkpoint_without_room(small_disk: Path) -> None:
+    broken = threading.Event()
+    with closing(HistoryFile(small_disk / "history", broken.set)) as file:
+        file.connection.execute("create table t as select random() from range(100000)")
+        filler = fill(small_disk)
+        with pytest.raises(duckdb.FatalException):
+            file.connection.execute("checkpoint")
+        filler.unlink()
+        with pytest.raises(duckdb.FatalException), file.transaction() as connection:
+            connection.execute("delete from t")
+    assert broken.is_set()
+    with closing(HistoryFile(small_disk / "history")) as file:
+        assert file.connection.execute("select count(*) from t").fetchone() == (100000,)
 
 
 @pytest.mark.parametrize("directory", ["log", "events"])
