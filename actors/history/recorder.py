@@ -358,8 +358,9 @@ class History(StoreActor):
             yield Ask(addresses.REPLICA, Barrier(), _CaughtUp(), timeout_s=None)
             return
         self._stored = message.position
-        self._busy = self._is_down = False
+        self._busy = False
         if batch is not None and message.position == batch.position:
+            self._is_down = False  # on a full disk, it reports its position but stores nothing
             self.rows += len(batch.items)
             for _ in range(min(self._sent, len(self._samples))):
                 self._samples.popleft()

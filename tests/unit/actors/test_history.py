@@ -8,6 +8,7 @@ import pytest
 
 from actors import addresses, limits
 from actors.core.history.history import Position
+from actors.core.history.history_port import HistoryLost, Stored
 from actors.model import keys
 from actors.model.job import TERMINAL
 from tests.sim.node import history as sim_history
@@ -62,6 +63,15 @@ def test_a_history_that_is_down_for_long_costs_records_not_the_store(
     assert len(kept(sim, jobs)) == 2
     assert sim.node.actor(addresses.EVICTOR).gates["job"].unrecorded == 3
     assert "are deleted without being recorded" in caplog.text
+
+
+def test_writes_that_keep_failing_are_logged_once(caplog: pytest.LogCaptureFixture) -> None:
+    sim = started(3)
+    for _ in range(3):
+        for answer in (HistoryLost("no space"), Stored(Position())):
+            sim.machine.host.tell(addresses.HISTORY, answer)
+    sim.run_until(lambda: False, 1.0)
+    assert caplog.text.count("no space") == 1
 
 
 def test_a_history_that_begins_anew_gets_what_the_store_still_has(
