@@ -137,6 +137,21 @@ def test_a_node_starts_again_on_a_disk_that_has_no_byte_free(small_disk: Path) -
         assert node.call("GET", f"/nodes/{node.call('GET', '/status')['node']}/disk")["items"]
 
 
+def test_a_node_starts_again_without_free_inodes_and_says_so(small_disk: Path) -> None:
+    subprocess.run(["mount", "-o", "remount,nr_inodes=2000", small_disk], check=True)
+    with running(small_disk / "data") as node:
+        node.ended(node.submit(cmd="true"))
+        node.kill()
+        for number in range(os.statvfs(small_disk).f_favail):
+            (small_disk / f"empty-{number}").touch()
+        node.start()
+        until(lambda: "too few free inodes" in str(node.call("GET", "/nodes")))
+        for file in small_disk.glob("empty-*"):
+            file.unlink()
+        until(lambda: not node.call("GET", "/status")["read_only"])
+        assert node.ended(node.submit(cmd="true"))["state"] == "succeeded"
+
+
 def test_a_history_without_room_waits_quietly_and_leaves_no_debris(
     small_disk: Path, tmp_path: Path
 ) -> None:
