@@ -141,3 +141,14 @@ def test_a_function_runs_once_for_each_argument(node, tmp_path):
     done = python(node, tmp_path, "program.py")
     assert done.stdout == "2\n", done.stderr
     assert "cache" in done.stderr.splitlines()[-1], "a map has no stable jobs to cache"
+
+
+@pytest.mark.slow
+def test_the_key_covers_the_contents_of_a_dataset(jobctl, tmp_path):
+    spec = cached("head photos/a", name="look", files=[{"dataset": "photos"}])
+    (tmp_path / "job.json").write_text(json.dumps(spec))
+    (tmp_path / "photos").mkdir()
+    for text, said in (("cat", "cat"), ("cut", "cut"), ("cat", "reused the cached result")):
+        (tmp_path / "photos" / "a").write_text(text)
+        jobctl("dataset", "push", "photos", "photos")
+        assert said in jobctl("run", "-f", "job.json")

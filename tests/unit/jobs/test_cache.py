@@ -18,13 +18,15 @@ from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.cache import Cache
 from actors.model.codec import SCHEMA, encode
+from actors.model.dataset import Dataset
 from actors.model.ids import make_id
 from actors.model.job import Output
+from actors.model.job_files import FileSource
 from actors.model.level import Level
 from actors.model.secret import Secret
 from actors.model.spec import Trigger
 from tests.unit.jobs.given import Given
-from tests.unit.jobs.test_files import KEPT, A, evict, leave
+from tests.unit.jobs.test_files import KEPT, A, B, evict, leave, store
 
 HOUR = Cache(3_600_000)
 REFRESH = Cache(HOUR.ttl_ms, refresh=True)
@@ -131,6 +133,20 @@ def test_no_result_crosses_the_change_of_a_secret(given):
     put_secret(given)
     assert "because a secret changed" in given.job(succeed(given, overtaken, 2)).detail
     assert given.state.count("cache/") == 1
+
+
+def test_the_key_covers_the_contents_of_a_dataset(given):
+    def push(digest):
+        store(given, digest)
+        given.commit(Txn((), ((keys.dataset("photos"), encode(Dataset(digest, 1, 1, "", 0))),)))
+
+    files = (FileSource(dataset="photos"),)
+    push(A)
+    run(given, files=files)
+    push(B)
+    assert "its files changed" in why(given, files=files)
+    push(A)
+    assert "cache hit" in why(given, files=files)
 
 
 def test_artifacts_outlive_their_job_but_need_a_holder_that_is_up(given):
