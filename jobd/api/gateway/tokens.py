@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from actors.core.cluster import node_tokens
 from actors.core.dag.narrow import seats_of
+from actors.core.security import expired_tokens
 from actors.core.store.txn import Txn, absent
 from actors.model import keys
 from actors.model.codec import encode
@@ -48,7 +49,8 @@ class Tokens:
         now_ms = self._now_ms()
         token = Token(name, hash_secret(secret), scopes, now_ms, expires_ms, node, only)
         key = keys.token(token_id)
-        txn = Txn((absent(key),), ((key, encode(token)),), now_ms=now_ms)
+        ops = ((key, encode(token)), *expired_tokens.deletions(self._state, now_ms))
+        txn = Txn((absent(key),), ops, now_ms=now_ms)
         written, made = await self._repeats.write(lambda: txn, request, made=token_id)
         text = None if written.replayed else format_token(token_id, secret)
         return MintedToken(made, text, written)
