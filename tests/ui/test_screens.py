@@ -34,6 +34,7 @@ SCREENS = {
     "Hooks": ("starts pipeline report", "react", "no matching events"),
     "Events": (MARKUP,),
     "Topics": ("1 topic", "notes", "in sync"),
+    "Datasets": ("There are no datasets",),
     "Modules": ("1 module", "page.js", MARKUP),
     "Key-value": ("1 namespace", "pages", "home"),
     "SQL": ("Run query",),

@@ -15,7 +15,7 @@ export const SCREENS: Record<string, string>[] = [
     Events: "/events",
     Topics: "/topics",
   },
-  { Modules: "/modules", "Key-value": "/kv", SQL: "/sql" },
+  { Datasets: "/datasets", Modules: "/modules", "Key-value": "/kv", SQL: "/sql" },
   { Cluster: "/cluster", GPUs: "/gpus", Pools: "/pools", Actors: "/actors" },
   { Secrets: "/secrets", Tokens: "/tokens", Audit: "/audit" },
 ];
