@@ -14,3 +14,4 @@ class Invite(msgspec.Struct, frozen=True, array_like=True):
     created_ms: int
     expires_ms: int
     only: tuple[str, ...] = ()
+    creators: tuple[str, ...] = ()  # as in a token

@@ -25,6 +25,7 @@ class JoinToken(msgspec.Struct, frozen=True, array_like=True):
     created_ms: int
     expires_ms: int
     key: bytes = b""
+    creators: tuple[str, ...] = ()  # as in a token
 
     def accepts(self, secret: str, now_ms: int) -> bool:
         """Return whether the secret is this token's and it is still valid; in constant time."""

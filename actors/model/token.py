@@ -20,7 +20,8 @@ GRANT_RE: Final = re.compile(f"(pipeline|trigger)/{NAME_RE.pattern}")
 class Token(msgspec.Struct, frozen=True, array_like=True):
     """token/<id>. An `expires_ms` of 0 means never. A node's admin token names it in `node`.
 
-    `node` needs no newer schema, because the releases that don't know it never rewrite a token.
+    `node` and `creators` need no newer schema. The releases that don't know them never rewrite a
+    token that has them, and a mixed cluster must be able to create tokens.
     """
 
     name: str
@@ -30,6 +31,7 @@ class Token(msgspec.Struct, frozen=True, array_like=True):
     expires_ms: int = 0
     node: str = ""
     only: tuple[str, ...] = ()  # the grants of a narrow token, which has no scopes
+    creators: tuple[str, ...] = ()  # the ids of the tokens that it comes from, the oldest first
 
     def accepts(self, secret: str, now_ms: int) -> bool:
         """Return whether the secret is correct and the token unexpired, in constant time."""

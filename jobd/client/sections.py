@@ -165,9 +165,13 @@ class Tokens(Section[C]):
         return operation("create_invite", reads_as(NewInvite), body=body, key=mint_key())
 
     @verb
-    def revoke(self, token_id: str) -> Operation[None]:
-        """Revoke a token. Raises NotFound."""
-        return operation("revoke_token", nothing, params={"id": token_id}, again="once")
+    def revoke(self, token_id: str, *, recursive: bool = False) -> Operation[None]:
+        """Revoke a token and its unused invites. Raises NotFound.
+
+        `recursive` also revokes the tokens that it has created, except for this client's token.
+        """
+        params, query = {"id": token_id}, {"recursive": "true"} if recursive else {}
+        return operation("revoke_token", nothing, params=params, query=query, again="once")
 
 
 class Members(Section[C]):

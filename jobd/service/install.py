@@ -185,6 +185,8 @@ def _say_next_steps(
     say("\nTo use the cluster as an admin, run this on your laptop:")
     say(_use_of(person, "jobctl login", LOGIN_NOTES))
     say("\nEach invite works once, within 24 hours. Keep them secret. `jobctl invite` makes more.")
+    say("\nKeep a spare login in case you lose the laptop. Run this command there, and save its")
+    say("output in your password manager: `jobctl context export --name spare --scope admin`")
 
 
 def _use_of(made: dict[str, str], command: str, notes: tuple[str, ...]) -> str:

@@ -50,7 +50,14 @@ JOIN_TYPES = (JoinCluster, Joined)
 
 
 def mint(
-    view: View, token_id: str, secret: str, *, key: bytes, expires_ms: int, now_ms: int
+    view: View,
+    token_id: str,
+    secret: str,
+    *,
+    key: bytes,
+    expires_ms: int,
+    now_ms: int,
+    creators: tuple[str, ...] = (),
 ) -> Txn:
     """Return what makes a join token. Raises Busy above JOIN_TOKENS."""
     expired = [
@@ -62,7 +69,7 @@ def mint(
             remedy="revoke one with `jobctl cluster token revoke ID`, or wait until one expires",
         )
     place = keys.join_token(token_id)
-    token = JoinToken(hash_secret(secret), now_ms, expires_ms, key)
+    token = JoinToken(hash_secret(secret), now_ms, expires_ms, key, creators)
     return Txn((absent(place),), (*expired, (place, encode(token))), now_ms=now_ms)
 
 

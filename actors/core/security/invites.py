@@ -72,7 +72,9 @@ def accept(
     if invite.expires_ms <= now_ms:
         raise _rejected("this invite has expired")
     with_key = client_keys.put(view, invite_id, client_key, now_ms=now_ms) or Txn((), ())
-    made = Token(invite.name, token_hash, invite.scopes, now_ms, only=invite.only)
+    made = Token(
+        invite.name, token_hash, invite.scopes, now_ms, only=invite.only, creators=invite.creators
+    )
     return Txn(
         (at(key, entry.revision), absent(keys.token(invite_id)), *with_key.checks),
         ((key, None), (keys.token(invite_id), encode(made)), *with_key.ops),

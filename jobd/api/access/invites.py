@@ -54,7 +54,7 @@ class NewInvite(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class InviteView(msgspec.Struct, frozen=True, kw_only=True):
-    """A person's invite without its secret."""
+    """A person's invite without its secret. `created_by` is as for a token."""
 
     id: str
     name: str
@@ -62,6 +62,7 @@ class InviteView(msgspec.Struct, frozen=True, kw_only=True):
     created_at: Stamp
     expires_at: Stamp
     only: tuple[str, ...] = ()
+    created_by: tuple[str, ...] = ()
 
 
 class InvitePage(Page[InviteView], frozen=True):
@@ -96,6 +97,7 @@ async def list_invites(call: Call[ReadQuery, None]) -> Reply:
             name=entry.noun.name,
             scopes=entry.noun.scopes,
             only=entry.noun.only,
+            created_by=entry.noun.creators,
             created_at=stamp(entry.noun.created_ms),
             expires_at=stamp(entry.noun.expires_ms),
         )

@@ -32,7 +32,10 @@ class TokenBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class TokenView(msgspec.Struct, frozen=True, kw_only=True):
-    """A token without its secret. A narrow token has grants in `only` instead of `scopes`."""
+    """A token without its secret. A narrow token has grants in `only` instead of `scopes`.
+
+    `created_by` has the ids of the tokens that it comes from, and ends with its direct creator.
+    """
 
     id: str
     name: str
@@ -41,6 +44,13 @@ class TokenView(msgspec.Struct, frozen=True, kw_only=True):
     expires_at: Stamp | None
     revision: int
     only: tuple[str, ...] = ()
+    created_by: tuple[str, ...] = ()
+
+
+class RevokeQuery(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """`recursive` also revokes the tokens that the token has created, directly or indirectly."""
+
+    recursive: bool = False
 
 
 class TokenPage(Page[TokenView], frozen=True):
@@ -73,6 +83,7 @@ async def list_tokens(call: Call[ReadQuery, None]) -> Reply:
                 expires_at=stamp_or_none(token.expires_ms),
                 revision=entry.revision,
                 only=token.only,
+                created_by=token.creators,
             )
         )
     return Reply(TokenPage(items, None))
@@ -100,12 +111,18 @@ async def create_token(call: Call[ChangeQuery, TokenBody]) -> Reply:
     return once(minted.written, value, etag=minted.written.revision)
 
 
-async def revoke_token(call: Call[ChangeQuery, Any]) -> Reply:
+async def revoke_token(call: Call[RevokeQuery, Any]) -> Reply:
     """Revoke an API token, or withdraw the unused invite with this id. Supports `If-Match`.
 
-    If the token comes from a login, its client key is revoked too.
+    The client key of its login, and the unused invites and join tokens that come from it, are
+    revoked too. The caller's token and the credentials that the caller has created are exempt.
     """
-    revision = await call.gateway.tokens.revoke(call.path("id"), if_match=call.if_match)
+    revision = await call.gateway.tokens.revoke(
+        call.path("id"),
+        if_match=call.if_match,
+        caller=call.principal.token_id,
+        recursive=call.query.recursive,
+    )
     return Reply(revision=revision)
 
 
@@ -133,6 +150,8 @@ ROUTES: Final = (
         "admin",
         revoke_token,
         "Revoke a token",
+        query=RevokeQuery,
+        errors=("conflict",),
         status=204,
         conditional=True,
     ),

@@ -24,11 +24,12 @@ class JoinTokenBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class JoinTokenView(msgspec.Struct, frozen=True, kw_only=True):
-    """A join token without its secret."""
+    """A join token without its secret. `created_by` is as for an API token."""
 
     id: str
     created_at: Stamp
     expires_at: Stamp
+    created_by: tuple[str, ...] = ()
 
 
 class JoinTokenPage(Page[JoinTokenView], frozen=True):
@@ -42,7 +43,9 @@ async def list_join_tokens(call: Call[ReadQuery, None]) -> Reply:
         token = entry.noun
         if token.expires_ms > call.clock():
             created, expires = stamp(token.created_ms), stamp(token.expires_ms)
-            view = JoinTokenView(id=keys.last(key), created_at=created, expires_at=expires)
+            view = JoinTokenView(
+                id=keys.last(key), created_at=created, expires_at=expires, created_by=token.creators
+            )
             items.append(view)
     return Reply(JoinTokenPage(items, None))
 

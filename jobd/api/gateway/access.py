@@ -6,6 +6,7 @@ import secrets
 from typing import Final, NamedTuple
 
 from actors import limits
+from actors.core import revocation
 from actors.core.cluster import joining
 from actors.core.security import authority, invites
 from actors.core.security.invite_text import NodeInvite, PersonInvite
@@ -61,7 +62,10 @@ class Access:
     ) -> Invited:
         """Create an invite for a person. Raises Conflict, Unavailable, Busy."""
         invite_id, secret, now_ms = self._repeats.new_id(), secrets.token_bytes(32), self._now_ms()
-        stored = Invite(name, scopes, hash_secret(secret.hex()), now_ms, now_ms + ttl_ms, only)
+        creators = revocation.creators(self._state, request.owner, now_ms)
+        stored = Invite(
+            name, scopes, hash_secret(secret.hex()), now_ms, now_ms + ttl_ms, only, creators
+        )
         await self._wait_for_a_certificate(invites.create(self._state, invite_id, stored))
         made: list[PersonInvite] = []
 

@@ -7,6 +7,7 @@ from collections.abc import Callable
 
 import msgspec
 
+from actors.core import revocation
 from actors.core.cluster import joining, membership, node_state, node_tokens
 from actors.core.cluster.absence import patience_ms
 from actors.core.cluster.peers import Peers
@@ -263,10 +264,17 @@ class Cluster:
         secret = secrets.token_hex(32)
         key, own_key = self._own.join_keys(secret)
         token_id, now_ms = self._new_id(), self._clock.now_ms()
+        creators = revocation.creators(self._state, request.owner, now_ms)
 
         def decide() -> Txn:
             return joining.mint(
-                self._state, token_id, secret, key=key, expires_ms=now_ms + ttl_ms, now_ms=now_ms
+                self._state,
+                token_id,
+                secret,
+                key=key,
+                expires_ms=now_ms + ttl_ms,
+                now_ms=now_ms,
+                creators=creators,
             )
 
         written, made = await self._repeats.write(decide, request, made=token_id)

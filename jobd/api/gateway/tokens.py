@@ -6,10 +6,11 @@ import secrets
 
 from msgspec.structs import replace
 
+from actors.core import revocation
 from actors.core.cluster import node_tokens
-from actors.core.dag.narrow import seats_of
 from actors.core.security import expired_tokens
 from actors.core.store.txn import Txn, absent
+from actors.errors import Conflict
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.token import Token, format_token, hash_secret
@@ -47,7 +48,8 @@ class Tokens:
         """
         token_id, secret = self._repeats.new_id(), secrets.token_hex(32)
         now_ms = self._now_ms()
-        token = Token(name, hash_secret(secret), scopes, now_ms, expires_ms, node, only)
+        creators = revocation.creators(self._state, request.owner, now_ms)
+        token = Token(name, hash_secret(secret), scopes, now_ms, expires_ms, node, only, creators)
         key = keys.token(token_id)
         ops = ((key, encode(token)), *expired_tokens.deletions(self._state, now_ms))
         txn = Txn((absent(key),), ops, now_ms=now_ms)
@@ -65,20 +67,42 @@ class Tokens:
         if isinstance(decide(), Txn):  # at most starts there is nothing to wait for
             await self._writer.write(decide)
 
-    async def revoke(self, token_id: str, *, if_match: int | None = None) -> int:
-        """Delete a token with its client key and its seats, or the unused invite with this id.
+    async def revoke(
+        self,
+        token_id: str,
+        *,
+        if_match: int | None = None,
+        caller: str = "",
+        recursive: bool = False,
+    ) -> int:
+        """Delete a token and its unused invites, or the unused invite with this id.
 
-        Raises NotFound, PreconditionFailed.
+        `recursive` also deletes the tokens that come from it, even if it has been revoked already.
+        Raises NotFound, PreconditionFailed, Conflict.
         """
-        invite, client_key = keys.invite(token_id), keys.client_key(token_id)
+        if recursive and caller == token_id:
+            raise Conflict(
+                "a token can't revoke itself recursively", remedy="Use another admin token."
+            )
+        state, invite = self._state, keys.invite(token_id)
+
+        def sweep() -> Txn | None:
+            return revocation.sweep(
+                state, token_id, caller=caller, recursive=recursive, now_ms=self._now_ms()
+            )
 
         def decide() -> Txn:
-            stored = keys.token(token_id) if self._state.get(invite) is None else invite
-            txn = deletion(self._state, stored, f"token {token_id}", if_match, self._now_ms())
-            more: list[str] = [client_key] if self._state.get(client_key) is not None else []
-            token = self._state.get(keys.token(token_id))
-            if token is not None and token.noun.only:
-                more += seats_of(token_id)  # all of them: another node may be filling a seat
-            return replace(txn, ops=(*txn.ops, *((key, None) for key in more)))
+            stored = keys.token(token_id) if state.get(invite) is None else invite
+            offspring = sweep()
+            if offspring and state.get(stored) is None and if_match is None:
+                return offspring
+            txn = deletion(state, stored, f"token {token_id}", if_match, self._now_ms())
+            more = (*revocation.belongings(state, token_id), *(offspring.ops if offspring else ()))
+            return replace(txn, ops=(*txn.ops, *more))
 
-        return await self._writer.write(decide, frees=True)
+        if caller == token_id:  # it can't write again, so its only transaction has to find all
+            await self._writer.catch_up()
+        revision = await self._writer.write(decide, frees=True)
+        while caller != token_id and sweep():
+            revision = await self._writer.write(lambda: sweep() or state.revision, frees=True)
+        return revision

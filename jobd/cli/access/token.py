@@ -6,7 +6,9 @@ from typing import Any, Final
 
 import click
 
+from jobd.cli.base.client import Client, Refused
 from jobd.cli.base.complete import TOKEN
+from jobd.cli.base.failure import CREDENTIAL, too_old
 from jobd.cli.base.output import Column, age, note, output_option, print_items, print_one
 from jobd.cli.base.session import Session, pass_session
 
@@ -44,6 +46,11 @@ _TOKENS: Final[tuple[Column, ...]] = (
     ("AGE", lambda item: age(item["created_at"])),
     ("EXPIRES", lambda item: item["expires_at"] or "never"),
 )
+_CREDENTIALS: Final = {
+    "invite": "/invites",
+    "join-token": "/cluster/join-tokens",
+    "token": "/tokens",
+}
 
 
 @click.group()
@@ -93,17 +100,63 @@ def create(
 @pass_session
 def list_(session: Session, form: str) -> None:
     """List API tokens, without their secret values."""
-    print_items(form, session.client.get("/tokens"), kind="token", columns=_TOKENS)
+    page = session.client.get("/tokens")
+    names = {item["id"]: item["name"] for item in page["items"]}
+
+    def creator(item: dict[str, Any]) -> str:
+        chain = item.get("created_by")  # older nodes lack the field
+        return f"{chain[-1]} ({names.get(chain[-1], 'revoked')})" if chain else ""
+
+    print_items(form, page, kind="token", columns=_TOKENS, wide=(("CREATED BY", creator),))
 
 
 @token.command()
 @click.argument("token_id", metavar="ID", type=TOKEN)
+@click.option(
+    "--recursive",
+    is_flag=True,
+    help="Also revoke the tokens that it has created, directly or indirectly, except for yours.",
+)
 @pass_session
-def revoke(session: Session, token_id: str) -> None:
+def revoke(session: Session, token_id: str, recursive: bool) -> None:
     """Revoke the API token with this id.
 
-    Its sessions end too. Tokens, invites and definitions that it has created keep working; `jobctl
-    audit --actor ID` lists those changes.
+    Its sessions, login links and unused invites end too. The tokens that it has created are listed,
+    and stay valid unless you add --recursive, which you can also do later. Its jobs and definitions
+    keep working; `jobctl audit --actor ID` lists them.
     """
-    session.client.request("DELETE", f"/tokens/{token_id}")
+    client = session.client
+    before = _offspring(client, token_id)
+    try:
+        client.request(
+            "DELETE", f"/tokens/{token_id}", query={"recursive": "true"} if recursive else {}
+        )
+    except Refused as refusal:
+        if refusal.status == 400 and "recursive" in refusal.cause:
+            raise too_old("recursive revocation") from None
+        raise
     note(f"token/{token_id} revoked")
+    try:
+        left = _offspring(client, token_id)
+    except Refused as refusal:
+        if refusal.exit_code != CREDENTIAL:
+            raise
+        left = [each for each in before if each.startswith("token/")]  # it has revoked itself
+    for each in sorted(set(before) - set(left)):
+        note(f"{each} revoked")
+    if left:
+        note(
+            "These credentials come from it, and are still valid:", *(f"  {each}" for each in left)
+        )
+    if left and not recursive:
+        note(f"To revoke all but your own, run `jobctl token revoke --recursive {token_id}`.")
+
+
+def _offspring(client: Client, token_id: str) -> list[str]:
+    """Describe each credential that comes from a token."""
+    return [
+        f"{kind}/{item['id']}" + (f" ({item['name']}: {allowed(item)})" if "name" in item else "")
+        for kind, path in _CREDENTIALS.items()
+        for item in (client.find(path) or {"items": ()})["items"]  # older nodes have no invites
+        if token_id in item.get("created_by", ())
+    ]

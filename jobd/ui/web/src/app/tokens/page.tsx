@@ -69,10 +69,12 @@ function allowedBy({ scopes, only }: TokenView) {
 
 function TokenTable() {
   const own = use(SessionContext)?.token_id;
+  const tokens = useApi("/tokens");
+  const nameOf = (id = "") => tokens.data?.items.find((token) => token.id === id)?.name ?? id;
   return (
     <ListTable<TokenView>
       label="Tokens"
-      list={rowsOf(useApi("/tokens"), (page) => page.items)}
+      list={rowsOf(tokens, (page) => page.items)}
       keyOf={(row) => row.id}
       empty={
         <Empty command="jobctl token create ci --scope read --scope run">
@@ -83,6 +85,11 @@ function TokenTable() {
         { title: "Name", cell: (row) => <Value text={row.name} /> },
         { title: "Scopes", under: "Name", cell: (row) => <Value text={allowedBy(row)} /> },
         { title: "Id", width: 72, minor: true, cell: (row) => <Id id={row.id} /> },
+        {
+          title: "Created by",
+          minor: true,
+          cell: (row) => <Value text={nameOf(row.created_by?.at(-1))} />,
+        },
         numberColumn("Expires", (row) => (row.expires_at ? <Time at={row.expires_at} /> : "never")),
         numberColumn("Created", (row) => <Time at={row.created_at} />),
         actionColumn(({ id, name }) => (
@@ -105,7 +112,7 @@ export default function Tokens() {
     <Page
       title="Tokens"
       scope="admin"
-      summary="Tokens give people and programs access to the API. Revoking a token also ends its browser sessions."
+      summary="Tokens give people and programs access to the API. Revoking a token also ends its browser sessions and withdraws its unused invites."
       actions={<NewToken />}
     >
       <TokenTable />

@@ -1,0 +1,67 @@
+"""Record which tokens a credential comes from, and revoke a token with its offspring.
+
+A credential is a token, a person's invite or a join token. Rules:
+R1  A credential lists its whole chain of creators, so revoking a token in the middle of the chain
+    hides nothing. A chain that gets too long forgets a token that no longer works, if it has one.
+R2  Revoking a token withdraws the unused invites among its offspring. Its tokens may belong to
+    colleagues or programs, so only a recursive revocation deletes them.
+R3  The caller is exempt, and so is its own offspring. An owner's spare login usually comes from
+    the very laptop that was lost.
+R4  Every write checks that its token exists. So once a revocation has been applied, the view shows
+    all that the token has ever created, and repeating `sweep` until it returns None misses nothing.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from actors import limits
+from actors.core.dag.narrow import seats_of
+from actors.core.store.txn import Op, Txn
+from actors.core.store.view import View
+from actors.model import keys
+
+
+def creators(view: View, caller: str, now_ms: int) -> tuple[str, ...]:
+    """Return the chain of a credential that the token `caller` creates, the oldest first (R1)."""
+    entry = view.get(keys.token(caller))
+    if entry is None:  # the node itself, or authentication is off
+        return ()
+    chain = list(entry.noun.creators)
+    if len(chain) >= limits.TOKEN_CREATORS:
+        ended = (each for each in reversed(chain) if not _works(view, each, now_ms))
+        chain.remove(next(ended, chain[-1]))
+    return (*chain, caller)
+
+
+def _works(view: View, token_id: str, now_ms: int) -> bool:
+    entry = view.get(keys.token(token_id))
+    return entry is not None and not entry.noun.has_expired(now_ms)
+
+
+def belongings(view: View, token_id: str) -> list[Op]:
+    """Return the deletions of a token's client key and seats."""
+    client_key, token = keys.client_key(token_id), view.get(keys.token(token_id))
+    found: list[str] = [client_key] if view.get(client_key) is not None else []
+    if token is not None and token.noun.only:
+        found += seats_of(token_id)  # all of them: another node may be filling a seat
+    return [(key, None) for key in found]
+
+
+def sweep(view: View, token_id: str, *, caller: str, recursive: bool, now_ms: int) -> Txn | None:
+    """Return the deletion of the next part of a token's offspring, or None if none is left."""
+    ops: list[Op] = []
+    for key, chain in _credentials(view, with_tokens=recursive):
+        own_id = keys.last(key)
+        if token_id in chain and caller not in (*chain[chain.index(token_id) + 1 :], own_id):
+            ops += [(key, None), *belongings(view, own_id)]
+        if len(ops) >= limits.TXN_OPS // 2:  # the rest is for seats, and for the token itself
+            break
+    return Txn((), tuple(ops), now_ms=now_ms) if ops else None
+
+
+def _credentials(view: View, *, with_tokens: bool) -> Iterator[tuple[str, tuple[str, ...]]]:
+    yield from ((key, entry.noun.creators) for key, entry in view.scan(keys.INVITES))
+    yield from ((key, entry.noun.creators) for key, entry in view.scan(keys.JOIN_TOKENS))
+    if with_tokens:
+        yield from ((key, entry.noun.creators) for key, entry in view.scan(keys.token("")))

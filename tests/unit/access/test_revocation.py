@@ -1,0 +1,139 @@
+"""Revoking a token reaches the credentials that come from it, even at a node that lags."""
+
+from __future__ import annotations
+
+import msgspec
+import pytest
+
+from actors import limits
+from actors.core.security.invite_text import parse_person_invite
+from actors.errors import Conflict, NotFound, Unauthenticated
+from actors.model import keys
+from actors.model.codec import decode, encode
+from actors.model.token import Token
+from jobd.api.routing.principal import LOCAL, Principal
+from tests.unit.cli.conftest import jobctl, served  # noqa: F401
+from tests.unit.cluster.doors import Node, run
+from tests.unit.cluster.test_lagging_node import refused, serves_tls
+
+ADMIN = {"scopes": ["admin"]}
+
+
+async def token(node: Node, name: str, by: Principal = LOCAL) -> Principal:
+    made = await node.ask("create_token", {"name": name} | ADMIN, principal=by)
+    return Principal(made.value.id, ("admin",))
+
+
+async def invite(node: Node, name: str, by: Principal) -> dict[str, str]:
+    """Return the body with which a new invite is accepted."""
+    made = (await node.ask("create_invite", {"name": name} | ADMIN, principal=by)).value
+    secret = parse_person_invite(made.invite).secret.hex()
+    return {"id": made.id, "secret": secret, "token_hash": "7a" * 32, "key": secret}
+
+
+async def revoke(node: Node, target: Principal, by: Principal = LOCAL, **query: str) -> None:
+    await node.ask("revoke_token", id=target.token_id, principal=by, query=tuple(query.items()))
+
+
+def names(node: Node, kind: str = "token/") -> set[str]:
+    return {entry.noun.name for _, entry in node.state.scan(kind)}
+
+
+@pytest.mark.parametrize("by_itself", [False, True])
+def test_unused_invites_are_withdrawn_and_tokens_stay(by_itself: bool) -> None:
+    async def scenario(a: Node, b: Node) -> None:
+        serves_tls(a)
+        root = await token(a, "root")
+        laptop = await token(a, "laptop", root)
+        b.replica.lags = True
+        ci = await token(a, "ci", laptop)
+        unused = [await invite(a, "unused", by) for by in (laptop, ci)]
+        await invite(a, "unrelated", root)
+        await a.ask("create_join_token", {}, principal=laptop)
+        link = await a.ask("create_login_link", principal=laptop)
+        await revoke(b, laptop, laptop if by_itself else root)
+        for body in unused:
+            await refused(a.ask("accept_invite", body), Unauthenticated)
+        await refused(a.gateway.logins.start(link.value.code), Unauthenticated)
+        assert (names(a), names(a, keys.INVITES)) == ({"root", "ci"}, {"unrelated"})
+        assert not a.state.count("jointoken")
+
+    run(scenario)
+
+
+@pytest.mark.parametrize("is_revoked_already", [False, True])
+def test_a_recursive_revocation_spares_only_the_caller(is_revoked_already: bool) -> None:
+    async def scenario(a: Node, b: Node) -> None:
+        serves_tls(a)
+        laptop = await token(a, "laptop")
+        spare = await token(a, "spare", laptop)
+        await token(a, "new-laptop", spare)
+        b.replica.lags = True
+        middle = await token(a, "middle", laptop)
+        await a.ask("accept_invite", await invite(a, "hidden", middle))
+        await revoke(a, middle, laptop)
+        await refused(revoke(a, laptop, laptop, recursive="true"), Conflict)
+        if is_revoked_already:
+            await revoke(a, laptop, spare)
+        await revoke(b, laptop, spare, recursive="true")
+        assert names(a) == {"spare", "new-laptop"}
+        assert not a.state.count("clientkey")
+        await refused(revoke(a, laptop, spare, recursive="true"), NotFound)
+
+    run(scenario)
+
+
+def test_more_tokens_than_a_transaction_can_delete() -> None:
+    async def scenario(a: Node, _: Node) -> None:
+        laptop = await token(a, "laptop")
+        for _number in range(limits.TXN_OPS + 1):
+            await token(a, "many", laptop)
+        await revoke(a, laptop, recursive="true")
+        assert not names(a)
+
+    run(scenario)
+
+
+@pytest.mark.limits(TOKEN_CREATORS=3)
+def test_a_long_chain_forgets_revoked_tokens_first() -> None:
+    async def scenario(a: Node, _: Node) -> None:
+        chain = [await token(a, "t0")]
+        for number in range(1, 6):
+            chain.append(await token(a, f"t{number}", chain[-1]))
+            if number == 2:
+                await revoke(a, chain[1])
+        last = a.state.get(keys.token(chain[-1].token_id)).noun
+        assert last.creators == tuple(chain[number].token_id for number in (0, 2, 4))
+        await revoke(a, chain[2], recursive="true")
+        assert names(a) == {"t0"}
+
+    run(scenario)
+
+
+@pytest.mark.parametrize(
+    ("kind", "fields"),
+    [
+        ("token", ["ci", b"hash", ["run"], 1, 0]),
+        ("invite", ["ada", ["run"], b"hash", 1, 2]),
+        ("jointoken", [b"hash", 1, 2, b""]),
+    ],
+)
+def test_the_records_of_earlier_releases_have_no_creators(kind: str, fields: list) -> None:
+    assert decode(kind, b"\x01" + msgspec.msgpack.encode(fields)).creators == ()
+
+
+def test_a_mixed_cluster_can_store_creators() -> None:
+    assert encode(Token("ci", b"", ("run",), 1, creators=("a",)))[0] == 1
+
+
+@pytest.mark.parametrize("by_itself", [False, True])
+def test_jobctl_lists_the_tokens_that_stay_valid(jobctl, by_itself: bool) -> None:  # noqa: F811
+    text = jobctl("token", "create", "laptop", "--scope", "admin").out.decode().strip()
+    laptop, as_laptop = text.split("_")[1], ("--token", text)
+    jobctl(*as_laptop, "token", "create", "ci", "--scope", "run")
+    assert f"{laptop} (laptop)".encode() in jobctl("token", "list", "-o", "wide").out
+    ran = jobctl(*(as_laptop if by_itself else ()), "token", "revoke", laptop)
+    assert ran.code == 0
+    assert "(ci: run)" in ran.err.partition("still valid")[2]
+    assert f"{laptop} (revoked)".encode() in jobctl("token", "list", "-o", "wide").out
+    assert jobctl(*ran.err.split("`")[1].split()[1:]).err.endswith("(ci: run) revoked\n")
