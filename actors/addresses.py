@@ -61,6 +61,7 @@ TOPIC_WRITER: Final = "/topic_writer"
 TRIGGERS: Final = "/triggers"
 TUNNELS: Final = "/tunnels"
 WAKEUPS: Final = "/wakeups"
+WANTED_NODES: Final = "/wanted_nodes"
 
 
 def partition(partition_id: str) -> str:

@@ -143,6 +143,11 @@ class Scheduler(StoreActor):
         return self._waiting.backlog.shapes()
 
     @property
+    def samples(self) -> Iterator[tuple[str, JobSpec]]:
+        """The id and the spec of each kind of job that waits for capacity or for files."""
+        return self._waiting.samples()
+
+    @property
     def room(self) -> NodeRoom:
         """The node's total and free capacity."""
         return self._room_beside(self._held.taken.values())

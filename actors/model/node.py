@@ -42,6 +42,7 @@ class NodeRecord(msgspec.Struct, frozen=True, array_like=True):
 
     The fields from `version` to `last_change` need no schema version, since they matter while it is
     still low. If an older node drops them in a rewrite, the node itself writes them again.
+    Neither does `wanted_ms`, whose loss only repeats an event early.
     """
 
     name: str
@@ -60,3 +61,4 @@ class NodeRecord(msgspec.Struct, frozen=True, array_like=True):
     version: str = ""  # of JobD
     remote_upgrades: bool = False  # its owner allows them, so the cluster's level waits for it
     last_change: EndedChange | None = None
+    wanted_ms: int = 0  # the time of its last `jobd:node:wanted`

@@ -83,6 +83,7 @@ def describe(view: View, node: str, said: NodeRecord, *, now_ms: int) -> Txn | N
             gpus_paused_until_ms=kept.gpus_paused_until_ms,
             profile=said.profile or kept.profile,
             last_change=kept.last_change,
+            wanted_ms=kept.wanted_ms,
         )
     return _put(view, node, said, now_ms)
 

@@ -87,6 +87,10 @@ class Backlog:
         """Yield a spec of each shape, with the number of its entries."""
         return ((spec, len(queue)) for spec, queue in self._queues.values())
 
+    def heads(self) -> Iterator[Pending]:
+        """Yield the best entry of each shape."""
+        return (next(queue.best_first(self._now_ms)) for _, queue in self._queues.values())
+
     def before_new(self, entry: Pending, now_ms: int) -> int:
         """Return how many entries that wait for GPUs would be ahead of a new entry."""
         now_ms = self._now_ms = max(self._now_ms, now_ms)

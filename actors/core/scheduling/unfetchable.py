@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from actors.core.job.files import holders_for
 from actors.core.store.view import View
 from actors.model import keys
@@ -26,6 +28,10 @@ class Unfetchable:
             tasks.discard(index)
             if not tasks:
                 del self._tasks[job_id]
+
+    def heads(self) -> Iterator[tuple[str, int]]:
+        """Yield each job with one of its waiting tasks."""
+        return ((job_id, next(iter(tasks))) for job_id, tasks in self._tasks.items())
 
     def fetchable(self, view: View) -> list[tuple[str, int]]:
         """Return the jobs and tasks that need not wait any longer."""

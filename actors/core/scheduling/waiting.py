@@ -13,6 +13,7 @@ from typing import Final
 from actors.core.job.checkpoint import bound_to, placed_there
 from actors.core.job.files import Holders, holders_for
 from actors.core.job.permits import first_full, key_hash
+from actors.core.job.work import load
 from actors.core.placement import Candidate, NodeRoom, Shape, fits, keeps_until_ms
 from actors.core.scheduling.backlog import Backlog
 from actors.core.scheduling.blocked import Blocked
@@ -112,6 +113,15 @@ class WaitingWork:
         entry = self._view.get(record_of(self._view, job_id, index))
         assert entry is not None, "what is placed is in the view"
         return placed_there(spec, bound_to(entry.noun, spec), self._now_ms())
+
+    def samples(self) -> Iterator[tuple[str, JobSpec]]:
+        """Yield the id and the spec of a job of each shape, and of jobs that wait for files."""
+        shapes = ((entry.job_id, entry.task_index) for entry in self.backlog.heads())
+        for heads in (shapes, self._unfetchable.heads()):
+            for job_id, index in islice(heads, _WINDOW):
+                work = load(self._view, job_id, index)  # the view may be ahead of the queue
+                if work is not None and work.record.state == "pending":
+                    yield job_id, self.wanted(job_id, index)
 
     def newest_children(self) -> list[Pending]:
         """Return the child jobs that may take a lent slot, the newest first."""

@@ -9,8 +9,9 @@ from typing import Final, TypeVar
 
 from actors import limits
 from actors.core.cluster.node_names import with_node_names
+from actors.core.scheduling.wanted import want
 from actors.core.server.starting import Connect, Step, Wait, next_step
-from actors.core.server.status import Server, server_named
+from actors.core.server.status import Server, node_of, server_named
 from actors.core.server.waiting import Explanation, Refusal, hopeless, too_late
 from actors.errors import Busy, Conflict, Forbidden, OutcomeUnknown, Unavailable
 from actors.model import keys
@@ -102,11 +103,21 @@ class Servers:
             if isinstance(step, Wait):
                 request.why = self._explain(step.job_id)
                 if refusal := hopeless(self._view, server, request.why, self._clock.now_ms()):
+                    await self._want_node(server)
                     return refusal
                 request.awaited = step.job_id if step.is_starting else request.awaited
                 await self._pause(request, _LOOK_S)
             else:
                 await self._start(request)
+
+    async def _want_node(self, server: Server) -> None:
+        """Announce that a request needs the node on which the server runs, if it is away."""
+        assert server.work is not None, "the request has waited for that job"
+        node, job_id = node_of(self._view, server.work), server.work.job_id
+        with suppress(Unavailable, OutcomeUnknown):  # the next request tries again
+            await self._writer.write(
+                lambda: want(self._view, node, job_id, self._clock.now_ms()), frees=True
+            )
 
     async def _start(self, request: _Request) -> None:
         with suppress(OutcomeUnknown):  # the next step shows whether a job was accepted

@@ -16,6 +16,7 @@ from actors.core.cluster.peers import Peers
 from actors.core.consensus.group import Group
 from actors.core.timing.cluster_clock import ClusterClock
 from actors.errors import StorageFailed
+from actors.homes.wanted_nodes import WantedNodes
 from actors.model.event import Event
 from actors.runtime import LoopHost
 from actors.store.event_bus import EventBus
@@ -129,6 +130,10 @@ def start_cluster(
             interval_ms=settings.heartbeat_interval_ms,
             timeout_ms=settings.failure_timeout_ms,
         ),
+    )
+    actors.spawn(
+        addresses.WANTED_NODES,
+        lambda: WantedNodes(state, peers, lambda: actors[addresses.SCHEDULER].samples),
     )
     actors.spawn(addresses.DIALLER, lambda: Dialler(state, links.follow))
     actors.spawn(addresses.FORMATION, lambda: Teller(directory.node_id, lambda: group.epoch))

@@ -40,6 +40,7 @@ from actors.homes.runs import RunHome
 from actors.homes.schedules import ScheduleHome
 from actors.homes.task_set import TaskSet
 from actors.homes.triggers import Triggers
+from actors.homes.wanted_nodes import WantedNodes
 from actors.model import keys
 from actors.model.codec import SCHEMA
 from actors.model.gpu import Card
@@ -202,6 +203,10 @@ class Process:
             at(name, addresses.pipeline_run("")),
             lambda address: PipelineRun(state, keys.last(address), homes),
             idle_s=_IDLE_S,
+        )
+        self._spawn(
+            addresses.WANTED_NODES,
+            lambda: WantedNodes(state, self.peers, lambda: self.actor(addresses.SCHEDULER).samples),
         )
         self._spawn(addresses.RUNS, lambda: RunHome(state, self.peers))
         self._spawn(

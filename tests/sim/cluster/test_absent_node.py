@@ -68,6 +68,20 @@ def test_a_pc_that_woke_has_the_time_of_the_cluster_and_takes_the_waiting_job():
     assert abs(ended.since_ms - home.host.true_ms) < 1_000
 
 
+def test_the_cluster_wants_the_pc_once_even_if_its_voters_restart():
+    home = Home()
+    home.leave("sleeps", 100)
+    home.run_for(35)
+    assert not home.told("jobd:node:wanted")
+    job_id = home.submit(gpu=GpuRequest())
+    home.wait(lambda: bool(home.told("jobd:node:wanted")), 3)
+    for voter in "ab":
+        home.crash(voter, back_s=1)
+        home.run_for(15)
+    assert home.until_ended(job_id, 60).state == "succeeded"
+    assert [event.data["job"] for event in home.told("jobd:node:wanted")] == [job_id]
+
+
 def test_the_attempt_is_given_up_when_the_wait_is_over_and_killed_when_the_pc_wakes():
     home = Home(wait_ms=125_000)
     job_id = home.train(600)

@@ -10,7 +10,7 @@
     pipeline: "triggered started completed failed cancelled",
     step: "started completed failed skipped",
     schedule: "fired missed skipped_overlap",
-    node: "joined draining changed left lost",
+    node: "joined draining changed left lost wanted",
     gpu: "ready cordoned yielding lost",
     broadcast: "started completed failed cancelled",
     leader: "changed",

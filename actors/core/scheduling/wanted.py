@@ -1,0 +1,90 @@
+"""Announce that work waits for a node that is away, so that a hook can wake its machine.
+
+Rules:
+W1  A node is wanted for pending work that it could run and no node that is up could, for pending
+    work whose files it holds, and for its own unfinished attempts.
+W2  A server that was running when its node left may be idle, so only a request wants that node.
+W3  A cordoned node is never wanted. Nor is a node in its first `NODE_WANTED_AFTER_S` away, when it
+    may be restarting or still shutting down.
+W4  The event and its time in the node's record are one transaction, which checks `at(node)`. So the
+    whole cluster emits at most one event for a node in each `NODE_WANTED_EVERY_S`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+
+from msgspec.structs import replace
+
+from actors import limits
+from actors.core.cluster.absence import recorded_room
+from actors.core.cluster.gpu_pause import paused_until_ms
+from actors.core.job.files import holders_for
+from actors.core.job.work import load_job, put
+from actors.core.placement import NodeRoom, fits
+from actors.core.store.txn import Txn, at
+from actors.core.store.view import View
+from actors.model import keys
+from actors.model.event import EventDraft
+from actors.model.spec import JobSpec
+
+
+def wakeable(view: View) -> dict[str, int]:
+    """Return the nodes that are away, each with the time from which it may be wanted (W3, W4)."""
+    found = {}
+    for key, session in view.scan(keys.SESSIONS):
+        record = view.get(keys.node(keys.last(key)))
+        if session.noun.state != "up" and record is not None and not record.noun.cordoned:
+            found[keys.last(key)] = max(
+                session.noun.since_ms + limits.NODE_WANTED_AFTER_S * 1000,
+                record.noun.wanted_ms + limits.NODE_WANTED_EVERY_S * 1000,
+            )
+    return found
+
+
+def awaited(view: View, pending: Iterable[tuple[str, JobSpec]], now_ms: int) -> dict[str, str]:
+    """Return the absent nodes for which work waits, each with the id of one such job (W1, W2)."""
+    away, found = wakeable(view), dict[str, str]()
+    up = {keys.last(key) for key, entry in view.scan(keys.SESSIONS) if entry.noun.state == "up"}
+    rooms = {node: room for node in (*away, *up) if (room := recorded_room(view, node))}
+    for job_id, spec in pending:
+        able = list(_able(view, rooms, spec))
+        needed = able if up.isdisjoint(able) else []
+        if spec.local_gpu is not None:
+            needed = [node for node in needed if not paused_until_ms(view, node, now_ms)]
+        for node in (*needed, *(holders_for(view, spec).away if able else ())):
+            if node in away:
+                found.setdefault(node, job_id)
+    for key, entry in view.scan(keys.ATTEMPTS):
+        if (node := entry.noun.node) in away and node not in found and not entry.noun.pool:
+            work = load_job(view, keys.attempt_parts(key)[0])
+            if work is not None and work.spec.server is None and not work.stopping:
+                found[node] = work.job_id
+    return found
+
+
+def _able(view: View, rooms: Mapping[str, NodeRoom], spec: JobSpec) -> Iterator[str]:
+    """Yield the nodes that could run a job while idle, or hand it to its pool."""
+    for node, room in rooms.items():
+        if spec.placement.pool is None:
+            if fits(spec, room):
+                yield node
+        elif (entry := view.get(keys.node(node))) and not entry.noun.cordoned:
+            profile = entry.noun.profile
+            if profile is not None and spec.placement.pool in profile.pools:
+                yield node
+
+
+def want(view: View, node: str, job_id: str, now_ms: int) -> Txn | None:
+    """Return the transaction that emits `jobd:node:wanted`, or None if the node isn't due."""
+    key, from_ms = keys.node(node), wakeable(view).get(node)
+    record, session = view.get(key), view.get(keys.session(node))
+    if record is None or session is None or from_ms is None or now_ms < from_ms:
+        return None
+    data = {"node": node, "name": record.noun.name, "job": job_id}
+    return Txn(
+        (at(key, record.revision), at(keys.session(node), session.revision)),
+        (put(key, replace(record.noun, wanted_ms=now_ms)),),
+        (EventDraft("jobd:node:wanted", key, data),),
+        now_ms=now_ms,
+    )
