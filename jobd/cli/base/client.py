@@ -39,7 +39,8 @@ HURRY_S: Final = 10.0  # of a node that may be frozen, while there are others to
 _REMEDIES: Final = {  # where the node's own is for those who write HTTP
     "unauthenticated": (
         "If your token has expired or was revoked, ask for a new token or invite. Pass a token "
-        "with --token or JOBD_TOKEN. The node's admin token is in admin.token in its data directory."
+        "with --token or JOBD_TOKEN. The node's admin token is in admin.token in its data "
+        "directory."
     ),
 }
 _CHECK_NETWORK: Final = "Check your network connection, and that the node is still running."
