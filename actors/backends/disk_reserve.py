@@ -2,7 +2,7 @@
 
 Normally the reserve is a file without a name, which takes no space in a copy of the data directory
 or after the node has exited. On a low disk it gets a name, so that it is there for the next start.
-A folder of empty files beside it holds back a few inodes.
+Empty files in the same folder hold back a few inodes.
 """
 
 from __future__ import annotations
@@ -21,11 +21,10 @@ _INODES: Final = 16
 
 
 class Reserve:
-    """The reserve at a path, if its file system supports that. Any thread may use it."""
+    """The reserve in a folder, if its file system supports that. Any thread may use it."""
 
     def __init__(self, path: Path) -> None:
         self._path = path
-        self._inodes = path.with_suffix(".inodes")
         self._lock = threading.Lock()
         self._fd: int | None = None
         self._size_bytes = 0
@@ -42,22 +41,20 @@ class Reserve:
                     self._fd = os.open(self._path.parent, os.O_TMPFILE | os.O_RDWR, 0o600)
                 os.posix_fallocate(self._fd, 0, whole)
                 self._size_bytes = whole
-                self._inodes.mkdir(mode=0o700, exist_ok=True)
+                self._path.mkdir(mode=0o700, exist_ok=True)
                 for number in range(_INODES):
-                    (self._inodes / str(number)).touch(mode=0o600)
+                    (self._path / str(number)).touch(mode=0o600)
             elif self._fd is not None and disk.free_bytes < whole // 2 < self._size_bytes:
                 os.ftruncate(self._fd, whole // 2)
                 self._size_bytes = whole // 2
             if self._fd is not None and disk.excess_bytes:
                 # Only with a `src_dir_fd`, which is unused here, does Python follow the link.
-                os.link(f"/proc/self/fd/{self._fd}", self._path, src_dir_fd=self._fd)
+                os.link(f"/proc/self/fd/{self._fd}", self._path / "space", src_dir_fd=self._fd)
 
     def release(self) -> None:
         """Give all of the space back."""
         self.close()
-        shutil.rmtree(self._inodes, ignore_errors=True)
-        with suppress(OSError):
-            self._path.unlink()
+        shutil.rmtree(self._path, ignore_errors=True)
 
     def close(self) -> None:
         """Give the space back, unless the next start may need it."""

@@ -29,7 +29,6 @@ from typing import Any, Final
 
 import msgspec
 
-from actors.backends.disk_reserve import Reserve
 from actors.core.cluster.lineage import Start, extended
 from actors.errors import DataDirectory, Unavailable
 from actors.model.ids import make_id
@@ -81,7 +80,7 @@ class NodeDirectory:
             check_writable(path)
             lock_fd = _lock(path)
             (path / "run" / "node.json").unlink(missing_ok=True)  # a killed process's
-            Reserve(path / RESERVE).release()
+            shutil.rmtree(path / RESERVE, ignore_errors=True)
         except OSError as error:
             unusable = _unusable(path, error.strerror or str(error))
             if error.errno in _NOT_MOUNTED:

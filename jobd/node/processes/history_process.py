@@ -21,12 +21,13 @@ import signal
 import socket
 import sys
 from collections.abc import Callable, Coroutine
+from pathlib import Path
 from typing import Any, Final
 
 from actors import addresses
-from actors.backends.disk import disk_usage
 from actors.core.history.history import Batch
 from actors.core.history.history_port import HistoryLost, ReadRange, Stored, Where, Write
+from actors.core.storage.ports import DiskUsage
 from actors.errors import ActorUnavailable, JobdError, Unavailable
 from actors.history.store import MESSAGES, NODE, READER, SOCKET, WRITER
 from actors.runtime import LoopHost
@@ -51,7 +52,14 @@ _STEADY_S: Final = 60.0  # who lived that long does not count as one that ends s
 class HistoryProcess:
     """Implements HistoryPort for the node of a data directory."""
 
-    def __init__(self, host: LoopHost, directory: NodeDirectory, config: Config) -> None:
+    def __init__(
+        self,
+        host: LoopHost,
+        directory: NodeDirectory,
+        config: Config,
+        disk: Callable[[Path], DiskUsage],
+    ) -> None:
+        self._disk = disk
         self._host = host
         self._loop = asyncio.get_running_loop()
         self._directory = directory
@@ -166,7 +174,7 @@ class HistoryProcess:
             self._patience_s = min(2 * self._patience_s, _LONGEST_START_S)
 
     def _start(self) -> None:
-        if self._lacked_room and disk_usage(self._directory.path).is_full:
+        if self._lacked_room and self._disk(self._directory.path).is_full:
             raise OSError("the disk is full")
         if self._link is None:
             self._link = self._bind()

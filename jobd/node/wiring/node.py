@@ -186,7 +186,7 @@ class Node:
         copied_bytes = config.node.copied_artifacts_bytes
         self.files = NodeFiles(self.host, self.state, self.peers, self._chunks, copied_bytes)
         self._space = DiskSpace(self.host, self.state, directory, self._disk_users)
-        self._history = HistoryProcess(self.host, directory, config)
+        self._history = HistoryProcess(self.host, directory, config, disk_usage)
         self._inspector = self._make_inspector()
         self.gateway = self._make_gateway()
 

@@ -10,6 +10,7 @@ from contextlib import closing, suppress
 
 import pytest
 
+from actors.backends.disk import disk_usage
 from actors.backends.job_supervisor import client
 from actors.core.history.history import Position
 from actors.core.history.history_port import Where
@@ -64,7 +65,7 @@ def ask_history(data, tries=1):
 
     async def ask(directory):
         host = LoopHost()
-        history = history_process.HistoryProcess(host, directory, Config())
+        history = history_process.HistoryProcess(host, directory, Config(), disk_usage)
         try:
             for _ in range(tries):
                 with suppress(Unavailable):
