@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection
+from typing import NamedTuple
 
 import msgspec
 
@@ -48,6 +49,13 @@ class Selection(msgspec.Struct, frozen=True):
     attempt: str
     patterns: tuple[str, ...]
     is_artifacts: bool = False
+
+
+class Source(NamedTuple):
+    """Files of a kept folder, and the node that has them."""
+
+    node: str
+    selection: Selection
 
 
 def surplus(folders: Collection[KeptFolder], now_ms: int) -> list[KeptFolder]:

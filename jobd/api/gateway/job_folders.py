@@ -5,20 +5,22 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 from collections.abc import AsyncGenerator, Collection, Iterable, Sequence
+from functools import partial
 from itertools import islice
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
 import msgspec
 
 from actors import addresses, limits
 from actors.core.cluster.peers import Peers
 from actors.core.files.bundle import Chunk
-from actors.core.files.kept import KeptFolder, Selection
+from actors.core.files.kept import KeptFolder, Source
+from actors.core.files.listing import FileEntry
 from actors.core.store.view import View
 from actors.errors import ActorDied, ActorUnavailable, AskTimeout, Busy, DeadLetter, NodeUnreachable
 from actors.execution.folder_keeper import FindFolders, OpenFolder, ReadFolder
 from actors.execution.folder_readings import FolderSet
-from actors.files.node_files import NodeFiles
+from actors.files.node_files import NodeFiles, tar_of
 from actors.model import keys
 from actors.runtime import LoopHost
 from actors.store.forwarding import at_node
@@ -26,13 +28,6 @@ from actors.store.forwarding import at_node
 _SCHEMA: Final = 6  # of the first nodes that serve folders
 _AGAIN_S: Final = 0.2
 _WHAT: Final = "the job's folder"
-
-
-class Source(NamedTuple):
-    """Files of a kept folder, and the node that has them."""
-
-    node: str
-    selection: Selection
 
 
 class JobFolders:
@@ -102,3 +97,7 @@ class JobFolders:
             for _, data in await self.first_chunks(source, list(islice(wanted, limits.LIST_ITEMS))):
                 wanted.popleft()
                 yield data
+
+    def tar(self, source: Source, entries: Sequence[FileEntry]) -> AsyncGenerator[bytes, None]:
+        """Yield a tar archive of some entries."""
+        return tar_of(entries, partial(self.read, source))

@@ -13,7 +13,7 @@ import msgspec
 from actors import limits
 from actors.core.cluster.node_names import name_of
 from actors.core.files.bundle import bundle
-from actors.core.files.kept import KeptFolder, Selection
+from actors.core.files.kept import KeptFolder, Selection, Source
 from actors.core.files.listing import FileEntry
 from actors.core.job.artifacts import has_own_folder, is_uncollected
 from actors.core.scheduling.waiting import spec_of
@@ -21,13 +21,11 @@ from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.view import View
 from actors.errors import NodeUnreachable, NotFound
 from actors.files.listing_pages import ListingPages
-from actors.files.node_files import tar_of
 from actors.folders.archives import tar_size
 from actors.model import keys
 from actors.model.job import TERMINAL, Summary
 from jobd.api.base.reading import beside_loop
 from jobd.api.base.stamp import stamp
-from jobd.api.gateway.job_folders import Source
 from jobd.api.history.past_jobs import view_of
 from jobd.api.jobs.job_files import BYTES, TAR, ChunksBody, JobFilePage, file_page
 from jobd.api.jobs.job_results import TaskQuery
@@ -231,7 +229,7 @@ async def get_folder_archive(call: Call[FolderQuery, None]) -> Pieces:
     """Download files of a kept folder as a tar archive. This waits until they are hashed."""
     source = await _source(call)
     entries = await _entries(call, source)
-    pieces = tar_of(entries, partial(call.gateway.job_folders.read, source))
+    pieces = call.gateway.job_folders.tar(source, entries)
     size_bytes = await beside_loop(lambda: tar_size(entries))
     return Pieces(pieces, TAR, size_bytes, f"{call.path('id')}.tar")
 
