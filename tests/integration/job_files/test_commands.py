@@ -41,7 +41,7 @@ def test_a_command_runs_among_its_files_and_leaves_only_its_artifacts(node, trai
     assert (result["files"], result["size_bytes"]) == (2, len(LARGE) + 2)
     assert result["unmatched"] == ["*.png"]
     assert node.job(trained)["detail"] == "no artifact matches *.png"
-    until(lambda: not work_directories(node, trained))
+    assert kept_files(node, trained, "path=no") == {"no": b""}
 
 
 def test_the_list_of_files_has_pages(node, trained):
