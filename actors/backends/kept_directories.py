@@ -34,7 +34,7 @@ class KeptVolumes(Protocol):
     """The working directories that a container engine keeps. Methods raise JobdError."""
 
     def archive(self, attempt: str) -> AbstractContextManager[Readable]:
-        """Open a tar archive that has the working directory as its only top-level entry."""
+        """Open a tar archive of the contents of a working directory."""
 
     def sizes(self, attempts: Collection[str]) -> Mapping[str, int]:
         """Return the size of each attempt's volume."""
@@ -93,9 +93,9 @@ class KeptDirectories:
         attempt, patterns = selection.attempt, Patterns(selection.patterns)
         directory, names = self._work.path(attempt), self._names(attempt)
         if ARCHIVE in names and (selection.is_artifacts or names.isdisjoint((MOUNTED, IN_ENGINE))):
-            return ArchiveInPlace(partial(_opened, directory / ARCHIVE), 0, patterns, progress)
+            return ArchiveInPlace(partial(_opened, directory / ARCHIVE), patterns, progress)
         if IN_ENGINE in names:
-            return ArchiveInPlace(partial(self._volumes().archive, attempt), 1, patterns, progress)
+            return ArchiveInPlace(partial(self._volumes().archive, attempt), patterns, progress)
         if MOUNTED in names:
             return FolderInPlace(directory / MOUNTED / CONTAINER_WORK, patterns, progress)
         if FILES in names:

@@ -87,17 +87,13 @@ class ArchiveInPlace:
 
     A download asks for chunks in nearly the archive's order. The archive therefore stays open and
     its recent chunks are cached; only a request for an older chunk reads it from the start again.
-    `depth` is the number of folders above the files in the archive.
     """
 
-    def __init__(
-        self, open_archive: OpenArchive, depth: int, patterns: Patterns, progress: Progress
-    ) -> None:
+    def __init__(self, open_archive: OpenArchive, patterns: Patterns, progress: Progress) -> None:
         self._open_archive = open_archive
-        self._depth = depth
 
         def rename(name: str) -> str | None:
-            path = self._path_of(name)
+            path = _path_of(name)
             return path if patterns.covers(path) else None
 
         with open_archive() as archive:
@@ -109,9 +105,6 @@ class ArchiveInPlace:
         self._recent: OrderedDict[str, bytes] = OrderedDict()
         self._recent_bytes = 0
         self._ahead = self._pass()
-
-    def _path_of(self, name: str) -> str:
-        return "/".join(names_of(name)[self._depth :])
 
     def read(self, digest: str, check: Check) -> bytes:
         """Return a chunk."""
@@ -135,7 +128,7 @@ class ArchiveInPlace:
             with self._open_archive() as stream:
                 archive = TarReader(stream)
                 for member in archive:
-                    digests = iter(self._chunks.get(self._path_of(member.name), ()))
+                    digests = iter(self._chunks.get(_path_of(member.name), ()))
                     while data := archive.read(limits.FILE_CHUNK_BYTES):
                         if digest := next(digests, None):
                             unseen.discard(digest)
@@ -169,6 +162,10 @@ class _Counted:
         data = self._stream.read(size)
         self._progress(len(data))
         return data
+
+
+def _path_of(name: str) -> str:
+    return "/".join(names_of(name))
 
 
 def _changed() -> Corrupt:

@@ -170,7 +170,7 @@ class Archive:
         data = io.BytesIO()
         with tarfile.open(fileobj=data, mode="w") as tar:
             for name, content in self.files.items():
-                member = tarfile.TarInfo(f"work/{name}")
+                member = tarfile.TarInfo(f"./{name}")
                 member.size = len(content)
                 tar.addfile(member, io.BytesIO(content))
         return io.BytesIO(data.getvalue())
@@ -179,7 +179,7 @@ class Archive:
 def test_an_archive_is_read_once_more_unless_a_request_goes_far_back(monkeypatch):
     monkeypatch.setattr(in_place, "_RECENT_BYTES", 2 * MIB)
     archive = Archive(other=b"x", model=random.Random(1).randbytes(5 * MIB))
-    folder = ArchiveInPlace(archive.open, 1, Patterns(["model"]), go_on)
+    folder = ArchiveInPlace(archive.open, Patterns(["model"]), go_on)
     (entry,) = folder.packed.entries
     steps = iter([True, True])
 
@@ -201,7 +201,7 @@ def test_an_archive_is_read_once_more_unless_a_request_goes_far_back(monkeypatch
 @pytest.mark.parametrize("later", [{"a": b"2"}, {"b": b"1"}])
 def test_an_archive_that_has_changed_is_not_served(later):
     archive = Archive(a=b"1")
-    folder = ArchiveInPlace(archive.open, 1, Patterns(["."]), go_on)
+    folder = ArchiveInPlace(archive.open, Patterns(["."]), go_on)
     archive.files = later
     with pytest.raises(Corrupt, match="changed"):
         contents(folder)

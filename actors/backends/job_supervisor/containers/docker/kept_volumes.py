@@ -104,7 +104,8 @@ class DockerVolumes:
             found = _inspect(client, _reader_of(attempt)) or _inspect(client, name_of(attempt))
             if found is None:
                 raise NotFound("the container that kept the job's folder was removed outside JobD")
-            with archive_at(client, found["Id"], WORK) as pieces:
+            # Without the dot, Docker puts the folder's name before each path, but Podman doesn't.
+            with archive_at(client, found["Id"], f"{WORK}/.") as pieces:
                 yield io.BufferedReader(Pieces(pieces), PIECE_BYTES)
 
     def sizes(self, attempts: Collection[str]) -> dict[str, int]:
