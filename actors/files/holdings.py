@@ -271,10 +271,10 @@ class Holdings:
             return
         async with self._evicting:
             sizes = await self._kept_sets()
-            if sum(sizes.values()) < size_bytes:
+            before = (await self._usage()).used_bytes
+            if min(sizes.total(), before) < size_bytes:  # sets may share their chunks
                 return
             usage: Usage = await self._host.ask(addresses.EVICTOR, GetUsage())
-            before = (await self._usage()).used_bytes
             for digest, _ in sizes.most_common():  # the largest sets cost the fewest jobs
                 is_free = await self._free_kept(digest, usage.recorded)
                 if is_free and await self._sweep_all(before) >= size_bytes:

@@ -19,10 +19,14 @@ from tests.unit.limits.test_runs import finish, put, trigger
 
 
 def send(node, size_bytes: int = 600_000) -> str:
-    data, info = io.BytesIO(), tarfile.TarInfo("out")
-    info.size = size_bytes
+    return send_file(node, "out", os.urandom(size_bytes))
+
+
+def send_file(node, name: str, content: bytes) -> str:
+    data, info = io.BytesIO(), tarfile.TarInfo(name)
+    info.size = len(content)
     with tarfile.open(fileobj=data, mode="w") as archive:
-        archive.addfile(info, io.BytesIO(os.urandom(size_bytes)))
+        archive.addfile(info, io.BytesIO(content))
     headers = {"Content-Type": "application/x-tar"}
     return node.call("POST", "/filesets", data.getvalue(), headers=headers)["set"]
 
@@ -55,6 +59,16 @@ def test_a_kept_job_makes_room_but_a_recent_job_does_not(small) -> None:
     assert small.stored("job") == [large, tiny]
     send(small)
     assert small.stored("job") == [tiny]
+
+
+def test_kept_jobs_stay_if_even_deleting_all_files_would_not_make_room(node) -> None:
+    shared = os.urandom(200_000)
+    jobs = [ran(node, files=[{"set": send_file(node, name, shared)}]) for name in "abcde"]
+    node.pass_time(DAY_S)
+    node.node.files.holdings._store._disk = lambda _: DiskUsage(2_000_000, 2_000_000)
+    with pytest.raises(Refused, match="room"):
+        send(node)
+    assert node.stored("job") == jobs
 
 
 def test_a_kept_run_makes_room_once_its_pipeline_has_other_files(small) -> None:
