@@ -16,17 +16,13 @@ from actors import limits
 from actors.core.consumer.definition import stream_warnings
 from actors.core.history.list_order import Order
 from actors.core.records.source_text import with_source
-from actors.core.scheduling.waiting import spec_of
 from actors.core.spec import job_schema, parse_job
-from actors.core.store.txn import EXISTS
 from actors.core.store.view import View
 from actors.errors import (
     Forbidden,
     IdempotencyMismatch,
     InvalidSpec,
     JobdError,
-    NotFound,
-    PreconditionFailed,
     Problem,
 )
 from actors.model.spec import JobSpec
@@ -37,6 +33,7 @@ from jobd.api.history.callers import own_job, own_steps
 from jobd.api.history.past_jobs import check_present, merged_jobs, view_of
 from jobd.api.jobs.fit import fit_warnings
 from jobd.api.jobs.hidden_specs import shown_to
+from jobd.api.jobs.job_deletion import erase_job
 from jobd.api.jobs.job_filter import SortedJobList, matching_jobs, past_filter
 from jobd.api.jobs.maps import Present, folded
 from jobd.api.jobs.pools import with_pool_waits
@@ -206,23 +203,7 @@ async def get_job(call: Call[JobGet, None]) -> Reply:
 
 async def delete_job(call: Call[ChangeQuery, None]) -> Reply:
     """Delete a finished job, with its artifacts, cached result and history. Supports `If-Match`."""
-    job_id, files = call.path("id"), call.gateway.job_files
-    try:
-        view = await view_of(call.gateway, job_id)
-    except NotFound:
-        if not files.has_results(job_id):
-            raise
-        await files.delete(job_id)  # they have outlived the job's history
-        return Reply()
-    lookup = spec_of(view, job_id).cache_lookup
-    if view is call.gateway.view:
-        await call.gateway.jobs.delete(job_id, call.if_match)
-    elif call.if_match not in (None, EXISTS, view.revision):
-        raise PreconditionFailed(f"job {job_id} has moved to the history", revision=view.revision)
-    if lookup is not None:
-        await call.gateway.jobs.uncache(job_id, lookup)
-    await files.delete(job_id)
-    await call.gateway.past.delete(job_id)
+    await erase_job(call.gateway, call.path("id"), call.if_match)
     return Reply()
 
 

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from functools import partial
 
+from actors.errors import NotFound
 from jobd.api.history.merged_pages import Merged
 from jobd.api.history.past_jobs import merged_jobs
 from jobd.api.history.past_runs import summary_of
+from jobd.api.jobs.job_deletion import erase_job
 from jobd.api.jobs.job_filter import JobList, matching_jobs, past_filter
 from jobd.api.pipelines.run_list import RunList, page_of_runs
 from jobd.api.routing.call import Call, Reply
@@ -37,9 +40,8 @@ async def _delete(call: Call[ChangeQuery, None], run_id: str) -> None:
     asked = past_filter(steps, now_ms, steps.limit)
     while jobs := _ids(await merged_jobs(gateway, present, asked, "")):
         for job_id in jobs:
-            await gateway.jobs.delete(job_id)
-            await gateway.job_files.delete(job_id)
-            await gateway.past.delete(job_id)
+            with suppress(NotFound):  # another request has deleted the job
+                await erase_job(gateway, job_id)
     await gateway.past.delete(run_id)
 
 

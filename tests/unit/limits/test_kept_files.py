@@ -144,3 +144,13 @@ def test_a_run_cannot_be_deleted_while_it_is_needed(node) -> None:
     node.call("DELETE", f"/runs/{first}")
     assert (node.stored("run"), len(node.stored("job"))) == ([second], 1)
     assert finish(node, rerun(node, second))["state"] == "succeeded"
+
+
+def test_deleting_a_run_deletes_only_the_cached_results_that_it_produced(node) -> None:
+    put(node, "p", a=STEP | {"cache": "7d"})
+    origin, hit = (finish(node, trigger(node, "p"))["id"] for _ in range(2))
+    node.pass_time(60)
+    node.call("DELETE", f"/runs/{hit}")
+    assert len(node.stored("cache")) == 1
+    node.call("DELETE", f"/runs/{origin}")
+    assert node.stored("cache") == []
