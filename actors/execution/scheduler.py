@@ -31,6 +31,7 @@ from actors.core.cluster.pool_lease import attempts_in
 from actors.core.gpu.admission import beside, choose
 from actors.core.job.checkpoint import is_kept
 from actors.core.job.permits import holders
+from actors.core.job.work import open_work
 from actors.core.placement import (
     NodeCapacity,
     NodeRoom,
@@ -205,9 +206,8 @@ class Scheduler(StoreActor):
         """Read the pending work and the attempts of this node from the state."""
         self._waiting = self._no_work()
         self._room.clear()
-        for prefix in _WORK:
-            for work, _ in self.view.scan(prefix):
-                self._waiting.update(work)
+        for work in open_work(self.view):
+            self._waiting.update(work)
         for key, entry in self.view.scan(keys.ATTEMPTS):
             yield from self._hold(key, entry.revision, entry.noun)
         yield from self._look_at_all() or ()

@@ -69,6 +69,10 @@ class Home(StoreActor):
         """Return the transaction for the work that is due for a record now, or None."""
         raise NotImplementedError
 
+    def keys_to_rescan(self) -> Iterator[str]:
+        """Yield the keys of the records that a rescan must `update`."""
+        return (key for kind in self.kinds for key, _ in self.view.scan(kind))
+
     def update(self, key: str) -> None:
         """Update what is derived from a record, which is new, has changed or is gone."""
         self._turns.changed(key, self.due_at(key))
@@ -116,8 +120,7 @@ class Home(StoreActor):
     def rescan(self) -> Effects:
         """Derive everything from the state, or leave most of that to an immediate pass."""
         self._turns.clear()
-        found = (key for kind in self.kinds for key, _ in self.view.scan(kind))
-        for number, key in enumerate(found):
+        for number, key in enumerate(self.keys_to_rescan()):
             if self.scans_in_pages and number == _SCANNED_AT_ONCE:
                 self.is_scanning = True
                 return [self._begin_pass()]

@@ -15,6 +15,7 @@ from actors.core import job
 from actors.core.cluster.peers import Peers
 from actors.core.job.owner import Owned
 from actors.core.job.permits import Waiters, key_hash
+from actors.core.job.work import open_work
 from actors.core.store.txn import Txn
 from actors.core.store.view import Change, Entry, View
 from actors.homes.entity import Advance
@@ -25,13 +26,14 @@ from actors.model.keys import Key
 from actors.model.spec import JobSpec
 from actors.runtime import Effect, Effects, Tell
 
+_OTHER_KINDS: Final = ("attempt/", "idempotency/", "closed/")
 _LINE: Final = 16  # how far a turn looks past jobs that wait for another key too
 
 
 class JobHome(Home):
     """The controller for jobs. Every node has one, and a single node owns all jobs."""
 
-    kinds: ClassVar = ("job/", "task/", "attempt/", "idempotency/", "closed/")
+    kinds: ClassVar = ("job/", "task/", *_OTHER_KINDS)
     follows: ClassVar = (
         *("job", "task", "attempt", "idempotency", "closed"),
         *("permit", "session", "node", "pool"),
@@ -62,9 +64,14 @@ class JobHome(Home):
         self._waiters = Waiters()
         self._insistent = Waiters()
         self._owned = Owned()
-        self._states.clear()
-        self.jobs_by_state.clear()
+        self._states = {keys.last(key): each.noun.state for key, each in self.view.scan(keys.JOBS)}
+        self.jobs_by_state = Counter(self._states.values())
         return super().rescan()
+
+    def keys_to_rescan(self) -> Iterator[str]:
+        """Skip finished jobs and their tasks, which are most of the store and have nothing due."""
+        yield from open_work(self.view)
+        yield from (key for kind in _OTHER_KINDS for key, _ in self.view.scan(kind))
 
     def changed(self, change: Change) -> Effects:
         """Update what is derived from a changed key."""
@@ -90,7 +97,6 @@ class JobHome(Home):
 
     def _update_job(self, key: Key[Job]) -> None:
         job_id, entry = keys.last(key), self.view.get(key)
-        is_known = job_id in self._states
         self._count(job_id, entry.noun.state if entry is not None else None)
         self._owned.update(job_id, entry.noun if entry is not None else None)
         if entry is not None and entry.noun.cancel_ms:
@@ -99,8 +105,6 @@ class JobHome(Home):
             self._waiters.discard(job_id)
             self._insistent.discard(job_id)
             return
-        if entry.noun.state in TERMINAL and not is_known:
-            return  # it has been in no queue, so a rescan needn't decode its spec
         record, spec = entry.noun, self.view.get(keys.spec(job_id))
         assert spec is not None, "a job has its spec"
         if spec.noun.concurrency:

@@ -9,7 +9,7 @@ import asyncio
 import sys
 import time
 
-from actors.homes.evictor import Evictor
+from actors.history.recorder import History
 from jobd.__main__ import main
 
 
@@ -20,11 +20,11 @@ def _look(before_s: float) -> None:
     asyncio.get_running_loop().call_later(0.001, _look, now_s)
 
 
-def _on_start(self, start=Evictor.on_start):
+def _on_start(self, start=History.on_start):
     _look(time.thread_time())
     return start(self)
 
 
 if __name__ == "__main__":
-    Evictor.on_start = _on_start
+    History.on_start = _on_start  # the first actor that reads all jobs
     main()

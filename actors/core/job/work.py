@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Final
 
 import msgspec
@@ -13,7 +14,8 @@ from actors.core.store.view import View
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.event import EventDraft
-from actors.model.job import Job, JobState, Task
+from actors.model.job import TERMINAL, Job, JobState, Task
+from actors.model.keys import Key
 from actors.model.spec import JobSpec
 
 # the word of the event of a terminal state
@@ -89,6 +91,18 @@ def load_task(view: View, key: str) -> Work | None:
     """Return the work of a `task/` key."""
     _, job_id, index = key.split("/")
     return load(view, job_id, int(index))
+
+
+def open_work(view: View) -> Iterator[Key[Job | Task]]:
+    """Yield the keys of the unfinished jobs, and then of their tasks.
+
+    The tasks of finished jobs aren't read, because they have all finished (T5 in `task_set.py`).
+    """
+    jobs = {key: job.noun for key, job in view.scan(keys.JOBS) if job.noun.state not in TERMINAL}
+    yield from jobs
+    for key, job in jobs.items():
+        if job.tasks > 1:
+            yield from (task for task, _ in view.scan(keys.tasks_of(keys.last(key))))
 
 
 def part_of(job: Job) -> str:

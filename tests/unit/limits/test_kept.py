@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from actors import limits
+from actors import addresses, limits
 from tests.integration.node_process import Refused
 from tests.unit.limits.node import STEP
 from tests.unit.limits.test_runs import finish, put, trigger
@@ -89,3 +89,21 @@ def test_a_run_counts_with_its_jobs_and_displaces_nothing_if_it_is_too_large(nod
     finish(node, trigger(node, "p"), code=1)
     node.pass_time(HOUR_S)
     assert node.stored("run") == [small]
+
+
+def test_a_rescan_reads_only_the_tasks_of_unfinished_jobs(node, monkeypatch) -> None:
+    finished, unfinished = node.submit(tasks=2), node.submit(tasks=2)
+    node.pass_time(0)
+    node.call("POST", f"/jobs/{finished}/cancel", {})
+    node.pass_time(DAY_S)
+    assert len(node.stored("task")) == 4
+    state, home, read = node.node.state, node.actors[addresses.HOME], set()
+
+    def rescan() -> None:
+        with monkeypatch.context() as patch:
+            patch.setattr(state, "get", lambda key, get=state.get: read.add(key) or get(key))
+            home.rescan()
+
+    node.do(rescan)
+    assert {key.split("/")[1] for key in read if key.startswith("task/")} == {unfinished}
+    assert home.jobs_by_state == {"cancelled": 1, "running": 1}
