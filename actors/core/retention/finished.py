@@ -188,7 +188,7 @@ class Finished:
                 self._leaving[kind].move_to_end(key, last=False)  # the rest of an evicted unit
 
     def let_go(self, key: str) -> None:
-        """Have a record leave, as soon as no rerun needs it."""
+        """Queue a record for eviction, or hold it while a rerun needs it."""
         kind, _, id_ = key.partition("/")
         self._take_out(kind, key)
         if kind == "run" and id_ in self._reuses:

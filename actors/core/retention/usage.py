@@ -1,4 +1,4 @@
-"""The question that other parts of a node ask the evictor, and its answer."""
+"""The messages with which other parts of a node read the use of the retention budget."""
 
 from __future__ import annotations
 
