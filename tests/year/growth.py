@@ -6,7 +6,7 @@ import signal
 import sqlite3
 import tempfile
 from collections import Counter
-from contextlib import closing
+from contextlib import closing, suppress
 from statistics import median
 
 from tests.bench.soak.sampler import Sampler
@@ -16,8 +16,10 @@ from tests.bench.soak.sampler import Sampler
 _SHARE = 0.1
 _SLACK = {"keys": 2, "MiB": 0.1, "files": 3, "descriptors": 3, "threads": 3, "CPU seconds": 0.3}
 # These entries take more than a year to reach their limits: a year of audit records, 2 MiB of the
-# node's own log, and a journal of 256 KiB. They only have to stay below these sizes.
-_CEILINGS = {("audit", "MiB"): 2, ("run", "MiB"): 2.1, ("spool", "MiB"): 0.3}
+# node's own log, and a journal of 256 KiB. The write-ahead log has one to three segments.
+# They only have to stay below these sizes.
+_CEILINGS = {("audit", "MiB"): 2, ("run", "MiB"): 2.1, ("spool", "MiB"): 0.3, ("log", "MiB"): 49}
+_CEILINGS["history WAL", "MiB"] = 17  # DuckDB empties it at 16 MiB, about every two months
 
 
 def measure(machine):
@@ -29,6 +31,10 @@ def measure(machine):
             found[f"process {name}", unit] = process[field]
     for name, size in sampler.disk_mib().items():
         found[name, "MiB"] = size
+    with suppress(FileNotFoundError):
+        size = (machine.node.data / "history/jobd.duckdb.wal").stat().st_size / 2**20
+        found["history WAL", "MiB"] = size
+        found["history", "MiB"] -= size
     for folder in filter(lambda path: path.is_dir(), machine.node.data.iterdir()):
         found[folder.name, "files"] = _count_entries(folder)
     found |= {(kind, "keys"): count for kind, count in keys_by_kind(machine).items()}
