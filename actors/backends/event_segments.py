@@ -86,6 +86,14 @@ class _Segment:
             yield frame
             at = frame.end
 
+    def last_event_ms(self) -> int:
+        """Read the whole file, and return the time of its last event, or 0 if it has none."""
+        last = _NO_EVENTS
+        for frame in self.frames(_HEADER_BYTES):
+            if frame.payload != _NO_EVENTS:
+                last = frame.payload
+        return max((event.time_ms for event in _DECODER.decode(last)), default=0)
+
     def note(self, revision: int, offset: int, payload: bytes) -> None:
         """Remember the place of a frame with events, if the one before is a stride away."""
         if self.places is None or payload == _NO_EVENTS:
@@ -144,7 +152,7 @@ class EventSegments:
         self._disk = disk
         self._segments: list[_Segment] = []
         self._last: tuple[int, int] = (0, 0)
-        self._newest_ms = 0
+        self._newest_ms: int | None = None  # the time of the last event, once it is known
         self._dirty = False
         self._failed: StorageFailed | None = None
 
@@ -183,7 +191,7 @@ class EventSegments:
         if end != active.end:
             self._cut(active, end)
         self._settle(active)
-        self._last, self._newest_ms = active.floor, 0
+        self._last = active.floor
         for frame in active.frames(active.places[-1][1] if active.places else end):
             if events := _DECODER.decode(frame.payload):
                 self._last = (events[-1].revision, events[-1].k)
@@ -389,6 +397,8 @@ class EventSegments:
         for frame in segment.frames(_HEADER_BYTES):
             if events := _DECODER.decode(frame.payload):
                 return bool(events[0].time_ms < time_ms)
+        if self._newest_ms is None:
+            self._newest_ms = max(each.last_event_ms() for each in self._segments[-2:])
         return self._newest_ms < time_ms
 
     @refusing("can't copy the event log")

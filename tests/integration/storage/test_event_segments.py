@@ -193,3 +193,13 @@ def test_a_trickle_of_events_expires_although_it_fills_no_segment(tmp_path: Path
         log.prune(revision * 10)
         assert min(revision // 1_000, 11) <= len(everything(log)) <= 23
     log.close()
+
+
+def test_a_restart_with_an_empty_segment_expires_no_recent_event(tmp_path: Path) -> None:
+    written = events(1, 1) + events(10_000, 1)  # 100 s apart
+    for now_ms, kept in ((101_000, written), (102_000, written), (201_000, [])):
+        log = EventSegments.open(tmp_path / "events", max_age_s=100)
+        log.append(written)  # only the first time; later they are known
+        log.prune(now_ms)
+        assert everything(log) == kept
+        log.close()
