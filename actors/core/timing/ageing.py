@@ -9,7 +9,7 @@ Only a jump that is too long for a sleep is ignored for as long as the process r
 
 from __future__ import annotations
 
-from collections import deque
+from math import inf
 from typing import Final
 
 from actors.core.timing.cluster_clock import OwnClock
@@ -25,8 +25,8 @@ class Ageing:
     def __init__(self, clock: OwnClock) -> None:
         self._clock = clock
         self._ahead_ms: int | None = None  # of the wall clock before the monotonic one
-        self._leaps: deque[tuple[int, int]] = deque()  # the monotonic time and the size of each
-        self.leapt_ms = 0
+        self._leaps: list[tuple[float, int]] = []  # (the monotonic time when it counts, its size)
+        self.leapt_ms = 0  # the sum of their sizes
 
     def now_ms(self) -> int:
         """Return the time by which ages are told, in Unix milliseconds."""
@@ -34,12 +34,19 @@ class Ageing:
         ahead_ms = now_ms - awake_ms
         leap_ms = ahead_ms - self._ahead_ms if self._ahead_ms is not None else 0
         self._ahead_ms = ahead_ms
-        if abs(leap_ms) >= _LEAP_MS:
-            self.leapt_ms = max(0, self.leapt_ms + leap_ms)
-            if not self.leapt_ms:
-                self._leaps.clear()
-            elif 0 < leap_ms <= _LONGEST_SLEEP_MS:
-                self._leaps.append((awake_ms, leap_ms))
-        while self._leaps and awake_ms - self._leaps[0][0] >= _IGNORED_MS:
-            self.leapt_ms = max(0, self.leapt_ms - self._leaps.popleft()[1])
+        if leap_ms >= _LEAP_MS:
+            counts_ms = awake_ms + _IGNORED_MS if leap_ms <= _LONGEST_SLEEP_MS else inf
+            self._leaps.append((counts_ms, leap_ms))
+        elif leap_ms <= -_LEAP_MS:
+            self._cancel(-leap_ms)
+        self._leaps = [each for each in self._leaps if each[0] > awake_ms]
+        self.leapt_ms = sum(size_ms for _, size_ms in self._leaps)
         return now_ms - self.leapt_ms
+
+    def _cancel(self, back_ms: int) -> None:
+        """Subtract a backward jump from the latest leaps."""
+        while back_ms > 0 and self._leaps:
+            counts_ms, size_ms = self._leaps.pop()
+            if size_ms > back_ms:
+                self._leaps.append((counts_ms, size_ms - back_ms))
+            back_ms -= size_ms

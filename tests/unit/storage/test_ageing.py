@@ -61,6 +61,15 @@ def test_a_leap_counts_after_a_day_unless_no_sleep_is_that_long(leap_ms, ignored
         assert clock.now_ms() - ageing.now_ms() == behind_ms
 
 
+def test_a_corrected_leap_does_not_make_a_later_sleep_count_early() -> None:
+    clock = SimClock()
+    ageing = Ageing(clock)
+    for hours, days_ahead in ((0, 0), (1, 1), (2, 300), (3, 1), (25, 22), (26, 22)):
+        clock.elapsed_s, clock.step_ms = hours * 3600, days_ahead * DAY_MS
+        ageing.now_ms()
+    assert ageing.leapt_ms == 21 * DAY_MS
+
+
 @pytest.fixture
 def host(tmp_path: Path) -> SimHost:
     """A node with one ended attempt, whose machine believes to be in 1970."""
