@@ -188,7 +188,11 @@ def _uncollected(params: dict[str, str], task: int) -> Flow[_Source | None]:
     if page.items[0].was_lost:
         _log.warning("the artifacts may be incomplete, because their attempt was lost")
     query = {"task": task, "attempt": page.items[0].attempt, "artifacts": True}
-    return (yield from _kept(params, query))
+    try:
+        return (yield from _kept(params, query))
+    except Forbidden:  # an earlier attempt may have a result
+        _log.warning("the latest artifacts weren't collected, so they need the scope run")
+        return None
 
 
 def _read_chunks(

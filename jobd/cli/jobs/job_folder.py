@@ -74,8 +74,9 @@ def mention_folder(client: Client, job_id: str) -> None:
     with suppress(Failure):
         if folders := client.get(f"/jobs/{job_id}/folders")["items"]:
             until = min(each["expires_at"] for each in folders)[:16].replace("T", " ")
+            task = f" --task {folders[0]['task']}" if folders[0]["task"] else ""
             note(
                 f"jobctl: the job's folder is kept until {until} UTC. To list or fetch its files:",
-                f"  jobctl job files {job_id} --folder",
+                f"  jobctl job files {job_id} --folder{task}",
                 f"  jobctl job download {job_id} --folder",
             )

@@ -19,9 +19,9 @@ from tests.integration.job_files.conftest import fetch, kept_files, succeeded, w
 from tests.integration.node_process import running, until
 
 
-def client_of(node):
+def client_of(node, token=None):
     return Client(
-        json.loads((node.data / "run/node.json").read_text())["cluster"], token=node.token
+        json.loads((node.data / "run/node.json").read_text())["cluster"], token=token or node.token
     )
 
 
@@ -81,6 +81,8 @@ def test_the_failed_tasks_of_a_fan_out_download_into_numbered_folders(node, tmp_
     node.ended(job_id)
     ran = Laptop(node, tmp_path)("job", "download", job_id, "--folder", "b")
     assert sorted(tmp_path.glob("*/*")) == [tmp_path / "1/b", tmp_path / "2/b"], ran.err
+    hint = Laptop(node, tmp_path)("job", "download", job_id, "b").err
+    assert f"job files {job_id} --folder --task 1" in hint  # task 0 has no folder
 
 
 @pytest.fixture
@@ -120,3 +122,6 @@ def test_a_model_that_a_full_worker_cannot_collect_downloads_intact(voter_and_wo
     assert hashlib.sha256((folder / "model").read_bytes()).hexdigest() in str(log)
     with client_of(voter) as client:
         assert client.download_files(job["id"], to=tmp_path / "again").size_bytes == size_bytes
+    reader = voter.call("POST", "/tokens", {"name": "reader", "scopes": ["read"]})["token"]
+    with client_of(voter, reader) as client, pytest.raises(NotFound):  # it looks for a result
+        client.download_files(job["id"], to=tmp_path / "reader")
