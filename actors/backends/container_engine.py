@@ -7,6 +7,7 @@ import http.client
 import json
 import os
 import socket
+import threading
 from collections.abc import Iterable, Mapping
 from contextlib import closing, suppress
 from importlib.util import find_spec
@@ -23,6 +24,7 @@ _PING: Final = b"GET /_ping HTTP/1.0\r\nHost: engine\r\n\r\n"
 # Both ends of HTTP/2 begin with their settings. So the node needs no gRPC to see a server.
 _SETTINGS: Final = b"\4"
 _HTTP2_PING: Final = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + bytes(3) + _SETTINGS + bytes(5)
+_MEASURING: Final = threading.Lock()  # Docker before version 23 refuses a second measurement
 
 
 def engine_sockets(configured: str, environment: Mapping[str, str]) -> list[str]:
@@ -71,6 +73,17 @@ def describe_engine(path: str) -> dict[str, Any]:
     if not isinstance(described, dict):
         raise OSError(_NOT_DOCKER)
     return described
+
+
+def measure_engine(path: str, timeout_s: float) -> Any:
+    """Return the disk usage of volumes, containers and the build cache. Raises OSError."""
+    if not _MEASURING.acquire(timeout=timeout_s):
+        raise OSError("an earlier measurement is still running")
+    try:
+        target = "/system/df?type=volume&type=container&type=build-cache"
+        return call_engine(path, "GET", target, timeout_s)
+    finally:
+        _MEASURING.release()
 
 
 def call_engine(path: str, method: str, target: str, timeout_s: float) -> Any:

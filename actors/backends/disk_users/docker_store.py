@@ -9,7 +9,7 @@ from typing import Any, Final
 from urllib.parse import quote
 
 from actors import limits
-from actors.backends.container_engine import call_engine, describe_engine
+from actors.backends.container_engine import call_engine, describe_engine, measure_engine
 from actors.backends.disk_users.engine_store import Stored
 from actors.core.storage.disk_users import BUILD_CACHE
 
@@ -69,8 +69,8 @@ class DockerStore:
         return [Stored(e, 0, users.get(e, "")) for e in names if not _OF_AN_ATTEMPT.fullmatch(e)]
 
     def sizes(self) -> dict[tuple[str, str], int]:
-        """Measure all in one request, because Docker before version 23 refuses a second."""
-        usage = self._call("GET", "/system/df?type=volume&type=container&type=build-cache")
+        """Measure the volumes, the containers and the build cache."""
+        usage = measure_engine(self._socket, limits.DISK_REQUEST_S)
         sizes = {("container", _name(e)): e.get("SizeRw", 0) for e in usage.get("Containers") or ()}
         for each in usage.get("Volumes") or ():
             size_bytes = max(0, (each.get("UsageData") or {}).get("Size", 0))  # -1 if unknown

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Final
 
 from actors import addresses
-from actors.backends.container_engine import engine_sockets, find_engine
+from actors.backends.container_engine import engine_sockets, find_engine, measure_engine
 from actors.backends.engine_address import is_cri
 from actors.backends.fetch.downloads import download
 from actors.backends.fetch.session import Allowed
@@ -57,7 +57,7 @@ def _volumes(sockets: Sequence[str]) -> KeptVolumes:
             "the container engine that has the job's folder is not running",
             remedy="`jobctl node doctor NODE` checks the engine.",
         )
-    return DockerVolumes(address)
+    return DockerVolumes(address, measure_engine)
 
 
 def start_workspaces(

@@ -27,6 +27,15 @@ def test_the_files_in_a_running_container_are_listed_with_its_job(node, jobctl):
     node.call("POST", f"/jobs/{job}/cancel")
 
 
+def test_a_kept_folder_is_measured_beside_the_other_data_of_the_engine(node, jobctl):
+    command = ["sh", "-c", f"{WRITE} core; seq 5000 | xargs touch; exit 1"]  # slow to measure
+    job = node.submit(type="container", image=IMAGE, command=command, artifacts=["out"])
+    node.ended(job)
+    for arguments in (["disk"], ["prune", f"--folder={job}"]):
+        (item,) = (each for each in run(node, jobctl, *arguments) if each["name"] == job)
+        assert item["size_bytes"] >= 2_000_000
+
+
 def test_the_build_cache_is_deleted_only_by_name(engine, node, jobctl, tmp_path):
     def cached_bytes():
         return sum(e["size_bytes"] for e in run(node, jobctl, "disk") if e["kind"] == "cache")

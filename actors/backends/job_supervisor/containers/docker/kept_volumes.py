@@ -7,7 +7,7 @@ removed as usual. The reader lacks the labels by which older job supervisors fin
 from __future__ import annotations
 
 import io
-from collections.abc import Collection, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any, Final
@@ -16,6 +16,7 @@ from docker.api.client import APIClient
 from docker.errors import APIError
 from docker.errors import NotFound as NotInEngine
 
+from actors import limits
 from actors.backends.disk import sync_path
 from actors.backends.job_supervisor.complaints import complain
 from actors.backends.job_supervisor.containers.docker.daemon import Daemon, remove_if_possible
@@ -81,9 +82,10 @@ def drop_volume(client: APIClient, attempt: str) -> None:
 
 
 class DockerVolumes:
-    """Implements `KeptVolumes`, in the node."""
+    """Implements `KeptVolumes`, in the node. `measure` is the node's `measure_engine`."""
 
-    def __init__(self, host: str) -> None:
+    def __init__(self, host: str, measure: Callable[[str, float], Any]) -> None:
+        self._measure = measure
         self._daemon = Daemon(host, owner="")
 
     @contextmanager
@@ -110,10 +112,11 @@ class DockerVolumes:
 
     def sizes(self, attempts: Collection[str]) -> dict[str, int]:
         """Return the size of each attempt's volume."""
-        with self._client() as client:
-            sizes = {
-                each["Name"]: each["UsageData"]["Size"] for each in client.df()["Volumes"] or ()
-            }
+        try:
+            usage = self._measure(self._daemon.socket, limits.DISK_STEP_S / 3)
+        except OSError as error:
+            raise Unavailable(f"the container engine failed: {error}") from None
+        sizes = {each["Name"]: each["UsageData"]["Size"] for each in usage.get("Volumes") or ()}
         return {each: max(0, sizes.get(work_volume(name_of(each)), 0)) for each in attempts}
 
     def drop(self, attempt: str) -> None:
