@@ -622,7 +622,7 @@ CACHED_RESULTS: Final = 10_000
 CACHED_BYTES: Final = 128 * 1024 * 1024
 # How long a working directory is kept if its artifacts could not be collected.
 UNCOLLECTED_KEEP_S: Final = 24 * 3600
-# Folders of failed attempts on one node. Beyond that, the job with the most loses its oldest.
+# Folders of failed attempts on one node. Beyond that, the job name with the most loses its oldest.
 KEPT_FOLDERS: Final = 20
 # Kept folders that one node hashes at once. A request for a further folder gets Busy (429).
 FOLDER_READINGS: Final = 4

@@ -105,13 +105,17 @@ class KeptDirectories:
     def measure(self, attempts: Collection[str], check: Check) -> dict[str, FolderSize]:
         """Return the size of each attempt's folder."""
         in_engine = {each: 0 for each in attempts if IN_ENGINE in self._names(each)}
+        problem = ""
         if in_engine:
-            with suppress(JobdError):  # the other folders can still be listed and deleted
+            try:
                 in_engine.update(self._volumes().sizes(in_engine))
+            except JobdError as error:  # the folders can still be listed and deleted
+                problem = error.message
         return {
             each: FolderSize(
                 size_bytes=_size_of(self._work.path(each), check) + in_engine.get(each, 0),
                 is_in_engine=each in in_engine,
+                problem=problem if each in in_engine else "",
             )
             for each in attempts
         }

@@ -18,7 +18,7 @@ from actors import limits
 from actors.core.files.kept import Selection
 from actors.core.files.listing import Summary
 from actors.core.job.artifacts import first_skipped
-from actors.errors import Busy, JobdError, TooLarge
+from actors.errors import Busy, JobdError, NotFound, TooLarge
 from actors.files.messages import ChunkData, ReadChunks
 from actors.files.peer_chunks import serve
 from actors.files.threads import FileThreads, Worker
@@ -115,6 +115,8 @@ class FolderReadings:
         reading = self._readings[selection]
         reading.used_s = self._now_s()
         await asyncio.wait([reading.hashing], timeout=_ANSWER_S)
+        if reading.hashing.cancelled():
+            raise NotFound("the job's folder has been deleted")
         if reading.hashing.done() and (error := reading.hashing.exception()) is not None:
             self._forget(selection)
             raise error

@@ -13,8 +13,9 @@ from typing import Final, Protocol
 from actors import limits
 from actors.core.files.kept import FolderSize, KeptFolder, Selection, surplus
 from actors.core.files.work_port import Check
-from actors.core.storage.disk_users import DiskItem
+from actors.core.storage.disk_users import DiskItem, UnmeasuredError
 from actors.core.store.view import View
+from actors.core.timing.ageing import Ageing
 from actors.errors import JobdError
 from actors.execution.folder_readings import FolderReadings
 from actors.files.threads import FileThreads
@@ -70,6 +71,7 @@ class KeptFolders:
         self._view = view
         self._threads = threads
         self._clock = clock
+        self._ageing = Ageing(clock)
         self._keep_ms = keep_ms
         self.readings = FolderReadings(store.open, threads, clock)
 
@@ -77,6 +79,7 @@ class KeptFolders:
 
     async def keep(self, attempt: str, is_uncollected: bool, left_in: str = "") -> None:
         """Mark a folder, which may be `left_in` a spool. If that fails, the attempt still ends."""
+        self._ageing.now_ms()  # so that it notices a sleep before the first sweep
         try:
             if is_uncollected or self._keep_ms:
                 if left_in:
@@ -135,12 +138,12 @@ class KeptFolders:
         )
 
     async def items(self) -> list[DiskItem]:
-        """List the folders with their sizes."""
+        """List the folders with their sizes. Raises UnmeasuredError."""
         folders = {each.attempt: each for each in await self._ended()}
         sizes = await self._threads.run_long(
             "disk", lambda worker: self._store.measure(folders, worker.check)
         )
-        return [
+        items = [
             DiskItem(
                 kind="folder",
                 name=folder.job_id,
@@ -151,6 +154,9 @@ class KeptFolders:
             )
             for attempt, folder in folders.items()
         ]
+        if problem := max((each.problem for each in sizes.values()), default=""):
+            raise UnmeasuredError(f"the sizes of containers' folders are unknown: {problem}", items)
+        return items
 
     # -- deleting
 
@@ -175,7 +181,7 @@ class KeptFolders:
         await self._threads.run_long("disk", lambda worker: self._store.empty_trash(worker.check))
 
     async def _trim(self) -> None:
-        for folder in surplus(await self._ended(), self._clock.now_ms()):
+        for folder in surplus(self._view, await self._ended(), self._ageing.now_ms()):
             if not self.readings.is_read(folder.attempt):
                 await self._remove(folder.attempt)
 

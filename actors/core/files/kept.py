@@ -2,10 +2,11 @@
 
 Rules:
 K1  A folder stays after its attempt has failed, or if a pattern of `artifacts` matched nothing.
-K2  A node keeps `KEPT_FOLDERS` of these folders. Beyond that, the job with the most folders loses
-    its oldest, so a fan-out that fails can't displace the folder of another job.
+K2  A node keeps `KEPT_FOLDERS` of these folders. Beyond that, the job name with the most folders
+    loses its oldest, so a failing fan-out or schedule can't displace the folder of another job.
 K3  A folder with uncollected artifacts may be their only copy. It doesn't count for K2, and only a
     user can delete it before its deadline.
+K4  Nobody can read a folder while its machine sleeps, so deadlines follow the clock of `Ageing`.
 """
 
 from __future__ import annotations
@@ -17,6 +18,7 @@ from typing import NamedTuple
 import msgspec
 
 from actors import limits
+from actors.core.store.view import View
 from actors.model import keys
 
 
@@ -38,6 +40,7 @@ class FolderSize(msgspec.Struct, frozen=True):
 
     size_bytes: int
     is_in_engine: bool
+    problem: str = ""  # why the size lacks that volume
 
 
 class Selection(msgspec.Struct, frozen=True):
@@ -58,12 +61,18 @@ class Source(NamedTuple):
     selection: Selection
 
 
-def surplus(folders: Collection[KeptFolder], now_ms: int) -> list[KeptFolder]:
+def _name_of(view: View, job_id: str) -> str:
+    entry = view.get(keys.job(job_id))
+    return entry.noun.name if entry is not None else job_id
+
+
+def surplus(view: View, folders: Collection[KeptFolder], now_ms: int) -> list[KeptFolder]:
     """Return the folders that have expired, or that exceed the node's limit (K2, K3)."""
     going = [each for each in folders if each.until_ms <= now_ms]
     counted = [each for each in folders if each.until_ms > now_ms and not each.is_uncollected]
+    names = {each: _name_of(view, each.job_id) for each in counted}
     while len(counted) > limits.KEPT_FOLDERS:
-        counts = Counter(each.job_id for each in counted)
-        going.append(min(counted, key=lambda each: (-counts[each.job_id], each.until_ms)))
+        counts = Counter(names[each] for each in counted)
+        going.append(min(counted, key=lambda each: (-counts[names[each]], each.until_ms)))
         counted.remove(going[-1])
     return going

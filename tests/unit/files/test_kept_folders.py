@@ -1,9 +1,11 @@
 """Which folders a node keeps, and how it reads them without storing a chunk."""
 
+import asyncio
 import io
 import random
 import tarfile
 import threading
+import time
 from contextlib import asynccontextmanager
 
 import pytest
@@ -11,12 +13,15 @@ import pytest
 from actors.core.files.kept import Selection
 from actors.core.files.listing import digest_of
 from actors.core.files.patterns import Patterns
+from actors.core.store.txn import Txn
 from actors.errors import Busy, Corrupt, InvalidInput, NotFound
 from actors.execution import folder_readings
 from actors.files.messages import ReadChunks
 from actors.folders import in_place
 from actors.folders.in_place import ArchiveInPlace, FolderInPlace
 from actors.model import keys
+from actors.model.codec import encode
+from actors.model.job import Job
 from tests.unit.files.nodes import cluster, pass_time
 from tests.unit.files.test_nodes import MIB, on_loop
 from tests.unit.files.test_workspaces import Bench
@@ -32,6 +37,13 @@ def go_on(*_):
 async def bench_in(directory):
     async with cluster(1) as (node,):
         yield Bench(node, directory)
+
+
+def stay_awake(nodes, seconds):
+    """Move the monotonic clocks forward, together with the wall clocks."""
+    pass_time(nodes, seconds)
+    for clock in (node.host.clock for node in nodes):
+        clock.monotonic_s = lambda before=clock.monotonic_s: before() + seconds
 
 
 async def fail(bench, job, task=0, is_uncollected=False):
@@ -52,6 +64,28 @@ async def test_the_job_with_the_most_folders_loses_its_oldest(tmp_path):
         spared = [await fail(bench, "model", is_uncollected=True), await fail(bench, "training")]
         tasks = [await fail(bench, "many", task) for task in range(5)]
         assert set(bench.directories.attempts()) == {*spared, *tasks[-2:]}
+
+
+@pytest.mark.limits(KEPT_FOLDERS=3)
+@on_loop
+async def test_a_schedule_that_keeps_failing_displaces_only_its_own_folders(tmp_path):
+    async with bench_in(tmp_path) as bench:
+        record = encode(
+            Job(name="ping", type="command", submitted_ms=1, state="failed", since_ms=1)
+        )
+        bench.node.commit(Txn((), tuple((keys.job(job), record) for job in "abcd")))
+        training, *pings = [await fail(bench, job) for job in ("training", *"abcd")]
+        assert set(bench.directories.attempts()) == {training, *pings[-2:]}
+
+
+@on_loop
+async def test_a_machine_that_sleeps_past_the_deadline_keeps_the_folder_for_a_day(tmp_path):
+    async with bench_in(tmp_path) as bench:
+        model = await fail(bench, "model", is_uncollected=True)
+        for passing, hours, left in ((pass_time, 60, [model]), (stay_awake, 25, [])):
+            passing([bench.node], hours * HOUR_S)
+            await bench.kept.sweep()
+            assert bench.directories.attempts() == left
 
 
 @on_loop
@@ -78,7 +112,8 @@ async def test_cleaning_spares_uncollected_artifacts_and_folders_that_are_being_
         assert [name for name, item in items.items() if item.is_expendable] == ["failed"]
         await bench.kept.delete(items["model"], 0)
         assert len(bench.directories.attempts()) == 2
-        pass_time([bench.node], 25 * HOUR_S)
+        stay_awake([bench.node], 25 * HOUR_S)
+        await bench.kept.readings.describe(Selection(read, (".",)))
         await bench.kept.sweep()
         assert bench.directories.attempts() == [read]
 
@@ -108,6 +143,24 @@ async def test_requests_do_not_wait_for_the_hashing_of_a_large_folder(tmp_path, 
         monkeypatch.setattr(folder_readings, "_ANSWER_S", 60)
         for selection in (first, second, first):  # each makes the node forget the other
             assert (await readings.read(selection, asked)).data == b"data"
+
+
+@on_loop
+async def test_a_request_learns_that_its_folder_was_deleted_during_the_hashing(monkeypatch):
+    def open_endlessly(_, progress):
+        while True:
+            progress(0)
+            time.sleep(0.01)
+
+    monkeypatch.setattr(folder_readings, "_ANSWER_S", 60)
+    async with cluster(1) as (node,):
+        readings = folder_readings.FolderReadings(
+            open_endlessly, node.files.threads, node.host.clock
+        )
+        attempt = keys.attempt("a", 0, 1)
+        asyncio.get_running_loop().call_soon(readings.close, attempt)
+        with pytest.raises(NotFound, match="deleted"):
+            await readings.describe(Selection(attempt, (".",)))
 
 
 # -- links
