@@ -305,6 +305,8 @@ class NodeAgent(StoreActor):
         if self._session and not compared.ending:
             allowed = ClaimsAllowed(executor, self._session, compared.instance)
             yield Tell(addresses.SCHEDULER, allowed)
+            if not (self._is_cut_off or node_state.is_alone(self.view)):
+                yield from self._put_record()  # the node may be gone before the next tick
 
     def _may_use_cards(self, attempt: str) -> bool:
         spec = self.view.get(keys.spec(keys.attempt_parts(attempt)[0]))
@@ -439,9 +441,12 @@ class NodeAgent(StoreActor):
             yield from self._raise_level()
 
     def _put_record(self) -> Iterator[Effect]:
-        """Put the node's record if it has changed, most often by its addresses."""
+        """Put the node's record if it has changed, most often by its addresses.
+
+        A node that is still starting keeps its previous profile.
+        """
         said, now_ms = self._describe(), self.clock.now_ms()
-        if self._compared and level_of(self.view) >= _PROFILE_SCHEMA:
+        if "command" in self._compared and level_of(self.view) >= _PROFILE_SCHEMA:
             job_types = [each for each in self._compared if each in self._job_types]
             if (profile := self._profile(job_types)) is not None:
                 places = {name: pool.place for name, pool in self._pools.items()}

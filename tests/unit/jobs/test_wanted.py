@@ -13,11 +13,12 @@ from actors.core.store.txn import Txn, holds
 from actors.model import keys
 from actors.model.codec import decode
 from actors.model.gpu import GpuRequest
+from actors.model.job_files import FileSource
 from actors.model.node import NodeRecord
 from actors.model.spec import Placement
 from tests.unit.jobs.given import NODE
 from tests.unit.jobs.test_absence import DAY_MS, TRAINING, Home, profile
-from tests.unit.jobs.test_files import PC, with_an_absent_holder
+from tests.unit.jobs.test_files import PC, A, store, with_an_absent_holder
 
 
 def wanted(home):
@@ -97,3 +98,11 @@ def test_the_event_comes_once_in_five_minutes():
 
 def test_the_node_of_an_earlier_release_has_never_been_wanted():
     assert decode("node", b"\x01" + msgspec.msgpack.encode(["pc", "", ""])).wanted_ms == 0
+
+
+def test_the_node_with_a_dataset_is_wanted():
+    home = Home()
+    store(home, A, copies="one")
+    job_id = home.accept(files=(FileSource(dataset="photos", set=A),))
+    home.lose_node()
+    assert wanted(home) == {NODE: job_id}
