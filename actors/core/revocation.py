@@ -17,6 +17,7 @@ from collections.abc import Iterator
 
 from actors import limits
 from actors.core.dag.narrow import seats_of
+from actors.core.security.expired_tokens import has_ended
 from actors.core.store.txn import Op, Txn
 from actors.core.store.view import View
 from actors.model import keys
@@ -29,14 +30,9 @@ def creators(view: View, caller: str, now_ms: int) -> tuple[str, ...]:
         return ()
     chain = list(entry.noun.creators)
     if len(chain) >= limits.TOKEN_CREATORS:
-        ended = (each for each in reversed(chain) if not _works(view, each, now_ms))
+        ended = (each for each in reversed(chain) if has_ended(view, each, now_ms))
         chain.remove(next(ended, chain[-1]))
     return (*chain, caller)
-
-
-def _works(view: View, token_id: str, now_ms: int) -> bool:
-    entry = view.get(keys.token(token_id))
-    return entry is not None and not entry.noun.has_expired(now_ms)
 
 
 def belongings(view: View, token_id: str) -> list[Op]:

@@ -10,6 +10,7 @@ from actors import limits
 from actors.core.recurrence.count import count_times
 from actors.core.recurrence.times import latest, next_ms
 from actors.core.schedule.turn import Turn
+from actors.core.security.expired_tokens import has_ended
 from actors.core.store.txn import Check, Op, Txn, absent, at
 from actors.core.store.view import Entry, View
 from actors.core.trigger.start import Refused
@@ -41,7 +42,8 @@ def define_schedule(
 
     There are no ops if nothing changes. New times apply from now on, and their past is not caught
     up. Runs that were due at the old times but haven't started are recorded as missed. With
-    `takes_over`, the schedule runs as `principal` from now on, even if its times stay the same.
+    `takes_over`, or if its token has ended, the schedule runs as `principal` from now on, even if
+    its times stay the same.
 
     Raises Conflict if the name belongs to the schedule of another target, Busy at the limit of
     schedules, and InvalidInput for the reserved name.
@@ -75,7 +77,7 @@ def define_schedule(
         )
     turn = Turn(view, name, entry, now_ms)
     _redefine(turn, name, recurrence, now_ms)
-    if turn.schedule == before and not takes_over:
+    if turn.schedule == before and not (takes_over or has_ended(view, before.principal, now_ms)):
         return (at(key, entry.revision),), (), ()
     turn.change(principal=principal)
     txn = turn.txn()

@@ -15,6 +15,7 @@ from actors.core.pipeline_spec import ReadPipeline
 from actors.core.records.names import unknown
 from actors.core.records.source_text import with_source
 from actors.core.registration import unregistered
+from actors.core.security.expired_tokens import has_ended
 from actors.core.store.txn import Txn, absent, at
 from actors.core.store.view import Entry
 from actors.core.trigger.definition import (
@@ -27,7 +28,6 @@ from actors.errors import Busy, Conflict, Forbidden, NotFound
 from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.codec import encode
-from actors.model.ids import is_id
 from actors.model.pipeline import Pipeline
 from actors.model.run import RUN_TERMINAL, Run
 from actors.model.target import Target
@@ -114,10 +114,7 @@ class Pipelines:
 
         The runs of narrow tokens act as that token.
         """
-        token = self._state.get(keys.token(pipeline.principal))
-        if token is None:
-            return is_id(pipeline.principal)  # without authentication there is no token
-        return token.noun.has_expired(self._clock.now_ms())
+        return has_ended(self._state, pipeline.principal, self._clock.now_ms())
 
     def _schedule(self, read: ReadPipeline, principal: str) -> schedule.Parts:
         """Return what makes the schedule of a pipeline what its spec says; no ops when it is so.
@@ -161,6 +158,7 @@ class Pipelines:
             entry is not None
             and entry.noun.target == record.target
             and ((entry.noun.events, entry.noun.webhook) == (record.events, record.webhook))
+            and not has_ended(self._state, entry.noun.principal, now_ms)
         ):
             return Change((at(keys.trigger(name), entry.revision),), ())
         return define_trigger(self._state, name, record)
