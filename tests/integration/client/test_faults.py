@@ -8,6 +8,7 @@ import signal
 import threading
 import time
 from collections import Counter
+from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import aclosing
 
 import pytest
@@ -197,3 +198,20 @@ def test_a_connection_that_was_idle_is_replaced(node: NodeProcess) -> None:
         assert isinstance(second, EventView)
         assert second.data == {"second": True}
         assert client.status().node
+
+
+def test_waits_outlast_the_default_timeout(start: Start, monkeypatch, tmp_path) -> None:
+    monkeypatch.setattr("jobd.client.retry._TIMEOUT_S", 3.0)
+    monkeypatch.setattr("jobd.client.flow._WAIT_S", 0.5)
+    node, gate = start(), tmp_path / "gate"
+    job_id = node.submit(shell=f"echo a; until test -e {gate}; do sleep 0.1; done; echo b")
+    with Client(cluster_of(node), token=node.token) as client, ThreadPoolExecutor() as threads:
+        lines = client.logs(job_id, follow=True)
+        assert next(lines).data == b"a\n"
+        node.kill()
+        ended, rest = threads.submit(client.wait, job_id), threads.submit(list, lines)
+        wait([ended, rest], timeout=5)
+        gate.touch()
+        node.start()
+        assert ended.result().state == "succeeded"
+        assert [line.data for line in rest.result()] == [b"b\n"]
