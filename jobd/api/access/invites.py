@@ -54,7 +54,7 @@ class NewInvite(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class InviteView(msgspec.Struct, frozen=True, kw_only=True):
-    """A person's invite without its secret. `created_by` is as for a token."""
+    """A person's invite without its secret. `created_by` lists the tokens that it comes from."""
 
     id: str
     name: str

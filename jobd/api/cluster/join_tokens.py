@@ -24,7 +24,7 @@ class JoinTokenBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class JoinTokenView(msgspec.Struct, frozen=True, kw_only=True):
-    """A join token without its secret. `created_by` is as for an API token."""
+    """A join token without its secret. `created_by` lists the API tokens that it comes from."""
 
     id: str
     created_at: Stamp

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+from datetime import UTC, datetime
 from typing import Any, Final
 
 import click
 
 from jobd.cli.base.client import Client, Refused
 from jobd.cli.base.complete import TOKEN
-from jobd.cli.base.failure import CREDENTIAL, too_old
+from jobd.cli.base.failure import CREDENTIAL, NOT_FOUND, too_old
 from jobd.cli.base.output import Column, age, note, output_option, print_items, print_one
 from jobd.cli.base.session import Session, pass_session
 
@@ -105,7 +106,7 @@ def list_(session: Session, form: str) -> None:
 
     def creator(item: dict[str, Any]) -> str:
         chain = item.get("created_by")  # older nodes lack the field
-        return f"{chain[-1]} ({names.get(chain[-1], 'revoked')})" if chain else ""
+        return f"{chain[-1]} ({names.get(chain[-1], 'deleted')})" if chain else ""
 
     print_items(form, page, kind="token", columns=_TOKENS, wide=(("CREATED BY", creator),))
 
@@ -123,7 +124,7 @@ def revoke(session: Session, token_id: str, recursive: bool) -> None:
 
     Its sessions, login links and unused invites end too. The tokens that it has created are listed,
     and stay valid unless you add --recursive, which you can also do later. Its jobs and definitions
-    keep working; `jobctl audit --actor ID` lists them.
+    keep running, but can no longer call JobD; `jobctl audit --actor ID` lists them.
     """
     client = session.client
     before = _offspring(client, token_id)
@@ -134,6 +135,8 @@ def revoke(session: Session, token_id: str, recursive: bool) -> None:
     except Refused as refusal:
         if refusal.status == 400 and "recursive" in refusal.cause:
             raise too_old("recursive revocation") from None
+        if refusal.exit_code == NOT_FOUND:  # it was revoked earlier, or expired long ago
+            _note_valid(before, token_id, recursive=recursive)
         raise
     note(f"token/{token_id} revoked")
     try:
@@ -144,19 +147,25 @@ def revoke(session: Session, token_id: str, recursive: bool) -> None:
         left = [each for each in before if each.startswith("token/")]  # it has revoked itself
     for each in sorted(set(before) - set(left)):
         note(f"{each} revoked")
-    if left:
-        note(
-            "These credentials come from it, and are still valid:", *(f"  {each}" for each in left)
-        )
-    if left and not recursive:
+    _note_valid(left, token_id, recursive=recursive)
+
+
+def _note_valid(offspring: list[str], token_id: str, *, recursive: bool) -> None:
+    if not offspring:
+        return
+    note("These credentials come from that token, and are still valid:")
+    note(*(f"  {each}" for each in offspring))
+    if not recursive:
         note(f"To revoke all but your own, run `jobctl token revoke --recursive {token_id}`.")
 
 
 def _offspring(client: Client, token_id: str) -> list[str]:
-    """Describe each credential that comes from a token."""
+    """Describe each unexpired credential that comes from a token."""
+    now = datetime.now(UTC)
     return [
         f"{kind}/{item['id']}" + (f" ({item['name']}: {allowed(item)})" if "name" in item else "")
         for kind, path in _CREDENTIALS.items()
         for item in (client.find(path) or {"items": ()})["items"]  # older nodes have no invites
         if token_id in item.get("created_by", ())
+        and not (item["expires_at"] and datetime.fromisoformat(item["expires_at"]) <= now)
     ]

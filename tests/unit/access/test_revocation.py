@@ -7,16 +7,20 @@ import pytest
 
 from actors import limits
 from actors.core.security.invite_text import parse_person_invite
+from actors.core.store.txn import Txn
 from actors.errors import Conflict, NotFound, Unauthenticated
 from actors.model import keys
 from actors.model.codec import decode, encode
 from actors.model.token import Token
 from jobd.api.routing.principal import LOCAL, Principal
+from jobd.cli.base.failure import NOT_FOUND
 from tests.unit.cli.conftest import jobctl, served  # noqa: F401
 from tests.unit.cluster.doors import Node, run
 from tests.unit.cluster.test_lagging_node import refused, serves_tls
 
 ADMIN = {"scopes": ["admin"]}
+JOB = {"type": "command", "cmd": "true"}
+NIGHTLY = {"trigger": {"cron": "0 2 * * *"}}
 
 
 async def token(node: Node, name: str, by: Principal = LOCAL) -> Principal:
@@ -135,5 +139,46 @@ def test_jobctl_lists_the_tokens_that_stay_valid(jobctl, by_itself: bool) -> Non
     ran = jobctl(*(as_laptop if by_itself else ()), "token", "revoke", laptop)
     assert ran.code == 0
     assert "(ci: run)" in ran.err.partition("still valid")[2]
-    assert f"{laptop} (revoked)".encode() in jobctl("token", "list", "-o", "wide").out
+    assert f"{laptop} (deleted)".encode() in jobctl("token", "list", "-o", "wide").out
     assert jobctl(*ran.err.split("`")[1].split()[1:]).err.endswith("(ci: run) revoked\n")
+
+
+def test_a_month_after_the_creator_has_expired(jobctl, served) -> None:  # noqa: F811
+    gone = served.do(served.node.new_id)
+    for name, expires_ms in (("ci", 0), ("trial", 1)):
+        made = Token(name, b"", ("run",), 1, expires_ms, creators=(gone,))
+        key = keys.token(served.do(served.node.new_id))
+        served.do(served.node.commit, Txn((), ((key, encode(made)),)))
+    ran = jobctl("token", "revoke", gone)
+    assert ran.code == NOT_FOUND
+    assert "(ci: run)" in ran.err and "trial" not in ran.err
+    assert jobctl(*ran.err.split("`")[1].split()[1:]).code == 0
+    assert gone.encode() not in jobctl("token", "list", "-o", "wide").out
+
+
+def test_narrow_tokens_are_revoked_with_their_seats(jobctl) -> None:  # noqa: F811
+    text = jobctl("token", "create", "laptop", "--scope", "admin").out.decode().strip()
+    count = limits.TXN_OPS // limits.RUNS_PER_NARROW_TOKEN + 1
+    for _ in range(count):
+        jobctl("--token", text, "token", "create", "shop", "--only", "pipeline/p")
+    ran = jobctl("token", "revoke", "--recursive", text.split("_")[1])
+    assert ran.err.count("pipeline/p) revoked") == count
+
+
+@pytest.mark.parametrize(
+    ("path", "spec", "key"),
+    [
+        ("/schedules/n", JOB | NIGHTLY, keys.schedule("n")),
+        ("/pipelines/n", {"jobs": {"a": JOB}} | NIGHTLY, keys.schedule("n")),
+        ("/pipelines/n", {"jobs": {"a": JOB}, "trigger": {"event": "a:b"}}, keys.trigger("n")),
+    ],
+)
+def test_a_new_login_takes_over_unchanged_definitions(served, path, spec, key) -> None:  # noqa: F811
+    def owner_after_put(text: str) -> str:
+        assert served.api("PUT", path, spec | {"name": "n"}, token=text).status in (200, 201)
+        return served.do(served.node.state.get, key).noun.principal
+
+    lost, new = served.do(served.node.mint), served.do(served.node.mint)
+    assert owner_after_put(lost) == owner_after_put(new)
+    served.do(served.node.revoke, lost)
+    assert owner_after_put(new) == new.split("_")[1]
