@@ -152,7 +152,7 @@ def get_after_end(client: Client, job: dict[str, Any], before: Before | None) ->
 
     If the job failed, a failure of the download is only reported, so the job's exit code is kept.
     """
-    if not job["started_at"]:
+    if not job["started_at"] and job["reason"] != "cached":
         return
     is_unmatched = before is not None and not _get(client, job, before)
     if is_unmatched or job["state"] == "failed":

@@ -10,7 +10,7 @@ from jobd.cli.base.client import Client, Refused
 from jobd.cli.base.complete import JOB
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
 from jobd.cli.base.options import cursor_option, limit_option
-from jobd.cli.base.output import Column, age, output_option, print_items, write_bytes
+from jobd.cli.base.output import Column, age, note, output_option, print_items, write_bytes
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.follow import follow_log, print_log
 from jobd.cli.jobs.leaving import staying_with
@@ -68,6 +68,8 @@ def logs(
     """
     job_id = session.job_id(reference)
     job = session.client.get(f"/jobs/{job_id}")
+    if job["reason"] == "cached":
+        note(f"jobctl: job {job_id} has no log, because it {job['detail']}")
     if not follow:
         for one in range(job["tasks"]) if task is None else [task]:
             print_log(session.client, job, one, attempt=attempt, since=since, tail=tail or 0)

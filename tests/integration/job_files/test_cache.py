@@ -106,6 +106,16 @@ def test_deleting_a_job_deletes_its_cached_result(node):
 
 
 @pytest.mark.slow
+def test_jobctl_downloads_the_files_of_a_hit_and_says_where_its_log_is(jobctl, tmp_path):
+    flags = ("--name=copy", "--cache=1h", "--send=in", "--get=out", "--get=absent")
+    for text in "aba":
+        (tmp_path / "in").write_text(text)
+        jobctl("run", *flags, "--", "cp", "in", "out")
+        assert (tmp_path / "out").read_text() == text
+    assert "no log, because it reused the cached result of job" in jobctl("job", "logs", "copy")
+
+
+@pytest.mark.slow
 def test_no_cache_replaces_the_result_of_a_spec_file(jobctl, tmp_path):
     spec = cached(f"{RANDOM} >$JOBD_OUTPUT", name="draw")
     (tmp_path / "job.json").write_text(json.dumps(spec))
