@@ -125,10 +125,9 @@ def store(
     if old is not None and old.revision > accepted.revision and not spec.cache.refresh:
         return Change(), ""  # K4
     held = keep_output(view, key, data)
-    if obstacle := _lack_of_room(view, output, is_held=bool(held.ops)):
-        # The job's own output may be about to refer to the old record's blob.
-        is_outdated = old is not None and old.noun.output != output
-        return _deletion(view, key, old) if old and is_outdated else Change(), obstacle
+    needs_room = old is None or old.noun.output != output
+    if needs_room and (obstacle := _lack_of_room(view, output, is_held=bool(held.ops))):
+        return Change() if old is None else _deletion(view, key, old), obstacle
     record = CachedResult(
         job=work.job_id,
         name=spec.name,

@@ -115,6 +115,14 @@ def test_the_first_of_overlapping_jobs_writes_the_record_and_a_refresh_replaces_
     assert cached_output(given) == "fresh"
 
 
+@pytest.mark.limits(CACHED_BYTES=50)
+@pytest.mark.parametrize("value", [1, LARGE], ids=["small", "large"])
+def test_a_refresh_with_the_same_output_replaces_the_record_of_a_full_cache(given, value):
+    run(given, value)
+    fresh = run(given, value, cache=REFRESH)
+    assert f"hit: nothing changed since job {fresh}" in why(given), "its artifacts may differ"
+
+
 def test_a_retry_runs(given):
     run(given)
     hit, new = given.accept(cache=HOUR), make_id(given.now, 99)
