@@ -13,6 +13,7 @@ from typing import Any, Final
 import msgspec
 from msgspec.structs import replace
 
+from actors.core.spec.job_types.js import JS
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.cache import CachedResult
@@ -47,7 +48,7 @@ IGNORED: Final = frozenset(
     {"trigger", "priority", "concurrency", "resources", "limits", "input_schema", "checkpoint"}
     | {"timeout_ms", "total_timeout_ms", "schedule_timeout_ms", "idle_timeout_ms", "expires_ms"}
     | {"kill_signal", "kill_grace_ms", "retry", "idempotent", "node_lost", "on_isolation"}
-    # A job can't see these fields.
+    # A job can't see these fields. The exception is JavaScript's `ctx.labels` (see `parts_of`).
     | {"labels", "source", "idempotency_key", "idempotency_ttl_ms", "cache_lookup"}
     # A job with `cache` is never a fan-out, a batch, a server or interactive.
     | {"tasks", "parallelism", "min_success", "fail_fast", "batch", "server", "interactive"}
@@ -72,6 +73,8 @@ def parts_of(view: View, spec: JobSpec) -> dict[str, str]:
     if spec.has_input:  # the same digest, whether or not the input is a blob
         text = msgspec.json.encode(spec.input)
         values["input"] = spec.input_digest or hashlib.sha256(text).hexdigest()
+    if spec.type == JS.name and spec.labels:
+        values["labels"] = spec.labels
     if spec.secrets:
         values["secrets"] = (spec.secrets, secret_revisions(view, spec))
     return {part: _digest(value) for part, value in values.items()}

@@ -12,7 +12,11 @@ from actors.core.spec.problems import Path, Problems
 from actors.model.cache import Cache
 
 # An absolute path, unless it belongs to the system. The group is the path.
-_NODE_PATH: Final = re.compile(r"""(?:^|[\s"'=<>])(~?/(?!(?:s?bin|dev|usr)/)\w[\w./-]{0,200})""")
+_NODE_PATH: Final = re.compile(
+    r"""(?:^|[\s"'=<>])"""
+    r"((?:(?:~|\$\{?HOME\}?)/\.?|/(?!(?:s?bin|dev|usr(?!/local/))/))\w[\w./-]{0,200})"
+)
+_PINNED_IMAGE: Final = re.compile(r"(?:^|@)sha256:[0-9a-f]{64}$")
 _TTL: Final = duration(1)
 _FIELDS: Final = {
     "ttl": Field("ttl_ms", _TTL, "how long the result may be reused"),
@@ -83,7 +87,7 @@ def _unseen(values: Values) -> Iterator[str]:
     """Yield the things that a spec names, but whose contents can't be a part of its key."""
     own = values["backend"]
     image = own.get("image")
-    if image and "sha256:" not in image:
+    if image and not _PINNED_IMAGE.search(image):
         yield f"the image {image}, which has no @sha256 digest,"
     if own.get("volumes"):
         yield "the content of a volume"
@@ -91,7 +95,7 @@ def _unseen(values: Values) -> Iterator[str]:
         yield "the content of cwd"
     if any(each and each.url and not each.sha256 for each in values.get("files") or ()):
         yield "a URL without sha256"
-    if any("://" in str(each) and "#sha256=" not in each for each in own.get("dependencies", ())):
+    if any("@" in str(each) and "#sha256=" not in each for each in own.get("dependencies", ())):
         yield "a dependency's URL without #sha256"
     if (artifacts := values.get("artifacts")) is not None and artifacts.uploads:
         yield "an uploaded artifact"

@@ -81,6 +81,11 @@ def test_a_keyed_field_changes_its_part(field):
         assert changed(**{field: value}) == [KEYED[field] or "code"]
 
 
+def test_labels_count_only_for_javascript_which_can_read_them():
+    assert not changed(labels={"region": "eu"})
+    assert changed(type="js", labels={"region": "eu"}) == ["labels", "type"]
+
+
 def test_details_that_a_job_cannot_see_leave_the_key_unchanged():
     assert not changed(
         priority=1,
@@ -98,6 +103,8 @@ def test_details_that_a_job_cannot_see_leave_the_key_unchanged():
         COMMAND | {"files": [{"url": "s3://bucket/data/"}]},
         COMMAND | {"artifacts": [{"path": "model", "to": "s3://bucket/models/"}]},
         PINNED | {"image": "alpine:3"},
+        PINNED | {"image": "tools/sha256:latest"},
+        {"type": "python", "code": "pass", "dependencies": ["a @ file:/srv/a"]},
         PINNED | {"volumes": ["/srv:/srv"]},
         {"type": "python", "code": "pass", "dependencies": [f"a @ {URL}"]},
     ],
@@ -151,5 +158,7 @@ def test_a_path_on_the_node_gets_a_warning_unless_there_is_a_version():
         return [text for _, text in job_warnings(COMMAND | {"shell": shell, "cache": cache})]
 
     assert "even if /srv/data changes" in warnings("sort --from=/srv/data")[0]
+    for path in ("/usr/local/bin/prepare", "$HOME/data", "${HOME}/data", "~/.config/model"):
+        assert f"even if {path} changes" in warnings(f"cat {path}")[0]
     assert not warnings("sort /srv/data", {"ttl": "1h", "version": 1})
     assert not warnings(f"/usr/bin/sed s/a/b/ ./in/data {URL} 2>/dev/null")
