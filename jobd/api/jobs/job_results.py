@@ -15,6 +15,7 @@ from actors.errors import NotFound
 from actors.model import keys
 from jobd.api.history.callers import own_job
 from jobd.api.history.past_jobs import view_of
+from jobd.api.jobs.large_output import large_output
 from jobd.api.jobs.pools import waits_in
 from jobd.api.routing.call import Call, File, Pieces, Reply
 from jobd.api.routing.cursor import make_cursor, read_number
@@ -26,8 +27,6 @@ from jobd.api.views.job_views import (
     artifacts_of,
     attempts_of,
     find_job,
-    node_of_attempt,
-    progress_of,
 )
 
 if TYPE_CHECKING:
@@ -122,7 +121,7 @@ async def get_output(call: Call[TaskQuery, None]) -> Reply | File | Pieces:
         )
     text = text_of_output(view, job_id, task, output)
     if text is None:
-        return await _file(call, view, "output", output.size_bytes, JSON)
+        return await _file(call, view, output.size_bytes, JSON)
     return Reply(text, etag=entry.revision)
 
 
@@ -138,27 +137,14 @@ async def get_artifact(call: Call[TaskQuery, None]) -> File | Pieces:
     view = await view_of(call.gateway, job_id)
     for found in artifacts_of(view, job_id):
         if (found.name, found.task) == (name, call.query.task):
-            return await _file(call, view, name, found.size_bytes, "application/octet-stream", name)
+            return await _file(call, view, found.size_bytes, "application/octet-stream", name)
     raise NotFound(f"job {job_id} has no artifact {name!r}")
 
 
 async def _file(
-    call: Call[TaskQuery, None],
-    view: View,
-    artifact: str,
-    size_bytes: int,
-    content_type: str,
-    name: str = "",
+    call: Call[TaskQuery, None], view: View, size_bytes: int, content_type: str, name: str = ""
 ) -> File | Pieces:
-    """Return an artifact from the node of the attempt that made it: the task's last."""
-    job_id, task = call.path("id"), call.query.task
-    if (lookup := spec_of(view, job_id).cache_lookup) is not None and lookup.origin:
-        job_id, view = lookup.origin, await view_of(call.gateway, lookup.origin)
-    progress = progress_of(view, job_id, task)
-    node = node_of_attempt(view, job_id, task, progress.n) if progress is not None else None
-    output = view.get(keys.output(job_id, task))
-    digest = output.noun.digest if output is not None else None
-    found = await call.gateway.reads.artifact(job_id, task, artifact, node=node, digest=digest)
+    found = await large_output(call.gateway, view, call.path("id"), call.query.task)
     if isinstance(found, Path):
         return File(found, content_type, name)
     return Pieces(found, content_type, size_bytes, name)

@@ -19,11 +19,11 @@ from actors.model.job import Output
 from actors.model.run import RUN_TERMINAL
 from jobd.api.gateway import Taken
 from jobd.api.history.past_jobs import view_of
+from jobd.api.jobs.large_output import large_output
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.query import SenderQuery
 from jobd.api.routing.route import ANY_TYPE, Route
 from jobd.api.triggers.triggers import name_of
-from jobd.api.views.job_views import node_of_attempt, progress_of
 
 if TYPE_CHECKING:
     from jobd.api.gateway.gateway import Gateway
@@ -128,9 +128,7 @@ async def _json(gateway: Gateway, view: View, job_id: str, output: Output) -> ms
         return msgspec.Raw(output.json)
     if output.size_bytes > limits.CONTENT_BYTES:
         return None
-    progress = progress_of(view, job_id, 0)
-    node = node_of_attempt(view, job_id, 0, progress.n) if progress is not None else None
-    found = await gateway.reads.artifact(job_id, 0, "output", node=node, digest=output.digest)
+    found = await large_output(gateway, view, job_id, 0)
     if isinstance(found, Path):
         return msgspec.Raw(await asyncio.to_thread(found.read_bytes))
     return msgspec.Raw(b"".join([piece async for piece in found]))

@@ -88,6 +88,15 @@ def test_a_hit_has_a_large_output_and_artifacts_even_after_a_crash(node):
         assert len(json.loads(fetch(node, f"/jobs/{hit}/{path}")[2])) == 20000
 
 
+@pytest.mark.slow
+def test_a_hit_keeps_its_large_output_when_the_original_job_is_gone(node):
+    spec = cached("echo [$(seq -s, 20000)] >$JOBD_OUTPUT")
+    first = succeeded(node, node.submit(**spec))
+    hit = node.submit(**spec)
+    node.call("DELETE", f"/jobs/{first}")
+    assert len(json.loads(fetch(node, f"/jobs/{hit}/artifacts/output")[2])) == 20000
+
+
 def test_the_controller_deletes_an_expired_result(node):
     succeeded(node, node.submit(**cached("true", name="brief", cache="1ms")))
 

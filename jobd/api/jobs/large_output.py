@@ -1,0 +1,46 @@
+"""Find the bytes of an output that its record doesn't contain."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncGenerator
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from actors.core.records.content import text_of
+from actors.core.scheduling.waiting import spec_of
+from actors.core.store.view import View
+from actors.errors import NotFound
+from actors.model import keys
+from jobd.api.history.past_jobs import view_of
+from jobd.api.views.job_views import node_of_attempt, progress_of
+
+if TYPE_CHECKING:
+    from jobd.api.gateway.gateway import Gateway
+
+
+async def large_output(
+    gateway: Gateway, view: View, job_id: str, task: int
+) -> Path | AsyncGenerator[bytes, None]:
+    """Return an output from the node of the task's last attempt. Raises NotFound, NodeUnreachable.
+
+    A cache hit has no attempt. Its output comes from the store, or else from the original job.
+    """
+    output, lookup = view.get(keys.output(job_id, task)), spec_of(view, job_id).cache_lookup
+    digest = output.noun.digest if output is not None else None
+    if lookup is None or not lookup.origin:
+        progress = progress_of(view, job_id, task)
+        node = node_of_attempt(view, job_id, task, progress.n) if progress is not None else None
+        return await gateway.reads.artifact(job_id, task, "output", node=node, digest=digest)
+    if digest and gateway.view.get(keys.content(digest)) is not None:
+        return _in_one_piece(text_of(gateway.view, digest))
+    try:
+        return await large_output(gateway, await view_of(gateway, lookup.origin), lookup.origin, 0)
+    except NotFound:
+        raise NotFound(
+            f"job {job_id} reused the output of job {lookup.origin}, which is no longer stored",
+            remedy="Submit the job again.",
+        ) from None
+
+
+async def _in_one_piece(data: bytes) -> AsyncGenerator[bytes, None]:
+    yield data

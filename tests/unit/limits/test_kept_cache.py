@@ -1,0 +1,44 @@
+"""The large output of a cache hit, after the hit and its original job have left the store."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+
+import pytest
+
+from actors import limits
+from actors.core.history.history import EndedJob
+from actors.core.history.past_job import PastJob
+from actors.core.job import Ending
+from actors.core.store.txn import Txn
+from actors.errors import NotFound
+from actors.model import keys
+from actors.model.codec import SCHEMA, encode
+from actors.model.job import Output
+from actors.model.level import Level
+from jobd.api.jobs.large_output import large_output
+from tests.unit.limits.test_kept import DAY_S
+
+TEXT = json.dumps("x" * limits.VALUE_BYTES).encode()
+OUTPUT = Output(None, len(TEXT), hashlib.sha256(TEXT).hexdigest())
+
+
+def test_a_hit_in_the_history_has_its_output_until_the_cached_result_expires(node) -> None:
+    node.do(node.node.commit, Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
+    first, ending = node.submit(cache="20d"), Ending("succeeded", "exit", output=OUTPUT, data=TEXT)
+    node.do(lambda: node.node.end(node.node.start(first), ending))
+    hit = node.submit(cache="20d")
+    job, spec = (node.node.state.get(key(hit)).noun for key in (keys.job, keys.spec))
+    assert job.reason == "cached"
+    past = PastJob(EndedJob(hit, 1, job, spec, None, OUTPUT))
+
+    async def read() -> list[bytes]:
+        return [piece async for piece in await large_output(node.node.gateway, past, hit, 0)]
+
+    node.pass_time(15 * DAY_S)
+    assert not node.stored("job")
+    assert node.wait(read()) == [TEXT]
+    node.pass_time(6 * DAY_S)
+    with pytest.raises(NotFound, match=f"job {hit} reused the output of job {first}"):
+        node.wait(read())
