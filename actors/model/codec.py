@@ -96,7 +96,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Cursor: lambda cursor: 5 if cursor.metadata else 4,
     Dataset: lambda _: 6,
     Definition: lambda head: (
-        6 if head.has_cached_steps else 5 if head.has_newer_steps else 2 if head.is_packed else 1
+        6 if head.needs_schema_6 else 5 if head.has_newer_steps else 2 if head.is_packed else 1
     ),
     FileSet: lambda _: 5,
     Grant: lambda _: 4,

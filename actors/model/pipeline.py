@@ -95,4 +95,4 @@ class Definition(msgspec.Struct, frozen=True, array_like=True):
     size_bytes: int
     is_packed: bool = False  # its chunks are compressed
     has_newer_steps: bool = False  # with files, a newer job type, or a gate's description
-    has_cached_steps: bool = False
+    needs_schema_6: bool = False  # a step is cached, or uses a dataset

@@ -17,7 +17,7 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.dag.graph import Graph, graph_of
-from actors.core.dag.step_files import sets_of, uses_files
+from actors.core.dag.step_files import entries_of, sets_of, uses_files
 from actors.core.files.references import drop
 from actors.core.records import content
 from actors.core.store.txn import Check, Op, Txn, at
@@ -58,8 +58,8 @@ def define(spec: PipelineSpec) -> tuple[str, tuple[Op, ...]]:
     is_packed = size > _PLAIN_BYTES
     chunks = tuple(content.chunked(key, zlib.compress(data, 1) if is_packed else data))
     has_newer_steps = any(map(_is_newer, spec.steps)) or uses_files(spec)
-    has_cached_steps = any("cache" in step.job for step in spec.steps)
-    head = Definition(spec.name, len(chunks), size, is_packed, has_newer_steps, has_cached_steps)
+    needs_schema_6 = any(map(_needs_schema_6, spec.steps))
+    head = Definition(spec.name, len(chunks), size, is_packed, has_newer_steps, needs_schema_6)
     return digest, ((key, encode(head)), *chunks)
 
 
@@ -67,6 +67,10 @@ def _is_newer(step: StepSpec) -> bool:
     if step.job.get("type") in TYPES_OF_SCHEMA_5 or "pool" in (step.job.get("placement") or ()):
         return True
     return bool(step.gate and step.gate.description)
+
+
+def _needs_schema_6(step: StepSpec) -> bool:
+    return "cache" in step.job or any(entries_of(step.job, "dataset"))
 
 
 def _encoded(spec: PipelineSpec) -> bytes:

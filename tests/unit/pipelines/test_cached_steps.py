@@ -43,7 +43,7 @@ def test_records_from_before_the_cache_are_read_whole():
     for kind, record, added in (
         ("spec", given.spec_of("a"), "cache"),
         ("run", given.run, "no_cache"),
-        ("definition", head, "has_cached_steps"),
+        ("definition", head, "needs_schema_6"),
     ):
         older = msgspec.structs.astuple(record)[: record.__struct_fields__.index(added)]
         assert decode(kind, b"\x01" + msgspec.msgpack.encode(older)) == record
