@@ -10,9 +10,10 @@ from actors import addresses, limits
 from actors.core.cluster.node_names import name_of, with_node_names
 from actors.core.cluster.peers import Peers
 from actors.core.files import datasets
+from actors.core.files.references import holders_of
 from actors.core.store.level import is_about_to_rise, not_yet
 from actors.core.store.txn import Txn
-from actors.errors import JobdError, NodeUnreachable, ReadOnly, TooLarge, Unavailable
+from actors.errors import JobdError, NodeUnreachable, NotFound, ReadOnly, TooLarge, Unavailable
 from actors.files.pushes import BeginPush, CheckPush, EndPush, PushChecked, PushStep
 from actors.model import keys
 from actors.model.codec import encode
@@ -89,7 +90,21 @@ class Datasets:
         """Create or replace a dataset with the artifacts of a job. Raises Conflict, NotFound."""
         now_ms = self._clock.now_ms()
         record = Dataset(result.set, result.files, result.size_bytes, result.node, now_ms)
-        await self._writer.write(lambda: datasets.put(self._state, name, record))
+        if not result.files:
+            raise NotFound(
+                "the job's artifacts contain no files",
+                remedy="Check the job's `artifacts` patterns, and run it again.",
+            )
+
+        def decide() -> Txn:
+            if not holders_of(self._state, result.set):
+                raise NotFound(
+                    "the job's artifacts are lost, because no node of the cluster has them",
+                    remedy="Run the job again.",
+                )
+            return datasets.put(self._state, name, record)
+
+        await self._writer.write(decide)
         return record
 
     async def delete(self, name: str) -> int:
