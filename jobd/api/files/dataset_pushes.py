@@ -8,6 +8,7 @@ import msgspec
 
 from actors.core.cluster.lacked_sets import is_member
 from actors.core.cluster.node_names import name_of
+from actors.core.files.datasets import check_unchanged
 from actors.core.files.packs import check_dataset_size
 from actors.errors import InvalidInput, NotFound
 from actors.files.pushes import BeginPush, OfferChunks, PushChunks
@@ -117,7 +118,11 @@ async def finish_push(call: Call[ChangeQuery, PushEnd]) -> Reply:
     found = await call.gateway.datasets.finish(node, name, call.body.set, call.body.replaces)
     if found.is_checking:
         return Reply(PushState("checking"))
-    return Reply(PushState("stored" if found.is_held else "incomplete"))
+    if found.is_held:
+        return Reply(PushState("stored"))
+    await call.gateway.barrier()  # a push that has finished first releases these chunks too
+    check_unchanged(call.gateway.view, name, (call.body.replaces, call.body.set))
+    return Reply(PushState("incomplete"))
 
 
 ROUTES: Final = (
