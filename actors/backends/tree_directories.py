@@ -1,7 +1,7 @@
 """The unpacked datasets of a node, which all of its attempts share.
 
     <data>/trees/
-        <digest>/
+        <digest>/                        read-only too, because `data/..` leads a job here
             files/                       the dataset, without write permission
             seal                         its size and its fingerprint
             users/<attempt>              the attempt was given this very copy
@@ -29,7 +29,6 @@ from actors.backends.job_supervisor.spool import PASSABLE, attempt_of, directory
 from actors.core.files.listing import FileEntry, Read, is_digest
 from actors.core.files.tree_port import Tree
 from actors.core.files.work_port import FILES, Check
-from actors.errors import InvalidInput
 from actors.folders.dataset_writing import write_dataset
 from actors.folders.removing import remove_tree
 
@@ -84,13 +83,13 @@ class TreeDirectories:
         self._root.chmod(PASSABLE)
         with self._aside(check) as new:
             (new / "users").mkdir(0o700, parents=True)
-            new.chmod(PASSABLE)
             _write(entries, new / FILES, read)
             for path, status in _entries(new / FILES, check):
                 if not stat.S_ISLNK(status.st_mode):
                     mode = 0o555 if status.st_mode & stat.S_IXUSR else 0o444
                     os.chmod(path, mode)  # noqa: PTH101 - a Path for each file is slow
             (new / "seal").write_bytes(msgspec.json.encode(_seal_of(new / FILES, check)))
+            new.chmod(PASSABLE & ~stat.S_IWUSR)
             sync_file_system(new)
             new.rename(self._root / digest)
             sync_path(self._root)
@@ -99,6 +98,8 @@ class TreeDirectories:
     def is_intact(self, digest: str, check: Check) -> bool:
         """Return whether no entry of a tree has changed. This reads no file."""
         try:
+            if {each.name for each in (self._root / digest).iterdir()} != {FILES, "seal", "users"}:
+                return False
             found = _seal_of(self.path(digest), check)
             return found.fingerprint == self._seal(digest).fingerprint
         except (FileNotFoundError, NotADirectoryError, PermissionError, msgspec.DecodeError):
@@ -153,30 +154,18 @@ class TreeDirectories:
     @refusing(_WHAT)
     def link(self, digest: str, top: Path, target: str) -> None:
         """Put a link to a tree into a working directory."""
-        _free_place(top, target).symlink_to(self.path(digest))
+        _place(top, target).symlink_to(self.path(digest))
 
     @refusing(_WHAT)
     def copy(self, entries: Sequence[FileEntry], read: Read, top: Path, target: str) -> None:
         """Put a private copy of a dataset into a working directory."""
-        _write(entries, _free_place(top, target), read)
+        _write(entries, _place(top, target), read)
 
 
-def _free_place(top: Path, target: str) -> Path:
-    """Return the path of a target, and create the folders above it. An empty folder gives way."""
-    place = top
-    for name in Path(target).parts:
-        place /= name
-        if place.is_symlink() or place.is_file():
-            break
-        place.mkdir(exist_ok=True)
-    else:
-        if not any(place.iterdir()):
-            place.rmdir()
-            return place
-    raise InvalidInput(
-        f"the job's other files already contain {place.relative_to(top)}; leave that path out, or "
-        "give the dataset another target"
-    )
+def _place(top: Path, target: str) -> Path:
+    """Return the path of a target, and create the folders above it."""
+    (top / target).parent.mkdir(parents=True, exist_ok=True)
+    return top / target
 
 
 def _write(entries: Sequence[FileEntry], top: Path, read: Read) -> None:

@@ -19,7 +19,7 @@ from typing import Final, Protocol, TypeVar
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.files.layout import CONTAINER_WORK, Part, lay_out
+from actors.core.files.layout import CONTAINER_WORK, Part, lay_out, leaving_room
 from actors.core.files.listing import FileEntry, Read
 from actors.core.files.objects import OpenObjects
 from actors.core.files.patterns import Patterns
@@ -170,12 +170,12 @@ class Workspaces:
             for source in spec.datasets:
                 self._trees.place(source, top, worker)
 
+        work = CONTAINER_WORK if _runs_apart(spec) and _has_volume(spec) else ""
+        entries = leaving_room(lay_out(parts, work), spec.datasets, work)
         if not _runs_apart(spec):
-            entries = lay_out(parts)
             worker.call(files.holdings.spare_disk(sum(entry.size_bytes for entry in entries)))
             self.store.fill(attempt, entries, spec.user, read, worker.check, add_datasets)
             return
-        entries = lay_out(parts, CONTAINER_WORK if _has_volume(spec) else "")
         for chunk in {chunk for entry in entries for chunk in entry.chunks}:
             read(chunk)  # the job supervisor could only refuse a damaged chunk
         self.store.describe(attempt, entries)
@@ -207,8 +207,9 @@ class Workspaces:
             try:
                 if not source.copy and await self._trees.was_changed(attempt, source.set):
                     return (
-                        f"a job changed the files of the dataset {source.dataset}, so "
-                        "the node restores them; a job that writes to a dataset needs `copy: true`"
+                        f"a job changed the files of the dataset {source.dataset}, or wrote to "
+                        f"{source.folder}/.., so the node restores them; a job that writes to a "
+                        "dataset needs `copy: true`"
                     )
             except Exception as error:
                 return f"the dataset {source.dataset} could not be checked: {_final_cause(error)}"

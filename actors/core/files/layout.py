@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from pathlib import PurePosixPath
 from typing import Final
 
 from msgspec.structs import replace
 
 from actors.core.files.listing import FileEntry, check_entries, select
 from actors.core.files.patterns import names_of
-from actors.errors import NotFound
+from actors.errors import InvalidInput, NotFound
 from actors.model.job_files import FileSource
 
 CONTAINER_WORK: Final = "jobd/work"  # the working directory of a container, below its root
@@ -36,6 +37,24 @@ def lay_out(parts: Iterable[Part], work: str = "") -> list[FileEntry]:
     ordered = [tree[path] for path in sorted(tree)]
     check_entries(ordered)
     return ordered
+
+
+def leaving_room(
+    entries: list[FileEntry], datasets: Iterable[FileSource], work: str = ""
+) -> list[FileEntry]:
+    """Return a layout without the empty folders at the datasets' targets. Raises InvalidInput."""
+    for source in datasets:
+        target = str(PurePosixPath("/", work, source.folder)).lstrip("/")
+        for entry in entries:
+            is_in_the_way = entry.kind != "directory" and f"{target}/".startswith(f"{entry.path}/")
+            if is_in_the_way or entry.path.startswith(f"{target}/"):
+                path = entry.path.removeprefix(f"{work}/")
+                raise InvalidInput(
+                    f"the job's other files already contain {path}; leave that path out, or give "
+                    f"the dataset {source.dataset} another target"
+                )
+        entries = [entry for entry in entries if entry.path != target]
+    return entries
 
 
 def _placed(source: FileSource, entries: list[FileEntry]) -> list[FileEntry]:

@@ -18,11 +18,12 @@ from actors.files.pushes import UnfinishedPushes
 from actors.folders.dataset_reading import LocalPack
 from actors.folders.packing import FileChanged, pack, walk
 from actors.model import keys
-from actors.model.codec import decode
-from actors.model.job_files import FileSource
+from actors.model.codec import decode, encode
+from actors.model.job_files import FileSource, JobResult
 from jobd.files.dataset_push import push
 from tests.unit.files.nodes import cluster, pass_time
 from tests.unit.limits.reaching import refused_later
+from tests.unit.pipelines.test_advance import World as Pipeline
 
 MIB = 1 << 20
 FIRST, SECOND = (f"attempt/{'0' * 26}/0/{n}" for n in (1, 2))
@@ -144,14 +145,19 @@ async def test_chunks_that_the_node_loses_during_a_push_are_sent_again(world):
     await world.enter()
 
 
+@pytest.mark.parametrize("is_swept", [False, True])
 @on_two_nodes
-async def test_the_slower_of_two_pushes_is_refused(world):
+async def test_the_slower_of_two_pushes_is_refused(world, is_swept):
     async def overtake():
         (world.folder / "new").touch()
         await world.push()
+        if is_swept:
+            await world.pc.files.holdings.sweep()
+        world.pc.files.uploaded_bytes = 0
 
     with pytest.raises(Conflict, match="was replaced during"):
         await world.push(finish_push=overtake)
+    assert world.pc.files.uploaded_bytes == 0
     await world.enter()
 
 
@@ -221,6 +227,31 @@ async def test_a_change_by_an_attempt_that_was_lost_is_undone_before_the_next_st
 
 
 @on_two_nodes
+async def test_a_file_beside_a_tree_is_a_change(world):
+    digest = (await world.push()).set
+    above = await world.enter(FIRST) / ".."  # where `photos/..` leads in a working directory
+    above.chmod(0o755)
+    (above / "labels.cache").touch()
+    assert await world.trees.was_changed(FIRST, digest)
+    await world.enter(SECOND)
+    assert not (above / "labels.cache").exists()
+    assert not above.stat().st_mode & 0o222
+
+
+@pytest.mark.parametrize(("files", "message"), [(0, "no files"), (1, "are lost")])
+@on_two_nodes
+async def test_empty_or_lost_artifacts_do_not_replace_a_dataset(world, files, message):
+    result = JobResult(set=(await world.push()).set, files=files, size_bytes=0)
+    (world.folder / "new").touch()
+    good = await world.push(node="n1")
+    removal = (keys.node("n2"), None), (keys.session("n2"), None)
+    world.voter.commit(Txn((), (*removal, (keys.result("0" * 26, 0), encode(result)))))
+    with pytest.raises(NotFound, match=message):
+        await world.voter.ask("put_dataset", {"job": "0" * 26}, name="photos")
+    assert (await world.shown()).set == good.set
+
+
+@on_two_nodes
 async def test_a_pruned_tree_is_unpacked_again(world):
     await world.push()
     tree = await world.enter()
@@ -240,6 +271,11 @@ async def test_limits(world):
     await world.push("other")
     (world.folder / "new").touch()
     (await refused_later("DATASET_ENTRIES", world.push("other"))).advises("Split it")
+
+
+def test_a_pipeline_with_a_dataset_needs_schema_6():
+    given = Pipeline({"a": {"type": "command", "cmd": "true", "files": [{"dataset": "photos"}]}})
+    assert encode(given.state.get(keys.definition(given.run.definition)).noun)[0] == 6
 
 
 def test_records_from_before_datasets_have_none():
