@@ -9,8 +9,9 @@ from msgspec.structs import replace
 
 from actors.backends.job_supervisor.checkpoint import keep_deletable, make_checkpoint
 from actors.backends.job_supervisor.containers.problems import CannotStartError
+from actors.backends.job_supervisor.containers.work import WORK
 from actors.backends.volume_sources import with_checked_volumes
-from actors.core.supervisor.supervisor_protocol import Container, Launch
+from actors.core.supervisor.supervisor_protocol import Container, Launch, Volume
 from actors.core.supervisor.volume import is_name
 from actors.errors import InvalidInput
 
@@ -27,9 +28,20 @@ def with_volumes_ready(launch: Launch, note: Callable[[str], None]) -> Launch:
 
 
 def first_directory(container: Container) -> str | None:
-    """Return the target of the first volume that is a directory."""
-    directories = (v for v in container.volumes if is_name(v.source) or Path(v.source).is_dir())
+    """Return the target of the first volume that is a directory, other than a dataset."""
+    volumes = (v for v in container.volumes if not _is_dataset(v))
+    directories = (v for v in volumes if is_name(v.source) or Path(v.source).is_dir())
     return next((volume.target for volume in directories), None)
+
+
+def has_dataset_in_work(launch: Launch) -> bool:
+    """Return whether a dataset is mounted inside a container's working directory."""
+    volumes = launch.container.volumes if launch.container is not None else ()
+    return any(_is_dataset(each) and each.target.startswith(f"{WORK}/") for each in volumes)
+
+
+def _is_dataset(volume: Volume) -> bool:
+    return volume.is_own and volume.read_only
 
 
 def _provide_checkpoint(path: str) -> None:

@@ -8,7 +8,7 @@ import socket
 import threading
 import time
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager, nullcontext, suppress
 from datetime import datetime
 from ipaddress import IPv4Address
 from pathlib import Path
@@ -22,6 +22,7 @@ from actors.backends.job_supervisor.containers.docker.creation import OUTLIVES_L
 from actors.backends.job_supervisor.containers.docker.daemon import HTTP_ERRORS, Daemon, refusing
 from actors.backends.job_supervisor.containers.docker.files import fetch_output
 from actors.backends.job_supervisor.containers.docker.kept_output import KeptOutput, pieces
+from actors.backends.job_supervisor.containers.docker.kept_volumes import temporary_reader
 from actors.backends.job_supervisor.containers.docker.work import copy_in, write_artifacts
 from actors.backends.job_supervisor.containers.engine import (
     ATTEMPT_LABEL,
@@ -35,6 +36,7 @@ from actors.backends.job_supervisor.containers.engine import (
     name_of,
 )
 from actors.backends.job_supervisor.containers.problems import ENGINE_STOPPED, NOT_STARTED
+from actors.backends.job_supervisor.containers.volumes import has_dataset_in_work
 from actors.core.files.patterns import Patterns
 from actors.core.supervisor.supervisor_protocol import Launch
 
@@ -221,7 +223,16 @@ class DockerHandle:
 
     def copy_artifacts(self, patterns: Patterns, archive: BinaryIO) -> None:
         """Write the matching files to a tar archive."""
-        self._copy(lambda client: write_artifacts(client, self._id, patterns, archive))
+
+        def copy(client: APIClient) -> None:
+            with (  # an archive of the container itself would include the whole dataset
+                temporary_reader(client, self._daemon.owner, self._attempt)
+                if has_dataset_in_work(self._launch)
+                else nullcontext(self._id)
+            ) as container:
+                write_artifacts(client, container, patterns, archive)
+
+        self._copy(copy)
 
     def _copy(self, copy: Callable[[APIClient], None]) -> None:
         """Copy files. Unlike in other calls, an OSError is a failure of this machine's disk."""

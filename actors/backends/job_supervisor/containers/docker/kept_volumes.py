@@ -42,26 +42,41 @@ def _inspect(client: APIClient, name: str) -> dict[str, Any] | None:
     return None
 
 
+def _create_reader(client: APIClient, owner: str, attempt: str, image: str) -> None:
+    volume = work_volume(name_of(attempt))
+    mount = {"Type": "volume", "Source": volume, "Target": WORK, "VolumeOptions": {"NoCopy": True}}
+    request = {
+        "Image": image,
+        "Entrypoint": ["/never-started"],
+        "Labels": {_OWNER_LABEL: owner, _ATTEMPT_LABEL: attempt},
+        "HostConfig": {"NetworkMode": "none", "Mounts": [mount]},
+    }
+    if _inspect(client, _reader_of(attempt)) is None:
+        client.create_container_from_config(request, _reader_of(attempt))
+
+
+@contextmanager
+def temporary_reader(client: APIClient, owner: str, attempt: str) -> Iterator[str]:
+    """Yield the name of a reader, which shows the work volume without the mounts inside it."""
+    _create_reader(client, owner, attempt, client.inspect_container(name_of(attempt))["Image"])
+    try:
+        yield _reader_of(attempt)
+    finally:
+        remove_if_possible(client.remove_container, _reader_of(attempt), v=True, force=True)
+
+
 def keep_volume(client: APIClient, owner: str, attempt: str, directory: Path) -> bool:
     """Create an attempt's reader, as `Engine.keep_folder` describes."""
     original, volume = _inspect(client, name_of(attempt)), work_volume(name_of(attempt))
     if original is None or all(mount.get("Name") != volume for mount in original["Mounts"]):
         return True
-    mount = {"Type": "volume", "Source": volume, "Target": WORK, "VolumeOptions": {"NoCopy": True}}
-    request = {
-        "Image": original["Image"],
-        "Entrypoint": ["/never-started"],
-        "Labels": {_OWNER_LABEL: owner, _ATTEMPT_LABEL: attempt},
-        "HostConfig": {"NetworkMode": "none", "Mounts": [mount]},
-    }
     try:
         (directory / IN_ENGINE).touch()
         sync_path(directory)
     except OSError as error:
         complain(f"the folder of {attempt} can't be marked: {error.strerror}")
     try:
-        if _inspect(client, _reader_of(attempt)) is None:
-            client.create_container_from_config(request, _reader_of(attempt))
+        _create_reader(client, owner, attempt, original["Image"])
     except APIError as error:
         complain(f"the container of {attempt} stays for its folder: {error.explanation}")
         return bool(original["State"]["Running"])
