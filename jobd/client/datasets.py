@@ -65,10 +65,16 @@ class Datasets(Section[C]):
         return pages("list_datasets", DatasetPage)
 
     @verb
-    def download(self, name: str, to: str | os.PathLike[str]) -> Flow[DatasetView]:
+    def download(
+        self, name: str, to: str | os.PathLike[str], *, progress: Progress | None = None
+    ) -> Flow[DatasetView]:
         """Download a dataset into a new folder. Raises NotFound, Conflict, NodeUnreachable."""
         found: DatasetView = yield _get(name)
-        yield Work(lambda call: download_dataset(partial(_read, call, found), found.set, Path(to)))
+        yield Work(
+            lambda call: download_dataset(
+                partial(_read, call, found), found.set, Path(to), progress
+            )
+        )
         return found
 
     @verb

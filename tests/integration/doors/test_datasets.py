@@ -42,7 +42,9 @@ def test_a_job_and_its_retry_keep_a_dataset_that_is_replaced_and_deleted(
     until((tmp_path / "started").exists)
     second = push("second")
     succeeded(node, node.submit(shell="grep second words/a", files=WORDS))
-    client.datasets.download("words", tmp_path / "copy")
+    seen = []
+    client.datasets.download("words", tmp_path / "copy", progress=lambda *step: seen.append(step))
+    assert seen[-1][1] == seen[-1][2] > 0
     assert (tmp_path / "copy/a").read_text() == "second"
     client.datasets.delete("words")
     until(lambda: not (node.data / "trees" / second.set).exists())
