@@ -127,6 +127,11 @@ def remove(session: Session, references: tuple[str, ...]) -> None:
             f"A removed node had the key for these secrets: {', '.join(exposed)}",
             "  Unless you wipe its disk, give them new values with `jobctl secret put`.",
         )
+    if lost := _lost_datasets(session):
+        note(
+            f"No node has these datasets any more: {', '.join(lost)}",
+            "  Push them again before you wipe the disk of a removed node.",
+        )
 
 
 @cluster.command()
@@ -148,17 +153,28 @@ def demote(session: Session, reference: str) -> None:
 
 
 def _exposed_secrets(session: Session) -> list[str]:
-    names: list[str] = []
-    cursor = None
     try:
-        while True:
-            page = session.client.get("/secrets", cursor=cursor)
-            names += [item["name"] for item in page["items"] if item.get("exposed")]
-            if not (cursor := page["next_cursor"]):
-                return names
+        return _names_with(session, "/secrets", "exposed")
     except Failure as failure:  # for example, the token was that of the removed node
         note(f"The secrets that a removed node could read can't be listed: {failure.cause}")
-        return names
+        return []
+
+
+def _lost_datasets(session: Session) -> list[str]:
+    try:
+        return _names_with(session, "/datasets", "lost")
+    except Failure:  # the node is older than datasets, or the token was revoked as above
+        return []
+
+
+def _names_with(session: Session, path: str, flag: str) -> list[str]:
+    names: list[str] = []
+    cursor = None
+    while True:
+        page = session.client.get(path, cursor=cursor)
+        names += [item["name"] for item in page["items"] if item.get(flag)]
+        if not (cursor := page["next_cursor"]):
+            return names
 
 
 cluster.add_command(ca)

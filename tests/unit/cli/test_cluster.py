@@ -13,6 +13,8 @@ from actors.core.job import Ending
 from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.codec import encode
+from actors.model.dataset import Dataset
+from actors.model.file_set import FileSet
 from actors.model.join_token import parse_join_token
 from actors.model.node import NodeRecord
 from actors.model.session import Session
@@ -131,6 +133,14 @@ def test_members_are_removed(jobctl: Jobctl) -> None:
     assert b"warning" in jobctl("cluster").out
     assert jobctl("cluster", "remove", "w1").code == 76
     assert jobctl("cluster", "add", "w1").code == 66
+
+
+def test_a_removal_names_the_lost_datasets(served: Facade, jobctl: Jobctl) -> None:
+    for name, digest, node in (("photos", "a" * 64, "n3"), ("words", "b" * 64, "n2")):
+        held = keys.file_set(digest), encode(FileSet(1, 1, (node,)))
+        named = keys.dataset(name), encode(Dataset(digest, 1, 1, node, 1))
+        served.do(served.node.commit, Txn((), (held, named)))
+    assert "these datasets any more: photos\n" in jobctl("cluster", "remove", "name-n3").err
 
 
 def test_who_makes_two_voters_is_told_what_that_means(served: Facade, jobctl: Jobctl) -> None:
