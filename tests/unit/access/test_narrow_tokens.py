@@ -140,7 +140,7 @@ def test_its_runs_stay_its_own_in_the_history(shop):
     past.runs[run["id"]] = shop.do(dag.summary_of, state, run["id"])
     records = stored(shop, keys.job(job)), stored(shop, keys.spec(job))
     past.jobs[job] = EndedJob(job, 1, *records, None, None)
-    shop.pass_time(2 * 86_400)
+    shop.pass_time(15 * 86_400)
     shop.pass_time(3_600)
     assert shop.stored("run") == shop.stored("job") == []
     for path in (f"/runs/{run['id']}", f"/jobs/{job}", f"/jobs/{job}/logs"):
