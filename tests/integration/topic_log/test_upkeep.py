@@ -134,7 +134,7 @@ def test_topics_keep_to_their_share_and_leave_a_nearly_full_disk_alone(tmp_path:
         used[0] = 9500
         log.tidy()
         assert not log.has_room()
-        with pytest.raises(ReadOnly, match="95% or more"):
+        with pytest.raises(ReadOnly, match=r"below storage\.min_free"):
             append(log, "a", (None, b""))
         log.write([Write("a", LogState(promised=2), 0)], 1)
 

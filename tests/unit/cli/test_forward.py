@@ -86,7 +86,8 @@ def test_a_task_that_does_not_exist_is_rejected_at_once(served, jobctl, monkeypa
 
 def test_run_publishes_the_forwarded_ports_of_a_container(served, jobctl, monkeypatch):
     monkeypatch.setattr(
-        "jobd.cli.jobs.job_create.follow_log", lambda *_, **__: {"state": "succeeded"}
+        "jobd.cli.jobs.job_create.follow_log",
+        lambda client, job_id, **_: client.get(f"/jobs/{job_id}") | {"state": "succeeded"},
     )
     ran = jobctl("run", "--image=jupyter/base", "--forward=0:8888", "--forward=0:8888")
     assert ran.err.count("Forwarding 127.0.0.1:") == 2
