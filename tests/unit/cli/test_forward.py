@@ -16,6 +16,7 @@ from jobd.dev.free_port import free_port
 from jobd.http.dispatch import _send_items
 from tests.unit.cli.test_job import newest, spec_of
 from tests.unit.cli.test_pool import BIG, lease
+from tests.unit.cli.test_run_image import succeed
 from tests.unit.memory.node import NOW_MS
 
 UPGRADE = {
@@ -85,10 +86,7 @@ def test_a_task_that_does_not_exist_is_rejected_at_once(served, jobctl, monkeypa
 
 
 def test_run_publishes_the_forwarded_ports_of_a_container(served, jobctl, monkeypatch):
-    monkeypatch.setattr(
-        "jobd.cli.jobs.job_create.follow_log",
-        lambda client, job_id, **_: client.get(f"/jobs/{job_id}") | {"state": "succeeded"},
-    )
+    monkeypatch.setattr("jobd.cli.jobs.job_create.follow_log", succeed)
     ran = jobctl("run", "--image=jupyter/base", "--forward=0:8888", "--forward=0:8888")
     assert ran.err.count("Forwarding 127.0.0.1:") == 2
     assert spec_of(served, newest(served))["backend"]["ports"] == ["8888"]

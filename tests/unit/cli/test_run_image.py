@@ -8,8 +8,13 @@ import pytest
 import yaml
 
 from actors.core.supervisor.volume import is_name
-from tests.integration.gpu.test_search import block
+from tests.docs.pages import ROOT, files
 from tests.unit.cli.test_job import newest, spec_of
+
+
+def succeed(client, job_id, **_):
+    """Stand in for `follow_log`, because no node here can run a container."""
+    return client.get(f"/jobs/{job_id}") | {"state": "succeeded"}
 
 
 @pytest.mark.parametrize(
@@ -23,11 +28,8 @@ from tests.unit.cli.test_job import newest, spec_of
 def test_the_job_is_a_container_named_after_its_program_or_image(
     served, jobctl, words, name, command
 ):
-    # No node has a container engine, so the job stays pending until jobctl stops following it.
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(
-            "jobd.cli.jobs.job_create.follow_log", lambda *_, **__: {"state": "succeeded"}
-        )
+        patch.setattr("jobd.cli.jobs.job_create.follow_log", succeed)
         ran = jobctl("run", "--image", "pytorch/pytorch:2", *words)
     assert ran.code == 0, ran.err
     spec = spec_of(served, newest(served))
@@ -41,9 +43,7 @@ def test_the_job_is_a_container_named_after_its_program_or_image(
     [([], ["8080:80"]), (["0:80", "0:6006"], ["8080:80", "6006"])],
 )
 def test_a_container_gets_volumes_and_ports(served, jobctl, monkeypatch, forwards, ports):
-    monkeypatch.setattr(
-        "jobd.cli.jobs.job_create.follow_log", lambda *_, **__: {"state": "succeeded"}
-    )
+    monkeypatch.setattr("jobd.cli.jobs.job_create.follow_log", succeed)
     options = ["-v", "models:/models:ro", "-p", "8080:80", *(f"--forward={f}" for f in forwards)]
     ran = jobctl("run", "--image", "alpine", *options, "ls", "-v")
     assert ran.code == 0, ran.err
@@ -72,8 +72,7 @@ def test_a_port_that_makes_no_sense_is_explained_beside_a_forward(jobctl):
 
 
 def test_the_fine_tuning_recipe_keeps_its_downloads_in_a_named_volume():
-    ((name, target),) = (
-        each.split(":") for each in yaml.safe_load(block("# train.yaml"))["volumes"]
-    )
+    spec = files((ROOT / "docs/recipes/fine-tune.md").read_text("utf-8"))["train.yaml"]
+    ((name, target),) = (each.split(":") for each in yaml.safe_load(spec)["volumes"])
     assert is_name(name)
     assert Path("/root/.cache/huggingface").is_relative_to(target)

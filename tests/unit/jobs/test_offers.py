@@ -7,6 +7,7 @@ import pytest
 
 from actors import addresses
 from actors.core.cluster.heartbeat import ENGINE_AWAY, Heartbeat
+from actors.core.cluster.lacked_sets import LackedSets
 from actors.core.cluster.peers import Peers
 from actors.core.placement import NodeCapacity, NodeRoom, Offer, Slots
 from actors.core.scheduling.room import Room
@@ -63,7 +64,9 @@ def test_the_script_slots_of_an_older_node_are_its_offer():
     said = msgspec.to_builtins(peers.heartbeat("b")) | {"script_slots": 3, "sent_ms": 2**50}
     del said["offers"]
     peers.hear(msgspec.convert(said, Heartbeat), 1)
-    assert Room(state, peers).others() == [NodeRoom(capacity("b"), (), {"js": Slots(3, 3)})]
+    assert Room(state, peers).others() == [
+        NodeRoom(capacity("b"), (), {"js": Slots(3, 3)}, lacked=LackedSets(state, "b"))
+    ]
 
 
 def test_a_heartbeat_has_all_offers_and_the_script_slots_that_older_nodes_read(monkeypatch):

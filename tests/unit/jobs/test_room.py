@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from actors.core.cluster import node_state, session
 from actors.core.cluster.heartbeat import Heartbeat
+from actors.core.cluster.lacked_sets import LackedSets
 from actors.core.cluster.peers import Peers
 from actors.core.placement import NodeCapacity, NodeRoom, Offer, Placed, Slots
 from actors.core.scheduling.room import (
@@ -68,7 +69,7 @@ def test_what_is_taken_is_told_by_the_attempts_in_the_view() -> None:
     assert (other.capacity.slots_free, other.capacity.cpu_milli_free) == (1, 500)
     room.free("attempt/1")
     room.free("attempt/1")
-    assert room.others() == [NodeRoom(capacity("b"))]
+    assert room.others() == [NodeRoom(capacity("b"), lacked=LackedSets(state, "b"))]
 
 
 def test_what_is_free_of_its_cards_is_told_by_the_attempts_too() -> None:
