@@ -58,6 +58,7 @@ class ControlledNode(Facade):
         host, state, peers = node.host, node.state, node.peers
         homes = Homes(state, peers)
         actors.spawn(addresses.HISTORY, _History)
+        host.tell(addresses.EVICTOR, Recorded(0))  # it sets its timer again, with `_call_later`
         host.entities(
             addresses.task_set(""), lambda at: TaskSet(state, keys.last(at), homes), idle_s=60
         )
