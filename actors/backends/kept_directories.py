@@ -27,7 +27,7 @@ from actors.folders.tar_reader import Readable
 
 _log: Final = logging.getLogger(__name__)
 _WHAT: Final = "the kept folder"
-_MARKER: Final = re.compile(r"(kept|uncollected)-until-([0-9]+)")
+_MARKER: Final = re.compile(r"(kept|uncollected)-seen-([0-9]+)-until-([0-9]+)")
 
 
 class KeptVolumes(Protocol):
@@ -68,7 +68,9 @@ class KeptDirectories:
     def marker(self, attempt: str) -> KeptFolder | None:
         """Return an attempt's marker."""
         found = next(filter(None, map(_MARKER.fullmatch, self._names(attempt))), None)
-        return found and KeptFolder(attempt, int(found[2]), found[1] == "uncollected")
+        return found and KeptFolder(
+            attempt, int(found[3]), found[1] == "uncollected", int(found[2])
+        )
 
     @refusing(_WHAT)
     def mark(self, folder: KeptFolder) -> None:
@@ -131,7 +133,8 @@ class KeptDirectories:
 
 
 def _name_of(folder: KeptFolder) -> str:
-    return f"{'uncollected' if folder.is_uncollected else 'kept'}-until-{folder.until_ms}"
+    kind = "uncollected" if folder.is_uncollected else "kept"
+    return f"{kind}-seen-{folder.seen_ms}-until-{folder.until_ms}"
 
 
 @contextmanager

@@ -6,9 +6,13 @@ marker was left by a crash, and counts as uncollected.
 
 from __future__ import annotations
 
+import asyncio
 import logging
 from collections.abc import Collection
+from functools import cached_property
 from typing import Final, Protocol
+
+from msgspec.structs import replace
 
 from actors import limits
 from actors.core.files.kept import FolderSize, KeptFolder, Selection, surplus
@@ -73,7 +77,14 @@ class KeptFolders:
         self._clock = clock
         self._ageing = Ageing(clock)
         self._keep_ms = keep_ms
+        self._started_s = clock.monotonic_s()
+        self._marking = asyncio.Lock()
         self.readings = FolderReadings(store.open, threads, clock)
+
+    @cached_property
+    def _started_ms(self) -> int:
+        """When the node started. It didn't know the cluster's time then."""
+        return self._ageing.now_ms() - int((self._clock.monotonic_s() - self._started_s) * 1000)
 
     # -- the end of an attempt
 
@@ -84,13 +95,16 @@ class KeptFolders:
             if is_uncollected or self._keep_ms:
                 if left_in:
                     await self._threads.run(self._store.take, attempt, left_in)
-                await self._threads.run(self._store.mark, self._from_now(attempt, is_uncollected))
+                folder = self._from_now(attempt, is_uncollected)
+                async with self._marking:
+                    await self._threads.run(self._store.mark, folder)
         except JobdError as error:
             _log.warning("the folder of %s can't be marked as kept: %s", attempt, error.message)
 
     def _from_now(self, attempt: str, is_uncollected: bool) -> KeptFolder:
-        until_ms = self._clock.now_ms() + self._lifetime_ms(is_uncollected)
-        return KeptFolder(attempt, until_ms, is_uncollected)
+        now_ms = self._clock.now_ms()
+        until_ms = now_ms + self._lifetime_ms(is_uncollected)
+        return KeptFolder(attempt, until_ms, is_uncollected, max(now_ms, self._started_ms))
 
     def _lifetime_ms(self, is_uncollected: bool) -> int:
         return max(self._keep_ms, limits.UNCOLLECTED_KEEP_S * 1000 if is_uncollected else 0)
@@ -118,9 +132,10 @@ class KeptFolders:
 
     async def _markers(self, prefix: str = "") -> dict[str, KeptFolder | None]:
         store = self._store
-        return await self._threads.run(
+        stored = await self._threads.run(
             lambda: {a: store.marker(a) for a in store.attempts() if a.startswith(prefix)}
         )
+        return {a: each.resumed(self._started_ms) if each else None for a, each in stored.items()}
 
     async def _ended(self) -> list[KeptFolder]:
         markers = await self._markers()
@@ -179,6 +194,13 @@ class KeptFolders:
                 await self.keep(attempt, True)
         await self._trim()
         await self._threads.run_long("disk", lambda worker: self._store.empty_trash(worker.check))
+        await self._note_running()
+
+    async def _note_running(self) -> None:
+        async with self._marking:
+            for folder in await self._ended():
+                seen_ms = max(folder.seen_ms, self._ageing.now_ms())
+                await self._threads.run(self._store.mark, replace(folder, seen_ms=seen_ms))
 
     async def _trim(self) -> None:
         for folder in surplus(self._view, await self._ended(), self._ageing.now_ms()):

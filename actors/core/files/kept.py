@@ -7,6 +7,8 @@ K2  A node keeps `KEPT_FOLDERS` of these folders. Beyond that, the job name with
 K3  A folder with uncollected artifacts may be their only copy. It doesn't count for K2, and only a
     user can delete it before its deadline.
 K4  Nobody can read a folder while its machine sleeps, so deadlines follow the clock of `Ageing`.
+K5  The time that a node was stopped postpones its deadlines. Each sweep records that the node is
+    running, so a node that restarts every day still reaches them.
 """
 
 from __future__ import annotations
@@ -28,11 +30,19 @@ class KeptFolder(msgspec.Struct, frozen=True):
     attempt: str
     until_ms: int
     is_uncollected: bool
+    seen_ms: int  # when its node was last known to be running
 
     @property
     def job_id(self) -> str:
         """The id of the attempt's job."""
         return keys.attempt_parts(self.attempt)[0]
+
+    def resumed(self, started_ms: int) -> KeptFolder:
+        """Postpone the deadline by the time that the node was stopped before this start (K5)."""
+        stopped_ms = max(0, started_ms - self.seen_ms)
+        return msgspec.structs.replace(
+            self, until_ms=self.until_ms + stopped_ms, seen_ms=self.seen_ms + stopped_ms
+        )
 
 
 class FolderSize(msgspec.Struct, frozen=True):

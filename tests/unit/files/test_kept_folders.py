@@ -89,14 +89,40 @@ async def test_a_machine_that_sleeps_past_the_deadline_keeps_the_folder_for_a_da
 
 
 @on_loop
+async def test_the_time_that_a_machine_is_switched_off_does_not_count(tmp_path):
+    async with bench_in(tmp_path) as bench:
+        both = {await fail(bench, "model", is_uncollected=True), await fail(bench, "failed")}
+        for off_hours, left in ((60, both), (14, both), (14, set())):
+            pass_time([bench.node], off_hours * HOUR_S)
+            kept = Bench(bench.node, tmp_path).kept
+            (model,) = await kept.of_job("model")
+            assert model.until_ms > bench.node.host.clock.now_ms()
+            for _ in range(2):
+                stay_awake([bench.node], 5 * HOUR_S)
+                await kept.sweep()
+            assert set(bench.directories.attempts()) == left
+
+
+@on_loop
+async def test_a_restart_after_a_long_sleep_keeps_the_folder(tmp_path):
+    async with bench_in(tmp_path) as bench:
+        model = await fail(bench, "model", is_uncollected=True)
+        pass_time([bench.node], 60 * HOUR_S)
+        await bench.kept.sweep()
+        await Bench(bench.node, tmp_path).kept.sweep()
+        assert bench.directories.attempts() == [model]
+
+
+@on_loop
 async def test_a_restart_keeps_the_deadline_and_a_crash_gets_a_day(tmp_path):
     async with bench_in(tmp_path) as bench:
         failed, crashed = await fail(bench, "failed"), keys.attempt("crashed", 0, 1)
         bench.directories.describe(crashed, [])
         (partial_archive := bench.directories.path(crashed) / "artifacts.tar.part").touch()
         for hours, left in ((23, {failed, crashed}), (2, {crashed}), (23, set())):
-            pass_time([bench.node], hours * HOUR_S)
-            await Bench(bench.node, tmp_path).kept.sweep()
+            restarted = Bench(bench.node, tmp_path)
+            stay_awake([bench.node], hours * HOUR_S)
+            await restarted.kept.sweep()
             assert set(bench.directories.attempts()) == left
             assert not partial_archive.exists()
 
