@@ -13,13 +13,14 @@ from __future__ import annotations
 from collections.abc import Container, Iterable, Iterator
 
 from actors.core.dag.carried import let_go
+from actors.core.dag.definition import plan_of
 from actors.core.records import buckets
 from actors.core.records.content import Change
 from actors.core.records.deletion import delete
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
 from actors.model import keys
-from actors.model.run import RUN_TERMINAL
+from actors.model.run import RUN_TERMINAL, Run
 
 
 def in_use(view: View) -> dict[str, str]:
@@ -51,6 +52,17 @@ def evict_runs(
         and (not entry.noun.of_run or view.get(keys.run(entry.noun.of_run)) is None)
     ]
     return delete(view, going, _parts_of, now_ms)
+
+
+def has_lost_steps(view: View, run_id: str, run: Run) -> bool:
+    """Return whether a finished run is partly evicted.
+
+    A run that has started finishes with a record of every step. They go in the order of their keys.
+    """
+    if not run.started_ms or not buckets.is_closed(view, run_id):
+        return False
+    plan = plan_of(view, run.definition)
+    return plan is not None and view.get(keys.step(run_id, min(plan.graph.nodes))) is None
 
 
 def _parts_of(view: View, run_id: str, going: Container[str]) -> Iterator[Change]:

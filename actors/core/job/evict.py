@@ -50,6 +50,12 @@ def evict(view: View, job_ids: Iterable[str], *, now_ms: int) -> Txn | None:
     return delete(view, going, _parts_of, now_ms)
 
 
+def is_partly_evicted(view: View, job_id: str, job: Job) -> bool:
+    """Return whether a fan-out has lost task 0, which its start creates and which goes first."""
+    had_tasks = job.tasks > 1 and job.started_ms > 0
+    return had_tasks and buckets.is_closed(view, job_id) and view.get(keys.task(job_id, 0)) is None
+
+
 def held_by(view: View, job: Job) -> str:
     """Return the key of the run or broadcast that keeps a job, "" for none (E4)."""
     key = part_of(job)

@@ -9,6 +9,7 @@ A record passes through these stages:
 
 A run's jobs and sub-runs belong to its unit, and become recent only when the run is gone. The
 stages aren't stored. Each node derives them from the state, and starts over if the policy changes.
+The remainder of an interrupted eviction is never kept.
 """
 
 from __future__ import annotations
@@ -20,7 +21,9 @@ from typing import Final
 
 from actors import limits
 from actors.core import broadcast, dag, job
+from actors.core.dag.evict import has_lost_steps
 from actors.core.dag.reuses import Reuses
+from actors.core.job.evict import is_partly_evicted
 from actors.core.job.work import part_of
 from actors.core.records.retention_policy import policy_of, same_policy
 from actors.core.retention.kept import Kept
@@ -174,7 +177,8 @@ class Finished:
             self._older_runs[key] = run
             self._older.runs += run.runs
             self._older.steps += run.steps
-            unit = run if self._keeps and not record.of_run else None
+            if self._keeps and not record.of_run and not has_lost_steps(state, id_, record):
+                unit = run
         elif isinstance(record, Job) and self._keeps and _stands_alone(state, id_, record):
             unit = Unit(key, record.name, record.since_ms, record.state != "succeeded")
             yield from measure_job(state, id_, unit)
@@ -228,7 +232,9 @@ class Finished:
 
 
 def _stands_alone(state: State, job_id: str, record: Job) -> bool:
-    """Return whether a job is a unit of its own that can be retried."""
+    """Return whether a job is a whole unit of its own that can be retried."""
+    if is_partly_evicted(state, job_id, record):
+        return False
     spec = state.peek(keys.spec(job_id))
     assert spec is not None, "a job has its spec"
     return not part_of(record) and spec.noun.batch is None and spec.noun.server is None
