@@ -13,7 +13,7 @@ R4  Every write checks that its token exists. So once a revocation has been appl
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 
 from actors import limits
 from actors.core.dag.narrow import seats_of
@@ -54,6 +54,12 @@ def sweep(view: View, token_id: str, *, caller: str, recursive: bool, now_ms: in
         if len(ops) >= limits.TXN_OPS // 2:  # the rest is for seats, and for the token itself
             break
     return Txn((), tuple(ops), now_ms=now_ms) if ops else None
+
+
+def own_invites(view: View, token_ids: Container[str]) -> list[Op]:
+    """Return the deletions of the invites and join tokens that these tokens created directly."""
+    invites = _credentials(view, with_tokens=False)
+    return [(key, None) for key, chain in invites if chain and chain[-1] in token_ids]
 
 
 def _credentials(view: View, *, with_tokens: bool) -> Iterator[tuple[str, tuple[str, ...]]]:

@@ -9,6 +9,8 @@ from actors.core.cluster.restore import forced_txns
 from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.codec import decode, encode
+from actors.model.invite import Invite
+from actors.model.join_token import JoinToken
 from actors.model.node import NodeRecord
 from actors.model.token import Token
 from tests.unit.http.facade import facade
@@ -41,6 +43,19 @@ def test_removing_a_node_revokes_its_token_and_no_other(three):
     assert [node for node, token in tokens.items() if works(three, token)] == ["n1", "n2"]
     names = {item["name"] for item in three.api("GET", "/tokens").json["items"]}
     assert names == {"test", "admin@name-n1", "admin@name-n2"}
+
+
+def test_removing_a_node_withdraws_the_invites_of_its_token(three):
+    stays, goes = (token_of(three, node).split("_")[1] for node in ("n1", "n3"))
+    chains = {"own": (goes,), "laptop": (goes, "login"), "other": (stays,), "old": ()}
+    for name, chain in chains.items():
+        invite = Invite(name, ("read",), b"", 1, 2**50, creators=chain)
+        join = JoinToken(b"", 1, 2**50, b"", chain)
+        ops = ((keys.invite(name), encode(invite)), (keys.JOIN_TOKENS + name, encode(join)))
+        three.do(three.node.commit, Txn((), ops))
+    assert three.api("DELETE", "/cluster/members/n3").status == 204
+    for prefix in (keys.INVITES, keys.JOIN_TOKENS):
+        assert {keys.last(key) for key, _ in three.node.state.scan(prefix)} == set(chains) - {"own"}
 
 
 def test_a_voter_that_continues_as_a_worker_keeps_its_token(three):
