@@ -259,7 +259,7 @@ JOIN_TOKENS: Final = 100
 # Unused invites for people. A further invite is rejected with Busy (429).
 INVITES: Final = 100
 # The direct and indirect creators that a token records. Beyond this, the newest revoked or expired
-# creator is forgotten, or else the newest indirect creator.
+# creator is forgotten, or else the newest indirect creator. The older half always stays.
 TOKEN_CREATORS: Final = 32
 # Node addresses in one invite. Further nodes are left out.
 INVITE_ADDRESSES: Final = 3

@@ -3,6 +3,7 @@
 A credential is a token, a person's invite or a join token. Rules:
 R1  A credential lists its whole chain of creators, so revoking a token in the middle of the chain
     hides nothing. A chain that gets too long forgets a token that no longer works, if it has one.
+    It never forgets its older half, so a thief can't hide those tokens by making it longer.
 R2  Revoking a token withdraws the unused invites among its offspring. Its tokens may belong to
     colleagues or programs, so only a recursive revocation deletes them.
 R3  The caller is exempt, and so is its own offspring. An owner's spare login usually comes from
@@ -30,7 +31,8 @@ def creators(view: View, caller: str, now_ms: int) -> tuple[str, ...]:
         return ()
     chain = list(entry.noun.creators)
     if len(chain) >= limits.TOKEN_CREATORS:
-        ended = (each for each in reversed(chain) if has_ended(view, each, now_ms))
+        newer = chain[limits.TOKEN_CREATORS // 2 :]
+        ended = (each for each in reversed(newer) if has_ended(view, each, now_ms))
         chain.remove(next(ended, chain[-1]))
     return (*chain, caller)
 

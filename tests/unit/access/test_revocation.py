@@ -114,6 +114,19 @@ def test_a_long_chain_forgets_revoked_tokens_first() -> None:
     run(scenario)
 
 
+def test_a_long_chain_does_not_hide_a_revoked_token_near_its_start() -> None:
+    async def scenario(a: Node, _: Node) -> None:
+        laptop = await token(a, "laptop", await token(a, "root"))
+        last = await token(a, "first", laptop)
+        await revoke(a, laptop)
+        for _number in range(limits.TOKEN_CREATORS + 1):
+            last = await token(a, "later", last)
+        await revoke(a, laptop, recursive="true")
+        assert names(a) == {"root"}
+
+    run(scenario)
+
+
 @pytest.mark.parametrize(
     ("kind", "fields"),
     [
