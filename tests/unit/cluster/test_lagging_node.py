@@ -396,7 +396,7 @@ async def named(node: Node) -> str:
     """Make the dataset `d` from a job's artifacts, and return the job."""
     votes_alone(node)
     digest, job_id = (await node.ask("upload_archive", TAR_END)).value.set, await submitted(node)
-    result = JobResult(set=digest, files=0, size_bytes=0)
+    result = JobResult(set=digest, files=1, size_bytes=0)
     node.order.add(Txn((), ((keys.result(job_id, 0), encode(result)),)))
     await node.ask("put_dataset", {"job": job_id}, name="d")
     return job_id
