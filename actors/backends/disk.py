@@ -33,18 +33,6 @@ def sync_path(path: Path) -> None:
         os.close(fd)
 
 
-def sync_file_system(path: Path) -> None:
-    """Make everything on the file system of a path durable. For many files, this is far quicker."""
-    import ctypes
-
-    fd = os.open(path, os.O_RDONLY | os.O_CLOEXEC)
-    try:
-        if ctypes.CDLL(None, use_errno=True).syncfs(fd):
-            raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
-    finally:
-        os.close(fd)
-
-
 def refusal(what: str, error: OSError) -> JobdError:
     """Return ReadOnly when an error says that there is no room, else StorageFailed."""
     if error.errno in NO_ROOM:

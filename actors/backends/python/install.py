@@ -21,9 +21,9 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
-from actors.backends.disk import sync_file_system
 from actors.backends.python import READY
 from actors.backends.python.retention import remove, remove_unused
+from actors.backends.syncfs import sync_file_system
 
 _OWN: Final = ("jobd", "actors")
 # The packages that `jobd.client` imports, and the distribution of each.

@@ -23,6 +23,7 @@ _SOURCES: Final = (
     "actors/backends/fork_server/failure.py",
     "actors/backends/python/*.py",
     "actors/backends/ray_gateway/**/*.py",
+    "actors/backends/syncfs.py",
     "actors/core/__init__.py",
     "actors/core/files/__init__.py",
     "actors/core/files/patterns.py",
