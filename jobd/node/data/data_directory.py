@@ -80,7 +80,6 @@ class NodeDirectory:
             check_writable(path)
             lock_fd = _lock(path)
             (path / "run" / "node.json").unlink(missing_ok=True)  # a killed process's
-            shutil.rmtree(path / RESERVE, ignore_errors=True)
         except OSError as error:
             unusable = _unusable(path, error.strerror or str(error))
             if error.errno in _NOT_MOUNTED:
@@ -92,6 +91,7 @@ class NodeDirectory:
         except BaseException:
             os.close(lock_fd)
             raise
+        shutil.rmtree(path / RESERVE, ignore_errors=True)
         return cls(path, lock_fd, identity)
 
     @property
