@@ -155,7 +155,7 @@ declare namespace JobD {
     | `PIPELINE_${"TRIGGERED" | "STARTED" | "COMPLETED" | "FAILED" | "CANCELLED"}`
     | `STEP_${"STARTED" | "COMPLETED" | "FAILED" | "SKIPPED"}`
     | `SCHEDULE_${"FIRED" | "MISSED" | "SKIPPED_OVERLAP"}`
-    | `NODE_${"JOINED" | "DRAINING" | "CHANGED" | "LEFT" | "LOST"}`
+    | `NODE_${"JOINED" | "DRAINING" | "CHANGED" | "LEFT" | "LOST" | "WANTED"}`
     | `GPU_${"READY" | "CORDONED" | "YIELDING" | "LOST"}`
     | `BROADCAST_${"STARTED" | "COMPLETED" | "FAILED" | "CANCELLED"}`
     | "LEADER_CHANGED"
