@@ -130,7 +130,8 @@ def _refusal(status: int, content: bytes) -> Exception:
     code = str(problem.get("type", "")).rpartition(":")[2]
     if problem.get("accepted") == "unknown" or code in ("outcome_unknown", "timeout"):
         return Unknown(code)
-    has_conflicted = status == 429 and "conflicted with other writes" in problem.get("detail", "")
+    conflicts = ("conflicted with other writes", "changes too fast")  # 0.1.0 says the latter
+    has_conflicted = status == 429 and any(each in problem.get("detail", "") for each in conflicts)
     if status in (409, 503) or has_conflicted:
         return Refused(code)
     return AssertionError(f"{status} {problem}")
