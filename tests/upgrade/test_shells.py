@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from tests.docs.pages import ROOT
 from tests.integration.doors.conftest import Laptop
 from tests.integration.node_process import NodeProcess, until
@@ -9,6 +11,7 @@ from tests.integration.tunnels.shells import piped
 from tests.upgrade.releases import Installation, checkout_of
 
 
+@pytest.mark.timeout(900)  # it may have to install the release first
 def test_first_the_node_and_then_its_supervisor_is_too_old(tmp_path):
     installation = Installation(tmp_path / "python", checkout_of("0.2.0"))
     node = NodeProcess(tmp_path / "data", "--slots=2")

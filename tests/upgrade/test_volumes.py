@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from tests.docs.pages import ROOT
 from tests.integration.containers.engines import running_engine
 from tests.integration.containers.test_containers import ended, lines, submit
@@ -9,6 +11,7 @@ from tests.integration.node_process import NodeProcess, until
 from tests.upgrade.releases import Installation, checkout_of
 
 
+@pytest.mark.timeout(900)  # it may have to install the release first
 def test_an_old_supervisor_gets_only_checked_volumes(tmp_path):
     installation = Installation(tmp_path / "python", checkout_of("0.2.0"))
     home = tmp_path / "home"
