@@ -181,6 +181,7 @@ def test_a_cluster_keeps_working_and_loses_nothing(upgrade, tmp_path):
     upgrade.use_old_clients(last)
     upgrade.use_a_narrow_token()
 
+    assert held & supervisors(first), "the old supervisors stay for their jobs"
     upgrade.gate.touch()
     upgrade.check_jobs(last, waiting)
     clients.stop()
@@ -188,8 +189,7 @@ def test_a_cluster_keeps_working_and_loses_nothing(upgrade, tmp_path):
     records = first.call("GET", "/streams/steps/partitions/0/records")["items"]
     assert [record["data"] for record in records] == [1, 2, 3]
 
-    # The old supervisors stayed for their jobs. Now that they are idle, a restart replaces them.
-    assert held & supervisors(first)
+    # The old supervisors are idle now, so they are replaced by the next restart at the latest.
     until(lambda: first.call("GET", "/status")["slots_free"] == 8)
     upgrade.replace(first)
     upgrade.check_jobs(first, upgrade.start_jobs(first, waiting=False))
