@@ -2,7 +2,8 @@
 
 from tests.integration.node_process import NodeProcess, until
 
-# The first node acts as if a snapshot had arrived. The second skips ahead, a minute at a time.
+# The first node acts as if a snapshot had arrived. The second skips ahead in small steps, so that
+# each expired deadline has been handled before the collection.
 _PROGRAM = """
 import asyncio, runpy, sys, time, urllib.request, weakref
 from jobd.node import boot
@@ -17,9 +18,9 @@ async def restart(config, directory, node, http, metrics):
     node.arrived.set_result(None)
 
 async def skip(*arguments):
-    for minutes in range(5):
-        time.monotonic = lambda: time.perf_counter() + 60 * minutes
-        await asyncio.sleep(0.1)
+    for seconds in range(0, 200, 5):
+        time.monotonic = lambda: time.perf_counter() + seconds
+        await asyncio.sleep(0.05)
 
 boot._announce = restart
 runpy.run_module("jobd", run_name="__main__")
