@@ -34,7 +34,7 @@ State = tuple[tuple[Local, ...], tuple[Mail, ...], tuple[int, ...], tuple[int, .
 class Scope(NamedTuple):
     """`commands` are submitted in this order at these replicas; `recoverers` may recover once each.
 
-    `crashes` may happen, of any replica. `states` and `seconds` are the bounds in the suite.
+    `crashes` may happen, of any replica. `states` and `seconds` of CPU bound it in the suite.
     """
 
     n: int
@@ -94,13 +94,13 @@ class _Explorer:
 
     def run(self, states: int, seconds: float) -> Found:
         """Search breadth first."""
-        scope, began, edges = self._scope, time.monotonic(), 0
+        scope, began, edges = self._scope, time.process_time(), 0
         start = tuple(self._intern(self._new(j)) for j in range(1, scope.n + 1))
         first: State = (start, (), scope.commands, scope.recoverers, scope.crashes)
         seen, queue = {first}, deque([first])
 
         def result(invariant: str, text: str, *, is_whole: bool) -> Found:
-            took = time.monotonic() - began
+            took = time.process_time() - began
             return Found(invariant, text, len(seen), edges, is_whole, took)
 
         while queue:
@@ -115,7 +115,7 @@ class _Explorer:
                 if broken:
                     return result(*broken, is_whole=False)
                 queue.append(following)
-            if len(seen) >= states or time.monotonic() - began > seconds:
+            if len(seen) >= states or time.process_time() - began > seconds:
                 return result("", "", is_whole=False)
         return result("", "", is_whole=True)
 
