@@ -24,7 +24,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [quick, slow, ui, lowest, upgrade]
+        stage: [quick, slow, sim, ui, lowest, upgrade]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:

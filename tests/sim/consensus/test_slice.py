@@ -46,7 +46,6 @@ SEEN = (  # that the runs reach what they are for
 
 
 @pytest.mark.slow
-@pytest.mark.timeout(400)
 def test_the_invariants_hold_whatever_fails() -> None:
     coverage: Counter[str] = Counter()
     broken: list[tuple[int, str]] = []
