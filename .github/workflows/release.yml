@@ -12,8 +12,24 @@ jobs:
   ci:
     uses: ./.github/workflows/ci.yml
 
+  install:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+          fetch-depth: 0 # a test takes over an earlier release from the history
+      - uses: mamba-org/setup-micromamba@v2
+      - name: Prepare the runner for the test machines
+        run: |
+          sudo apt-get update -qq
+          sudo apt-get install -qq -y apache2-utils busybox-static docker-registry socat
+          sudo iptables --policy FORWARD ACCEPT # Docker's policy can drop their bridged traffic
+      - run: sudo env "PATH=$PATH" JOBD_REQUIRE=root,conda,docker,netns scripts/test install
+
   build:
-    needs: ci
+    needs: [ci, install]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:

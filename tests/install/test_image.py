@@ -105,7 +105,8 @@ def test_jobs_run_without_root_and_with_the_extras(container):
 
 
 def test_the_api_and_the_metrics_are_open_to_the_container_s_network(engine, container):
-    address = engine.docker("inspect", "--format={{.NetworkSettings.IPAddress}}", "jobd")
+    template = "{{.NetworkSettings.Networks.bridge.IPAddress}}"
+    address = engine.docker("inspect", f"--format={template}", "jobd")
     for url in (f"http://{address}:8080/readyz", f"http://{address}:9090/metrics"):
         fetch = ("busybox", "wget", "-Y", "off", "-qO", "/dev/null", "--header=Host: localhost")
         subprocess.run(engine.inside(*fetch, url), check=True)
