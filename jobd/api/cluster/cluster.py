@@ -89,11 +89,13 @@ async def remove_member(call: Call[ChangeQuery, Any]) -> Reply:
 
 def node_in_path(call: Call[Any, Any]) -> NodeView:
     """Return the node that a request names. Raises NotFound."""
-    wanted = call.path("id")
-    for node in call.gateway.cluster.nodes():
+    wanted, nodes = call.path("id"), call.gateway.cluster.nodes()
+    for node in nodes:
         if node.id == wanted:
             return node
-    raise NotFound(f"there is no node {wanted!r}", remedy="`GET /nodes` lists the nodes.")
+    ids = " or ".join(node.id for node in nodes if node.name == wanted)
+    remedy = f"Use the node's id, not its name: {ids}." if ids else "`GET /nodes` lists the nodes."
+    raise NotFound(f"there is no node {wanted!r}", remedy=remedy)
 
 
 ROUTES: Final = (

@@ -97,6 +97,12 @@ def test_a_node_alone_is_all_of_its_cluster(served: Facade) -> None:
     assert (only["role"], only["heard_ms"], only["cordoned"]) == ("voter", 0, False)
 
 
+def test_a_name_in_place_of_an_id_leads_to_the_id(three: Facade) -> None:
+    name = three.api("GET", "/nodes/n3").json["name"]
+    refused = three.api("POST", f"/nodes/{name}/upgrade", {})
+    assert (refused.status, refused.json["remedy"]) == (404, "Use the node's id, not its name: n3.")
+
+
 def test_the_cluster_has_its_members_as_they_are_heard(three: Facade) -> None:
     cluster = three.api("GET", "/cluster").json
     assert (cluster["mode"], cluster["epoch"], cluster["node"]) == ("cluster", 3, "n1")
