@@ -165,7 +165,7 @@ def _placed(
         "cordoned": record.cordoned,
         "drain": drain,
         "remote_upgrades": record.remote_upgrades,
-        "last_change": ended and LastChange(ended.kind, ended.state, stamp(ended.at_ms)),
+        "last_change": ended and LastChange(ended.id, ended.kind, ended.state, stamp(ended.at_ms)),
     }
 
 

@@ -41,6 +41,7 @@ class LastChange(msgspec.Struct, frozen=True):
     `state` is `done`, `failed` or `rolled_back`. `GET /nodes/{id}/machine` has the reason.
     """
 
+    id: str
     kind: str
     state: str
     at: Stamp

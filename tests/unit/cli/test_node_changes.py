@@ -76,7 +76,8 @@ def test_a_release_is_referenced_until_its_upgrade_ends(
     served.do(machine.end, "rolled_back", "it exited with code 3:\nno disk")
     (event,) = until(lambda: ended(served))
     assert (event["kind"], event["state"], references(served)) == ("upgrade", "rolled_back", 0)
-    assert served.api("GET", "/nodes/n1").json["last_change"]["state"] == "rolled_back"
+    last = served.api("GET", "/nodes/n1").json["last_change"]
+    assert (last["id"], last["state"]) == (machine.begun[0].id, "rolled_back")
     shown = jobctl("node", "config", "n1").out
     assert re.search(rb"was rolled back: it exited with code 3:\n +\| no disk\n", shown)
 
