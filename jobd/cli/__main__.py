@@ -11,11 +11,11 @@ from typing import Any
 
 import click
 
-from jobd.cli.base.client import Refused
 from jobd.cli.base.complete import CONTEXT
 from jobd.cli.base.discovery import Given
 from jobd.cli.base.failure import CANCELLED, USAGE, Failure
 from jobd.cli.base.output import note, note_problems
+from jobd.cli.base.request_errors import Refused
 from jobd.cli.base.session import Session
 from jobd.cli.base.stdio import exit_code_of, streams
 from jobd.cli.commands import Commands, Jobctl

@@ -11,7 +11,7 @@ from typing import Any, Final
 import click
 
 from actors.model.ids import is_id
-from jobd.cli.base.client import Client, Refused
+from jobd.cli.base.client import Client
 from jobd.cli.base.complete import BROADCAST
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
 from jobd.cli.base.options import cursor_option, limit_option
@@ -28,6 +28,7 @@ from jobd.cli.base.output import (
     state,
     table_lines,
 )
+from jobd.cli.base.request_errors import Refused
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.watch import Screen
 from jobd.cli.jobs.leaving import staying_with

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from jobd.cli.base.client import Client, Refused
+from jobd.cli.base.client import Client
 from jobd.cli.base.discovery import Given, discover
 from jobd.cli.base.failure import Failure
+from jobd.cli.base.request_errors import Refused
 from jobd.discovery import is_alive, node_in
 from jobd.node.telemetry.own_log import read_own_log
 

@@ -25,11 +25,13 @@ from actors.errors import InvalidInput
 from actors.model.token import format_token, hash_secret, parse_token
 from actors.runtime.transport.curve import public_of
 from jobd.cli.base import transport
-from jobd.cli.base.client import PREFIX, Client, Refused, Unreachable
+from jobd.cli.base.api_paths import PREFIX
+from jobd.cli.base.client import Client
 from jobd.cli.base.config_file import ConfigFile, write_private
 from jobd.cli.base.discovery import Found
 from jobd.cli.base.failure import CONFLICT, CREDENTIAL, USAGE, Failure
 from jobd.cli.base.output import note
+from jobd.cli.base.request_errors import Refused, Unreachable
 from jobd.contexts import Context
 from jobd.invite_source import read_invite
 from jobd.tls.pinned import CONNECT_S, FixedNameConnection, inline, unverified_context

@@ -8,7 +8,7 @@ from typing import Final
 
 import click
 
-from jobd.cli.base.client import path_of
+from jobd.cli.base.api_paths import path_of
 from jobd.cli.base.complete import SECRET
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.options import (

@@ -7,10 +7,11 @@ from typing import Any, Final
 
 import click
 
-from jobd.cli.base.client import Client, Refused
+from jobd.cli.base.client import Client
 from jobd.cli.base.complete import TOKEN
 from jobd.cli.base.failure import CREDENTIAL, NOT_FOUND, too_old
 from jobd.cli.base.output import Column, age, note, output_option, print_items, print_one
+from jobd.cli.base.request_errors import Refused
 from jobd.cli.base.session import Session, pass_session
 
 SCOPES: Final = click.Choice(["read", "run", "write", "admin"])

@@ -16,9 +16,11 @@ from pathlib import Path
 from typing import Any, Final
 from urllib.parse import quote
 
-from jobd.cli.base.client import Client, Refused, path_of
+from jobd.cli.base.api_paths import path_of
+from jobd.cli.base.client import Client
 from jobd.cli.base.failure import NOT_FOUND
 from jobd.cli.base.output import note
+from jobd.cli.base.request_errors import Refused
 
 _NAMESPACE: Final = "/kv/applied"
 _PAGE: Final = 500

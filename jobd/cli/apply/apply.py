@@ -23,7 +23,8 @@ from jobd.cli.apply.apply_pipeline import apply_pipeline, plan_pipeline, stored_
 from jobd.cli.apply.apply_written import apply_written, plan_written
 from jobd.cli.apply.schedule_file import put_schedule, schedule_spec
 from jobd.cli.apply.trigger_file import put_trigger
-from jobd.cli.base.client import YAML, Client, Refused, path_of
+from jobd.cli.base.api_paths import path_of
+from jobd.cli.base.client import YAML, Client
 from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure
 from jobd.cli.base.output import (
     Column,
@@ -37,6 +38,7 @@ from jobd.cli.base.output import (
     print_lines,
 )
 from jobd.cli.base.progress import StatusLine
+from jobd.cli.base.request_errors import Refused
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.specs.documents import (
     Document,

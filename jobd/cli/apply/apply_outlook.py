@@ -7,8 +7,9 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import Any, Final
 
-from jobd.cli.base.client import Client, Refused
+from jobd.cli.base.client import Client
 from jobd.cli.base.output import note
+from jobd.cli.base.request_errors import Refused
 from jobd.cli.specs.documents import Document, values_of
 
 _ASKS: Final = ("type", "resources", "placement")  # what a node may lack

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from jobd.cli.base.client import YAML, Client, path_of
+from jobd.cli.base.api_paths import path_of
+from jobd.cli.base.client import YAML, Client
 from jobd.cli.base.output import note_warnings
 
 

@@ -12,41 +12,28 @@ import http.client
 import json
 import math
 import os
-import ssl
 import time
 from collections.abc import Callable, Iterator
-from contextlib import closing, suppress
-from typing import Any, Final, NamedTuple
-from urllib.parse import SplitResult, quote, urlencode, urlsplit
+from contextlib import suppress
+from typing import Any, Final
 
 from actors.model.ids import make_id
 from jobd.cli.base import failure, transport
-from jobd.cli.base.discovery import DEFAULT_URL, Found
-from jobd.cli.base.failure import Failure
-from jobd.cli.base.outage import QUIET_S, Outage
+from jobd.cli.base.api_paths import target_of
+from jobd.cli.base.connections import Answer, Connections, other_urls
+from jobd.cli.base.discovery import Found
+from jobd.cli.base.outage import QUIET_S
 from jobd.cli.base.output import note
+from jobd.cli.base.request_errors import Refused, Unreachable, refusal_of
 from jobd.cli.base.server_events import Event, Parse, read_events
-from jobd.discovery import LocalToken, is_loopback
-from jobd.job_context import headers_of
 
-PREFIX: Final = "/api/v1"
 YAML: Final = {"Content-Type": "application/yaml"}
 TIMEOUT_S: Final = 90.0  # above the longest wait of the API
 STREAM_TIMEOUT_S: Final = 45.0  # three heartbeats
 PATIENCE_S: Final = 60.0  # how long a node that was there may be away
 KEY_LIFE_S: Final = 600.0  # after this, the cluster may have forgotten a key that we generated
 HURRY_S: Final = 10.0  # of a node that may be frozen, while there are others to ask
-_REMEDIES: Final = {  # where the node's own is for those who write HTTP
-    "unauthenticated": (
-        "If your token has expired or was revoked, ask for a new token or invite. Pass a token "
-        "with --token or JOBD_TOKEN. The node's admin token is in admin.token in its data "
-        "directory."
-    ),
-}
-_CHECK_NETWORK: Final = "Check your network connection, and that the node is still running."
-_PIECE_BYTES: Final = 64 * 1024
 _JSON: Final = "application/json"
-_LAST: Final = 2**31 - 1  # above every k of a revision
 _CUT_OFF: Final = "has no contact with a majority of the voters"
 _NOT_NOW: Final = {
     "actor_unavailable",
@@ -60,62 +47,16 @@ _NOT_NOW: Final = {
 }
 
 
-class Unreachable(Failure):
-    """A node did not answer; `may_hold`: it may have received the request."""
-
-    status = 503  # as one that can't just now
-
-    def __init__(
-        self, url: str, why: str, *, may_hold: bool = True, remedy: str = transport.START_A_NODE
-    ) -> None:
-        super().__init__(
-            f"no node reachable at {url} ({why})",
-            remedy=remedy,
-            exit_code=failure.UNREACHABLE,
-        )
-        self.may_hold = may_hold
-
-
-class Answer(NamedTuple):
-    """A response that is not a problem."""
-
-    status: int
-    headers: http.client.HTTPMessage
-    body: bytes
-
-    @property
-    def json(self) -> Any:
-        """The body as JSON."""
-        return json.loads(self.body)
-
-    @property
-    def event_id(self) -> str:
-        """An id after which only the events follow that are newer than this response."""
-        return f"{self.headers['X-JobD-Revision']}-{_LAST}"
-
-
-class Client:
+class Client(Connections):
     """The API of a cluster's nodes. Except in a transfer, each request has its own connection.
 
-    `locate` says where they are, with which token; it is asked again while none answers, for a node
-    may come back at another port. `timeout_s` bounds each step of a request.
+    `timeout_s` bounds each step of a request.
     """
 
     def __init__(self, locate: Callable[[], Found], *, timeout_s: float = TIMEOUT_S) -> None:
-        self._locate = locate
+        super().__init__(locate)
         self._timeout_s = timeout_s
-        self._reached = False  # whether a node answered: then it may come back
-        self._others: list[SplitResult] | None = None  # that a node named, None: it was not asked
         self._cut_off: set[str] = set()  # the nodes of which the user was told so
-        self._has_warned = False  # of a token in clear
-        self._idle: dict[str, list[http.client.HTTPConnection]] = {}  # of transfers, by node
-        self.outage = Outage()
-        self._go(locate())
-
-    def _go(self, found: Found) -> None:
-        self._nodes = [*map(_split, found.urls), *(self._others or ())]
-        self._source, self._token = found.source, _checked(found.token)
-        self.ca = found.ca
 
     def _meet(self) -> None:
         """Check that a node answers, and ask it for the others if it is the only one known.
@@ -140,42 +81,6 @@ class Client:
         known = {node.netloc for node in self._nodes}
         self._others = [url for url in other_urls(self._nodes[0], shown) if url.netloc not in known]
         self._nodes += self._others
-
-    @property
-    def url(self) -> str:
-        """The node that is asked next."""
-        return f"{self._nodes[0].scheme}://{self._nodes[0].netloc}"
-
-    @property
-    def nodes(self) -> list[SplitResult]:
-        """The nodes, in the order in which to ask them."""
-        return self._nodes
-
-    def prefer(self, node: SplitResult) -> None:
-        """Ask this node first from now on."""
-        self._nodes = sorted(self._nodes, key=lambda each: each != node)
-
-    @property
-    def headers(self) -> dict[str, str]:
-        """The headers of every request. Call `check_listener` before you send them."""
-        credential = {"Authorization": f"Bearer {self._token}"} if self._token else {}
-        return credential | headers_of(os.environ)
-
-    def check_listener(self, node: SplitResult) -> None:
-        """Raise Unreachable unless the token may go through a connection that has just opened."""
-        if isinstance(token := self._token, LocalToken) and not token.is_for(node.netloc):
-            raise Unreachable(f"{node.scheme}://{node.netloc}", token.why_withheld, may_hold=False)
-
-    def _pause(self) -> None:
-        """Wait a moment, then look where the nodes are now; other ones than before are not they."""
-        time.sleep(self.outage.pause_s)
-        with suppress(Failure):
-            found = self._locate()
-            if found.source == self._source and len(found.urls) == 1:
-                self._go(found)
-
-    def _next_node(self) -> None:
-        self._nodes = [*self._nodes[1:], self._nodes[0]]  # one step: threads share a client
 
     def request(
         self,
@@ -207,47 +112,6 @@ class Client:
                 failures.append(e)
             self._next_node()
         raise max(failures, key=lambda e: (isinstance(e, Refused), e.may_hold))
-
-    def _ask(
-        self,
-        method: str,
-        target: str,
-        body: bytes | None,
-        headers: dict[str, str],
-        timeout_s: float,
-    ) -> Answer:
-        with closing(self._connect(timeout_s)) as connection:
-            return self._exchange(connection, method, target, body, headers)
-
-    def _exchange(
-        self,
-        connection: http.client.HTTPConnection,
-        method: str,
-        target: str,
-        body: bytes | None,
-        headers: dict[str, str],
-    ) -> Answer:
-        try:
-            response = self._send(connection, method, target, body, headers)
-            has_length = response.chunked or response.length is not None
-            answer = Answer(response.status, response.headers, response.read())
-        except (OSError, http.client.HTTPException) as e:
-            raise self._lost(transport.why(e)) from None
-        if not (has_length or answer.body):  # `http.client` accepts headers that were cut short
-            raise self._lost("the response is incomplete")
-        if answer.status >= 400:
-            refusal = refusal_of(answer.status, answer.body)
-            if self._reached and refusal.is_from_proxy:
-                raise self._lost(f"a proxy responds with {refusal.cause}")
-            self._reached = True
-            raise refusal
-        self._reached = True
-        self.outage.end()
-        return answer
-
-    def _lost(self, why: str) -> Unreachable:
-        remedy = _CHECK_NETWORK if self._reached else transport.START_A_NODE
-        return Unreachable(self.url, why, remedy=remedy)
 
     def get(self, path: str, **query: Any) -> Any:
         """Return the JSON of a GET; what is None or () is left out, an empty text is not."""
@@ -294,11 +158,12 @@ class Client:
         """
         data = body if isinstance(body, bytes | None) else json.dumps(body).encode()
         headers = {"Content-Type": "application/octet-stream" if data is body else _JSON}
+        target = target_of(path, None)
 
         def send() -> Answer:
             node = self._nodes[0]
             try:
-                return self._ask_again(node, method, target_of(path, None), data, headers)
+                return self._ask_again(node, method, target, data, headers, self._timeout_s)
             except (Unreachable, Refused) as e:
                 if e.status == 503 and self._nodes[0] is node:
                     self._next_node()
@@ -310,41 +175,6 @@ class Client:
         except Unreachable as e:
             e.remedy += " The next transfer of these files resumes where this one stopped."
             raise
-
-    def _ask_again(
-        self,
-        node: SplitResult,
-        method: str,
-        target: str,
-        body: bytes | None,
-        headers: dict[str, str],
-    ) -> Answer:
-        idle = self._idle.setdefault(node.netloc, [])
-        try:
-            connection = idle.pop()
-        except IndexError:
-            connection = self._connect(self._timeout_s)
-        try:
-            answer = self._exchange(connection, method, target, body, headers)
-        except BaseException as e:
-            connection.close()
-            with suppress(IndexError):  # each of the others could take a whole timeout to fail
-                while isinstance(e, Unreachable):
-                    idle.pop().close()
-            raise
-        # Without a socket, it would reconnect without our checks.
-        if connection.sock is not None and self._idle.get(node.netloc) is idle:
-            idle.append(connection)
-        else:
-            connection.close()
-        return answer
-
-    def close(self) -> None:
-        """Close the connections of transfers: the idle ones now, and the others after use."""
-        lists, self._idle = self._idle, {}
-        for idle in lists.values():
-            while idle:
-                idle.pop().close()
 
     def wait(self, path: str, **query: Any) -> Any:
         """Return the JSON of a GET that may find the node restarting."""
@@ -472,130 +302,7 @@ class Client:
         error.may_hold = unknown is not None
         raise unknown if isinstance(unknown, Refused) else error
 
-    def _connect(self, timeout_s: float) -> http.client.HTTPConnection:
-        node = self._nodes[0]
-        connection = transport.connection_to(node, self.ca, timeout_s)
-        try:
-            connection.connect()
-            is_exposed = transport.is_readable_on_the_way(connection)
-        except OSError as e:
-            connection.close()
-            is_network = self._reached and not isinstance(e, ssl.SSLCertVerificationError)
-            remedy = _CHECK_NETWORK if is_network else transport.remedy(e, node, self.ca)
-            raise Unreachable(self.url, transport.why(e), may_hold=False, remedy=remedy) from None
-        try:
-            self.check_listener(node)
-        except Unreachable:
-            connection.close()
-            raise
-        if is_exposed and self._token and not self._has_warned:
-            self._has_warned = True
-            note(
-                f"jobctl: warning: your token travels unencrypted to {self.url}",
-                "  Set http.public on the node, and use `jobctl invite` and `jobctl login`.",
-            )
-        return connection
-
-    def _send(
-        self,
-        connection: http.client.HTTPConnection,
-        method: str,
-        target: str,
-        body: bytes | None,
-        headers: dict[str, str],
-    ) -> http.client.HTTPResponse:
-        if body and len(body) > _PIECE_BYTES:  # on a slow link, each piece gets the whole timeout
-            pieces = (body[i : i + _PIECE_BYTES] for i in range(0, len(body), _PIECE_BYTES))
-            length = {"Content-Length": str(len(body))}
-            connection.request(method, target, pieces, self.headers | headers | length)
-        else:
-            connection.request(method, target, body, self.headers | headers)
-        return connection.getresponse()
-
-
-class Refused(Failure):
-    """The node answered with a problem."""
-
-    def __init__(self, status: int, problem: dict[str, Any]) -> None:
-        self.code = str(problem.get("type", "")).rpartition(":")[2]
-        self.own_remedy: str = problem.get("remedy", "")  # as the node wrote it
-        # A failed health check is not a problem document, and has a `reason` instead.
-        cause = problem.get("detail") or problem.get("title") or problem.get("reason")
-        super().__init__(
-            cause or f"status {status}",
-            remedy=_REMEDIES.get(self.code) or self.own_remedy,
-            exit_code=failure.of_problem(status, self.code),
-        )
-        self.status = status
-        self.may_hold = self.code in ("outcome_unknown", "timeout")
-        self.is_from_proxy = status in (502, 503, 504) and not cause
-        self.problems: list[dict[str, Any]] = problem.get("errors", [])
-        self.file: str | None = None  # that the places of the problems are in
-
 
 def new_key() -> str:
     """Return a new idempotency key in the form of an id."""
     return make_id(time.time_ns() // 1_000_000, int.from_bytes(os.urandom(10), "big"))
-
-
-def refusal_of(status: int, body: bytes) -> Refused:
-    """Return the error for a response that is not a success."""
-    try:
-        problem = json.loads(body)
-    except ValueError:
-        problem = {}
-    return Refused(status, problem if isinstance(problem, dict) else {})
-
-
-def _split(url: str) -> SplitResult:
-    try:
-        parts = urlsplit(url if "://" in url else f"http://{url}")
-        usable = parts.scheme in ("http", "https") and parts.hostname and parts.port != 0
-    except ValueError:  # its port, or the brackets of an address
-        usable = False
-    if not usable:
-        raise Failure(
-            f"{url!r} is not a valid node URL",
-            remedy=f"Use a URL such as {DEFAULT_URL}.",
-            exit_code=failure.USAGE,
-        )
-    return parts
-
-
-def other_urls(node: SplitResult, shown: list[dict[str, Any]]) -> Iterator[SplitResult]:
-    """Yield where the nodes that a node shows serve HTTP, as far as they can be reached from here.
-
-    Another machine's loopback is not ours, and an address of all interfaces names none.
-    """
-    here = is_loopback(node.hostname or "")
-    for other in shown:
-        host, _, port = other["addresses"].get("http", "").rpartition(":")
-        reachable = host.strip("[]") not in ("", "0.0.0.0", "::")  # noqa: S104 - it is refused
-        if other["state"] == "up" and reachable and (here or not is_loopback(host.strip("[]"))):
-            yield _split(f"{node.scheme}://{host}:{port}")
-
-
-def _checked(token: str | None) -> str | None:
-    """Return a token without what a file or a shell left around it; never shown in an error."""
-    if token and token != token.strip():
-        token = token.strip()
-    if token and not (token.isascii() and token.isprintable()):
-        raise Failure(
-            "this is not a JobD token: it contains invalid characters",
-            remedy="Use the token exactly as `jobctl token create` printed it.",
-            exit_code=failure.CREDENTIAL,
-        )
-    return token
-
-
-def target_of(path: str, query: dict[str, Any] | None) -> str:
-    """Return the full path of a request, with its query."""
-    root = path in ("/healthz", "/readyz")
-    full = path if root or path.startswith(PREFIX) else PREFIX + path
-    wanted = {name: value for name, value in (query or {}).items() if value not in (None, ())}
-    return f"{full}?{urlencode(wanted, doseq=True)}" if wanted else full
-
-
-def path_of(noun: str, name: str) -> str:
-    """Return the path of what has a name: a schedule, trigger, hook, pipeline, secret or stream."""
-    return f"/{noun}s/{quote(name, safe='')}"

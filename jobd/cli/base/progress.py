@@ -14,9 +14,10 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import Any, Final
 
-from jobd.cli.base.client import Client, Refused
+from jobd.cli.base.client import Client
 from jobd.cli.base.failure import Failure
 from jobd.cli.base.output import because, note
+from jobd.cli.base.request_errors import Refused
 from jobd.cli.base.shown import draw, one_line
 
 FIRST_S: Final = 0.7  # what is over by then needs no line

@@ -15,10 +15,11 @@ from typing import Final
 import click
 
 from actors.model.ids import is_id
-from jobd.cli.base.client import Client, Refused
+from jobd.cli.base.client import Client
 from jobd.cli.base.discovery import Given, discover
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
 from jobd.cli.base.output import age, items_of, note
+from jobd.cli.base.request_errors import Refused
 
 _LISTED: Final = 10  # of those that a name may mean
 _STATES: Final[dict[tuple[str, bool | None], tuple[str, ...]]] = {  # (noun, whether it has ended)

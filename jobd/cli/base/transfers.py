@@ -10,10 +10,12 @@ from typing import Any, Final
 from actors.core.text.sizes import size_text
 from actors.errors import Conflict, InvalidInput, JobdError, NotFound, ReadOnly, TooLarge
 from jobd.cli.base import failure
-from jobd.cli.base.client import Client, Refused, target_of
+from jobd.cli.base.api_paths import target_of
+from jobd.cli.base.client import Client
 from jobd.cli.base.failure import Failure
 from jobd.cli.base.output import note
 from jobd.cli.base.progress import FIRST_S, StatusLine
+from jobd.cli.base.request_errors import Refused
 from jobd.files.transfer import Phase, Progress
 
 _REDRAW_S: Final = 0.2

@@ -18,9 +18,11 @@ import msgspec
 from actors.errors import JobdError
 from jobd.api.base.problem import problem_of
 from jobd.cli.base import transport
-from jobd.cli.base.client import HURRY_S, Client, Refused, Unreachable, refusal_of, target_of
+from jobd.cli.base.api_paths import target_of
+from jobd.cli.base.client import HURRY_S, Client
 from jobd.cli.base.failure import Failure, too_old
 from jobd.cli.base.output import note
+from jobd.cli.base.request_errors import Refused, Unreachable, refusal_of
 from jobd.tls.pinned import pinned_context
 from jobd.tunnel.ends import End, ResetError, SocketEnd, splice
 from jobd.tunnel.legs import Leg, opened

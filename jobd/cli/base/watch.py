@@ -18,9 +18,10 @@ from typing import Any, Final
 
 import click
 
-from jobd.cli.base.client import Client, Refused
+from jobd.cli.base.client import Client
 from jobd.cli.base.failure import Failure
 from jobd.cli.base.output import missing_history, note, print_lines
+from jobd.cli.base.request_errors import Refused
 from jobd.cli.base.shown import draw, one_line, shown, unmarked
 
 TICK_S: Final = 1.0  # ages grow while nothing happens

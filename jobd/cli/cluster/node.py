@@ -10,7 +10,6 @@ from typing import Any, Final
 import click
 
 from actors import limits
-from jobd.cli.base.client import Refused
 from jobd.cli.base.complete import NODE
 from jobd.cli.base.findings import exit_code_of_findings, print_findings
 from jobd.cli.base.output import (
@@ -25,6 +24,7 @@ from jobd.cli.base.output import (
     print_one,
     table_lines,
 )
+from jobd.cli.base.request_errors import Refused
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.watch import watch, watch_option
 from jobd.cli.cluster import node_changes, node_disk

@@ -12,10 +12,10 @@ import click
 
 from actors import limits
 from jobd.cli.base import failure
-from jobd.cli.base.client import Refused, Unreachable
 from jobd.cli.base.complete import NODE
 from jobd.cli.base.failure import Failure
 from jobd.cli.base.output import aligned, note, output_option, print_lines, print_one
+from jobd.cli.base.request_errors import Refused, Unreachable
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.cluster.node_names import node_id
 

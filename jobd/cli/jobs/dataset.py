@@ -10,7 +10,7 @@ from typing import Any, Final
 import click
 
 from actors.core.text.sizes import size_text
-from jobd.cli.base.client import path_of
+from jobd.cli.base.api_paths import path_of
 from jobd.cli.base.complete import DATASET, JOB, NODE
 from jobd.cli.base.options import cursor_option, limit_option
 from jobd.cli.base.output import Column, age, note, output_option, print_items

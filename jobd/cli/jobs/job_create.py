@@ -12,9 +12,10 @@ import click
 from click.core import ParameterSource
 
 from actors.errors import InvalidSpec, TooLarge
-from jobd.cli.base.client import YAML, Refused, Unreachable, new_key
+from jobd.cli.base.client import YAML, new_key
 from jobd.cli.base.failure import INVALID_SPEC, SERVER_ERROR, USAGE, Failure, too_old
 from jobd.cli.base.output import note, note_warnings, output_option, print_items, print_one
+from jobd.cli.base.request_errors import Refused, Unreachable
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.stdio import outlive_output
 from jobd.cli.commands import ENTRY_POINTS

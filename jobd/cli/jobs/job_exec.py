@@ -9,11 +9,12 @@ from urllib.parse import urlencode
 import click
 
 from actors import limits
-from jobd.cli.base.client import Client, Refused
+from jobd.cli.base.client import Client
 from jobd.cli.base.complete import JOB
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.output import note
 from jobd.cli.base.progress import telling_why
+from jobd.cli.base.request_errors import Refused
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.follow import ENDED, wait_for
 from jobd.cli.specs.job_spec import ARGV, SpecCommand, what_runs

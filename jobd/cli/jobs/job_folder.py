@@ -7,10 +7,11 @@ from contextlib import closing, suppress
 from typing import Any
 
 from actors.core.text.sizes import size_text
-from jobd.cli.base.client import Client, Refused
+from jobd.cli.base.client import Client
 from jobd.cli.base.failure import Failure
 from jobd.cli.base.output import note
 from jobd.cli.base.progress import StatusLine
+from jobd.cli.base.request_errors import Refused
 
 Json = dict[str, Any]
 

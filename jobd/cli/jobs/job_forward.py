@@ -13,7 +13,8 @@ from typing import Any, Final, NamedTuple
 import click
 
 from actors.model.ids import NAME_RE, is_id
-from jobd.cli.base.client import Client, path_of
+from jobd.cli.base.api_paths import path_of
+from jobd.cli.base.client import Client
 from jobd.cli.base.complete import JOB
 from jobd.cli.base.failure import CONFLICT, NOT_FOUND, USAGE, Failure
 from jobd.cli.base.output import note

@@ -6,11 +6,12 @@ from typing import Any, Final
 
 import click
 
-from jobd.cli.base.client import Client, Refused
+from jobd.cli.base.client import Client
 from jobd.cli.base.complete import JOB
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
 from jobd.cli.base.options import cursor_option, limit_option
 from jobd.cli.base.output import Column, age, note, output_option, print_items, write_bytes
+from jobd.cli.base.request_errors import Refused
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.follow import follow_log, print_log
 from jobd.cli.jobs.leaving import staying_with

@@ -10,9 +10,10 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from typing import Final
 
-from jobd.cli.base.client import Client, Refused
+from jobd.cli.base.client import Client
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
 from jobd.cli.base.output import note
+from jobd.cli.base.request_errors import Refused
 
 _FOLLOW: Final = {"broadcast": "broadcast get -w", "job": "job logs -f", "run": "runs graph -w"}
 

@@ -10,7 +10,7 @@ from typing import Any, Final
 import click
 
 from actors.limits import CONTENT_BYTES
-from jobd.cli.base.client import path_of
+from jobd.cli.base.api_paths import path_of
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.options import (
     conditions,

@@ -10,7 +10,7 @@ import click
 
 from jobd.cli.apply.apply import each_of, print_applied
 from jobd.cli.apply.apply_pipeline import apply_pipeline
-from jobd.cli.base.client import Refused, path_of
+from jobd.cli.base.api_paths import path_of
 from jobd.cli.base.complete import PIPELINE
 from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure
 from jobd.cli.base.options import (
@@ -28,6 +28,7 @@ from jobd.cli.base.output import (
     print_items,
     print_one,
 )
+from jobd.cli.base.request_errors import Refused
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.stdio import outlive_output
 from jobd.cli.pipelines.run import print_runs, state_option

@@ -6,9 +6,11 @@ from typing import Any, Final
 
 import click
 
-from jobd.cli.base.client import Answer, Client, Refused
+from jobd.cli.base.client import Client
+from jobd.cli.base.connections import Answer
 from jobd.cli.base.failure import CANCELLED, OUT_OF_TIME
 from jobd.cli.base.output import coloured, note
+from jobd.cli.base.request_errors import Refused
 from jobd.cli.jobs.follow import WAIT_S
 from jobd.cli.jobs.leaving import staying_with
 from jobd.cli.pipelines.run_graph import COLOURS

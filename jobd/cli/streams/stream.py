@@ -10,7 +10,8 @@ from typing import IO, TYPE_CHECKING, Any, Final
 import click
 
 from actors import limits
-from jobd.cli.base.client import Client, Refused, path_of
+from jobd.cli.base.api_paths import path_of
+from jobd.cli.base.client import Client
 from jobd.cli.base.complete import TOPIC
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
 from jobd.cli.base.options import conditions, cursor_option, if_match_option, limit_option
@@ -27,6 +28,7 @@ from jobd.cli.base.output import (
     print_one,
     table_lines,
 )
+from jobd.cli.base.request_errors import Refused
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.streams import stream_groups, stream_jobs
 from jobd.cli.streams.stream_member import consume_in_group

@@ -11,7 +11,7 @@ from urllib.parse import quote
 import click
 
 from actors import limits
-from jobd.cli.base.client import path_of
+from jobd.cli.base.api_paths import path_of
 from jobd.cli.base.complete import TOPIC
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.options import cursor_option, limit_option

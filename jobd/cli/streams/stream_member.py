@@ -16,9 +16,11 @@ from typing import Any, Final
 
 import click
 
-from jobd.cli.base.client import Client, Refused, path_of
+from jobd.cli.base.api_paths import path_of
+from jobd.cli.base.client import Client
 from jobd.cli.base.failure import CONFLICT, NOT_FOUND, USAGE, Failure
 from jobd.cli.base.output import note
+from jobd.cli.base.request_errors import Refused
 from jobd.cli.streams.stream_groups import group_path
 
 _HEARTBEAT_S: Final = 3.0  # a third of the default lease

@@ -7,7 +7,8 @@ from urllib.parse import quote
 
 import click
 
-from jobd.cli.base.client import YAML, path_of
+from jobd.cli.base.api_paths import path_of
+from jobd.cli.base.client import YAML
 from jobd.cli.base.complete import HOOK
 from jobd.cli.base.options import (
     conditions,

@@ -6,7 +6,8 @@ from typing import Any, Final
 
 import click
 
-from jobd.cli.base.client import YAML, path_of
+from jobd.cli.base.api_paths import path_of
+from jobd.cli.base.client import YAML
 from jobd.cli.base.complete import SCHEDULE
 from jobd.cli.base.options import (
     conditions,

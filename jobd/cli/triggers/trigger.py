@@ -6,7 +6,7 @@ from typing import Any, Final
 
 import click
 
-from jobd.cli.base.client import path_of
+from jobd.cli.base.api_paths import path_of
 from jobd.cli.base.complete import TRIGGER
 from jobd.cli.base.options import (
     conditions,

@@ -19,7 +19,7 @@ from msgspec.structs import replace
 from actors.core.security.invite_text import parse_node_invite, parse_person_invite
 from jobd.cli.base import transport
 from jobd.cli.base.client import Client as HttpClient
-from jobd.cli.base.client import Unreachable
+from jobd.cli.base.request_errors import Unreachable
 from jobd.client import Client
 from jobd.contexts import read_contexts
 from jobd.dev.free_port import free_port

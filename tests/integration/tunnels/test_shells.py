@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from actors import limits
-from jobd.cli.base.client import Refused
+from jobd.cli.base.request_errors import Refused
 from jobd.cli.base.tunnels import open_tunnel
 from tests.integration.doors.conftest import Jobctl, Laptop
 from tests.integration.node_process import running, until

@@ -11,8 +11,9 @@ import uvloop
 
 from actors import limits
 from actors.errors import ConfigError
-from jobd.cli.base.client import Client, Unreachable
+from jobd.cli.base.client import Client
 from jobd.cli.base.discovery import Found
+from jobd.cli.base.request_errors import Unreachable
 from jobd.tls import FIXED_NAME
 from jobd.tls.contexts import ServerContexts
 from jobd.tls.listener import TlsListener

@@ -15,8 +15,10 @@ from urllib.parse import urlsplit
 import pytest
 
 from actors.errors import NoQuorum, OutcomeUnknown, ReadOnly
-from jobd.cli.base.client import Client, Refused, Unreachable, other_urls
+from jobd.cli.base.client import Client
+from jobd.cli.base.connections import other_urls
 from jobd.cli.base.discovery import Found
+from jobd.cli.base.request_errors import Refused, Unreachable
 from tests.unit.cli.conftest import Jobctl
 from tests.unit.http.facade import Facade, facade
 from tests.unit.http.test_cluster import populate
