@@ -146,7 +146,7 @@ def demote(session: Session, reference: str) -> None:
     if node["state"] != "up":
         raise Failure(
             f"node/{reference} isn't up, so it can't continue as a worker",
-            remedy=f"If it is gone for good, run `jobctl cluster remove {reference}`.",
+            remedy=f"If the node will never return, run `jobctl cluster remove {reference}`.",
             exit_code=CONFLICT,
         )
     click.get_current_context().invoke(remove, references=(reference,))
