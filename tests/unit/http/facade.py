@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import http.client
 import json
 from collections.abc import Iterator
@@ -44,7 +45,16 @@ class Facade(NodeThread):
         self._runner, self.port = self.wait(serve(app, "127.0.0.1", port))
 
     def stop_serving(self) -> None:
-        self.wait(self._runner.cleanup())
+        self.wait(self._stop())
+
+    async def _stop(self) -> None:
+        """Stop accepting first: asyncio leaks a socket that it accepts as its server closes."""
+        for site in self._runner.sites:
+            for listener in site._server.sockets:
+                self._loop.remove_reader(listener)
+        for _ in range(3):  # an accepted socket gets its transport, its protocol and its handler
+            await asyncio.sleep(0)
+        await self._runner.cleanup()
 
     def close(self) -> None:
         self.stop_serving()
