@@ -38,6 +38,16 @@ def need(part: str, available: bool, reason: str) -> None:
     pytest.skip(f"needs {part}: {reason}")
 
 
+def open_to_others(folder: Path) -> None:
+    """Let other users reach a folder of pytest's. Skip the test if a folder of yours is closed."""
+    for each in (folder, *folder.parents):
+        mode = each.stat().st_mode
+        if any(part.startswith("pytest-of-") for part in each.parts):
+            each.chmod(mode | 0o011)
+        elif not mode & 0o001:
+            pytest.skip(f"other users can't enter {each}")
+
+
 def install_lock(name: str, place: Path, *, part: str) -> Path:
     """Create an environment from `scripts/requirements-NAME.lock`, and return its Python."""
     venv.create(place, symlinks=True)

@@ -19,7 +19,7 @@ from tests.integration.job_files.conftest import (
     work_directories,
 )
 from tests.integration.node_process import Refused, until
-from tests.parts import need
+from tests.parts import need, open_to_others
 
 LARGE = random.Random(1).randbytes(2_500_000)
 
@@ -199,8 +199,7 @@ def test_a_node_refuses_files_that_it_does_not_have(node, files, status, said):
 
 def test_the_files_of_another_users_job_are_that_users(node):
     need("root", os.geteuid() == 0, "root")
-    for folder in node.data.parents[:-2]:
-        folder.chmod(folder.stat().st_mode | 0o001)
+    open_to_others(node.data.parent)
     files = [upload(node, {"d/a": b"1"})]
     shell = "echo 2 >> d/a; : > d/b; chmod 500 d"
     job_id = succeeded(node, node.submit(shell=shell, user="nobody", files=files, artifacts=["d"]))

@@ -14,7 +14,7 @@ import pytest
 from actors import limits
 from actors.model.trace import is_traceparent
 from tests.integration.node_process import NodeProcess, Refused, until
-from tests.parts import need
+from tests.parts import need, open_to_others
 
 ANSWER = {"type": "object", "properties": {"answer": {"type": "integer"}}, "required": ["answer"]}
 
@@ -182,8 +182,7 @@ def test_the_input_comes_by_file_and_by_stdin(node: NodeProcess) -> None:
 
 def test_a_job_of_another_user(node: NodeProcess) -> None:
     need("root", os.geteuid() == 0, "only root becomes another user")
-    for above in node.data.parents:  # pytest's own directories are closed to others
-        above.chmod(above.stat().st_mode | 0o001)
+    open_to_others(node.data.parent)
     job_id = node.submit(shell="id -un >&2; echo 1 >$JOBD_OUTPUT", user="nobody")
     job = node.ended(job_id)
     assert job["state"] == "succeeded", job["detail"]

@@ -21,7 +21,7 @@ from actors.core.supervisor.supervisor_protocol import (
     Start,
 )
 from tests.integration.supervisor.node import Node, attempt, is_alive, run, shell, spooled, text_of
-from tests.parts import need
+from tests.parts import need, open_to_others
 from tests.waiting import eventually
 
 
@@ -271,9 +271,7 @@ def test_another_user(tmp_path: Path) -> None:
 
 def test_another_user_in_an_open_place(tmp_path: Path) -> None:
     need("root", os.geteuid() == 0, "only root becomes another user")
-    closed = [p for p in (tmp_path, *tmp_path.parents) if not p.stat().st_mode & 0o001]
-    for directory in closed:
-        directory.chmod(directory.stat().st_mode | 0o001)
+    open_to_others(tmp_path)
     end = one(tmp_path, shell("id -un; touch here; echo 1 >$JOBD_OUTPUT", user="nobody"))
     assert (end.code, end.output) == (0, b"1"), end
     assert text_of(tmp_path, stream=1) == b"nobody\n"

@@ -37,6 +37,7 @@ from tests.integration.supervisor.node import (
     wait_gone,
 )
 from tests.integration.supervisor.test_released import serves
+from tests.parts import open_to_others
 
 SLEEP = Launch(argv=("sleep", "600"))
 TERMINAL = Terminal("vt220", 24, 80)
@@ -86,11 +87,10 @@ class Client:
         self.writer.close()
         return text.decode()
 
-    async def is_dropped(self):
+    async def until_dropped(self):
         with suppress(ConnectionError):
             await asyncio.wait_for(self._reader.read(), WAIT_S)
         self.writer.close()
-        return True
 
 
 async def enter(node, script="", terminal=None, name="j", argv=None):
@@ -136,8 +136,8 @@ def test_a_command_has_the_surroundings_of_its_attempt(play, is_confined):
     confined = {"memory_bytes": 2**28, "user": "nobody" if os.geteuid() == 0 else None}
 
     async def scenario(node):
-        for folder in (node.data, *node.data.parents) if os.geteuid() == 0 else ():
-            folder.chmod(folder.stat().st_mode | 0o011)
+        if is_confined and os.geteuid() == 0:
+            open_to_others(node.data)
         fields = {"environment": {"A": "b"}, "nofile": 99, **(confined if is_confined else {})}
         launch = shell(f"until [ -e .seen ]; do sleep 0.01; done; {look}", umask=0o027, **fields)
         await node.start(launch, name)
@@ -212,7 +212,7 @@ def test_output_waits_for_the_client_and_input_beyond_the_window_ends_the_shell(
         pid = await client.pid()
         for _ in range(2 * size // frames.PAYLOAD_BYTES):
             client.send(frames.STDIN, bytes(frames.PAYLOAD_BYTES))
-        assert await client.is_dropped()
+        await client.until_dropped()
         wait_gone(pid)
 
     play(scenario)
@@ -223,7 +223,7 @@ def test_a_frame_of_the_wrong_size_only_ends_its_shell(play):
         client = await enter(node, "cat")
         await client.until(frames.STARTED)
         client.send(frames.RESIZED, b"1")
-        assert await client.is_dropped()
+        await client.until_dropped()
         assert await (await enter(node, "exit 7")).code() == 7
 
     play(scenario)
@@ -305,7 +305,8 @@ def test_shells_are_counted_and_an_interactive_attempt_ends_without_any(tmp_path
     async def scenario(node):
         own, other = await enter(node), await enter(node, "cat")
         await node.start(shell("cat", interactive=True))
-        assert "(SHELLS)" in await (await enter(node, "true")).refusal()
+        refusal = await (await enter(node, "true")).refusal()
+        assert "has 2 shells in jobs of this type (SHELLS); close one" in refusal
         await own.until(frames.STARTED)
         own.writer.close()
         await asyncio.sleep(0.7)

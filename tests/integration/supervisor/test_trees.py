@@ -22,7 +22,7 @@ from tests.integration.supervisor.node import (
     text_of,
     wait_gone,
 )
-from tests.parts import need
+from tests.parts import need, open_to_others
 from tests.waiting import eventually
 
 pytestmark = pytest.mark.slow
@@ -152,8 +152,7 @@ def test_a_fork_bomb_stays_within_nproc(tmp_path: Path) -> None:
     """Without a cgroup; root is above this limit, so it is another user's."""
     need("root", os.geteuid() == 0, "only root becomes another user")
     bomb = "grow() { grow & exec sleep 60; }; grow"
-    for directory in (tmp_path, *tmp_path.parents):
-        directory.chmod(directory.stat().st_mode | 0o001)
+    open_to_others(tmp_path)
 
     async def scenario(node: Node) -> None:
         await node.start(shell(bomb, user="nobody", nproc=24))
