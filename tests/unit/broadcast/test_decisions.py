@@ -351,6 +351,11 @@ def test_a_reducer_that_does_not_answer_is_cancelled(w: World) -> None:
     assert w.outcome == ("failed", "timeout")
     assert states("BROADCAST_REDUCE_S", w.shown["detail"])
     assert w.job(w.shown["reducer_job"]).state == "cancelled"
+    w.begin({"reduce": {"strategy": "js", "code": "1"}}, targets={"labels": {"role": "db"}})
+    w.succeed("c")
+    w.finish(w.start("a", w.shown["reducer_job"]), output=Output(b"1", 1))
+    w.advance()
+    assert w.shown["result"] == 1
 
 
 def test_a_reducer_whose_node_is_lost_runs_elsewhere(w: World) -> None:

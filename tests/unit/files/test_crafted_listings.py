@@ -61,8 +61,10 @@ def test_a_page_that_another_set_has_brought_may_not_have_a_wrong_size_either(ch
 def test_parsing_stops_at_the_limit_of_entries(chunks, parsed):
     pages = [empty_files(f"{number:03}a", f"{number:03}b") for number in range(100)]
     digest = put(chunks, root_of(1, 0, [(page, len(page)) for page in pages]), *pages)
-    refused("FILE_SET_ENTRIES", lambda: chunks.missing(digest, 1))
+    refused("FILE_SET_ENTRIES", lambda: chunks.missing(digest, 1)).advises("Leave some out")
     assert len(parsed) < 10
+    fewer = root_of(4, 0, [(page, len(page)) for page in pages[:2]])
+    assert chunks.mark(put(chunks, fewer, *pages[:2])).files == 4
 
 
 def test_a_row_may_not_name_more_chunks_than_its_size_needs(chunks):

@@ -169,8 +169,8 @@ def test_the_headers_of_one_member_and_the_global_headers_are_bounded_together(r
 )
 @pytest.mark.limits(TAR_RECORDS=200)
 def test_members_that_add_nothing_to_the_set_are_bounded(repeated):
+    refused("TAR_RECORDS", lambda: from_tar(repeated * 200 + END)).advises("without repeated")
     assert paths_in(repeated + END) == ["a"]
-    refused("TAR_RECORDS", lambda: from_tar(repeated * 200 + END))
 
 
 @pytest.mark.parametrize(("name", "kind"), [(".", tarfile.REGTYPE), ("a", b"Z")])
@@ -185,7 +185,7 @@ def test_long_paths_are_refused_before_they_fill_the_memory():
     refused(
         "FILE_LISTING_BYTES",
         lambda: from_tar(b"".join(header(f"{number:0200}") for number in range(100))),
-    )
+    ).advises("Leave some out")
     assert len(paths_in(b"".join(header(f"{number:0200}") for number in range(10)) + END)) == 11
 
 
