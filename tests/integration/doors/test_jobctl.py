@@ -6,8 +6,6 @@ import http.client
 import json
 import signal
 import subprocess
-import sys
-import time
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
@@ -112,14 +110,13 @@ def test_interrupt_cancels(jobctl: Jobctl, node: NodeProcess) -> None:
 
 
 @pytest.mark.slow
-def test_lines_are_live_within_200_ms(jobctl: Jobctl) -> None:
-    script = "import time\nfor _ in range(8): print(time.time(), flush=True); time.sleep(0.25)"
-    ctl = jobctl.start("run", "--", sys.executable, "-c", script)
-    assert ctl.stdout is not None
-    late = [time.time() - float(line) for line in ctl.stdout]
-    ctl.communicate(timeout=20)
-    assert len(late) == 8
-    assert sorted(late)[4] < 0.2, late
+def test_each_line_is_shown_before_the_job_writes_the_next(jobctl: Jobctl, tmp_path: Path) -> None:
+    script = f"for n in 1 2 3; do echo $n; until [ -e {tmp_path}/$n ]; do sleep 0.02; done; done"
+    with jobctl.start("run", "--timeout=60s", script) as ctl:
+        for number in "123":
+            assert ctl.stdout.readline().decode() == f"{number}\n"
+            (tmp_path / number).touch()
+        assert ctl.wait(60) == 0
 
 
 @pytest.mark.slow
