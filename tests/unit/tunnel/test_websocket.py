@@ -38,6 +38,6 @@ def test_a_pong_that_waits_for_room_does_not_break_the_sending_of_data():
             writer.protocol.resume_writing()
             await asyncio.wait([sending])
             pinging.cancel()
-            assert not sending.cancelled()
+            assert not sending.cancelled() and sending.exception() is None
 
     asyncio.run(run())
