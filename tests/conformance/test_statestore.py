@@ -165,7 +165,6 @@ def test_it_agrees_with_a_dict(engine: Engine, tmp_path: Path) -> None:
 
 _CHILD = """
 import sys
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from actors.core.storage.ports import Row
 from tests.conformance.test_statestore import ENGINES
