@@ -206,7 +206,8 @@ def _runs(regions: list[int], stored: int, size: int) -> Iterator[tuple[bool, in
 def _check_header_size(size_bytes: int) -> None:
     if size_bytes > limits.TAR_HEADER_BYTES:
         raise ReadError(
-            f"a header is too large: more than {limits.TAR_HEADER_BYTES} bytes (TAR_HEADER_BYTES)"
+            f"a header is too large: more than {limits.TAR_HEADER_BYTES} bytes "
+            "(TAR_HEADER_BYTES); create the archive without extended attributes or comments"
         )
 
 

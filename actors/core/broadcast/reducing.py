@@ -60,7 +60,7 @@ def finish_reducing(draft: Draft, queried: Queried | None) -> None:
         raise InvalidInput(f"the reducer failed: {reducer.detail or reducer.reason}")
     elif draft.now_ms >= draft.record.since_ms + limits.BROADCAST_REDUCE_S * 1000:
         late = f"no result from the reducer in {limits.BROADCAST_REDUCE_S} s (BROADCAST_REDUCE_S)"
-        draft.end("failed", "timeout", late)
+        draft.end("failed", "timeout", f"{late}; check that a node has a free slot for JavaScript")
 
 
 def query_of(view: View, record: Broadcast) -> ReduceQuery | None:

@@ -63,7 +63,8 @@ class NodeAudit:
         if len(self._waiting) >= limits.AUDIT_QUEUE:
             raise Busy(
                 f"{limits.AUDIT_QUEUE} records are waiting to be written to the audit trail "
-                "(AUDIT_QUEUE)"
+                "(AUDIT_QUEUE)",
+                remedy="try again shortly; if this continues, check the node's disk",
             )
         if self._failure:
             raise ReadOnly(
