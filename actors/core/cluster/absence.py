@@ -7,6 +7,11 @@ A2  A1 applies only to jobs with the default `node_lost`. It never shortens a wa
 A3  A drain in mode `requeue` ends the wait. So does a restore, which deletes the nodes' records.
 A4  An attempt in a pool is not given up while another node is about to adopt it. Nor is it requeued
     while no node could start it again: it is still running, and the holder may return.
+
+A2 holds even if the spec spells the default out, because recording the difference would need a new
+field in almost every spec. Deciding the wait in the claim would keep the job from a node that joins
+later. Waiting for every job would block its concurrency keys and its schedule, although another
+node could do the work.
 """
 
 from __future__ import annotations

@@ -2,8 +2,8 @@
 
 Every function reads only its view, so two nodes with the same view reach the same decision. The
 transaction checks the revisions that the decision relied on, and the store arbitrates. Nothing here
-submits, waits or keeps state. `docs/internals/job-lifecycle.md` has the state tables, the rules
-R1-R13, and the invariants I-a to I-s that the model checker (`tests/sim/jobs`) verifies.
+submits, waits or keeps state. `docs/internals/job-lifecycle.md` has the rules R1-R13, and the
+invariants that the model checker (`tests/sim/jobs`) verifies.
 """
 
 from actors.core.job.accept import KeyUse, accept, first_due_ms, first_state, retry_job, within

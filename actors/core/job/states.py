@@ -6,7 +6,7 @@ S2  No transition leaves a terminal state.
 S3  A record returns to `scheduled`, `waiting` or `pending` only if no stop was requested.
     `finish.after_attempt` ensures this, and the model checker verifies it (I-f).
 
-`docs/internals/job-lifecycle.md` is generated from these tables.
+`docs/reference/job-states.md` is generated from these tables.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
-"""The generated parts of docs/internals/job-lifecycle.md: state tables, invariants, planted bugs.
+"""The generated tables of job states and of the lifecycle's invariants.
 
-`python -m tests.golden.jobs.page` writes them again; a test asserts that the page has them.
+`python -m tests.golden.jobs.page` writes them again; a test asserts that the pages have them.
 """
 
 from __future__ import annotations
@@ -9,27 +9,25 @@ import re
 from pathlib import Path
 
 from actors.core.job.states import ATTEMPT, JOB, TASK, Transition
-from tests.sim.jobs.bugs import BUGS, NOT_SEEN
 from tests.sim.jobs.invariants import LETTERS
-from tests.sim.jobs.test_model import SEEN
 
-PAGE = Path(__file__).parents[3] / "docs" / "internals" / "job-lifecycle.md"
+DOCS = Path(__file__).parents[3] / "docs"
 
 
-def parts() -> dict[str, str]:
-    """The generated parts by their names."""
+def parts() -> dict[Path, dict[str, str]]:
+    """The generated parts of each page, by their names."""
+    states = {"job": _states(JOB), "task": _states(TASK), "attempt": _states(ATTEMPT)}
+    invariants = {"invariants": _rows(("", "invariant"), LETTERS.items())}
     return {
-        "job": _states(JOB),
-        "task": _states(TASK),
-        "attempt": _states(ATTEMPT),
-        "invariants": _rows(("", "invariant"), LETTERS.items()),
-        "bugs": _rows(("bug", "what is left out", "seed", "seen by"), map(_bug, BUGS)),
+        DOCS / "reference" / "job-states.md": states,
+        DOCS / "internals" / "job-lifecycle.md": invariants,
     }
 
 
-def current(text: str) -> str:
+def current(page: Path) -> str:
     """Return the page with its generated parts as they should be."""
-    for name, part in parts().items():
+    text = page.read_text()
+    for name, part in parts()[page].items():
         block = re.compile(rf"(<!-- {name} -->\n).*?(<!-- end -->)", re.S)
         text, found = block.subn(lambda m, part=part: m[1] + part + "\n" + m[2], text)  # type: ignore[misc]
         assert found == 1, f"the page has one part {name}"
@@ -45,14 +43,6 @@ def _states(table: tuple[Transition, ...]) -> str:
     return _rows(("from", "cause", "to"), rows)
 
 
-def _bug(name: str) -> tuple[str, str, str, str]:
-    what = BUGS[name].what
-    if name in NOT_SEEN:
-        return name, what, "-", f"not seen: {NOT_SEEN[name]}"
-    seed, letter = SEEN[name]
-    return name, what, str(seed), letter
-
-
 def _rows(heads: tuple[str, ...], rows: object) -> str:
     assert hasattr(rows, "__iter__")
     lines = [heads, tuple("---" for _ in heads), *rows]
@@ -60,4 +50,5 @@ def _rows(heads: tuple[str, ...], rows: object) -> str:
 
 
 if __name__ == "__main__":
-    PAGE.write_text(current(PAGE.read_text()))
+    for path in parts():
+        path.write_text(current(path))

@@ -1,10 +1,10 @@
-"""docs/internals/job-lifecycle.md shows the tables that the code runs on."""
+"""The docs show the tables that the code runs on."""
 
 from __future__ import annotations
 
-from tests.golden.jobs.page import PAGE, current
+from tests.golden.jobs.page import current, parts
 
 
-def test_the_page_is_current() -> None:
-    text = PAGE.read_text()
-    assert current(text) == text, "run: python -m tests.golden.jobs.page"
+def test_the_pages_are_current() -> None:
+    for page in parts():
+        assert current(page) == page.read_text(), "run: python -m tests.golden.jobs.page"
