@@ -2,6 +2,10 @@
 
 That package's Python class has no module loader, file names or interrupts. The engine itself has
 all three, and the extension exports its C interface.
+
+The alternatives are worse. Rewriting imports and exports would make JobD responsible for live
+bindings, import cycles and `export *`. Another binding has the missing features but no wheels for
+most machines, and a custom C extension would need a compiler for every installation.
 """
 
 from __future__ import annotations

@@ -9,6 +9,9 @@ Invariants
    so reading the files in order always gives the current state.
 
 Nothing is fsynced: the journal must survive a process crash, but not a machine crash.
+
+All attempts share the journal. Small files for each attempt would be slower, because ext4 flushes a
+truncated file as soon as it is closed.
 """
 
 from __future__ import annotations

@@ -4,6 +4,10 @@ An import can capture entropy, the time, the pid, the directory or the variables
 native code too, where nothing can observe it. So the server imports only the libraries that are
 listed here, and those that the job names in `JOBD_PRELOAD`. A listed library captures nothing but
 the state that `renew` replaces. `tests/integration/python/test_packages.py` checks that.
+
+A server is replaced by one that imports nothing if it fails before its first fork, if a listed
+library imports an unlisted one, or if threads or open files are left. The hash seed can't be
+changed after a fork, so an attempt that needs its own executes a new interpreter.
 """
 
 from __future__ import annotations

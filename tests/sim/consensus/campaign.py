@@ -5,7 +5,7 @@ scripts/sim --seeds 20000 --seed 0            # as many runs; exit code 1 on a v
 scripts/sim --seeds 200000 --journal FILE     # goes on where the journal ends
 scripts/sim --replay 1234                     # one run, step by step
 scripts/sim --exhaustive                      # the small scopes, larger than in the suite
-scripts/sim --mutants                         # what sees each planted bug; writes the table
+scripts/sim --mutants                         # what sees each planted bug
 """
 
 from __future__ import annotations

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
-from pathlib import Path
 from types import FunctionType
 from typing import Any, Final, NamedTuple
 from unittest import mock
@@ -21,10 +20,6 @@ from tests.sim.consensus.profile import Profile
 from tests.sim.consensus.scenarios import SCENARIOS
 from tests.sim.consensus.world import Simulation
 from tests.sim.violation import ViolationError
-
-_PAGE: Final = Path(__file__).parents[3] / "docs/internals/consensus-proof.md"
-_BEGIN: Final = "<!-- mutants: written by `scripts/sim --mutants` -->"
-_END: Final = "<!-- mutants end -->"
 
 # Profiles that bring a bug out sooner than the swarm does.
 FAST: Final = Profile(commands=60, faulty_ms=500, crashes=2, drop=0.1, lies=0.3)
@@ -172,39 +167,13 @@ def hunt(name: str, seeds: int) -> Seen | None:
     return None
 
 
-def table(seen: dict[str, Seen]) -> str:
-    """Return the page's table."""
-    lines = ["| mutant | defect | seen by | needed |", "|---|---|---|---|"]
-    for name, mutant in MUTANTS.items():
-        found = seen[name]
-        lines.append(f"| `{name}` | {mutant.what} | {found.invariant} | {found.where} |")
-    return "\n".join(lines)
-
-
-def rows_of_page() -> list[tuple[str, ...]]:
-    """Return the rows of the table that the page has."""
-    generated = _PAGE.read_text().partition(_BEGIN)[2].partition(_END)[0]
-    rows = [line.strip("| ").split(" | ") for line in generated.strip().splitlines()[2:]]
-    return [(name.strip("`"), *rest) for name, *rest in rows]
-
-
-def _write_page(seen: dict[str, Seen]) -> None:
-    page = _PAGE.read_text()
-    before, _, rest = page.partition(_BEGIN)
-    after = rest.partition(_END)[2]
-    _PAGE.write_text(f"{before}{_BEGIN}\n{table(seen)}\n{_END}{after}")
-
-
 def main(seeds: int = 400) -> int:
-    """Hunt all and write the page's table; return the exit status."""
-    seen: dict[str, Seen] = {}
-    for name in MUTANTS:
+    """Print what detects each mutant, and return the exit status."""
+    status = 0
+    for name, mutant in MUTANTS.items():
         found = hunt(name, seeds)
-        if found is not None:
-            seen[name] = found
+        if found is None:
+            status = 1
         told = f"{found.invariant} {found.where}" if found else "NOT SEEN"
-        print(f"{name:24} {told}", flush=True)
-    if len(seen) < len(MUTANTS):
-        return 1
-    _write_page(seen)
-    return 0
+        print(f"{name:24} {mutant.what}: {told}", flush=True)
+    return status

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.sim.consensus import mutants
-from tests.sim.consensus.mutants import MUTANTS, hunt, rows_of_page
+from tests.sim.consensus.mutants import MUTANTS, hunt
 from tests.sim.consensus.profile import Profile
 from tests.sim.consensus.world import Simulation
 
@@ -29,8 +29,3 @@ def test_it_is_seen(name: str) -> None:
 def test_without_a_bug_nothing_is_seen(name: str) -> None:
     outcomes = (Simulation(seed, PROFILES[name]).run() for seed in range(5))
     assert not [f"seed {o.seed}: {o.text}" for o in outcomes if o.invariant]
-
-
-def test_the_page_lists_them() -> None:
-    listed = [(row[0], row[1]) for row in rows_of_page()]
-    assert listed == [(name, mutant.what) for name, mutant in MUTANTS.items()]

@@ -3,6 +3,10 @@
 Invariants
 1. An attempt's end is reported once, when its processes are gone and its pipes have been read.
 2. Each iteration of the loop takes a bounded time, whatever a job does.
+
+Children are reaped with `wait4(-1)` instead of pidfds, because orphans must be reaped anyway and
+`wait4` returns the resource usage. A process id is used only until its process is reaped, so it
+can't have been reused.
 """
 
 from __future__ import annotations

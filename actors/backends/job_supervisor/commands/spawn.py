@@ -5,6 +5,10 @@ started by fork, setup and exec. That can report which step failed, but costs 1.
 every page that either process then touches is copied or causes a fault.
 
 All jobs inherit two settings from the supervisor itself: no new privileges, and no core files.
+
+The supervisor is single-threaded, so it can briefly adopt the job's directory, umask and soft
+limits. It couldn't raise its own hard limits again, so it sets those with `prlimit` after the
+spawn. It never switches to the job's user, because that user's processes could then kill it.
 """
 
 from __future__ import annotations

@@ -1,4 +1,10 @@
-"""A client's command in a running container, through the exec API of Docker or Podman."""
+"""A client's command in a running container, through the exec API of Docker or Podman.
+
+Neither engine can signal such a command. The supervisor sends SIGHUP itself if it is allowed to,
+and otherwise from `sh` inside the container. Docker drops a command's unread output two seconds
+after its exit, so the supervisor reads the rest at once when the process is gone. That needs the
+engine's process ids, which Docker Desktop hides.
+"""
 
 from __future__ import annotations
 
