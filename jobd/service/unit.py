@@ -1,4 +1,4 @@
-"""The text of the systemd unit and the polkit rules. docs/operations/systemd.md explains them."""
+"""The text of the polkit rules, and of the unit that docs/reference/configuration.md explains."""
 
 from __future__ import annotations
 

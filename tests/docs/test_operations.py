@@ -20,7 +20,7 @@ from tests.docs.pages import ROOT, table
 from tests.integration.node_process import NodeProcess
 
 RUN = (ROOT / "docs" / "operations" / "run-a-node.md").read_text("utf-8")
-SYSTEMD = (ROOT / "docs" / "operations" / "systemd.md").read_text("utf-8")
+REFERENCE = (ROOT / "docs" / "reference" / "configuration.md").read_text("utf-8")
 METRICS = (ROOT / "docs" / "operations" / "metrics.md").read_text("utf-8")
 
 
@@ -37,7 +37,7 @@ def keys(section: msgspec.Struct | None = None, prefix: str = "") -> dict[str, o
 
 
 def test_every_key_has_a_row_with_its_default() -> None:
-    rows = {name.strip("`"): default for name, default, _ in table(RUN, "key")}
+    rows = {name.strip("`"): default for name, default, _ in table(REFERENCE, "key")}
     assert rows.keys() == keys().keys()
     for name, default in keys().items():
         if default:
@@ -57,18 +57,20 @@ def test_every_flag_has_a_row() -> None:
     start = command.cli.get_command(click.Context(command.cli), "start")
     assert start is not None
     flags = {flag for option in start.params for flag in option.opts}
-    cells = " ".join(row[0] for row in table(RUN, "flag"))
+    cells = " ".join(row[0] for row in table(REFERENCE, "flag"))
     assert set(re.findall(r"--[a-z-]+", cells)) == flags
 
 
 def test_every_exit_code_has_a_row() -> None:
-    codes = {int(row[0]) for row in table(RUN, "code")}
+    codes = {int(row[0]) for row in table(REFERENCE, "code")}
     assert codes == {0, 2, 70, 75} | set(command._EXIT_CODES.values())
 
 
 def test_every_path_of_a_data_directory_has_a_row(node: NodeProcess) -> None:
     listed = {
-        name.rstrip("/") for row in table(RUN, "path") for name in re.findall(r"`([^`]+)`", row[0])
+        name.rstrip("/")
+        for row in table(REFERENCE, "path")
+        for name in re.findall(r"`([^`]+)`", row[0])
     }
     present = {path.name.removesuffix("-wal").removesuffix("-shm") for path in node.data.iterdir()}
     assert present <= listed
@@ -101,4 +103,4 @@ def test_every_metric_has_a_row_of_its_type(node: NodeProcess) -> None:
 def test_the_page_shows_the_unit_that_install_writes() -> None:
     command = ["/usr/local/jobd/bin/jobd", "start", "--config", str(SYSTEM.config)]
     unit = unit_text(command, SYSTEM.default_data, is_system=True, version=254, group="docker")
-    assert f"```ini\n{unit}```" in SYSTEMD
+    assert f"```ini\n{unit}```" in REFERENCE

@@ -25,6 +25,7 @@ from jobd.cli.cluster import node_changes
 from jobd.release.installed import Release
 from jobd.release.installer.manifest import MANIFEST, Manifest
 from jobd.upgrade.overlay import REMOTE_KEYS
+from tests.docs.pages import table
 from tests.integration.node_process import until
 from tests.unit.cli.conftest import Jobctl
 from tests.unit.http.facade import Facade
@@ -167,8 +168,8 @@ def test_removing_a_node_releases_its_unfinished_upgrade(served: Facade) -> None
 
 
 def test_the_manual_lists_the_remote_keys() -> None:
-    page = (Path(__file__).parents[3] / "docs/operations/upgrade.md").read_text()
-    rows = re.findall(r"^\| `([\w.]+)` \| (`.*) \|$", page, re.MULTILINE)
+    page = (Path(__file__).parents[3] / "docs/reference/configuration.md").read_text()
+    rows = [(section.strip("`"), cell) for section, cell in table(page, "section")]
     listed = {f"{section}.{key}" for section, cell in rows for key in re.findall(r"\w+", cell)}
     assert listed == set(REMOTE_KEYS)
 

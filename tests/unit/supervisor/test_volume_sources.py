@@ -141,7 +141,7 @@ def test_the_remedy_fits_the_error(home, volume, remedy):
 
 
 def test_every_documented_entry_of_a_data_directory_is_private():
-    page = (ROOT / "docs/operations/run-a-node.md").read_text()
+    page = (ROOT / "docs/reference/configuration.md").read_text()
     names = set(re.findall(r"`([\w.]+)[/`]", " ".join(row[0] for row in table(page, "path"))))
     names |= {each.directory for each in JOB_TYPES.values() if each.directory}
     assert {n for n in names if not any(fnmatchcase(n, each) for each in DATA_ENTRIES)} == set()

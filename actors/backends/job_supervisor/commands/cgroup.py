@@ -19,7 +19,7 @@ from typing import Final
 from actors.core.supervisor.supervisor_protocol import CgroupMode
 
 _OURS: Final = "jobd"
-_LEAF: Final = "jobd-main"  # as in `DelegateSubgroup` of docs/operations/systemd.md
+_LEAF: Final = "jobd-main"  # as in `DelegateSubgroup` of docs/reference/configuration.md
 _CPU_PERIOD_US: Final = 100_000
 _MINIMUM_QUOTA_US: Final = 1_000  # the kernel takes no less
 
