@@ -14,7 +14,8 @@ from tests.docs.pages import FILE_NAME
 from tests.npm.packages import installed
 from tests.unit.javascript.scripts import ran
 
-GUIDES = Path(__file__).parents[2] / "docs" / "guides"
+DOCS = Path(__file__).parents[2] / "docs"
+PAGES = ("guides/javascript.md", "guides/stream-jobs.md", "reference/javascript.md")
 BLOCKS = re.compile(r"^```([jt]s)\n(.*?)^```", re.DOTALL | re.MULTILINE)
 CONTEXT = "/** @type {JobD.Context} */"
 OPTIONS = {
@@ -53,7 +54,7 @@ def test_the_file_is_written_to_the_current_folder(tmp_path, monkeypatch):
 
 @pytest.mark.slow
 def test_the_examples_of_the_guides_have_the_right_types(tmp_path):
-    text = "".join((GUIDES / name).read_text() for name in ("javascript.md", "stream-jobs.md"))
+    text = "".join((DOCS / page).read_text() for page in PAGES)
     files = {}
     for number, (ending, code) in enumerate(BLOCKS.findall(text)):
         name = FILE_NAME.match(code)
