@@ -62,6 +62,7 @@ from actors.store.replica import SubmitTxn
 from actors.store.store_actor import StoreActor
 
 _RETRY_S = 1.0
+_STARTING_S = 300.0  # how long after the node its container engine and GPU driver may start
 _LONGEST_TIMER_S = 60.0
 _PROFILE_SCHEMA = 5
 
@@ -168,6 +169,7 @@ class NodeAgent(StoreActor):
         self._incarnation = next_incarnation()
         self._key = keys.session(node)
         self._session = 0
+        self._started_s = 0.0
         self._job_types = job_types
         self._open_secret = open_secret
         self._pools = pools
@@ -189,6 +191,7 @@ class NodeAgent(StoreActor):
 
     def on_start(self) -> Iterator[Effect]:
         """Open the session, and follow the feed to see when it ends."""
+        self._started_s = self.clock.monotonic_s()
         yield from super().on_start() or ()
         yield from self._open() or ()
 
@@ -451,6 +454,8 @@ class NodeAgent(StoreActor):
             if (profile := self._profile(job_types)) is not None:
                 places = {name: pool.place for name, pool in self._pools.items()}
                 profile = msgspec.structs.replace(profile, pools=places)
+                if self.clock.monotonic_s() - self._started_s < _STARTING_S:
+                    profile = node_state.starting_profile(self.view, self._node, profile)
             said = msgspec.structs.replace(said, profile=profile)
         txn = node_state.describe(self.view, self._node, said, now_ms=now_ms)
         if txn is not None and not self._is_describing:

@@ -15,6 +15,7 @@ from __future__ import annotations
 from typing import Literal
 
 import msgspec
+from msgspec.structs import replace
 
 from actors.core.cluster.pool_lease import node_of
 from actors.core.store.txn import Txn, absent, at
@@ -23,7 +24,7 @@ from actors.errors import NotFound
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.event import EventDraft
-from actors.model.node import EndedChange, NodeRecord
+from actors.model.node import EndedChange, NodeProfile, NodeRecord
 
 DrainMode = Literal["finish", "requeue"]
 
@@ -68,6 +69,15 @@ def end_change(view: View, node: str, ended: EndedChange) -> Txn | None:
     told |= {"kind": ended.kind, "state": ended.state}
     event = EventDraft("jobd:node:changed", keys.node(node), told)
     return msgspec.structs.replace(txn, events=(event,))
+
+
+def starting_profile(view: View, node: str, profile: NodeProfile) -> NodeProfile:
+    """Add the recorded job types and GPUs that a starting node hasn't found again yet."""
+    entry = view.get(keys.node(node))
+    if entry is None or (before := entry.noun.profile) is None:
+        return profile
+    job_types = tuple(sorted({*profile.job_types, *before.job_types}))
+    return replace(profile, job_types=job_types, cards=profile.cards or before.cards)
 
 
 def describe(view: View, node: str, said: NodeRecord, *, now_ms: int) -> Txn | None:
