@@ -93,8 +93,8 @@ class HistoryWriter(ThreadActor):
 
     @handles(DeleteJob)
     def delete(self, message: DeleteJob, context: Context) -> Effects:
-        """Delete a job, and respond with whether it existed."""
-        return [_answer(context, lambda: self._store.delete(message.job_id))]
+        """Delete jobs, and respond with whether any existed."""
+        return [_answer(context, lambda: self._store.delete(message.job_id, *message.others))]
 
     @handles(CopyHistory)
     def copy(self, message: CopyHistory, context: Context) -> Effects:

@@ -296,8 +296,7 @@ def test_a_job_is_forgotten_also_in_parquet(history: History) -> None:
     old, other, new = ended(1, age_days=20), ended(2, age_days=20), ended(3)
     history.write(old, other, new, event(1, f"job/{old.id}", age_days=20), upto=5)
     history.store.retain(TODAY_MS)
-    assert history.store.delete(old.id)
-    assert history.store.delete(new.id)
+    assert history.store.delete(new.id, old.id)
     assert not history.store.delete(new.id)
     assert history.rows("select id from jobs") == [[other.id]]
     assert history.rows("select job_id from attempts") == [[other.id]]

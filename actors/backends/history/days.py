@@ -55,22 +55,23 @@ class Days:
             )
             self._drop_before(oldest + timedelta(days=1))
 
-    def forget(self, job_id: str) -> bool:
-        """Delete the rows of a job or a run, also from Parquet. Its events stay."""
-        found = False
+    def forget(self, ids: list[str]) -> bool:
+        """Delete the rows of jobs or runs, also from Parquet. Their events stay."""
+        found, values = False, [min(ids), max(ids), ids]  # the range lets DuckDB skip row groups
         for table in TABLES:
             if not table.owner:
                 continue
-            where = f"where {table.owner} = $1"
+            named = f"{table.owner} between $1 and $2 and list_contains($3, {table.owner})"
             with self._file.transaction():
-                gone = self._value(f"delete from {table.stored} {where}", [job_id])
+                gone = self._value(f"delete from {table.stored} where {named}", values)
             found = found or bool(gone)
-            for path in self._paths(table.name, day_of(job_id)):
+            for path in self._paths(table.name, min(map(day_of, ids))):
                 source = f"read_parquet('{_quoted(path)}')"
-                if self._value(f"select count(*) from {source} {where}", [job_id]):
-                    self._rewrite(table, path, f"from {source} where {table.owner} <> $1", [job_id])
+                if self._value(f"select count(*) from {source} where {named}", values):
+                    self._rewrite(table, path, f"from {source} where not ({named})", values)
                     found = True
-        self._file.large.forget(job_id)
+        for id_ in ids:
+            self._file.large.forget(id_)
         return found
 
     def size_bytes(self) -> int:

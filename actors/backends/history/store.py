@@ -52,10 +52,10 @@ class HistoryStore:
         self._position = position
         return position
 
-    def delete(self, job_id: str) -> bool:
-        """Forget a job; return whether it was there."""
-        with refusing(f"job {job_id} can't be deleted from the history"):
-            return self._days.forget(job_id)
+    def delete(self, *ids: str) -> bool:
+        """Forget jobs or runs; return whether any was there."""
+        with refusing("jobs can't be deleted from the history"):
+            return self._days.forget(list(ids))
 
     def retain(self, now_ms: int) -> None:
         """Move old days to Parquet, and drop what is past the retention or the size."""

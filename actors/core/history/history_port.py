@@ -39,9 +39,10 @@ class CopyHistory(msgspec.Struct, frozen=True, array_like=True):
 
 
 class DeleteJob(msgspec.Struct, frozen=True, array_like=True):
-    """Forget a job, or the run with this id. The response says whether it was there."""
+    """Forget the jobs or runs with these ids. The response says whether any was there."""
 
     job_id: str
+    others: tuple[str, ...] = ()  # optional, because the node may be older than this process
 
 
 class FindJob(msgspec.Struct, frozen=True, array_like=True):
@@ -264,8 +265,8 @@ class HistoryWriting(Protocol):
         Any other batch changes nothing. Returns the position then. Raises ReadOnly.
         """
 
-    def delete(self, job_id: str) -> bool:
-        """Forget a job; return whether it was there. Raises ReadOnly."""
+    def delete(self, *ids: str) -> bool:
+        """Forget jobs or runs; return whether any was there. Raises ReadOnly."""
 
     def retain(self, now_ms: int) -> None:
         """Move old days to Parquet, and drop what is past the retention or the size."""

@@ -6,7 +6,7 @@ import logging
 from contextlib import suppress
 from typing import Any, Final, Protocol
 
-from actors import addresses
+from actors import addresses, limits
 from actors.core.history.history import EndedTask
 from actors.core.history.history_port import (
     CountJobs,
@@ -67,6 +67,7 @@ class NodeHistory:
         self._host = host
         self._process = process
         self._peers = peers
+        self._to_forget: list[str] = []
 
     async def find(self, job_id: str) -> PastJob | None:
         """Return a job that has ended, with all its tasks."""
@@ -123,32 +124,40 @@ class NodeHistory:
         found: EventsFound = await self._ask(READER, query, EventsFound((), _NEVER))
         return found
 
-    async def delete(self, job_id: str) -> bool:
-        """Forget a job with its log and artifacts, at every node that is heard.
+    async def delete(self, *ids: str) -> None:
+        """Forget jobs or runs with their logs and folders, at every reachable node.
 
-        Return whether it was in this one's history. A node that is away keeps what it has for as
-        long as it keeps the rest of that age.
+        A node that is away keeps its copies until they expire.
         """
-        self._peers.forget(job_id)
-        return await self._delete_here(job_id)
+        for id_ in ids:
+            self._peers.forget(id_)
+            self._delete_files(id_)
+        await self._ask(WRITER, DeleteJob(ids[0], ids[1:]), False, timeout_s=_DELETE_S)
 
-    async def _delete_here(self, job_id: str) -> bool:
+    def _delete_files(self, job_id: str) -> None:
         self._host.tell(addresses.RUN_LOG, Forget(job_id))
         self._host.tell(addresses.FOLDERS, ForgetFolders(job_id))
-        there: bool = await self._ask(WRITER, DeleteJob(job_id), False, timeout_s=_DELETE_S)
-        return there
 
     def forget(self, job_id: str) -> None:
         """Forget a job that was deleted at another node, in a while."""
-        self._host.beside(self._forgotten(job_id))
+        self._delete_files(job_id)
+        self._to_forget.append(job_id)
+        if len(self._to_forget) == 1:
+            self._host.beside(self._forget_in_batches())
 
-    async def _forgotten(self, job_id: str) -> None:
+    async def _forget_in_batches(self) -> None:
+        """Empty the queue. A failure drops all of it, so it can't grow during an outage."""
         try:
-            await self._delete_here(job_id)
+            while ids := tuple(self._to_forget[: limits.LIST_ITEMS]):
+                await self._ask(WRITER, DeleteJob(ids[0], ids[1:]), False, timeout_s=_DELETE_S)
+                del self._to_forget[: len(ids)]
         except JobdError as error:
-            _log.warning(
-                "the deleted job %s could not be removed from the history: %s", job_id, error
-            )
+            for job_id in self._to_forget:
+                _log.warning(
+                    "the deleted job %s could not be removed from the history: %s", job_id, error
+                )
+        finally:
+            self._to_forget.clear()
 
     async def run(self, query: RunQuery) -> QueryResult:
         """Run one SELECT over all that has ended by now; the first one starts the history.

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from actors.core.scheduling.waiting import spec_of
@@ -18,6 +20,19 @@ async def erase_job(gateway: Gateway, job_id: str, if_match: int | None = None) 
 
     Raises NotFound, Conflict, PreconditionFailed.
     """
+    await _erase_from_store(gateway, job_id, if_match)
+    await gateway.past.delete(job_id)
+
+
+async def erase_jobs(gateway: Gateway, job_ids: Sequence[str]) -> None:
+    """Delete jobs with a single write to the history, which may have to rewrite a whole day."""
+    for job_id in job_ids:
+        with suppress(NotFound):  # another request has deleted the job
+            await _erase_from_store(gateway, job_id, None)
+    await gateway.past.delete(*job_ids)
+
+
+async def _erase_from_store(gateway: Gateway, job_id: str, if_match: int | None) -> None:
     files = gateway.job_files
     try:
         view = await view_of(gateway, job_id)
@@ -34,4 +49,3 @@ async def erase_job(gateway: Gateway, job_id: str, if_match: int | None = None) 
     if lookup is not None:
         await gateway.jobs.uncache(job_id, lookup)
     await files.delete(job_id)
-    await gateway.past.delete(job_id)

@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
 from functools import partial
 
-from actors.errors import NotFound
 from jobd.api.history.merged_pages import Merged
 from jobd.api.history.past_jobs import merged_jobs
 from jobd.api.history.past_runs import summary_of
-from jobd.api.jobs.job_deletion import erase_job
+from jobd.api.jobs.job_deletion import erase_jobs
 from jobd.api.jobs.job_filter import JobList, matching_jobs, past_filter
 from jobd.api.pipelines.run_list import RunList, page_of_runs
 from jobd.api.routing.call import Call, Reply
@@ -39,9 +37,7 @@ async def _delete(call: Call[ChangeQuery, None], run_id: str) -> None:
     present = partial(matching_jobs, gateway, steps, now_ms)
     asked = past_filter(steps, now_ms, steps.limit)
     while jobs := _ids(await merged_jobs(gateway, present, asked, "")):
-        for job_id in jobs:
-            with suppress(NotFound):  # another request has deleted the job
-                await erase_job(gateway, job_id)
+        await erase_jobs(gateway, jobs)
     await gateway.past.delete(run_id)
 
 

@@ -154,3 +154,14 @@ def test_deleting_a_run_deletes_only_the_cached_results_that_it_produced(node) -
     assert len(node.stored("cache")) == 1
     node.call("DELETE", f"/runs/{origin}")
     assert node.stored("cache") == []
+
+
+def test_the_jobs_of_a_deleted_run_leave_each_history_together(node) -> None:
+    put(node, "p", a=STEP, b=STEP, c=STEP)
+    run = finish(node, trigger(node, "p"))["id"]
+    node.pass_time(60)
+    node.call("DELETE", f"/runs/{run}")
+    for deleted_elsewhere in ("wxyz", "uv"):
+        node.do(list, map(node.node.gateway.past.forget, deleted_elsewhere))
+        node.pass_time(0)
+    assert list(map(len, node.node.past.deletions)) == [3, 1, 4, 2]

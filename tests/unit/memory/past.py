@@ -44,6 +44,7 @@ class MemoryPast:
         self.is_down = False
         self.delay_s = 0.0
         self.asked = 0
+        self.deletions: list[tuple[str, ...]] = []
 
     async def ask(self, address: str, message: Any, *, timeout_s: float) -> Any:
         self.asked += 1
@@ -54,8 +55,10 @@ class MemoryPast:
         match message:
             case FindJob(job_id=job_id):
                 return FoundJob(self.jobs[job_id]) if job_id in self.jobs else None
-            case DeleteJob(job_id=job_id):
-                return self.jobs.pop(job_id, None) is not None
+            case DeleteJob():
+                ids = (message.job_id, *message.others)
+                self.deletions.append(ids)
+                return bool([self.jobs.pop(each) for each in ids if each in self.jobs])
             case FindRun(run_id=run_id):
                 return self.runs.get(run_id)
             case ListJobs():
