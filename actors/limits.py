@@ -258,8 +258,8 @@ SECRET_BYTES: Final = 16 * 1024
 JOIN_TOKENS: Final = 100
 # Unused invites for people. A further invite is rejected with Busy (429).
 INVITES: Final = 100
-# The direct and indirect creators that a token records. Beyond this, the newest revoked or expired
-# creator is forgotten, or else the newest indirect creator. The older half always stays.
+# The direct and indirect creators that a token records. The later tokens of a longer chain count as
+# each other's creators, so a recursive revocation may revoke too many of them, but misses none.
 TOKEN_CREATORS: Final = 32
 # Node addresses in one invite. Further nodes are left out.
 INVITE_ADDRESSES: Final = 3

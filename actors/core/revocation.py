@@ -1,9 +1,8 @@
 """Record which tokens a credential comes from, and revoke a token with its offspring.
 
 A credential is a token, a person's invite or a join token. Rules:
-R1  A credential lists its whole chain of creators, so revoking a token in the middle of the chain
-    hides nothing. A chain that gets too long forgets a token that no longer works, if it has one.
-    It never forgets its older half, so a thief can't hide those tokens by making it longer.
+R1  A credential lists its chain of creators (`token_chains.py`), so revoking a token in the middle
+    of the chain hides nothing.
 R2  Revoking a token withdraws the unused invites among its offspring. Its tokens may belong to
     colleagues or programs, so only a recursive revocation deletes them.
 R3  The caller is exempt, and so is its own offspring. An owner's spare login usually comes from
@@ -18,23 +17,18 @@ from collections.abc import Container, Iterator
 
 from actors import limits
 from actors.core.dag.narrow import seats_of
-from actors.core.security.expired_tokens import has_ended
+from actors.core.security.token_chains import comes_from, extended
 from actors.core.store.txn import Op, Txn
 from actors.core.store.view import View
 from actors.model import keys
 
 
-def creators(view: View, caller: str, now_ms: int) -> tuple[str, ...]:
+def creators(view: View, caller: str) -> tuple[str, ...]:
     """Return the chain of a credential that the token `caller` creates, the oldest first (R1)."""
     entry = view.get(keys.token(caller))
     if entry is None:  # the node itself, or authentication is off
         return ()
-    chain = list(entry.noun.creators)
-    if len(chain) >= limits.TOKEN_CREATORS:
-        newer = chain[limits.TOKEN_CREATORS // 2 :]
-        ended = (each for each in reversed(newer) if has_ended(view, each, now_ms))
-        chain.remove(next(ended, chain[-1]))
-    return (*chain, caller)
+    return extended(entry.noun.creators, caller)
 
 
 def belongings(view: View, token_id: str) -> list[Op]:
@@ -51,7 +45,8 @@ def sweep(view: View, token_id: str, *, caller: str, recursive: bool, now_ms: in
     ops: list[Op] = []
     for key, chain in _credentials(view, with_tokens=recursive):
         own_id = keys.last(key)
-        if token_id in chain and caller not in (*chain[chain.index(token_id) + 1 :], own_id):
+        between = chain[chain.index(token_id) + 1 :] if token_id in chain else chain[-1:]
+        if comes_from(chain, token_id) and own_id != token_id and caller not in (*between, own_id):
             ops += [(key, None), *belongings(view, own_id)]
         if len(ops) >= limits.TXN_OPS // 2:  # the rest is for seats, and for the token itself
             break

@@ -10,6 +10,7 @@ from actors.core import revocation
 from actors.core.cluster import joining
 from actors.core.security import authority, invites
 from actors.core.security.invite_text import NodeInvite, PersonInvite
+from actors.core.security.token_chains import marked
 from actors.core.store.level import not_yet
 from actors.core.store.txn import Txn, at, with_checks
 from actors.errors import Conflict, Unavailable
@@ -61,8 +62,9 @@ class Access:
         request: RequestKey,
     ) -> Invited:
         """Create an invite for a person. Raises Conflict, Unavailable, Busy."""
-        invite_id, secret, now_ms = self._repeats.new_id(), secrets.token_bytes(32), self._now_ms()
-        creators = revocation.creators(self._state, request.owner, now_ms)
+        secret, now_ms = secrets.token_bytes(32), self._now_ms()
+        creators = revocation.creators(self._state, request.owner)
+        invite_id = marked(self._repeats.new_id(), creators)  # its token gets the same id
         stored = Invite(
             name, scopes, hash_secret(secret.hex()), now_ms, now_ms + ttl_ms, only, creators
         )

@@ -266,7 +266,7 @@ class Cluster:
         secret = secrets.token_hex(32)
         key, own_key = self._own.join_keys(secret)
         token_id, now_ms = self._new_id(), self._clock.now_ms()
-        creators = revocation.creators(self._state, request.owner, now_ms)
+        creators = revocation.creators(self._state, request.owner)
 
         def decide() -> Txn:
             return joining.mint(

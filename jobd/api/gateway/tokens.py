@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from actors.core import revocation
 from actors.core.cluster import node_tokens
 from actors.core.security import expired_tokens
+from actors.core.security.token_chains import marked
 from actors.core.store.txn import Txn, absent
 from actors.errors import Conflict
 from actors.model import keys
@@ -46,9 +47,8 @@ class Tokens:
         The token of a `node` is revoked when that node is removed.
         Raises IdempotencyMismatch, InFlight.
         """
-        token_id, secret = self._repeats.new_id(), secrets.token_hex(32)
-        now_ms = self._now_ms()
-        creators = revocation.creators(self._state, request.owner, now_ms)
+        creators, now_ms = revocation.creators(self._state, request.owner), self._now_ms()
+        token_id, secret = marked(self._repeats.new_id(), creators), secrets.token_hex(32)
         token = Token(name, hash_secret(secret), scopes, now_ms, expires_ms, node, only, creators)
         key = keys.token(token_id)
         ops = ((key, encode(token)), *expired_tokens.deletions(self._state, now_ms))

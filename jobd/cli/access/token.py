@@ -7,6 +7,7 @@ from typing import Any, Final
 
 import click
 
+from actors.core.security.token_chains import comes_from
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import TOKEN
 from jobd.cli.base.failure import CREDENTIAL, NOT_FOUND, too_old
@@ -167,6 +168,7 @@ def _offspring(client: Client, token_id: str) -> list[str]:
         f"{kind}/{item['id']}" + (f" ({item['name']}: {allowed(item)})" if "name" in item else "")
         for kind, path in _CREDENTIALS.items()
         for item in (client.find(path) or {"items": ()})["items"]  # older nodes have no invites
-        if token_id in item.get("created_by", ())
+        if comes_from(item.get("created_by", ()), token_id)
+        and item["id"] != token_id
         and not (item["expires_at"] and datetime.fromisoformat(item["expires_at"]) <= now)
     ]

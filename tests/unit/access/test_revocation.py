@@ -98,31 +98,35 @@ def test_more_tokens_than_a_transaction_can_delete() -> None:
     run(scenario)
 
 
+async def chain_of(node: Node, name: str, length: int, root: Principal) -> list[Principal]:
+    """Return tokens that have created each other, every other one through an invite."""
+    chain = [root]
+    for number in range(length):
+        if number % 2:
+            body = await invite(node, f"{name}{number}", chain[-1])
+            await node.ask("accept_invite", body)
+            chain.append(Principal(body["id"], ("admin",)))
+        else:
+            chain.append(await token(node, f"{name}{number}", chain[-1]))
+    return chain[1:]
+
+
 @pytest.mark.limits(TOKEN_CREATORS=3)
-def test_a_long_chain_forgets_revoked_tokens_first() -> None:
+@pytest.mark.parametrize("stolen", range(5))
+def test_no_chain_is_long_enough_to_hide_a_token(stolen: int) -> None:
     async def scenario(a: Node, _: Node) -> None:
-        chain = [await token(a, "t0")]
-        for number in range(1, 6):
-            chain.append(await token(a, f"t{number}", chain[-1]))
-            if number == 2:
-                await revoke(a, chain[1])
-        last = a.state.get(keys.token(chain[-1].token_id)).noun
-        assert last.creators == tuple(chain[number].token_id for number in (0, 2, 4))
-        await revoke(a, chain[2], recursive="true")
-        assert names(a) == {"t0"}
-
-    run(scenario)
-
-
-def test_a_long_chain_does_not_hide_a_revoked_token_near_its_start() -> None:
-    async def scenario(a: Node, _: Node) -> None:
-        laptop = await token(a, "laptop", await token(a, "root"))
-        last = await token(a, "first", laptop)
-        await revoke(a, laptop)
-        for _number in range(limits.TOKEN_CREATORS + 1):
-            last = await token(a, "later", last)
-        await revoke(a, laptop, recursive="true")
-        assert names(a) == {"root"}
+        serves_tls(a)
+        root = await token(a, "root")
+        others, chain = await chain_of(a, "other", 5, root), await chain_of(a, "t", 7, root)
+        assert len(a.state.get(keys.token(chain[-1].token_id)).noun.creators) == 3
+        spare = await token(a, "spare", chain[-1])
+        new = await token(a, "new", spare)
+        await invite(a, "unused", chain[-1])
+        await revoke(a, chain[stolen], spare)
+        assert not names(a, keys.INVITES)
+        await revoke(a, chain[stolen], spare, recursive="true")
+        assert not any(a.state.get(keys.token(each.token_id)) for each in chain[stolen:])
+        assert all(a.state.get(keys.token(each.token_id)) for each in (root, spare, new, *others))
 
     run(scenario)
 
