@@ -44,6 +44,7 @@ def test_files_are_listed_and_downloaded(tab, job):
     tab.button("Files").click()
     tab.sees("5 files")
     tab.sees("No file matched: *.csv")
+    tab.sees(f"jobctl job download {job} --folder")
     one = tab.download(tab.row("model.bin").get_by_role("button", name="Download"))
     assert (one.suggested_filename, one.path().read_bytes()) == ("model.bin", bytes(range(256)))
     with tarfile.open(tab.download(tab.button("Download all")).path()) as archive:

@@ -11,7 +11,7 @@ import { useParams } from "@/lib/address";
 import { url } from "@/lib/api";
 import { asJobctl } from "@/lib/command";
 import { bytes, count, shortId } from "@/lib/format";
-import { rowsOf, useList, useWholeList } from "@/lib/queries";
+import { rowsOf, useApi, useList, useWholeList } from "@/lib/queries";
 import type { JobDetail, JobFileView, ResultView } from "@/lib/schema";
 import { FilePreview } from "./preview";
 
@@ -125,6 +125,20 @@ function Result({ job, result }: { job: JobDetail; result: ResultView }) {
   );
 }
 
+function KeptFolder({ id }: { id: string }) {
+  const folder = useApi("/jobs/{id}/folders", { id }, { live: false }).data?.items.at(-1);
+  if (!folder) return null;
+  return (
+    <>
+      <p>
+        The node still has the job&apos;s working directory, and will delete it{" "}
+        <Time at={folder.expires_at} />. To download it:
+      </p>
+      <Snippet text={asJobctl({ path: "", jobctl: ["job", "download", id, "--folder"] })} />
+    </>
+  );
+}
+
 function ChosenResult({ job, results }: { job: JobDetail; results: ResultView[] }) {
   const { task = results[0]?.task } = useParams();
   const result = results.find((each) => each.task === Number(task));
@@ -145,6 +159,7 @@ function ChosenResult({ job, results }: { job: JobDetail; results: ResultView[] 
             : "There are no files yet. They are collected when the attempt ends."}
         </Empty>
       )}
+      {job.finished_at && <KeptFolder id={job.id} />}
     </div>
   );
 }
