@@ -5,6 +5,7 @@ import type { Member, NodeView } from "@/lib/schema";
 import { Meter } from "./chart";
 import { State } from "./state";
 import { linkColumn, ListTable, numberColumn, type Column } from "./table";
+import { withCode } from "./text";
 
 /** Without a majority, a dead node is never recorded as lost. */
 export const isSilent = ({ state, alive }: Member) => state === "up" && !alive;
@@ -71,8 +72,8 @@ export function NodeTable({ columns }: { columns: Column<NodeView>[] }) {
       />
       {nodes.data?.items.flatMap(({ id, name, conditions }) =>
         conditions.map(({ type, message }) => (
-          <p key={id + type} className="mute">
-            {name}: {message}
+          <p key={id + type} className="notice ask">
+            {name}: {withCode(message)}
           </p>
         )),
       )}

@@ -5,7 +5,7 @@ import { useJobColumns } from "@/components/job/columns";
 import { Log } from "@/components/job/log";
 import { WhyItWaits } from "@/components/job/reasons";
 import { JobState } from "@/components/job/state";
-import { Subject } from "@/components/link";
+import { Linked, Subject } from "@/components/link";
 import { Facts, Section } from "@/components/page";
 import { Graph } from "@/components/pipeline/graph";
 import { Rerun } from "@/components/pipeline/run-actions";
@@ -78,7 +78,12 @@ function Step({ run, step }: { run: RunDetail; step: StepView }) {
       <Facts
         facts={{
           State: <StateOfStep run={run.id} step={step} />,
-          Reason: step.detail || (!["succeeded", "waiting"].includes(state) && words(step.reason)),
+          Reason:
+            step.reason === "cached" ? (
+              <Linked text={step.detail} kind="job" />
+            ) : (
+              step.detail || (!["succeeded", "waiting"].includes(state) && words(step.reason))
+            ),
           Needs:
             step.needs.length > LISTED_NEEDS
               ? count(step.needs.length, "step")
