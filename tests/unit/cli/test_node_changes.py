@@ -20,7 +20,8 @@ from actors.model.level import Level
 from actors.model.node import NodeRecord
 from actors.model.session import Session
 from jobd.api.base.message import ApiReply
-from jobd.cli.base.client import Client, Refused
+from jobd.cli.base.client import Client
+from jobd.cli.base.request_errors import Refused
 from jobd.cli.cluster import node_changes
 from jobd.release.installed import Release
 from jobd.release.installer.manifest import MANIFEST, Manifest
