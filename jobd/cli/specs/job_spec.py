@@ -252,6 +252,9 @@ def make_spec(
             "command after --.",
             exit_code=USAGE,
         )
+    if options["cache_version"] is not None and options["cache"] is None:
+        remedy = "Say how long the result may be reused, for example with --cache 7d."
+        raise Failure("--cache-version needs --cache", remedy=remedy, exit_code=USAGE)
     retry = options["retry"]
     wanted = {
         "environment": environment_of(options["environment"], options["secrets"]),

@@ -76,3 +76,8 @@ def test_the_fine_tuning_recipe_keeps_its_downloads_in_a_named_volume():
     ((name, target),) = (each.split(":") for each in yaml.safe_load(spec)["volumes"])
     assert is_name(name)
     assert Path("/root/.cache/huggingface").is_relative_to(target)
+
+
+def test_a_cache_version_needs_a_cache(jobctl):
+    ran = jobctl("run", "--image", "alpine", "--cache-version", "2")
+    assert "--cache-version needs --cache" in ran.err
