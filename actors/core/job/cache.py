@@ -173,19 +173,21 @@ def expiry_of(view: View, key: Key[CachedResult]) -> int | None:
 
 def expire(view: View, key: Key[CachedResult], now_ms: int) -> Txn | None:
     """Return the transaction that deletes a record, or None unless it has expired."""
-    entry = view.get(key)
-    if entry is None or entry.noun.expires_ms > now_ms:
-        return None
-    return Txn(*_deletion(view, key, entry), now_ms=now_ms)
+    due_ms = expiry_of(view, key)
+    return None if due_ms is None or due_ms > now_ms else delete(view, key, now_ms)
 
 
 def forget(view: View, job_id: str, lookup: CacheLookup, now_ms: int) -> Txn | None:
     """Return the transaction that deletes the result that a job produced, if it is still cached."""
     key = key_of(lookup.parts)
     entry = view.get(key)
-    if entry is None or entry.noun.job != job_id:
-        return None
-    return Txn(*_deletion(view, key, entry), now_ms=now_ms)
+    return None if entry is None or entry.noun.job != job_id else delete(view, key, now_ms)
+
+
+def delete(view: View, key: Key[CachedResult], now_ms: int) -> Txn | None:
+    """Return the transaction that deletes a record, or None if it is gone."""
+    entry = view.get(key)
+    return None if entry is None else Txn(*_deletion(view, key, entry), now_ms=now_ms)
 
 
 def _deletion(view: View, key: str, entry: Entry[CachedResult], spared: str = "") -> Change:

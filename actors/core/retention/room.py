@@ -1,10 +1,11 @@
-"""Free a file set that only kept jobs and runs hold, for a node that would have to refuse files.
+"""Free a file set that only finished work holds, for a node that would have to refuse files.
 
 Rules:
 F1  A set is freed only if all of its references can go. Recent jobs and runs stay, as do those that
     the history lacks or a rerun is using, and artifacts that haven't reached their age.
 F2  Artifacts that only a failure holds go without their run, whose rerun then repeats that step.
 F3  The set is then marked idle at once, so that the node may release the last copy.
+F4  A cached result goes before its time, because its job can run again.
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ from actors import limits
 from actors.core import dag, job
 from actors.core.dag.evict import in_use
 from actors.core.files import references
+from actors.core.job import cache
 from actors.core.job.results import expires_ms, run_of
 from actors.core.retention.results import deletion
 from actors.core.store.txn import Txn
@@ -65,6 +67,8 @@ class Room:
             return self._evict_run(keys.last(owner))
         if keys.is_under(owner, keys.DEFINITIONS):
             return self._collect(keys.last(owner))
+        if keys.is_under(owner, keys.CACHED):
+            return partial(cache.delete, view, owner, self._now_ms)  # F4
         if keys.is_under(owner, keys.RESULTS) and (result := view.get(owner)) is not None:
             is_old = expires_ms(view, result.noun) <= self._now_ms
             if is_old and self._evict_run(run_of(view, owner)):

@@ -1,4 +1,4 @@
-"""The large output of a cache hit, after the hit and its original job have left the store."""
+"""Cached outputs and artifacts that have outlived those of their jobs."""
 
 from __future__ import annotations
 
@@ -18,7 +18,11 @@ from actors.model.codec import SCHEMA, encode
 from actors.model.job import Output
 from actors.model.level import Level
 from jobd.api.jobs.large_output import large_output
+from tests.integration.node_process import Refused
 from tests.unit.limits.test_kept import DAY_S
+from tests.unit.limits.test_kept_files import leave, send, small
+
+__all__ = ["small"]
 
 TEXT = json.dumps("x" * limits.VALUE_BYTES).encode()
 OUTPUT = Output(None, len(TEXT), hashlib.sha256(TEXT).hexdigest())
@@ -42,3 +46,15 @@ def test_a_hit_in_the_history_has_its_output_until_the_cached_result_expires(nod
     node.pass_time(6 * DAY_S)
     with pytest.raises(NotFound, match=f"job {hit} reused the output of job {first}"):
         node.wait(read())
+
+
+def test_artifacts_that_only_the_cache_holds_make_room(small) -> None:
+    small.do(small.node.commit, Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
+    leave(small, small.submit(cache="20d", artifacts={"paths": ["out"], "keep": "2d"}))
+    small.pass_time(DAY_S)
+    with pytest.raises(Refused, match="room"):
+        send(small)
+    small.pass_time(2 * DAY_S)
+    assert small.stored("cache")
+    send(small)
+    assert small.stored("cache") == small.stored("cachename") == []
