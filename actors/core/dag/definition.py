@@ -107,6 +107,12 @@ def plan_of(view: View, digest: str) -> Plan | None:
     return plan
 
 
+def current_plan(view: View, name: str) -> Plan | None:
+    """Return the current definition of a pipeline, or None if there is no such pipeline."""
+    entry = view.get(keys.pipeline(name))
+    return None if entry is None else plan_of(view, entry.noun.definition)
+
+
 def unreferred(view: View, of_runs: Iterable[str]) -> Iterator[str]:
     """Yield the digests of unused definitions, given those of all runs in this view."""
     referred = {*of_runs, *(entry.noun.definition for _, entry in view.scan(keys.PIPELINES))}

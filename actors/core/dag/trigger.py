@@ -18,7 +18,7 @@ from typing import Any, NamedTuple
 
 from actors import limits
 from actors.core.dag.carried import keep_inputs, not_carried
-from actors.core.dag.definition import plan_of, refer
+from actors.core.dag.definition import current_plan, plan_of, refer
 from actors.core.dag.draft import run_event
 from actors.core.dag.run_datasets import keep_datasets
 from actors.core.dag.states import first_run
@@ -66,8 +66,7 @@ def trigger(
     if the store has no room for the inputs.
     """
     place = keys.pipeline(name)
-    entry = view.get(place)
-    plan = plan_of(view, entry.noun.definition) if entry is not None else None
+    entry, plan = view.get(place), current_plan(view, name)
     if entry is None or plan is None:
         return NotBegun("pipeline", f"there is no pipeline {name!r}")
     given = inputs_of(plan.spec, inputs)
@@ -99,8 +98,7 @@ def trigger(
 
 def takes_input(view: View, name: str, key: str) -> bool:
     """Return whether a pipeline has an input of this name."""
-    entry = view.get(keys.pipeline(name))
-    plan = plan_of(view, entry.noun.definition) if entry is not None else None
+    plan = current_plan(view, name)
     return plan is not None and key in (plan.spec.inputs or {}).get("properties", {})
 
 
@@ -118,7 +116,7 @@ def begin(view: View, run_id: str, run: Run, now_ms: int) -> Txn | NotBegun:
     if reference is None or plan is None:
         return NotBegun("pipeline", f"the definition of {run.pipeline} no longer exists")
     check, op = reference
-    run, named = keep_datasets(view, run_id, run, plan.spec)
+    run, named = keep_datasets(view, run_id, run, plan)
     try:
         run, held = keep_inputs(view, run_id, run)
     except TooLarge as error:
