@@ -142,6 +142,7 @@ class Workspaces:
         in_use = self._in_use.setdefault(attempt, ExitStack())
         parts: list[Part] = []
         for source in spec.datasets:
+            in_use.enter_context(files.using(source.set))
             await self._trees.enter(attempt, source, may_write=not _runs_apart(spec))
         for source in _copied(spec):
             digest = source.set or await self._urls.set_of(source, files)

@@ -261,6 +261,16 @@ async def test_spare_sets_make_room_for_a_working_directory(tmp_path, monkeypatc
         assert not it.node.holders(spare)
 
 
+@on_loop
+async def test_a_spare_dataset_is_not_evicted_to_make_room_for_its_own_tree(tmp_path, monkeypatch):
+    async with bench(tmp_path) as it:
+        digest = await it.store(repeated("zeros", bytes(MIB), 9), data=bytes(MIB))
+        pass_time([it.node], limits.FILE_PIN_S + 1)
+        shrink_disk(monkeypatch, it.files.store._directory / "chunks", 10 * MIB)
+        assert "min_free" in await it.prepare(0, needing(dataset="photos", set=digest))
+        assert it.node.holders(digest)
+
+
 # -- cancelling
 
 
