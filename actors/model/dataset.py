@@ -16,3 +16,4 @@ class Dataset(msgspec.Struct, frozen=True, array_like=True):
     size_bytes: int
     node: str
     updated_ms: int
+    is_from_job: bool = False  # so nobody has chosen its holders, apart from `node`

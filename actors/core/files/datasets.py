@@ -11,7 +11,7 @@ D4  A job runs only on a node that holds all of its datasets. If a dataset is go
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Container, Iterable
 
 from actors import limits
 from actors.core.files.references import drop, gain, holders_of
@@ -101,3 +101,12 @@ def dataset_of(view: View, digest: str) -> str:
     """Return the first dataset that has a set as its contents, or an empty text."""
     first = next(iter(view.scan(keys.file_reference(digest, keys.DATASETS))), None)
     return "" if first is None else keys.last(first[0])
+
+
+def needs_only(view: View, digest: str, nodes: Container[str]) -> bool:
+    """Return whether a set's datasets are all expired artifacts of jobs that these nodes ran."""
+    if any(view.scan(keys.file_reference(digest, keys.RESULTS))):
+        return False
+    references = view.scan(keys.file_reference(digest, keys.DATASETS))
+    named = (find(view, keys.last(key)).noun for key, _ in references)
+    return all(each.is_from_job and each.node in nodes for each in named)

@@ -10,7 +10,8 @@ H2  A node removes its mark only after a transaction has committed that leaves i
     the view alone doesn't tell. A node has at most one undecided transaction for each set.
 H3  A set is promised to be on a majority of the voters only when the record shows that it is.
 H4  While a set is in use, a node doesn't release the last copy, a copy that the voters need, or
-    a copy of a dataset, because jobs run only where their datasets are.
+    a copy of a dataset, because jobs run only where their datasets are. However, once the
+    artifacts behind a dataset have expired, only the node that made them must keep its copy.
     Releasing a copy of an idle set takes back the promise, so the set must be uploaded again.
 H5  Every transaction checks the revision of the set's record.
 H6  If a set in use has too few copies, the voters that lack it copy it, in the order of their rank.
@@ -24,7 +25,7 @@ from typing import Final, Literal, get_args
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.files.datasets import dataset_of
+from actors.core.files.datasets import dataset_of, needs_only
 from actors.core.files.listing import Summary
 from actors.core.files.references import holders_of, is_in_use, no_such_set
 from actors.core.store.txn import Txn, absent, at
@@ -122,7 +123,10 @@ def release(
     others = tuple(holder for holder in record.holders if holder != node)
     is_short = lacking(record.copies, others, voters) > 0
     if is_in_use(view, digest, record):
-        is_needed = is_short or dataset_of(view, digest)
+        is_dataset = bool(dataset_of(view, digest))
+        if is_dataset and record.copies != "majority" and needs_only(view, digest, others):
+            return _write(view, digest, replace(record, holders=others, copies="none"), now_ms)
+        is_needed = is_short or is_dataset
         if node in record.holders and (not others or (is_needed and not is_damaged)):
             return None
         return _write(view, digest, replace(record, holders=others), now_ms)

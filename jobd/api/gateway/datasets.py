@@ -89,7 +89,9 @@ class Datasets:
     async def name_result(self, name: str, result: JobResult) -> Dataset:
         """Create or replace a dataset with the artifacts of a job. Raises Conflict, NotFound."""
         now_ms = self._clock.now_ms()
-        record = Dataset(result.set, result.files, result.size_bytes, result.node, now_ms)
+        record = Dataset(
+            result.set, result.files, result.size_bytes, result.node, now_ms, is_from_job=True
+        )
         if not result.files:
             raise NotFound(
                 "the job's artifacts contain no files",

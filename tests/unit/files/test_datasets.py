@@ -10,6 +10,7 @@ import pytest
 
 from actors import limits
 from actors.backends.tree_directories import TreeDirectories
+from actors.core.files import holders, references
 from actors.core.storage.ports import DiskUsage
 from actors.core.store.txn import Txn
 from actors.errors import Conflict, Corrupt, InvalidInput, NodeUnreachable, NotFound, TooLarge
@@ -249,6 +250,25 @@ async def test_empty_or_lost_artifacts_do_not_replace_a_dataset(world, files, me
     with pytest.raises(NotFound, match=message):
         await world.voter.ask("put_dataset", {"job": "0" * 26}, name="photos")
     assert (await world.shown()).set == good.set
+
+
+@on_two_nodes
+async def test_the_voters_copy_of_named_artifacts_is_spare_once_they_have_expired(world):
+    voter, pc, key = world.voter, world.pc, keys.result("0" * 26, 0)
+    packed = await pc.files.take(lambda store: pack(walk(world.folder), store=store), "one")
+    digest = packed.summary.digest
+    await voter.files.fetch(digest)
+    checks, ops = references.gain(voter.state, key, [digest])
+    result = JobResult(set=digest, files=1, size_bytes=1, node="n2")
+    voter.commit(Txn(checks, (*ops, (key, encode(result)))))
+    await voter.ask("put_dataset", {"job": "0" * 26}, name="photos")
+    assert not await voter.files.holdings.release(digest, "room")
+    voter.commit(Txn((), ((key, None), *references.drop(key, [digest]))))
+    assert (await world.shown()).nodes == ["n1", "n2"]
+    assert not await pc.files.holdings.release(digest, "room")
+    assert await voter.files.holdings.release(digest, "room")
+    assert not holders.awaits_copy(voter.state, digest, "n2", ["n1"])
+    await world.enter()
 
 
 @on_two_nodes
