@@ -48,6 +48,7 @@ from actors.core.scheduling.slot_table import SlotTable
 from actors.core.scheduling.waiting import WaitingWork, record_of, spec_of, work_of
 from actors.core.storage.disk_users import Disks
 from actors.core.store.extension import ViewAfter
+from actors.core.store.state import State
 from actors.core.store.txn import Committed, Result, Txn
 from actors.core.store.view import Change, View
 from actors.execution.agent import CardsWithheld, ClaimsAllowed, ClaimsForbidden, LookAtSlots
@@ -104,7 +105,7 @@ class Scheduler(StoreActor):
 
     def __init__(
         self,
-        view: View,
+        state: State,
         peers: Peers,
         *,
         total: NodeCapacity,
@@ -114,9 +115,10 @@ class Scheduler(StoreActor):
         cards: Callable[[], Iterable[Card]] = tuple,
         free_port: Callable[[], int] = int,
     ) -> None:
-        super().__init__(view)
+        super().__init__(state)
+        self._state = state
         self._node = node = total.node
-        self._room = Room(view, peers)
+        self._room = Room(state, peers)
         self._turns = ClaimTurns(node)
         self._total = total
         self._cards = cards
@@ -206,7 +208,7 @@ class Scheduler(StoreActor):
         """Read the pending work and the attempts of this node from the state."""
         self._waiting = self._no_work()
         self._room.clear()
-        for work in open_work(self.view):
+        for work in open_work(self._state):
             self._waiting.update(work)
         for key, entry in self.view.scan(keys.ATTEMPTS):
             yield from self._hold(key, entry.revision, entry.noun)

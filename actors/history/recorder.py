@@ -34,7 +34,8 @@ from actors.core.history.history_port import (
 )
 from actors.core.history.history_source import next_batch
 from actors.core.storage.ports import EventPage
-from actors.core.store.view import Change, Entry, View
+from actors.core.store.state import State
+from actors.core.store.view import Change, Entry
 from actors.core.timing.ageing import Ageing
 from actors.model import keys
 from actors.model.event import LAST_K
@@ -126,12 +127,13 @@ class History(StoreActor):
 
     def __init__(
         self,
-        view: View,
+        state: State,
         port: HistoryPort,
         sample: Callable[[int], NodeSample],
         donors: Callable[[], tuple[str, ...]] = tuple,
     ) -> None:
-        super().__init__(view)
+        super().__init__(state)
+        self._state = state
         self._donors = donors
         self._empty_handed: set[str] = set()  # donors that had nothing behind this position
         self._copied = 0
@@ -183,10 +185,8 @@ class History(StoreActor):
         Those in the history are dropped once its position is known.
         """
         self._scanned, self._dropped = self.view.revision, 0
-        found = (row for prefix in _KINDS for row in self.view.scan(prefix))
-        self._ended = deque(
-            sorted((entry.revision, key) for key, entry in found if _is_over(entry))
-        )
+        runs = ((run.revision, key) for key, run in self.view.scan(keys.RUNS) if _is_over(run))
+        self._ended = deque(sorted([*self._state.jobs.finished(), *runs]))
         if self._stored is not None:
             self._drop(self._stored)
         return None

@@ -6,7 +6,6 @@ passes permits on, cancels jobs with their owners, and forgets idempotency keys 
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterator
 from typing import ClassVar, Final
 
@@ -16,8 +15,9 @@ from actors.core.cluster.peers import Peers
 from actors.core.job.owner import Owned
 from actors.core.job.permits import Waiters, key_hash
 from actors.core.job.work import open_work
+from actors.core.store.state import State
 from actors.core.store.txn import Txn
-from actors.core.store.view import Change, Entry, View
+from actors.core.store.view import Change, Entry
 from actors.homes.entity import Advance
 from actors.homes.home import Home
 from actors.model import keys
@@ -39,15 +39,14 @@ class JobHome(Home):
         *("permit", "session", "node", "pool"),
     )
 
-    def __init__(self, view: View, peers: Peers) -> None:
-        super().__init__(view, peers)
+    def __init__(self, state: State, peers: Peers) -> None:
+        super().__init__(state, peers)
+        self._state = state
         self._waiters = Waiters()
         # wait, or are about to start, with another `on_limit` than queue
         self._insistent = Waiters()
         self._owned = Owned()
         self._sets: dict[str, list[Key[Task]]] = {}  # changed fan-outs → their changed tasks
-        self._states: dict[str, str] = {}
-        self.jobs_by_state: Counter[str] = Counter()
 
     def due_at(self, key: str) -> int | None:
         """Return when something is due for a record of one of the kinds."""
@@ -64,13 +63,11 @@ class JobHome(Home):
         self._waiters = Waiters()
         self._insistent = Waiters()
         self._owned = Owned()
-        self._states = {keys.last(key): each.noun.state for key, each in self.view.scan(keys.JOBS)}
-        self.jobs_by_state = Counter(self._states.values())
         return super().rescan()
 
     def keys_to_rescan(self) -> Iterator[str]:
         """Skip finished jobs and their tasks, which are most of the store and have nothing due."""
-        yield from open_work(self.view)
+        yield from open_work(self._state)
         yield from (key for kind in _OTHER_KINDS for key, _ in self.view.scan(kind))
 
     def changed(self, change: Change) -> Effects:
@@ -97,7 +94,6 @@ class JobHome(Home):
 
     def _update_job(self, key: Key[Job]) -> None:
         job_id, entry = keys.last(key), self.view.get(key)
-        self._count(job_id, entry.noun.state if entry is not None else None)
         self._owned.update(job_id, entry.noun if entry is not None else None)
         if entry is not None and entry.noun.cancel_ms:
             self._look_at_children(job_id)
@@ -127,14 +123,6 @@ class JobHome(Home):
         for attempt, entry in self.view.scan(keys.ATTEMPTS):
             if entry.noun.node in nodes or entry.noun.pool:
                 self.update(attempt)
-
-    def _count(self, job_id: str, state: str | None) -> None:
-        before = self._states.pop(job_id, None)
-        if before is not None:
-            self.jobs_by_state[before] -= 1
-        if state is not None:
-            self._states[job_id] = state
-            self.jobs_by_state[state] += 1
 
     # -- lines behind concurrency keys
 

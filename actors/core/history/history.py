@@ -15,6 +15,7 @@ Y4  The values of environment variables are never recorded, because the history 
 
 from __future__ import annotations
 
+import heapq
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import groupby
 from operator import attrgetter, itemgetter
@@ -129,10 +130,13 @@ def batch_of(
     """
     filling = _Filling(samples)
     position = after
-    of_ended = {r: [key for _, key in group] for r, group in groupby(ended, itemgetter(0))}
     of_events = {r: list(group) for r, group in groupby(events, attrgetter("revision"))}
-    for revision in sorted(r for r in of_ended.keys() | of_events.keys() if r < upto):
-        for key in sorted(of_ended.get(revision, ()), key=keys.last):
+    # `ended` may fill many batches, so it is read only as far as needed.
+    merged = heapq.merge(ended, ((r, "") for r in of_events), key=itemgetter(0))
+    for revision, group in groupby(merged, itemgetter(0)):
+        if revision >= upto:
+            break
+        for key in sorted((key for _, key in group if key), key=keys.last):
             for behind, item in items_of(revision, key, after):
                 if not filling.add([item]):
                     return Batch(after, position, filling.items)

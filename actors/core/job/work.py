@@ -9,12 +9,13 @@ import msgspec
 
 from actors import limits
 from actors.core.job.spans import job_span
+from actors.core.store.state import State
 from actors.core.store.txn import Check, Op, at
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.event import EventDraft
-from actors.model.job import TERMINAL, Job, JobState, Task
+from actors.model.job import Job, JobState, Task
 from actors.model.keys import Key
 from actors.model.spec import JobSpec
 
@@ -93,16 +94,16 @@ def load_task(view: View, key: str) -> Work | None:
     return load(view, job_id, int(index))
 
 
-def open_work(view: View) -> Iterator[Key[Job | Task]]:
+def open_work(state: State) -> Iterator[Key[Job | Task]]:
     """Yield the keys of the unfinished jobs, and then of their tasks.
 
     The tasks of finished jobs aren't read, because they have all finished (T5 in `task_set.py`).
     """
-    jobs = {key: job.noun for key, job in view.scan(keys.JOBS) if job.noun.state not in TERMINAL}
+    jobs = state.jobs.unfinished()
     yield from jobs
-    for key, job in jobs.items():
-        if job.tasks > 1:
-            yield from (task for task, _ in view.scan(keys.tasks_of(keys.last(key))))
+    for key in jobs:
+        if (job := state.get(key)) is not None and job.noun.tasks > 1:
+            yield from (task for task, _ in state.scan(keys.tasks_of(keys.last(key))))
 
 
 def part_of(job: Job) -> str:

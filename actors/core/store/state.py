@@ -7,6 +7,7 @@ A2  A commit takes the next revision. `Conflict`, `Stale` and repeated transacti
 A3  All checks see the state before the transaction, and all operations get its revision.
 A4  Values are immutable bytes. Decoded records are cached by (key, revision), once per node. Plain
     bytes are not cached, since that would only copy them.
+A5  The index `jobs` is derived from the values, and has no effect on a transaction's result.
 """
 
 from __future__ import annotations
@@ -19,6 +20,7 @@ from typing import Any, Final, TypeVar, overload
 from sortedcontainers import SortedList
 
 from actors.core.store.feed import Feed
+from actors.core.store.job_index import JobIndex
 from actors.core.store.sessions import SessionTables
 from actors.core.store.txn import Committed, Conflict, Result, Txn, holds
 from actors.core.store.view import Change, Entry, Rows
@@ -43,6 +45,7 @@ class State:
         self._feed: Feed | None = Feed()
         self._events: list[Event] = []
         self.sessions = SessionTables()
+        self.jobs = JobIndex()
         self.revision = 0
 
     def __len__(self) -> int:
@@ -208,6 +211,9 @@ class State:
         self._sizes[kind] += len(value) - (len(known[1]) if known is not None else 0)
         self._values[key] = (revision, value)
         self._nouns.pop(key, None)
+        if keys.is_under(key, keys.JOBS):
+            self.jobs.discard(key)
+            self.jobs.add(key, revision, value)
 
     def _delete(self, kind: str, key: str) -> None:
         known = self._values.pop(key, None)
@@ -215,6 +221,8 @@ class State:
             self._order[kind].remove(key)
             self._sizes[kind] -= len(known[1])
             self._nouns.pop(key, None)
+            if keys.is_under(key, keys.JOBS):
+                self.jobs.discard(key)
 
     def _revision_of(self, key: str) -> int:
         stored = self._values.get(key)
@@ -254,6 +262,8 @@ class State:
             kind = keys.kind(key)
             by_kind.setdefault(kind, []).append(key)
             self._sizes[kind] += len(value)
+            if keys.is_under(key, keys.JOBS):
+                self.jobs.add(key, row_revision, value)
         self._order = {kind: SortedList(names) for kind, names in by_kind.items()}
         self.sessions.load(sessions)
         self.revision = revision

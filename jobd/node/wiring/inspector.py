@@ -66,7 +66,6 @@ class NodeInspector:
     def status(self) -> NodeStatus:
         """Return what `jobctl status` shows."""
         capacity = self.scheduler.room.capacity
-        jobs = self._actors[addresses.HOME].jobs_by_state
         group = self.group()
         return NodeStatus(
             node=self._directory.node_id,
@@ -76,7 +75,7 @@ class NodeInspector:
             revision=self._state.revision,
             slots_total=capacity.slots_total,
             slots_free=capacity.slots_free,
-            jobs={state: count for state, count in jobs.items() if count},
+            jobs=self._state.jobs.counts(),
             storage={"engine": self._engine, **self._store.stats()},
             read_only=self._actors[addresses.REPLICA].read_only,
             role=group.role,

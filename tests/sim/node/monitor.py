@@ -256,7 +256,8 @@ class Monitor:
 
     def _home(self, node: NodeSim, home: JobHome) -> None:
         counted = Counter(entry.noun.state for _, entry in node.state.scan("job/"))
-        need(+home.jobs_by_state == counted, "N-j", f"{home.jobs_by_state}, not {counted}")
+        indexed = node.state.jobs.counts()
+        need(indexed == counted, "N-j", f"{indexed}, not {counted}")
         for kind in ("job/", "task/", "attempt/", "idempotency/", "closed/"):
             for key, _ in node.state.scan(kind):
                 due_ms = jobs.due_at(node.state, key)

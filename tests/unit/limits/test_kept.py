@@ -106,4 +106,4 @@ def test_a_rescan_reads_only_the_tasks_of_unfinished_jobs(node, monkeypatch) -> 
 
     node.do(rescan)
     assert {key.split("/")[1] for key in read if key.startswith("task/")} == {unfinished}
-    assert home.jobs_by_state == {"cancelled": 1, "running": 1}
+    assert state.jobs.counts() == {"cancelled": 1, "running": 1}

@@ -1,0 +1,60 @@
+"""An index of the stored jobs by their state.
+
+Most stored jobs have finished. With this index, an actor that rescans needn't decode them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final, get_args
+
+import msgspec
+
+from actors.model.codec import is_readable
+from actors.model.job import TERMINAL, Job, JobState
+from actors.model.keys import Key
+
+
+class _Head(msgspec.Struct, array_like=True, gc=False):
+    """The first field of a `Job`."""
+
+    state: JobState
+
+
+_DECODER: Final = msgspec.msgpack.Decoder(_Head)
+
+
+class JobIndex:
+    """`State` keeps it up to date. Like a scan, it omits jobs of a newer schema."""
+
+    def __init__(self) -> None:
+        self._revisions: dict[str, dict[Key[Job], int]] = {each: {} for each in get_args(JobState)}
+
+    def add(self, key: Key[Job], revision: int, value: bytes) -> None:
+        """Add a job that isn't in the index."""
+        try:
+            if value and is_readable(value):
+                self._revisions[_DECODER.decode(value[1:]).state][key] = revision
+        except (msgspec.DecodeError, ValueError, RecursionError):
+            return  # a commit must not fail; the error shows when the job is read
+
+    def discard(self, key: Key[Job]) -> None:
+        """Remove a job, if it is in the index."""
+        for jobs in self._revisions.values():
+            if jobs.pop(key, None) is not None:
+                return
+
+    def counts(self) -> dict[str, int]:
+        """Return the number of jobs in each state that has any."""
+        return {state: len(jobs) for state, jobs in self._revisions.items() if jobs}
+
+    def unfinished(self) -> list[Key[Job]]:
+        """Return the keys of the unfinished jobs, in order."""
+        states = self._revisions.keys() - TERMINAL
+        return sorted(key for state in states for key in self._revisions[state])
+
+    def finished(self) -> Iterator[tuple[int, Key[Job]]]:
+        """Yield the revision and the key of each finished job, in no particular order."""
+        for state, jobs in self._revisions.items():
+            if state in TERMINAL:
+                yield from zip(jobs.values(), jobs, strict=True)

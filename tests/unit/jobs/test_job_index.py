@@ -1,0 +1,75 @@
+"""The index of jobs by state, which spares rescans the finished jobs."""
+
+import pytest
+
+from actors.core.cluster.peers import Peers
+from actors.core.history.history import Position, batch_of
+from actors.core.placement import NodeCapacity
+from actors.core.store.state import State
+from actors.core.store.txn import Txn
+from actors.execution.scheduler import Scheduler
+from actors.history.recorder import History
+from actors.homes.jobs import JobHome
+from actors.model import keys
+from actors.model.codec import SCHEMA
+from actors.runtime import SimHost
+from tests.unit.jobs.given import NODE, Given
+
+_TOTAL = NodeCapacity(NODE, 1, 1, 0, 0, 0, 0, frozenset({"command"}))
+_ACTORS = {
+    "controller": lambda state: JobHome(state, Peers(NODE)),
+    "scheduler": lambda state: Scheduler(state, Peers(NODE), total=_TOTAL),
+    "history": lambda state: History(state, _SilentHistory(), None),
+}
+
+
+class _SilentHistory:
+    def send(self, message):
+        pass
+
+
+def _two_jobs():
+    """Return a state, and the keys of its finished job and its pending job."""
+    given = Given()
+    finished, pending = given.accept(), given.accept()
+    given.finish(given.claim(finished), "succeeded")
+    return given.state, keys.job(finished), keys.job(pending)
+
+
+def _restored(state):
+    copy, rows = State(), [(key, *stored) for key, stored in state._values.items()]
+    copy.restore(state.revision, rows, state.sessions.dump())
+    return copy
+
+
+@pytest.mark.parametrize("actor", _ACTORS)
+def test_an_actor_starts_without_decoding_finished_jobs(actor):
+    state, finished, _ = _two_jobs()
+    state = _restored(state)
+    SimHost(1).spawn(lambda: _ACTORS[actor](state), "/actor")
+    assert finished not in state._nouns
+
+
+def test_the_index_follows_commits_and_is_rebuilt_from_disk():
+    applied, finished, pending = _two_jobs()
+    for state in (applied, _restored(applied)):
+        assert state.jobs.unfinished() == [pending]
+        assert list(state.jobs.finished()) == [(state.revision, finished)]
+        state.apply(Txn((), ((finished, None),)))
+        assert state.jobs.counts() == {"pending": 1}
+
+
+@pytest.mark.parametrize(
+    "value", [b"", b"\1", b"\1\x91\xa1\xff", bytes([SCHEMA + 1]) + b"\x91\xa7pending"]
+)
+def test_an_unreadable_job_is_committed_but_not_indexed(value):
+    state, _, pending = _two_jobs()
+    state.apply(Txn((), ((pending, value),)))
+    assert state.raw(pending) == (state.revision, value)
+    assert state.jobs.counts() == {"succeeded": 1}
+
+
+def test_a_batch_for_the_history_reads_no_more_jobs_than_it_needs():
+    ended = iter([(revision, f"job/{revision}") for revision in range(100)])
+    batch_of(lambda *_: (), Position(), ended, events=(), upto=10)
+    assert len(list(ended)) > 80
