@@ -42,6 +42,7 @@ from jobd.http.app import build_app, build_metrics_app, serve, serve_tls
 from jobd.http.refusals import RefusalMetrics
 from jobd.node.admin_token import adopt_token, ensure_token
 from jobd.node.data.data_directory import NodeDirectory, new_node_id, write_atomically
+from jobd.node.garbage import collect_daily, free_stopped_node
 from jobd.node.open_files import allow_more
 from jobd.node.serving.another_address import with_remedy
 from jobd.node.serving.cluster_port import FLAG, endpoint, open_cluster_port
@@ -142,20 +143,14 @@ async def _main(config: Config, directory: NodeDirectory, options: Options) -> N
         return
     check = partial(check_next_start, config, options.reload)
     machine = LocalMachine(config, options.launch, FORMATS, stop, check)
+    collect_daily(loop)
     while True:
         install_arrived(directory.path)
         config = await _serve(config, directory, machine, stopping, stop_jobs=options.stop_jobs)
         if signalled.is_set():
             return
-        loop.call_later(_RELEASED_S, _free_stopped_node)
+        loop.call_later(_RELEASED_S, free_stopped_node)
         stopping.clear()  # a snapshot has arrived: it goes on from that
-
-
-def _free_stopped_node() -> None:
-    """Collect the frozen objects too. They include the stopped node, with its whole state."""
-    gc.unfreeze()
-    gc.collect()
-    gc.freeze()
 
 
 async def _enter(config: Config, directory: NodeDirectory, options: Options) -> None:

@@ -1,0 +1,40 @@
+"""A quiet node returns its garbage to the operating system."""
+
+import re
+
+from tests.integration.node_process import NodeProcess, until
+
+# Each day leaves 50 MiB in a cycle of the oldest generation, between blocks that stay in use.
+_PROGRAM = """
+import asyncio, gc, os, runpy, sys, time
+from jobd.node import boot
+from tests.bench.processes import rss_mib
+
+sys.modules["uvloop"] = None  # its timers don't use `time.monotonic`
+
+async def live(*arguments):
+    for day in (1, 2):
+        cycle = [b"x" * size for size in [2**16] * 800]
+        kept = cycle[::50] + cycle[-1:]
+        cycle.append(cycle)
+        gc.collect()
+        del cycle
+        before, _ = rss_mib(os.getpid())
+        time.monotonic = lambda: time.perf_counter() + day * 86_400
+        await asyncio.sleep(0.01)
+        print(f"day {day} freed {before - rss_mib(os.getpid())[0]:.0f} MiB", file=sys.stderr)
+
+boot._announce = live
+runpy.run_module("jobd", run_name="__main__")
+"""
+
+
+def test_garbage_is_freed_every_day(tmp_path):
+    node = NodeProcess(tmp_path / "data")
+    node.program = ("-c", _PROGRAM)
+    try:
+        node.launch()
+        until(lambda: "day 2 freed" in node.log())
+        assert min(map(int, re.findall(r"freed (\S+) MiB", node.log()))) > 30
+    finally:
+        node.end()
