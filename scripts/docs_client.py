@@ -21,7 +21,18 @@ from jobd.api.schedules import schedule_preview, schedule_views, schedules
 from jobd.api.streams import group_views, topic_records, topics
 from jobd.api.triggers import events
 from jobd.api.views import cluster_views, job_views, node_views, run_views
-from jobd.client import Client, Consumer, Producer, follow, nodes, prefetch, sections, streams
+from jobd.client import (
+    Client,
+    Consumer,
+    Producer,
+    datasets,
+    follow,
+    nodes,
+    pools,
+    prefetch,
+    sections,
+    streams,
+)
 from jobd.client.batches import Delivery
 from jobd.client.broadcasts import Broadcasts
 from jobd.client.groups import Groups
@@ -41,6 +52,7 @@ This page lists the methods of `jobd.client.Client`, which block the calling thr
 SECTIONS: tuple[tuple[str, type, str], ...] = (
     ("Client", Client, ""),
     ("client.kv", KeyValues, "kv."),
+    ("client.datasets", datasets.Datasets, "datasets."),
     ("client.secrets", Secrets, "secrets."),
     ("client.hooks", Hooks, "hooks."),
     ("client.triggers", Triggers, "triggers."),
@@ -50,6 +62,7 @@ SECTIONS: tuple[tuple[str, type, str], ...] = (
     ("client.broadcasts", Broadcasts, "broadcasts."),
     ("client.pipelines", Pipelines, "pipelines."),
     ("client.runs", Runs, "runs."),
+    ("client.pools", pools.Pools, "pools."),
     ("client.streams", streams.Streams, "streams."),
     ("Producer", Producer, "producer."),
     ("Delivery", Delivery, "delivery."),
@@ -61,6 +74,7 @@ MODULES: tuple[ModuleType, ...] = (
     client_keys,
     cluster,
     cluster_views,
+    datasets,
     events,
     follow,
     gateway,
@@ -76,6 +90,7 @@ MODULES: tuple[ModuleType, ...] = (
     nodes,
     broadcast_views,
     pipelines,
+    pools,
     prefetch,
     run_views,
     runs,
