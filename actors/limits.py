@@ -311,6 +311,8 @@ PYTHON_ENVIRONMENT_KEEP_S: Final = 30 * 24 * 3600
 # Environments and downloads of one user on a node. The next installation deletes the least recently
 # used environments, but none that is running a job or was used within the last hour.
 PYTHON_ENVIRONMENTS_BYTES: Final = 20 * 2**30
+# Children and sleeps of a durable function. A further call fails its job.
+DURABLE_CALLS: Final = 1_000
 # Idle fork servers for each job type on a node. The least recently used is stopped.
 FORK_SERVERS: Final = 8
 # A fork server that has had no attempts for this long is stopped.

@@ -52,6 +52,7 @@ _HASHED_IF_SET: Final = (
     "copy",
     "cache",
     "cache_lookup",
+    "durable",
     "keeps_a_week",
 )
 

@@ -1,7 +1,8 @@
 """The controller for jobs, their tasks and their attempts.
 
 It handles retries, delays and `at`, expiry, timeouts and lost attempts. It also advances fan-outs,
-passes permits on, cancels jobs with their owners, and forgets idempotency keys and closed buckets.
+passes permits on, wakes durable functions, cancels jobs with their owners, and forgets idempotency
+keys and closed buckets.
 """
 
 from __future__ import annotations
@@ -95,7 +96,7 @@ class JobHome(Home):
     def _update_job(self, key: Key[Job]) -> None:
         job_id, entry = keys.last(key), self.view.get(key)
         self._owned.update(job_id, entry.noun if entry is not None else None)
-        if entry is not None and entry.noun.cancel_ms:
+        if entry is None or entry.noun.cancel_ms or entry.noun.state in TERMINAL:
             self._look_at_children(job_id)
         if entry is None:
             self._waiters.discard(job_id)
@@ -106,6 +107,8 @@ class JobHome(Home):
         if spec.noun.concurrency:
             self._line_up(job_id, record, spec.noun)
         if record.state in TERMINAL:
+            if record.parent:
+                self._turns.set(parent := keys.job(record.parent), self.due_at(parent))
             return
         if record.tasks > 1:
             self._sets.setdefault(job_id, [])

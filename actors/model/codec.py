@@ -16,6 +16,7 @@ import msgspec
 
 from actors.model.broadcast import Broadcast
 from actors.model.cache import CachedResult
+from actors.model.call import CallRecord
 from actors.model.certificate import Authority, NodeCertificate
 from actors.model.client_key import ClientKey
 from actors.model.content import Content
@@ -61,7 +62,7 @@ SPEC_FIELDS: Final = {
     3: "gpu checkpoint module_digest source",
     4: "batch",
     5: "files artifacts",
-    6: "server interactive cache cache_lookup",
+    6: "server interactive cache cache_lookup durable",
 }
 TYPES_OF_SCHEMA_5: Final = ("python", "wasm")  # older nodes can't run or finish their jobs
 _PLAIN_SPEC: Final = JobSpec(name="", type="")
@@ -92,6 +93,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Authority: lambda _: 5,
     Broadcast: lambda _: 3,
     CachedResult: lambda _: 6,
+    CallRecord: lambda _: 6,
     Content: lambda _: 2,
     Cursor: lambda cursor: 5 if cursor.metadata else 4,
     Dataset: lambda _: 6,
@@ -101,6 +103,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     FileSet: lambda _: 5,
     Grant: lambda _: 4,
     Group: lambda group: 5 if any(member.seat for member in group.members) else 4,
+    Job: lambda job: 6 if job.parent or job.awaits else 1,
     JobResult: lambda _: 5,
     Invite: lambda invite: 6 if invite.only else 5,
     JobSpec: _schema_of_spec,
@@ -131,6 +134,7 @@ NOUNS: Final[dict[str, Any]] = {
     "broadcast": Broadcast,
     "cache": CachedResult,
     "cachename": str,
+    "call": CallRecord,
     "certificate": NodeCertificate,
     "clientkey": ClientKey,
     "closed": bool,

@@ -72,6 +72,8 @@ class Job(Progress, frozen=True, array_like=True, kw_only=True):
     cause: Cause | None = None  # what started it; None: a request
     run: str = ""  # the run that it is a step of
     step: str = ""  # likewise: the step's name
+    parent: str = ""  # the durable function's job that called it
+    awaits: int = 0  # the number of the call for which it is suspended
 
 
 class Attempt(msgspec.Struct, frozen=True, array_like=True, gc=False):

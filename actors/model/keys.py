@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Final, Generic, TypeGuard, TypeVar
 if TYPE_CHECKING:
     from actors.model.broadcast import Broadcast
     from actors.model.cache import CachedResult
+    from actors.model.call import CallRecord
     from actors.model.certificate import Authority, NodeCertificate
     from actors.model.client_key import ClientKey
     from actors.model.content import Content
@@ -162,6 +163,16 @@ def result(job_id: str, index: int) -> Key[JobResult]:
 def results_of(job_id: str) -> Key[JobResult]:
     """The prefix of a job's results."""
     return f"result/{job_id}/"
+
+
+def call(job_id: str, number: int) -> Key[CallRecord]:
+    """A call that a durable function has made."""
+    return f"call/{job_id}/{number:05d}"
+
+
+def calls_of(job_id: str) -> Key[CallRecord]:
+    """The prefix of a durable function's calls."""
+    return f"call/{job_id}/"
 
 
 def cached(digest: str) -> Key[CachedResult]:

@@ -195,6 +195,7 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
     interactive: bool = False  # its command waits for a client, and runs as a shell
     cache: Cache | None = None
     cache_lookup: CacheLookup | None = None  # added when a job with `cache` is accepted
+    durable: bool = False  # its calls are recorded, and it is suspended while it waits for them
 
     @property
     def executor(self) -> str:

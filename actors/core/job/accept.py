@@ -62,15 +62,16 @@ def accept(
     cause: Cause | None = None,
     run: str = "",
     step: str = "",
+    parent: str = "",
 ) -> Txn:
     """Return the transaction that accepts a job.
 
     `idempotency` has the client's key, the spec's key, both or neither. `trace` is the request's
     traceparent. `cause` is what started the job, or None for a request. `run` and `step` are set
-    for a step of a pipeline. Raises TooLarge for an input that is too large, and Busy if the store
-    holds too many large inputs.
+    for a step of a pipeline, and `parent` for a call of a durable function. Raises TooLarge for an
+    input that is too large, and Busy if the store holds too many large inputs.
     """
-    spec, held = keep_content(view, job_id, spec, is_step=bool(run))
+    spec, held = keep_content(view, job_id, spec, is_step=bool(run or parent))
     job_key, due_ms = keys.job(job_id), first_due_ms(spec, now_ms)
     state = first_state(view, spec, due_ms, now_ms)
     record = Job(
@@ -92,6 +93,7 @@ def accept(
         cause=cause,
         run=run,
         step=step,
+        parent=parent,
     )
     if spec.cache is not None:
         spec, record, held = _through_cache(view, job_id, spec, record, held)

@@ -42,6 +42,7 @@ KEYED: Final = {
     "placement": "placement",
     "gpu": "number of GPUs",
     "cache": "version",
+    "durable": "durable",
 }
 IGNORED: Final = frozenset(
     # These fields decide when a job runs and whether it succeeds, but not what it produces.

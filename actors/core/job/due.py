@@ -16,7 +16,7 @@ from __future__ import annotations
 
 import msgspec
 
-from actors.core.job import permits, retry
+from actors.core.job import calls, permits, retry
 from actors.core.job.accept import first_due_ms
 from actors.core.job.cancel import cancel, flag
 from actors.core.job.finish import lose, loss_due_at
@@ -78,7 +78,7 @@ def _job_due_at(view: View, work: Work) -> int | None:
     times = [_expires_at(view, work), _total_at(work)]
     if not spec.fanned_out or job.state == "scheduled":
         times.append(_attempt_due_at(work))
-    if spec.concurrency and (_limited(view, work, job.since_ms) or _admissible(view, work)):
+    if (spec.concurrency and _limited(view, work, job.since_ms)) or _admissible(view, work):
         times.append(job.since_ms)
     if why_abandoned(view, job):
         times.append(job.submitted_ms)
@@ -190,11 +190,15 @@ def _expire(view: View, work: Work, now_ms: int) -> Txn:
     return msgspec.structs.replace(txn, checks=(*txn.checks, *unstarted))
 
 
-# -- concurrency keys
+# -- concurrency keys and awaited children
 
 
 def _admissible(view: View, work: Work) -> bool:
-    return work.job.state == "waiting" and permits.first_full(view, work.spec) is None
+    if work.job.state != "waiting":
+        return False
+    if work.job.awaits:
+        return calls.has_finished(view, calls.awaited_child(view, work))
+    return permits.first_full(view, work.spec) is None
 
 
 def _limited(view: View, work: Work, now_ms: int) -> Txn | None:
@@ -245,6 +249,7 @@ def _eligible(work: Work, cause: str, now_ms: int) -> Txn:
         eligible_ms=now_ms,
         reason="",
         detail="",
+        **({"awaits": 0} if work.job.awaits else {}),
     )
     return _one(work, record, now_ms)
 

@@ -8,7 +8,8 @@ E2  An eviction checks `at(job)` for every job that loses a record. A fan-out to
 E3  An input or output blob is deleted with the record that refers to it, unless others refer to it.
 E4  A step's job is kept as long as its run's record, which refers to it. A transaction that makes
     an open run refer to a finished run rewrites the latter (R10). A broadcast keeps its jobs in the
-    same way. Nothing else refers to a job by its key: `retry_of` is only a name.
+    same way, and a durable function keeps its children until it finishes (U6 in `calls.py`).
+    Nothing else refers to a job by its key: `retry_of` is only a name.
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ from collections.abc import Container, Iterable, Iterator
 from sortedcontainers import SortedList
 
 from actors import limits
+from actors.core.job.calls import is_needed
 from actors.core.job.files import drop_files
 from actors.core.job.output import let_output_go
 from actors.core.job.work import part_of
@@ -35,8 +37,7 @@ from actors.model.spec import JobSpec
 def evict(view: View, job_ids: Iterable[str], *, now_ms: int) -> Txn | None:
     """Return the next transaction that evicts these jobs, or None if none can be evicted.
 
-    Jobs that are unfinished, missing, held by a run or broadcast, or in a current bucket are
-    skipped.
+    Jobs that are unfinished, missing, held (E4), or in a current bucket are skipped.
     """
     going = [
         (keys.job(job_id), entry.revision)
@@ -57,7 +58,9 @@ def is_partly_evicted(view: View, job_id: str, job: Job) -> bool:
 
 
 def held_by(view: View, job: Job) -> str:
-    """Return the key of the run or broadcast that keeps a job, "" for none (E4)."""
+    """Return the key of the run, broadcast or parent that keeps a job, "" for none (E4)."""
+    if is_needed(view, job):
+        return keys.job(job.parent)
     key = part_of(job)
     return key if key and view.get(key) is not None else ""
 
@@ -73,6 +76,8 @@ def _parts_of(view: View, job_id: str, going: Container[str]) -> Iterator[Change
     """Yield the changes that delete a job's records. The job's own record is last."""
     for task, _ in view.scan(keys.tasks_of(job_id)):
         yield Change(ops=((task, None),))
+    for call, _ in view.scan(keys.calls_of(job_id)):
+        yield Change(ops=((call, None),))
     for key, entry in view.scan(keys.outputs_of(job_id)):
         yield let_output_go(view, key, entry.noun, going)
     yield from release_content(view, keys.spec(job_id), going)
@@ -91,7 +96,7 @@ class Retention:
     """An index of recently finished records, which says whether they are too old or too many.
 
     The index is built from the change feed, and a rescan rebuilds it. A job that another record
-    holds is set aside until that record is deleted.
+    holds is set aside until that record releases it.
     """
 
     def __init__(self, keep_s: int | None = None, keep: int | None = None) -> None:
@@ -119,7 +124,7 @@ class Retention:
             self._order.remove((ended_ms, id_))
 
     def release(self, holder: str) -> None:
-        """Note that a record was deleted, so that the records it held can be evicted."""
+        """Let the records that another record has held be evicted."""
         for id_, ended_ms in self._held.pop(holder, {}).items():
             self.add(id_, ended_ms)
 

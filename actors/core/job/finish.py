@@ -11,6 +11,7 @@ F4  While a node's session is up, only that node ends its attempts (I-l). Any no
 F5  An attempt in a pool is its holder's. Its end checks `at(pool/<name>)`, so a takeover wins over
     both the former holder's finish and the loss of that holder.
 F6  A server's job is never requeued, because nobody may be asking for the server any more.
+F7  A durable function that waits for a call is suspended instead (`calls.py`), unless it must stop.
 """
 
 from __future__ import annotations
@@ -24,16 +25,18 @@ from actors import limits
 from actors.core.cluster.absence import loss_wait_ms, pool_wait_ms
 from actors.core.cluster.node_names import name_of
 from actors.core.cluster.pool_lease import lease_of, node_of
-from actors.core.job import cache, retry
+from actors.core.job import cache, calls, retry
 from actors.core.job.output import keep_output
 from actors.core.job.results import keep_result
 from actors.core.job.states import ATTEMPT, move
 from actors.core.job.work import Work, brief, load, part_of, put
+from actors.core.python.durable import REPLAY
 from actors.core.records.content import Change, combined
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.txn import Check, Op, Txn, at
 from actors.core.store.view import View
 from actors.model import keys
+from actors.model.call import SUSPENDED
 from actors.model.event import EventDraft
 from actors.model.job import TERMINAL, Attempt, Job, Outcome, Output, Summary, Task
 from actors.model.job_files import JobResult
@@ -65,6 +68,7 @@ class Ending(msgspec.Struct, frozen=True):
     image: str = ""
     result: JobResult | None = None  # the artifacts that were collected
     ran_ms: int | None = None  # in a pool, where an attempt starts long after its claim
+    awaits: int = 0  # the call for which a durable function has preempted itself
 
 
 LOST = Ending("lost", "node_lost")
@@ -145,7 +149,7 @@ def _owner_of(view: View, attempt: Attempt) -> str:
 def after_attempt(work: Work, summary: Summary, *, now_ms: int, rand: float) -> Job | Task:
     """Return the record after an attempt ended (R7)."""
     record, spec = work.record, work.spec
-    last = (*record.last, summary)[-limits.ATTEMPT_SUMMARIES :]
+    last = _summaries(record, summary)
     why: dict[str, Any] = {"reason": summary.reason, "detail": summary.detail, "last": last}
     if summary.outcome == "succeeded":
         return move(record, "succeed", "succeeded", now_ms=now_ms, **why)
@@ -170,6 +174,10 @@ def after_attempt(work: Work, summary: Summary, *, now_ms: int, rand: float) -> 
         due_ms = now_ms + retry.delay_ms(spec.retry, fails, waited, rand)
         return move(record, "retry", "scheduled", now_ms=now_ms, fails=fails, due_ms=due_ms, **why)
     return move(record, "fail", "failed", now_ms=now_ms, fails=fails, **why)
+
+
+def _summaries(record: Job | Task, newest: Summary) -> tuple[Summary, ...]:
+    return (*record.last, newest)[-limits.ATTEMPT_SUMMARIES :]
 
 
 def stopped(work: Work, *, now_ms: int, **changes: object) -> Job | Task:
@@ -212,17 +220,24 @@ def _end(
     assert work is not None, "an attempt has its job and spec (I-h)"
     assert work.record.state == "running" and work.record.n == n, "running is one attempt (I-h)"
     attempt = entry.noun
+    if ending.awaits and not calls.may_await(view, job_id, ending.awaits):
+        ending = Ending("failed", REPLAY, detail=f"call {ending.awaits} can't be awaited again")
     summary = _summary(view, n, attempt, ending, now_ms)
-    record = after_attempt(work, summary, now_ms=now_ms, rand=rand)
     if attempt.pool:
         extra = (*extra, at(keys.pool(attempt.pool), lease_of(view, attempt).revision))
     ops: list[Op] = [(attempt_key, None), *((permit, None) for permit in attempt.permits)]
+    if ending.awaits and not work.stopping:
+        why = {"reason": SUSPENDED, "last": _summaries(work.record, summary)}
+        record, awaited = calls.suspend(view, work, ending.awaits, now_ms=now_ms, **why)
+        ops.append(awaited)
+    else:
+        record = after_attempt(work, summary, now_ms=now_ms, rand=rand)
     if JOB_TYPES[work.spec.type].calls_api:
         ops.append((keys.receipt(attempt_key), None))
     held = Change()
     if _is_kept(ending.output, record):
         ops.append(put(keys.output(job_id, index), ending.output))
-        if part_of(work.job):
+        if part_of(work.job) or work.job.parent:
             held = keep_output(view, keys.output(job_id, index), ending.data)
     kept = keep_result(view, work, summary.node, ending.result, now_ms)
     if work.spec.cache is not None and record.state == "succeeded" and not work.stopping:
@@ -298,5 +313,7 @@ def _event(work: Work, record: Job | Task, n: int, ending: Ending) -> EventDraft
         data["image"] = ending.image
     if record.state in TERMINAL:
         return work.ended(record, **data)
+    if ending.awaits:
+        return work.event(SUSPENDED, call=ending.awaits, **data)
     due_ms = record.due_ms if record.state == "scheduled" else record.eligible_ms
     return work.event("retrying", reason=record.reason, due_ms=due_ms, **data)

@@ -5,6 +5,8 @@ With the value `<job>`, it is cancelled once that job is asked to stop. With
 
 Neither condition is ever undone, so the cancellation checks only the child. The label counts only
 if it names the job's cause: then the owner was in this cluster's store before the child.
+
+The child of a durable function needs no label, and is cancelled once its parent has finished.
 """
 
 from __future__ import annotations
@@ -13,6 +15,7 @@ import re
 from collections.abc import Iterable
 from typing import Final, NamedTuple
 
+from actors.core.job.calls import is_needed
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.job import TERMINAL, Job
@@ -28,7 +31,11 @@ class _Owner(NamedTuple):
 
 def _owner_of(job: Job) -> _Owner | None:
     """Return the owner of a job that can still be cancelled."""
-    if job.cause is None or job.cancel_ms or job.state in TERMINAL or job.retry_of is not None:
+    if job.cancel_ms or job.state in TERMINAL:
+        return None
+    if job.parent:
+        return _Owner(job.parent, None)
+    if job.cause is None or job.retry_of is not None:
         return None
     named = _VALUE.fullmatch(job.labels.get(OWNER, ""))
     if named is None or (job.cause.kind, job.cause.id) != ("job", named[1]):
@@ -41,6 +48,8 @@ def why_abandoned(view: View, job: Job) -> str:
     owner = _owner_of(job)
     if owner is None:
         return ""
+    if job.parent:
+        return "" if is_needed(view, job) else f"its parent, job {job.parent}, has finished"
     parent = view.get(keys.job(owner.job_id))
     if parent is not None and parent.noun.cancel_ms:
         return f"job {owner.job_id}, which submitted it, was stopped"

@@ -5,7 +5,7 @@ Rules:
    attempt. A result refers to its file set.
 2. A result is deleted when it expires (`actors/core/retention/results.py`) or its job is deleted.
 3. Once there are `RESULTS` records, each new one deletes a result of the oldest job. It spares
-   those of unfinished runs if it can, and then those of failed runs.
+   those of unfinished runs and durable functions if it can, and then those of failed runs.
 """
 
 from __future__ import annotations
@@ -18,6 +18,7 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.files.references import drop, gain
+from actors.core.job.calls import is_needed
 from actors.core.job.work import Work
 from actors.core.records.content import Change
 from actors.core.records.retention_policy import policy_of
@@ -73,6 +74,12 @@ def run_of(view: View, key: Key[JobResult]) -> str:
     return job.noun.run if job is not None else ""
 
 
+def has_open_parent(view: View, key: Key[JobResult]) -> bool:
+    """Return whether a result was left by a child of a durable function that is unfinished."""
+    job = view.get(keys.job(key.split("/")[1]))
+    return job is not None and is_needed(view, job.noun)
+
+
 def delete_results(view: View, results: Iterable[Key[JobResult]], now_ms: int) -> Txn | None:
     """Return the transaction that deletes the first of these results, or None if none is left."""
     gone = _deletion(view, islice(results, limits.TXN_OPS // 2))
@@ -90,6 +97,8 @@ def _deletion(view: View, results: Iterable[Key[JobResult]]) -> Change:
 
 
 def _need(view: View, key: Key[JobResult]) -> int:
+    if has_open_parent(view, key):
+        return 2
     run = view.get(keys.run(run_id)) if (run_id := run_of(view, key)) else None
     if run is None or run.noun.state in RUN_SUCCEEDED:
         return 0

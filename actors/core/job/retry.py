@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from actors.core.python.durable import REPLAY
 from actors.model.spec import Retry
 
 # the word of `retry_on` that covers a reason; every other reason is covered by `failed`
@@ -31,6 +32,7 @@ _NEVER: Final = frozenset(
         "volume",
         "module",
         "import",
+        REPLAY,
     )
 )
 

@@ -52,6 +52,7 @@ JOB: Final = rows("""
     running                    fail     failed
     running                    retry    scheduled
     running                    requeue  pending
+    running                    suspend  scheduled|waiting
     running                    cancel   cancelled
     running                    timeout  failed
     running                    expire   expired

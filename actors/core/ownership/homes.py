@@ -45,7 +45,7 @@ def home_key(view: View, key: str) -> str:
         return keys.run(rest.partition("/")[0])
     if keys.is_under(key, keys.JOBS):
         entry = view.get(key)
-        if entry is not None and entry.noun.state == "waiting":
+        if entry is not None and entry.noun.state == "waiting" and not entry.noun.awaits:
             spec = view.get(keys.spec(rest))
             assert spec is not None, "a job has its spec"
             return keys.permits_of(key_hash(spec.noun.concurrency[0].key))

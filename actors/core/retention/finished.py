@@ -9,7 +9,8 @@ A record passes through these stages:
 
 A run's jobs and sub-runs belong to its unit, and become recent only when the run is gone. The
 stages aren't stored. Each node derives them from the state, and starts over if the policy changes.
-The remainder of an interrupted eviction is never kept.
+The remainder of an interrupted eviction is never kept. The children of a durable function become
+recent when their parent finishes, each as a unit of its own.
 """
 
 from __future__ import annotations
@@ -85,7 +86,9 @@ class Finished:
             if record.state in TERMINAL:
                 spec = self._state.peek(keys.spec(keys.last(key)))
                 assert spec is not None, "a job has its spec"
-                self._add("job", key, job.kept_since_ms(record, spec.noun), part_of(record))
+                holder = job.held_by(self._state, record)
+                self._add("job", key, job.kept_since_ms(record, spec.noun), holder)
+                self._recent["job"].release(key)
         elif isinstance(record, Run):
             self._update_run(key, record)
         elif record.state in BROADCAST_TERMINAL:
@@ -109,9 +112,8 @@ class Finished:
     def _forget(self, key: str) -> None:
         kind = keys.kind(key)
         self._take_out(kind, key)
-        if kind != "job":
-            for recent in self._recent.values():
-                recent.release(key)
+        for recent in self._recent.values():
+            recent.release(key)
         if kind == "run":
             self._update_run(key, None)
             if (unit := self._older_runs.pop(key, None)) is not None:

@@ -1,7 +1,7 @@
 """Decide when the artifacts of jobs expire, and delete their records.
 
 Rules:
-X1  A result doesn't expire while its run, or a rerun that reuses its run, is unfinished.
+X1  A result doesn't expire while its job's parent, its run or a rerun that reuses it is unfinished.
 X2  Nor does it expire while such a run is in the store as a failure, unless its spec set `keep`.
 X3  The deletion checks the revision of the result's run, which the start of a rerun changes. So
     either the deletion conflicts, or the rerun sees that the result is gone and repeats the step.
@@ -10,7 +10,7 @@ X3  The deletion checks the revision of the result's run, which the start of a r
 from __future__ import annotations
 
 from actors.core.dag.reuses import Reuses
-from actors.core.job.results import delete_results, expires_ms, run_of
+from actors.core.job.results import delete_results, expires_ms, has_open_parent, run_of
 from actors.core.records.retention_policy import same_policy
 from actors.core.store.txn import Txn, at, with_checks
 from actors.core.store.view import View
@@ -23,7 +23,7 @@ from actors.model.run import RUN_SUCCEEDED, RUN_TERMINAL
 def expiry_of(view: View, key: Key[JobResult], reuses: Reuses) -> int | None:
     """Return when a result expires, or None if it is gone or can't expire yet."""
     entry = view.get(key)
-    if entry is None:
+    if entry is None or has_open_parent(view, key):
         return None
     if run_id := run_of(view, key):
         done = RUN_TERMINAL if entry.noun.has_own_keep else RUN_SUCCEEDED

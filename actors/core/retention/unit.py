@@ -44,6 +44,9 @@ def measure_job(state: State, job_id: str, unit: Unit) -> Iterator[None]:
             unit.size_bytes += _size(state, key)
             _add_blobs(state, unit, output.noun.digest)
         yield
+    for call, _ in walk(state, keys.calls_of(job_id)) if spec.noun.durable else ():
+        unit.size_bytes += _size(state, call)
+        yield
 
 
 def measure_run(state: State, run_id: str, unit: Unit) -> Iterator[None]:

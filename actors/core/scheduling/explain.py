@@ -22,6 +22,7 @@ from actors.core.cluster.restore import is_former
 from actors.core.gpu.outlook import Holder, outlook
 from actors.core.job import permits
 from actors.core.job.accept import first_due_ms, first_state
+from actors.core.job.calls import awaited_child
 from actors.core.job.checkpoint import bound_to, placed_there
 from actors.core.job.due import due_at
 from actors.core.job.files import holders_for, lacking_bytes
@@ -80,6 +81,8 @@ def explain(
         stopping = _reason("stopping", asked, since_ms=job.cancel_ms)
         return answer | {"reasons": [stopping, *_unseen(view, work, nodes)]}
     match job.state:
+        case "scheduled" | "waiting" if job.awaits:
+            reasons = [_suspended(view, work)]
         case "scheduled":
             reasons = [_until(work, job.due_ms)]
         case "waiting":
@@ -148,6 +151,12 @@ def _cache(spec: JobSpec) -> Iterable[dict[str, Any]]:
         yield _reason("cache_hit", text, origin=lookup.origin)
     else:
         yield _reason("cache_miss", f"cache miss: {lookup.miss}")
+
+
+def _suspended(view: View, work: Work) -> dict[str, Any]:
+    if child := awaited_child(view, work):
+        return _reason("child", work.job.detail, job=child)
+    return _reason("sleep", work.job.detail, due_ms=work.job.due_ms)
 
 
 def _until(work: Work, due_ms: int) -> dict[str, Any]:

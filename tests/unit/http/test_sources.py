@@ -68,7 +68,7 @@ def test_every_field_of_a_spec_is_written_back() -> None:
         assert parse_job(as_yaml([written_job(spec)]).encode(), now_ms=NOW_MS) == spec
     untested = set(JobSpec.__struct_fields__).difference(*map(normal_form, specs))
     by_the_node = {"batch", "cache_lookup", "input_digest", "module_digest", "server", "source"}
-    assert untested == by_the_node
+    assert untested == by_the_node | {"durable"}
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,51 @@
+"""Connect the runner of a durable function with the client library in the same process."""
+
+from __future__ import annotations
+
+from typing import Final, NoReturn, Protocol
+
+from actors.limits import DURABLE_CALLS
+
+RECORDED_CALLS: Final = "JOBD_RECORDED_CALLS"  # how many calls the earlier attempts have made
+REPLAY: Final = "replay"  # the reason of an attempt that didn't repeat those calls
+
+
+def suspension(number: int) -> str:
+    """Return the reason for exiting to await a call. In a detail, digits may be masked."""
+    return f"awaits_{number}"
+
+
+SUSPENSIONS: Final = {suspension(number): number for number in range(1, DURABLE_CALLS + 1)}
+
+
+class DurableAttempt(Protocol):
+    """An attempt of a durable function, which has `made` some calls so far."""
+
+    job_id: str
+    n: int
+    recorded: int
+    made: int
+
+    def check_caller(self) -> None:
+        """Raise TypeError in any thread or process but the function's own."""
+
+    def suspend(self, number: int) -> NoReturn:
+        """End the process, so that the function runs again once a call is over."""
+
+    def fail(self, detail: str) -> NoReturn:
+        """Fail the attempt in a way that the function can't catch."""
+
+    def diverge(self, difference: str) -> NoReturn:
+        """Fail the job, because the function hasn't repeated its calls."""
+
+
+class _Running:
+    attempt: DurableAttempt | None = None  # while this process runs a durable function
+
+
+running: Final = _Running()
+
+
+def refuse(feature: str, remedy: str) -> NoReturn:
+    """Raise TypeError for a feature whose outcome could differ on a replay."""
+    raise TypeError(f"a durable function can't use {feature}, which depends on timing; {remedy}")

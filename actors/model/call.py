@@ -1,0 +1,19 @@
+"""The record of a durable function's call. `actors/core/job/calls.py` has the rules."""
+
+from __future__ import annotations
+
+from typing import Final
+
+import msgspec
+
+SUSPENDED: Final = "suspended"  # the reason of an attempt that ended to wait for a call
+
+
+class CallRecord(msgspec.Struct, frozen=True, array_like=True, gc=False):
+    """call/<parent>/<number>: a child job, or a sleep until `wake_ms`. Numbers start at 1."""
+
+    name: str
+    digest: str  # of the function and its arguments
+    job: str = ""
+    wake_ms: int = 0
+    was_awaited: bool = False  # whether the parent has been suspended for it
