@@ -51,6 +51,14 @@ class Client(Api[Blocking]):
         self._nodes, self._timeout_s = nodes_and_timeout(address, token, timeout_s)
         self._pool = Pool(self._nodes)
 
+    @classmethod
+    def _beside(cls, other: Api[Any]) -> Self:
+        """Return a client that shares another's nodes, token and timeout, but no connection."""
+        made = cls.__new__(cls)
+        made._nodes, made._timeout_s = other._nodes, other._timeout_s
+        made._pool = Pool(made._nodes)
+        return made
+
     def __enter__(self) -> Self:
         return self
 

@@ -18,6 +18,7 @@ from actors.errors import Conflict, JobdError, NotFound
 from jobd.client import Client
 
 kept: Final[WeakValueDictionary[str, object]] = WeakValueDictionary()  # unfinished calls, by id
+_waits: Final[list[None]] = []  # an entry for each wait; those of asyncio end in any order
 _TIMEOUT_S: Final = 5.0
 
 
@@ -25,14 +26,19 @@ _TIMEOUT_S: Final = 5.0
 def cancelling_kept_calls() -> Iterator[None]:
     """Handle SIGTERM during a wait, unless the job has a handler of its own."""
     is_main = threading.current_thread() is threading.main_thread()
-    if not (kept and is_main and signal.getsignal(signal.SIGTERM) is signal.SIG_DFL):
+    if not (
+        kept and is_main and signal.getsignal(signal.SIGTERM) in (signal.SIG_DFL, _cancel_and_die)
+    ):
         yield
         return
     signal.signal(signal.SIGTERM, _cancel_and_die)
+    _waits.append(None)
     try:
         yield
     finally:
-        signal.signal(signal.SIGTERM, signal.SIG_DFL)
+        _waits.pop()
+        if not _waits:
+            signal.signal(signal.SIGTERM, signal.SIG_DFL)
 
 
 def _cancel_and_die(number: int, _frame: object) -> None:

@@ -2,31 +2,48 @@
 
 from __future__ import annotations
 
+import asyncio
 import math
 import time
 from collections import deque
+from collections.abc import Generator
 from contextlib import suppress
 from functools import partial
-from typing import Any, Final, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
+from actors.core.python.conversion import UNCHANGED
 from actors.errors import InvalidInput, JobdError
+from actors.model.job import TERMINAL
 from jobd.client import Accepted, Client, JobDetail, LogLine
 from jobd.functions.awaited import cancelling_kept_calls, kept
+from jobd.functions.clients import async_client, blocking_client
 from jobd.functions.definition import Definition
 from jobd.functions.failure import JobFailed
-from jobd.functions.patience import patiently
+from jobd.functions.patience import patiently, patiently_async
+
+if TYPE_CHECKING:
+    from jobd.client import AsyncClient
 
 R = TypeVar("R", covariant=True)
+_ROUNDING_S: Final = 0.001  # of `_left_s`
 _TRACEBACK_LINES: Final = 500
 _BEGINNINGS: Final = ("Traceback (most recent call last):", "  + Exception Group Traceback")
 
 
 class Call(Generic[R]):
-    """A submitted job. `id` is its id, and the client's methods accept the call in place of it."""
+    """A submitted job. The client's methods accept the call in place of its `id`.
 
-    def __init__(self, client: Client, accepted: Accepted) -> None:
-        self._client = client
-        self._accepted = accepted
+    `Call(id)` gets a call back, with its result as plain JSON. `function.call(id)` also converts
+    the result by the function's annotation. In asyncio, `await call` returns the result.
+    """
+
+    def __init__(self, job: str | Accepted, client: Client | AsyncClient | None = None) -> None:
+        self._client = blocking_client(client)
+        self._accepted = Accepted(job, "") if isinstance(job, str) else job
+        self._conversion = UNCHANGED
+
+    def __await__(self) -> Generator[Any, None, R]:
+        return self.result_async().__await__()
 
     def __repr__(self) -> str:
         return f"<jobd.Call {self._accepted.id or self._accepted.defined}>"
@@ -40,34 +57,72 @@ class Call(Generic[R]):
             )
         return self._accepted.id
 
+    def done(self) -> bool:
+        """Return whether the job has finished, with or without success. Raises NotFound."""
+        return self._client.get_job(self.id).state in TERMINAL
+
+    async def done_async(self) -> bool:
+        """Do the same as `done` without blocking the event loop."""
+        return await asyncio.to_thread(self.done)
+
     def result(self, timeout_s: float | None = None) -> R:
         """Wait for the job, and return the function's result, or a list of them for `tasks`.
 
         Raises JobFailed, and AskTimeout on timeout. The job continues if you stop waiting. Without
         a timeout, this method also waits for as long as the cluster can't be reached.
         """
+        deadline = _deadline(timeout_s)
         with cancelling_kept_calls():
-            return self._result(timeout_s)
+            job = patiently(
+                lambda: self._client.wait(self.id, timeout_s=_left_s(deadline)),
+                deadline - _ROUNDING_S,
+            )
+            return self._outcome(job, deadline)
 
-    def _result(self, timeout_s: float | None) -> R:
-        deadline = math.inf if timeout_s is None else time.monotonic() + timeout_s
+    async def result_async(self, timeout_s: float | None = None) -> R:
+        """Do the same as `result`, but occupy no thread while the job runs."""
+        deadline = _deadline(timeout_s)
+        client = async_client(self._client, asyncio.get_running_loop())
+        with cancelling_kept_calls():
+            job = await patiently_async(
+                lambda: client.wait(self.id, timeout_s=_left_s(deadline)), deadline - _ROUNDING_S
+            )
+            return await asyncio.to_thread(self._outcome, job, deadline)
 
-        def wait() -> JobDetail:
-            left_s = None if timeout_s is None else round(max(0, deadline - time.monotonic()), 3)
-            return self._client.wait(self.id, timeout_s=left_s)
-
-        job = patiently(wait, deadline - 0.001)  # allows for the rounding
+    def _outcome(self, job: JobDetail, deadline: float) -> R:
         kept.pop(job.id, None)
         if job.state != "succeeded":
             raise failure_of(self._client, job)
         outputs = (partial(self._client.output, job, task=task) for task in range(job.tasks))
-        results: Any = [patiently(output, deadline) for output in outputs]
+        name = f"the result of job {job.id}"
+        results: Any = [
+            self._conversion.decode(patiently(output, deadline), name) for output in outputs
+        ]
         result: R = results if job.tasks > 1 else results[0]
         return result
 
     def cancel(self) -> None:
         """Cancel the job. This has no effect if it has already finished."""
         self._client.cancel(self.id)
+
+    async def cancel_async(self) -> None:
+        """Do the same as `cancel` without blocking the event loop."""
+        await asyncio.to_thread(self.cancel)
+
+
+def _deadline(timeout_s: float | None) -> float:
+    return math.inf if timeout_s is None else time.monotonic() + timeout_s
+
+
+def _left_s(deadline: float) -> float | None:
+    return None if deadline == math.inf else round(max(0, deadline - time.monotonic()), 3)
+
+
+def call_of(definition: Definition, job: str | Accepted) -> Call[Any]:
+    """Return a call whose result is converted by its function's annotation."""
+    call: Call[Any] = Call(job, definition.client)
+    call._conversion = definition.signature.result
+    return call
 
 
 def submit(definition: Definition, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Call[Any]:
@@ -76,7 +131,7 @@ def submit(definition: Definition, args: tuple[Any, ...], kwargs: dict[str, Any]
     owner = definition.owner_label(of_attempt=False)
     if owner and definition.is_attached:
         spec["labels"] = {**(spec.get("labels") or {}), **owner}
-    call: Call[Any] = Call(definition.client, definition.client.submit(spec))
+    call = call_of(definition, definition.client.submit(spec))
     if owner and not definition.is_attached:
         kept[call.id] = call
     return call

@@ -2,33 +2,27 @@
 
 from __future__ import annotations
 
-import atexit
 import copy
 import os
 import re
 from collections.abc import Callable
-from functools import cache
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from actors.core.job.owner import OWNER
 from jobd.client import Client
 from jobd.files.large_module import without_large_code
 from jobd.files.sources import with_absolute_paths
+from jobd.functions.clients import blocking_client
 from jobd.functions.loaded import LoadedModule
 from jobd.functions.module_copy import file_with
 from jobd.functions.signature import Signature
 from jobd.functions.source import source_of
 
-_FIXED: Final = ("type", "module", "code", "function", "input")
+if TYPE_CHECKING:
+    from jobd.client import AsyncClient
+
+_FIXED: Final = ("type", "module", "code", "function", "convert", "input")
 _DETACHING: Final = ("trigger", "idempotency")
-
-
-@cache
-def _shared_client(_pid: int) -> Client:
-    """Return the client of this process. A forked child gets its own."""
-    client = Client()
-    atexit.register(client.close)
-    return client
 
 
 class Definition:
@@ -39,7 +33,7 @@ class Definition:
         function: Callable[..., Any],
         loaded: LoadedModule,
         keys: dict[str, Any],
-        client: Client | None,
+        client: Client | AsyncClient | None,
     ) -> None:
         if fixed := [key for key in _FIXED if key in keys]:
             raise TypeError(f"jobd.job sets `{fixed[0]}` itself; leave it out")
@@ -59,6 +53,7 @@ class Definition:
             "module": source.path,
             "code": source.code,
             "function": self.name,
+            **({} if self.signature.is_plain else {"convert": True}),
             **with_absolute_paths(keys, source.root),
         }
         self._file = source.root / source.path
@@ -71,7 +66,7 @@ class Definition:
     @property
     def client(self) -> Client:
         """The client that was given, or else the one that `Client()` would be."""
-        return self._client or _shared_client(os.getpid())
+        return blocking_client(self._client)
 
     def owner_label(self, *, of_attempt: bool) -> dict[str, str]:
         """Return the label that ties a job to the job that runs this process, or to its attempt."""

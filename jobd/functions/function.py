@@ -11,7 +11,7 @@ from actors.core.python.loading import loading
 from jobd.functions.loaded import LoadedModule
 
 if TYPE_CHECKING:
-    from jobd.client import Client
+    from jobd.client import AsyncClient, Client
     from jobd.functions.call import Call
     from jobd.functions.definition import Definition
     from jobd.functions.failure import JobFailed
@@ -41,7 +41,10 @@ class JobFunction(Generic[P, R, Returned]):
     _result_type: R  # for type checkers only
 
     def __init__(
-        self, function: Callable[P, Returned], keys: dict[str, Any], client: Client | None = None
+        self,
+        function: Callable[P, Returned],
+        keys: dict[str, Any],
+        client: Client | AsyncClient | None = None,
     ) -> None:
         _check(function)
         functools.update_wrapper(self, function, updated=())
@@ -93,7 +96,9 @@ class JobFunction(Generic[P, R, Returned]):
             now._cached = Definition(now._function, now._loaded, now._keys, now._client)
         return now._cached
 
-    def options(self, *, client: Client | None = None, **keys: Any) -> JobFunction[P, R, Returned]:
+    def options(
+        self, *, client: Client | AsyncClient | None = None, **keys: Any
+    ) -> JobFunction[P, R, Returned]:
         """Return the same function with other keys in its spec, or with another client."""
         changed: JobFunction[P, R, Returned] = object.__new__(type(self))
         vars(changed).update(vars(self), _reloaded=None, _cached=None)
@@ -111,13 +116,26 @@ class JobFunction(Generic[P, R, Returned]):
     def submit(self, /, *args: P.args, **kwargs: P.kwargs) -> Call[R]:
         """Submit a job that calls the function, and return as soon as it is stored durably.
 
-        Raises TypeError for arguments that don't fit the function or aren't JSON, and the errors of
+        Raises TypeError for arguments that don't fit the function, and the errors of
         `Client.submit`.
         """
         definition = self._definition
         from jobd.functions.call import submit
 
         return submit(definition, args, kwargs)
+
+    async def submit_async(self, /, *args: P.args, **kwargs: P.kwargs) -> Call[R]:
+        """Submit a job without blocking the event loop. Await the call for its result."""
+        import asyncio
+
+        return await asyncio.to_thread(self.submit, *args, **kwargs)
+
+    def call(self, job_id: str) -> Call[R]:
+        """Return an earlier call of this function by its id, even in another process."""
+        definition = self._definition
+        from jobd.functions.call import call_of
+
+        return call_of(definition, job_id)
 
     @overload
     def map(

@@ -38,7 +38,8 @@ class Items:
         return first, group
 
     def _text_of(self, item: object, index: int) -> str:
-        value, text = argument_of(item, f"item {index}")
-        if problem := mismatch(value, self._definition.signature.item_type):
+        wanted = self._definition.signature.item
+        value, text = argument_of(item, f"item {index}", wanted)
+        if wanted.is_plain and (problem := mismatch(value, wanted.schema_type)):
             raise TypeError(f"item {index} doesn't fit {self._definition.name}: {problem}")
         return text

@@ -25,6 +25,7 @@ import msgspec
 from actors.core.job.retry import may_retry
 from actors.core.python.groups import ERRORS, FIRST, ITEMS, MEASURED, RAISES, SECONDS, VALUES
 from actors.core.python.map_progress import MAP, RANGE, REPEATS, TOTAL
+from actors.core.python.plain_json import NotJson
 from actors.errors import AskTimeout, Conflict, JobdError, NodeUnreachable, NotFound, TooLarge
 from actors.limits import MAP_JOBS, MAP_WAITING_BYTES, REQUEUES
 from actors.model.spec import Retry
@@ -287,13 +288,9 @@ class _Map:
     def _results(self, group: _Group, job: JobDetail, output: Any, retry: Retry) -> list[Any]:
         """Return for each item that a job has done its result, its failure, or its retry."""
         results: list[Any] = output[VALUES]
-        wanted = self._definition.signature.result_type
-        if mismatch(results, list[wanted]):  # type: ignore[valid-type]
-            for i, result in enumerate(results):
-                if problem := mismatch(result, wanted):
-                    message = f"{job.name} failed (output_schema): {problem}"
-                    failure = JobFailed(message, job_id=job.id, reason="output_schema")
-                    results[i] = failure.of_item(group.first + i)
+        wanted = self._definition.signature.result
+        if not wanted.is_plain or mismatch(results, list[wanted.schema_type]):  # type: ignore[name-defined]
+            results = [self._typed(each, job, group.first + i) for i, each in enumerate(results)]
         for position, (reason, summary, traceback) in output[ERRORS].items():
             i = int(position)
             if may_retry(retry, 1, reason, 1):
@@ -304,3 +301,14 @@ class _Map:
             failure = JobFailed(message, job_id=job.id, reason=reason, remote_traceback=traceback)
             results[i] = failure.of_item(group.first + i)
         return results
+
+    def _typed(self, result: Any, job: JobDetail, index: int) -> Any:
+        """Return an item's result in its annotated type, or a failure if it doesn't fit."""
+        wanted = self._definition.signature.result
+        try:
+            if not (wanted.is_plain and (problem := mismatch(result, wanted.schema_type))):
+                return wanted.decode(result, "the result")
+        except NotJson as error:
+            problem = error.message
+        message = f"{job.name} failed (output_schema): {problem}"
+        return JobFailed(message, job_id=job.id, reason="output_schema").of_item(index)

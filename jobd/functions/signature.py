@@ -5,31 +5,23 @@ from __future__ import annotations
 import inspect
 import json
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from contextlib import suppress
 from typing import Any, Final
 
 import msgspec
-from msgspec import inspect as types
 
+from actors.core.python.conversion import UNCHANGED, Annotations, Conversion
 from actors.core.python.plain_json import NotJson, to_json
 from actors.core.spec.json_text import INTEGERS
 
-_SCALARS: Final = (
-    types.AnyType,
-    types.NoneType,
-    types.BoolType,
-    types.IntType,
-    types.FloatType,
-    types.StrType,
-    types.LiteralType,
-)
 _REFUSED_KINDS: Final = (inspect.Parameter.VAR_POSITIONAL, inspect.Parameter.POSITIONAL_ONLY)
 _LONG_NUMBER: Final = re.compile(r"[0-9]{19}")
 
 
-def argument_of(value: Any, name: str) -> tuple[Any, str]:
+def argument_of(value: Any, name: str, conversion: Conversion) -> tuple[Any, str]:
     """Return a value as the job will get it, and as JSON. Raises NotJson, which mentions `name`."""
+    value = conversion.encode(value, name)
     text = to_json(value, name)
 
     def checked(digits: str) -> int:
@@ -59,39 +51,21 @@ class Signature:
 
     def __init__(self, function: Callable[..., Any]) -> None:
         self._name = function.__name__
-        self._signature = inspect.signature(function)
-        names = inspect.unwrap(function).__globals__
         if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
             raise TypeError(f"{self._name} can't be a job, because it yields; return a list")
-        self._types: dict[str, Any] = {}
+        self._annotated = Annotations(function)
+        self._signature = self._annotated.signature
         for name, parameter in self._signature.parameters.items():
             if parameter.kind in _REFUSED_KINDS:
                 raise TypeError(
                     f"{self._name} can't be a job, because a job passes its arguments by name, "
                     f"and {name} is positional"
                 )
-            self._types[name] = self._resolve(parameter.annotation, names, f"the parameter {name}")
-        self.result_type = self._resolve(self._signature.return_annotation, names, "the result")
-        self.item_type = next(iter(self._types.values()), Any)
-
-    def _resolve(self, annotation: Any, names: dict[str, Any], what: str) -> Any:
-        if annotation is inspect.Parameter.empty:
-            return Any
-        try:
-            while isinstance(annotation, str):
-                annotation = eval(annotation, names)  # noqa: S307 - as typing.get_type_hints does
-            parts = list(_parts(types.type_info(annotation), set()))
-        except NameError:  # a name that only type checkers import
-            return Any
-        except TypeError as error:
-            raise NotJson(f"{what} of {self._name} has a type that is not JSON: {error}") from None
-        if not all(parts):
-            raise NotJson(
-                f"{what} of {self._name} has the type {inspect.formatannotation(annotation)}, "
-                "which is not JSON; use str, int, float, bool, None, list, dict[str, ...] or a "
-                "TypedDict"
-            )
-        return annotation
+        parameters = self._annotated.parameters
+        self._types = {name: each.schema_type for name, each in parameters.items()}
+        self.is_plain = self._annotated.is_plain
+        self.result = self._annotated.result
+        self.item = next(iter(parameters.values()), UNCHANGED)
 
     def accepts(self, *args: Any) -> bool:
         """Return whether the function can be called with these arguments, whatever their types."""
@@ -107,7 +81,10 @@ class Signature:
         except TypeError as error:
             raise TypeError(f"{self._name}(): {error}") from None
         named = dict(zip(self._types, args, strict=False)) | kwargs
-        return {name: argument_of(each, f"the argument {name}")[0] for name, each in named.items()}
+        return {
+            name: argument_of(each, f"the argument {name}", self._annotated.argument(name))[0]
+            for name, each in named.items()
+        }
 
     def input_schema(self, *, accepts_whole: bool) -> dict[str, Any] | None:
         """Return the schema of the named arguments, or None if no parameter has a type.
@@ -132,28 +109,4 @@ class Signature:
 
     def output_schema(self) -> dict[str, Any] | None:
         """Return the schema of the result, or None if it has no type."""
-        return msgspec.json.schema(self.result_type) or None
-
-
-def _parts(info: types.Type, seen: set[int]) -> Iterator[bool]:
-    """Yield for each part of a type whether its values are the same after a trip through JSON."""
-    if id(info) in seen:
-        return
-    seen.add(id(info))
-    inner: list[types.Type] = []
-    match info:
-        case types.Metadata():
-            inner = [info.type]
-        case types.UnionType():
-            inner = list(info.types)
-        case types.ListType():
-            inner = [info.item_type]
-        case types.DictType():
-            yield isinstance(info.key_type, types.StrType | types.AnyType | types.LiteralType)
-            inner = [info.value_type]
-        case types.TypedDictType():
-            inner = [field.type for field in info.fields]
-        case _:
-            yield isinstance(info, _SCALARS)
-    for each in inner:
-        yield from _parts(each, seen)
+        return msgspec.json.schema(self.result.schema_type) or None

@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from typing import Final
 
 READY: Final = "ready"  # the file that marks an environment as complete
-REASONS: Final = ("output",)  # with which a job may fail, besides `exit`
+REASONS: Final = ("input", "output")  # with which a job may fail, besides `exit`
 _PASSED: Final = ("PATH", "HOME", "LANG", "SSL_CERT_FILE", "SSL_CERT_DIR")
 
 

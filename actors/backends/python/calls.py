@@ -11,19 +11,14 @@ from collections.abc import Callable, Sequence
 from typing import Any, Final
 
 from actors.backends.python.job_module import JobModule
-from actors.backends.python.tracebacks import describe, fail
+from actors.backends.python.tracebacks import ArgumentError, ResultError, describe, fail
 from actors.core.python import groups
 from actors.core.python.plain_json import NotJson, to_json
+from actors.core.python.variables import CONVERT
 
 _NO_INPUT: Final = object()
 _VARKEYWORDS: Final = 0x08  # inspect.CO_VARKEYWORDS
 _TRACEBACK_CHARS: Final = 16_384
-
-
-class ResultError(TypeError):
-    """A function's result is not JSON."""
-
-    __module__ = "builtins"  # so that tracebacks show the plain name
 
 
 class _Loop:
@@ -53,6 +48,10 @@ def call_function(module: JobModule, name: str, secrets: Sequence[str]) -> int:
     try:
         given = _read_input()
         function = module.function(name)
+        if CONVERT in os.environ:
+            from actors.backends.python.converting import converting
+
+            function = converting(function)
         with _Loop() as loop:
             if type(given) is dict and groups.ITEMS in given:
                 values = [*(os.environ[each] for each in secrets), *_token_secret()]
@@ -132,6 +131,8 @@ def _result_text(result: Any, loop: _Loop) -> str:
 
 
 def _reason_of(error: BaseException) -> str:
+    if isinstance(error, ArgumentError):
+        return "input"
     return "output" if isinstance(error, ResultError) else "exit"
 
 

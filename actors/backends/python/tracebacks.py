@@ -11,6 +11,18 @@ from actors.backends.fork_server.failure import report_failure
 _OURS: Final = os.path.dirname(__file__)  # noqa: PTH120 - pathlib is slow to import
 
 
+class ArgumentError(TypeError):
+    """An argument doesn't fit its annotation."""
+
+    __module__ = "builtins"  # so that tracebacks show the plain name
+
+
+class ResultError(TypeError):
+    """A function's result is not JSON, or doesn't fit its annotation."""
+
+    __module__ = "builtins"
+
+
 def describe(error: BaseException) -> tuple[str, str]:
     """Return a line such as `ValueError: too large`, and the traceback."""
     import traceback

@@ -23,6 +23,7 @@ _COVERED_BY: Final = {
 # the same input gives the same failure, and the same container none
 _NEVER: Final = frozenset(
     (
+        "input",
         "output",
         "output_schema",
         "artifacts",

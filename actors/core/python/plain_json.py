@@ -8,8 +8,26 @@ from typing import Any, Final
 
 from actors.errors import InvalidInput
 
+
+def number_of(value: Any) -> bool | int | float:
+    """Return one of NumPy's scalars as a plain number. Raises TypeError for any other value."""
+    if not _is_scalar(value):
+        raise TypeError(f"the type {type(value).__name__} is not JSON")
+    number: bool | int | float = float(value) if value.dtype.kind == "f" else value.item()
+    return number
+
+
+def _is_scalar(value: Any) -> bool:
+    is_single = type(value).__module__ == "numpy" and getattr(value, "shape", None) == ()
+    return is_single and hasattr(value, "dtype") and value.dtype.kind in "biuf"
+
+
 _ENCODER: Final = json.JSONEncoder(
-    ensure_ascii=False, allow_nan=False, check_circular=False, separators=(",", ":")
+    ensure_ascii=False,
+    allow_nan=False,
+    check_circular=False,
+    separators=(",", ":"),
+    default=number_of,
 )
 _ADVICE: Final = {
     "bytes": "decode it, or encode it with base64",
@@ -59,6 +77,10 @@ def _problem(value: Any) -> str:
     if isinstance(value, list | tuple):
         found_at = (f"[{i}]{found}" for i, item in enumerate(value) if (found := _problem(item)))
         return next(found_at, "")
+    if _is_scalar(value):
+        return _problem(number_of(value))
     kind = type(value).__name__
-    usual = "convert it with tolist()" if hasattr(value, "tolist") else "use dicts and lists"
-    return f" has the type {kind}, which is not JSON; {_ADVICE.get(kind, usual)}"
+    if hasattr(value, "tolist"):
+        return f" has the type {kind}, which is not JSON; convert it with tolist()"
+    advice = _ADVICE.get(kind, "use dicts and lists, or name its type in the function's annotation")
+    return f" has the type {kind}, which is not JSON; {advice}"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import itertools
 import os
 import pty
@@ -9,17 +10,19 @@ import signal
 import subprocess
 import sys
 import traceback
+from datetime import date
 from textwrap import dedent
 
 import pytest
 
 import jobd
 from actors.core.python.map_progress import progress_of
-from actors.errors import AskTimeout, InvalidSpec, TooLarge
-from jobd.client import Client
+from actors.errors import AskTimeout, InvalidSpec, NotFound, TooLarge
+from jobd.client import AsyncClient, Client
 from jobd.functions import mapping
 from tests.integration.node_process import until
 from tests.integration.python import functions as f
+from tests.integration.python.typed import Stay, end_of, kind_of
 
 
 @pytest.fixture(scope="module")
@@ -58,6 +61,52 @@ def test_annotations_check_the_arguments_and_the_result(on):
     with pytest.raises(jobd.JobFailed, match="is not of type 'integer'") as raised:
         on(f.echo).submit("text").result()
     assert raised.value.reason == "output_schema"
+
+
+def test_annotations_convert_the_values_of_calls_and_maps(on, client):
+    stay, end = Stay(date(2026, 1, 31), 1), date(2026, 2, 1)
+    call = on(end_of).submit(stay)
+    assert call.result() == on(end_of).call(call.id).result() == end
+    assert jobd.Call(call.id, client).result() == "2026-02-01"
+    whole = client.submit(end_of.spec() | {"input": {"start": "2026-01-31", "nights": 1}})
+    assert on(end_of).call(whole.id).result() == end
+    good, bad = on(end_of).map([stay, Stay(end, 0)], return_exceptions=True)
+    assert (good, bad.reason) == (end, "output") and "doesn't fit datetime.date" in str(bad)
+
+
+def test_an_argument_that_does_not_fit_fails_once(client):
+    spec = jobd.job(kind_of, retry={"max_attempts": 3}).spec() | {"input": {"day": "soon"}}
+    job = client.submit(spec, wait=True)
+    assert (job.reason, len(client.attempts(job))) == ("input", 1)
+    assert "the argument day doesn't fit datetime.date" in job.detail
+
+
+def test_an_annotated_function_gets_plain_json_without_convert(client):
+    spec = jobd.job(kind_of).spec(date.min)
+    assert jobd.Call(client.submit(spec), client).result() == "date"
+    del spec["convert"]
+    assert jobd.Call(client.submit(spec), client).result() == "str"
+
+
+def test_calls_can_be_awaited_and_polled(on, client):
+    async def main():
+        async with AsyncClient() as other:
+            slow = await f.job_of.options(client=other).submit_async(600)
+            waits = asyncio.gather(
+                *(slow.result_async() for _ in range(300)), return_exceptions=True
+            )
+            assert await (await on(f.square).submit_async(3)) == 9  # the waits hold no threads
+            with pytest.raises(AskTimeout):
+                await slow.result_async(0.01)
+            assert not await slow.done_async()
+            await slow.cancel_async()
+            assert {str(error) for error in await waits} == {"job_of was cancelled"}
+            assert slow.done()
+
+    asyncio.run(main())
+    assert asyncio.run(on(f.square).submit(4).result_async()) == 16  # on another loop
+    with pytest.raises(NotFound):
+        jobd.Call("0" * 26, client).done()
 
 
 def test_an_exception_arrives_with_its_remote_traceback(on):

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import dataclasses
 import datetime
 import functools
 import re
@@ -26,7 +25,6 @@ class Tree(TypedDict):
     children: list[Tree]
 
 
-@dataclasses.dataclass
 class Box:
     def method(self): ...
 
@@ -38,8 +36,7 @@ def Make_Size(tree: Tree, kind: Literal["a", "b"] | None = None, **rest: int) ->
 
 
 def takes_a_box(boxes: list[Box]): ...
-def returns_a_tuple() -> tuple[int, int]: ...
-def has_number_keys(counts: dict[int, int]): ...
+def returns_either() -> str | bytes: ...
 def takes_any_number(*numbers): ...
 def yields():
     yield
@@ -89,8 +86,7 @@ def _from_a_prompt():
         (functools.partial(yields), "defined with def"),
         (_from_a_prompt(), "in a notebook or at a prompt"),
         (takes_a_box, r"the parameter boxes of takes_a_box has the type list\[.*Box\]"),
-        (returns_a_tuple, "the result of returns_a_tuple has the type tuple"),
-        (has_number_keys, "which is not JSON"),
+        (returns_either, "the result of returns_either has the type str . bytes"),
         (takes_any_number, "numbers is positional"),
         (yields, "because it yields"),
     ],
@@ -181,6 +177,10 @@ def test_type_checkers_see_the_signature_through_submit_and_map(tmp_path):
             assert_type(await fetch("a"), list[str])
             assert_type(fetch.submit("a").result(), list[str])
             assert_type(next(fetch.map(["a"])), list[str])
+            assert_type(await size.submit_async("a"), jobd.Call[int])
+            assert_type(await fetch.call("id"), list[str])
+            assert_type(await jobd.Call[int]("id").result_async(1), int)
+            await size.submit_async(1)  # wrong
             size.submit(1)  # wrong
             size.submit("a", units=2)  # wrong
             size.map([1])  # wrong

@@ -7,6 +7,7 @@ from typing import Any, Final, cast
 import msgspec
 
 from actors.core.python.preload import PRELOAD, trusted_packages
+from actors.core.python.variables import CONVERT
 from actors.core.spec.job_types.command import COMMAND
 from actors.core.spec.job_types.job_type import JobType, LaunchContext, Values
 from actors.core.spec.job_types.requirements import (
@@ -15,7 +16,7 @@ from actors.core.spec.job_types.requirements import (
     checked_versions,
     script_needs,
 )
-from actors.core.spec.kinds import LINE, LINES, Field, list_of, text
+from actors.core.spec.kinds import BOOLEAN, LINE, LINES, Field, list_of, text
 from actors.core.spec.problems import Problems
 from actors.core.supervisor.supervisor_protocol import Launch, Python
 from actors.limits import PYTHON_DEPENDENCIES
@@ -35,6 +36,12 @@ _FORM: Final = {
         text(r"\w+", "a function's name", most=128),
         "the function to call with the job's input; its result is the job's output",
         "run the module as a script",
+    ),
+    "convert": Field(
+        "convert",
+        BOOLEAN,
+        "convert the function's arguments and result by their annotations, such as dataclasses",
+        "false",
     ),
     "args": Field("args", list_of(LINES), "the arguments in `sys.argv`", "[]"),
     "dependencies": Field(
@@ -59,6 +66,7 @@ class PythonKeys(msgspec.Struct, frozen=True):
     module: str = "main.py"
     code: str | None = None
     function: str | None = None
+    convert: bool = False
     args: tuple[str, ...] = ()
     dependencies: tuple[str, ...] = ()
     python: str = ""
@@ -72,6 +80,8 @@ def _normalize(written: Values, values: Values, problems: Problems) -> None:
             trusted_packages(choice)
         except ValueError as error:
             problems.add(("environment", PRELOAD), str(error))
+    if written.get("convert") is True and not written.get("function"):
+        problems.add(("convert",), "a script has no annotations to convert by; set `function`")
     if not problems.clean("code", "dependencies", "python"):
         return
     own, key = values["backend"], "code"
@@ -105,7 +115,8 @@ def _launch(launch: Launch, context: LaunchContext[PythonKeys, None]) -> Launch:
         versions=keys.python,
     )
     as_command = COMMAND.launch(launch, cast(Any, context))  # which reads no keys
-    return msgspec.structs.replace(as_command, python=python)
+    variables = as_command.environment | ({CONVERT: "1"} if keys.convert else {})
+    return msgspec.structs.replace(as_command, python=python, environment=variables)
 
 
 PYTHON: Final = JobType(

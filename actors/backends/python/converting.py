@@ -1,0 +1,47 @@
+"""Wrap an annotated function, so that it takes and returns plain JSON.
+
+This module needs msgspec, so only jobs with `convert` import it.
+"""
+
+from __future__ import annotations
+
+import functools
+import types
+from collections.abc import Awaitable, Callable
+from typing import Any
+
+from actors.backends.python.tracebacks import ArgumentError, ResultError
+from actors.core.python.conversion import Annotations
+from actors.core.python.plain_json import NotJson
+
+
+def converting(function: Callable[..., Any]) -> Callable[..., Any]:
+    """Return the wrapper, which raises ArgumentError and ResultError. Raises ArgumentError."""
+    try:
+        annotated = Annotations(function)
+    except NotJson as error:
+        raise ArgumentError(error) from None
+
+    def decoded(name: str, value: Any) -> Any:
+        try:
+            return annotated.argument(name).decode(value, f"the argument {name}")
+        except NotJson as error:
+            raise ArgumentError(error) from None
+
+    def encoded(result: Any) -> Any:
+        try:
+            return annotated.result.encode(result, "the result")
+        except NotJson as error:
+            raise ResultError(error) from None
+
+    async def awaited(result: Awaitable[Any]) -> Any:
+        return encoded(await result)
+
+    @functools.wraps(function, updated=())
+    def call(*args: Any, **kwargs: Any) -> Any:
+        known = list(map(decoded, annotated.parameters, args))
+        named = {name: decoded(name, each) for name, each in kwargs.items()}
+        result = function(*known, *args[len(known) :], **named)
+        return awaited(result) if type(result) is types.CoroutineType else encoded(result)
+
+    return call

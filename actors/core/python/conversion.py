@@ -1,0 +1,194 @@
+"""Convert the arguments and results of a function to JSON and back, by their annotations.
+
+A value whose annotation has only JSON's own types is left as it is. pydantic converts the
+annotations that mention one of its types, and msgspec converts the rest. The sender decodes each
+value too, so a value that would arrive changed is never sent.
+"""
+
+from __future__ import annotations
+
+import importlib
+import inspect
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from typing import Any, Final, get_args
+
+import msgspec
+from msgspec import inspect as types
+
+from actors.core.python.difference import difference
+from actors.core.python.plain_json import NotJson, number_of, to_json
+
+_KEYS: Final = (types.AnyType, types.StrType, types.LiteralType)
+_SCALARS: Final = (*_KEYS, types.NoneType, types.BoolType, types.IntType, types.FloatType)
+_CONTAINERS: Final = (types.Metadata, types.UnionType, types.ListType, types.TypedDictType)
+_OF_PYDANTIC: Final = ("__get_pydantic_core_schema__", "__pydantic_validator__")
+
+
+class Conversion:
+    """The conversion for an annotation of plain JSON, which changes nothing.
+
+    Both methods raise NotJson, whose message calls the value `name`.
+    """
+
+    is_plain = True
+
+    def __init__(self, annotation: Any = Any) -> None:
+        self._annotation = annotation
+        self.schema_type = annotation  # from which msgspec can derive a JSON Schema
+
+    def encode(self, value: Any, name: str) -> Any:
+        """Return a value in the form that `to_json` takes."""
+        return value
+
+    def decode(self, value: Any, name: str) -> Any:
+        """Return a value that has arrived as JSON in its annotated type."""
+        return value
+
+
+class _ByMsgspec(Conversion):
+    is_plain = False
+
+    def encode(self, value: Any, name: str) -> Any:
+        return self._checked(value, name)
+
+    def decode(self, value: Any, name: str) -> Any:
+        text = to_json(value, name)
+        try:
+            return self._load(text)
+        except (TypeError, ValueError, RecursionError) as error:
+            raise self._misfit(name, error) from None
+
+    def _checked(self, value: Any, name: str, **options: bool) -> Any:
+        try:
+            plain = self._dump(value, **options)
+        except (TypeError, ValueError, RecursionError) as error:
+            raise self._misfit(name, error) from None
+        if found := difference(value, self.decode(plain, name)):
+            raise NotJson(f"{name}{found}; annotate it with its exact type, or send plain JSON")
+        return plain
+
+    def _dump(self, value: Any, **options: bool) -> Any:
+        return msgspec.to_builtins(value, str_keys=True, enc_hook=number_of)
+
+    def _load(self, text: str) -> Any:
+        return msgspec.json.decode(text, type=self._annotation)
+
+    def _cause(self, error: Any) -> str:
+        return str(error)
+
+    def _misfit(self, name: str, error: Exception) -> NotJson:
+        return NotJson(
+            f"{name} doesn't fit {inspect.formatannotation(self._annotation)}: "
+            f"{self._cause(error)}; correct the value or the annotation"
+        )
+
+
+class _ByPydantic(_ByMsgspec):
+    def __init__(self, annotation: Any) -> None:
+        super().__init__(annotation)
+        self.schema_type = Any  # a model's validators may accept more than its schema does
+        self._adapter = importlib.import_module("pydantic").TypeAdapter(annotation)
+        takes_names = "by_name" in inspect.signature(self._adapter.validate_json).parameters
+        self._options = {"by_name": True} if takes_names else {}  # from pydantic 2.11 on
+
+    def encode(self, value: Any, name: str) -> Any:
+        with suppress(NotJson):  # a model may not read the aliases that it writes
+            return self._checked(value, name, by_alias=True)
+        return self._checked(value, name, by_alias=False)
+
+    def _dump(self, value: Any, **options: bool) -> Any:
+        valid = self._adapter.validate_python(value)
+        return self._adapter.dump_python(
+            valid, mode="json", round_trip=True, warnings=False, **options
+        )
+
+    def _load(self, text: str) -> Any:
+        return self._adapter.validate_json(text, **self._options)
+
+    def _cause(self, error: Any) -> str:
+        if not hasattr(error, "errors"):
+            return str(error)
+        first = error.errors()[0]
+        return f"{first['msg']} - at `{'.'.join(map(str, ('$', *first['loc'])))}`"
+
+
+UNCHANGED: Final = Conversion()
+
+
+class Annotations:
+    """The conversions of a function's values. Raises NotJson for a type that has none."""
+
+    def __init__(self, function: Callable[..., Any]) -> None:
+        self.signature = inspect.signature(function)
+        names = inspect.unwrap(function).__globals__
+        self.parameters: dict[str, Conversion] = {}
+        self._of_others = UNCHANGED
+        for name, parameter in self.signature.parameters.items():
+            subject = f"the parameter {name} of {function.__name__}"
+            self.parameters[name] = _resolve(parameter.annotation, names, subject)
+            if parameter.kind is parameter.VAR_KEYWORD:
+                self._of_others = self.parameters[name]
+        subject = f"the result of {function.__name__}"
+        self.result = _resolve(self.signature.return_annotation, names, subject)
+        self.is_plain = all(each.is_plain for each in (self.result, *self.parameters.values()))
+
+    def argument(self, name: str) -> Conversion:
+        """Return the conversion of a named argument."""
+        return self.parameters.get(name, self._of_others)
+
+
+def _resolve(annotation: Any, names: dict[str, Any], subject: str) -> Conversion:
+    if annotation is inspect.Parameter.empty:
+        return UNCHANGED
+    try:
+        while isinstance(annotation, str):
+            annotation = eval(annotation, names)  # noqa: S307 - as typing.get_type_hints does
+        return conversion_of(annotation)
+    except NameError:  # a name that only type checkers import
+        return UNCHANGED
+    except (TypeError, RuntimeError) as error:
+        raise NotJson(
+            f"{subject} has the type {inspect.formatannotation(annotation)}, which can't travel "
+            f"as JSON: {error}; use JSON's types, a dataclass or a pydantic model"
+        ) from None
+
+
+def conversion_of(annotation: Any) -> Conversion:
+    """Return the conversion for a type. Raises TypeError, or pydantic's errors, if it has none."""
+    if _mentions_pydantic(annotation):
+        return _ByPydantic(annotation)
+    parts = list(_parts(types.type_info(annotation), set()))
+    if any(_mentions_pydantic(getattr(part, "cls", None)) for part in parts):
+        return _ByPydantic(annotation)
+    for part in parts:
+        if isinstance(part, types.CustomType):
+            raise TypeError(f"there is no conversion for {inspect.formatannotation(part.cls)}")
+    return Conversion(annotation) if all(map(_is_plain, parts)) else _ByMsgspec(annotation)
+
+
+def _mentions_pydantic(annotation: Any) -> bool:
+    if isinstance(annotation, type):
+        return any(hasattr(annotation, name) for name in _OF_PYDANTIC)
+    if hasattr(annotation, "__metadata__"):  # a constraint doesn't change how its type travels
+        return _mentions_pydantic(annotation.__origin__)
+    return any(map(_mentions_pydantic, get_args(annotation)))
+
+
+def _parts(info: object, seen: set[int]) -> Iterator[types.Type]:
+    """Yield a type and all the types inside it."""
+    if isinstance(info, tuple):
+        for each in info:
+            yield from _parts(each, seen)
+    elif isinstance(info, types.Field):
+        yield from _parts(info.type, seen)
+    elif isinstance(info, types.Type) and id(info) not in seen:
+        seen.add(id(info))
+        yield info
+        yield from _parts(msgspec.structs.astuple(info), seen)
+
+
+def _is_plain(part: types.Type) -> bool:
+    if isinstance(part, types.DictType):
+        return isinstance(part.key_type, _KEYS)
+    return isinstance(part, _SCALARS + _CONTAINERS)

@@ -1,0 +1,142 @@
+"""Annotated values arrive as they were sent, or are refused with the place and the cause."""
+
+from __future__ import annotations
+
+import enum
+import json
+import re
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+from decimal import Decimal
+from typing import Annotated, Any, Generic, NamedTuple, TypedDict, TypeVar
+from uuid import UUID
+from zoneinfo import ZoneInfo
+
+import pytest
+from pydantic import BaseModel, Field, HttpUrl, SecretStr
+
+import jobd
+from actors.core.job.cache_key import parts_of
+from actors.core.python.conversion import conversion_of
+from actors.core.python.plain_json import to_json
+from actors.core.spec.job import job_from_mapping
+from actors.errors import InvalidSpec
+
+T = TypeVar("T")
+NOW = datetime(2026, 1, 2, 3, tzinfo=UTC)
+
+
+class Size(enum.Enum):
+    SMALL = "s"
+
+
+@dataclass
+class Box:
+    size: Size = Size.SMALL
+    inner: Box | None = None
+    note: Any = None
+
+
+@dataclass
+class Crate(Box):
+    nails: int = 0
+
+
+class Pair(NamedTuple):
+    left: UUID
+    right: float | None
+
+
+class Cat(BaseModel):
+    lives: int = Field(9, gt=0, alias="Lives")
+
+
+class Dog(BaseModel):
+    tricks: int = Field(0, serialization_alias="Tricks")
+    home: HttpUrl
+
+
+class Login(BaseModel):
+    password: SecretStr
+
+
+class Page(BaseModel, Generic[T]):
+    items: list[T]
+
+
+@dataclass
+class Basket:
+    cat: Cat
+
+
+class Plain(TypedDict):
+    x: float
+
+
+def _received(annotation, value):
+    conversion = conversion_of(annotation)
+    return conversion.decode(json.loads(to_json(conversion.encode(value, "x"), "x")), "x")
+
+
+@pytest.mark.parametrize(
+    ("annotation", "value"),
+    [
+        (Box, Box(inner=Box(note={"a": [1]}))),
+        (tuple[bytes, Decimal, timedelta], (b"\xff\0", Decimal("1.10"), timedelta(1))),
+        (dict[int, set[datetime]], {1: {NOW}}),
+        (Pair, Pair(UUID(int=1), None)),
+        (list[Cat | Dog | None], [Cat(Lives=3), Dog(tricks=2, home="http://a/"), None]),
+        (Basket, Basket(Cat())),
+        (Page[Box], Page[Box](items=[Box()])),
+    ],
+)
+def test_a_value_arrives_with_its_type(annotation, value):
+    got = _received(annotation, value)
+    assert got == value and type(got) is type(value)
+
+
+def test_plain_json_can_stand_for_its_annotated_type():
+    assert _received(Box, {"size": "s"}) == Box()
+    assert _received(Cat, {"Lives": 2}) == Cat(Lives=2)
+
+
+def test_a_time_keeps_its_instant_in_a_repeated_hour():
+    twice = datetime(2026, 10, 25, 2, 30, fold=1, tzinfo=ZoneInfo("Europe/Berlin"))
+    assert _received(datetime, twice).timestamp() == twice.timestamp()
+
+
+@pytest.mark.parametrize(
+    ("annotation", "value"),
+    [(float, 1), (Plain, {"x": 1, "more": 2}), (Annotated[int, Field(gt=0)], 0)],
+)
+def test_an_annotation_of_plain_json_changes_nothing(annotation, value):
+    assert repr(_received(annotation, value)) == repr(value)
+
+
+@pytest.mark.parametrize(
+    ("annotation", "value", "cause"),
+    [
+        (Box, Box(size="huge"), "Invalid enum value 'huge' - at `$.size`"),
+        (Box, Box(inner=Crate()), "x.inner would arrive as Box instead of Crate"),
+        (Box, Box(note={"at": NOW}), "x.note['at'] would arrive as str instead of datetime"),
+        (Box, Box(note=object()), "the type object is not JSON"),
+        (Pair, Pair(UUID(int=1), float("nan")), "x[1] is nan"),
+        (list[Cat], [{"Lives": 0}], "greater than 0 - at `$.0.Lives`"),
+        (Login, Login(password="hunter2"), "x.password would arrive with another value"),
+    ],
+)
+def test_a_value_that_would_not_arrive_intact_is_refused(annotation, value, cause):
+    with pytest.raises(jobd.NotJson, match=re.escape(cause)):
+        _received(annotation, value)
+
+
+def pack(box: Box, counts: dict[int, Pair], **cats: Cat) -> Box: ...
+
+
+def test_conversion_is_a_key_of_the_spec_and_of_the_cache():
+    written = jobd.job(pack).spec(Box(), {1: Pair(UUID(int=1), 2)}, tom=Cat())
+    spec = job_from_mapping(written, now_ms=0)
+    assert spec.input["tom"] == {"Lives": 9}
+    assert "convert" in parts_of(None, spec)
+    with pytest.raises(InvalidSpec, match="set `function`"):
+        job_from_mapping({"type": "python", "code": "pass", "convert": True}, now_ms=0)
