@@ -1,7 +1,8 @@
 """Live through a year with a voter in the cloud, a PC that sleeps at night, and a laptop.
 
 Every night, a pipeline starts in the cloud and waits for the PC. Six days a week, the owner trains
-a model. Both fail once a fortnight, and are repeated four days later. The PC is away twice.
+a model. Both fail once a fortnight, and are repeated four days later. The owner also downloads the
+failed training's kept folder. The PC is away twice.
 """
 
 import tempfile
@@ -12,7 +13,7 @@ from pathlib import Path
 from tests.bench.processes import cpu_s
 from tests.integration.access.conftest import public_url
 from tests.integration.node_process import until
-from tests.year.growth import compare, measure
+from tests.year.growth import compare, measure, measure_heap
 from tests.year.machines import LIBFAKETIME, Calendar, Machine
 from tests.year.owner import Owner
 
@@ -68,6 +69,7 @@ class Year:
         self._last_run = run["id"]
         if has_outage:
             self.owner.outage.unlink()
+            self.owner.rescue(model)
             self._missing_model = model
 
     def _chores(self, day):
@@ -103,6 +105,9 @@ class Year:
     def measure(self):
         return measure(self.cloud) | measure(self.pc)
 
+    def census(self):
+        return measure_heap(self.cloud) | measure_heap(self.pc)
+
     def restart(self):
         """Cut the power of each machine in turn, and return the CPU time of each start."""
         found = {}
@@ -128,7 +133,7 @@ def soak_year(place):
     """Run the campaign, print what it found, and return the exit status."""
     if LIBFAKETIME is None:
         raise SystemExit("libfaketime is missing; install the package faketime")
-    began_s, earlier, later = time.monotonic(), [], []
+    began_s, samples, censuses = time.monotonic(), ([], []), ([], [])
     with (
         tempfile.TemporaryDirectory(prefix="jobd-year-") as temporary,
         beginning(Path(place or temporary).absolute()) as year,
@@ -139,8 +144,11 @@ def soak_year(place):
             if day == _RESTART:
                 starts = [year.restart() for _ in range(3)]
             if not year.pc.is_asleep and (day in _EARLIER or day in _LATER):
-                (earlier if day in _EARLIER else later).append(year.measure())
+                samples[day in _LATER].append(year.measure())
+                if day % 14 == 2:
+                    censuses[day in _LATER].append(year.census())
         year.owner.check_history()
-        faults = [*compare(earlier, later), *compare(starts, [year.restart() for _ in range(3)])]
+        last_starts = [year.restart() for _ in range(3)]
+        faults = [*compare(*samples), *compare(*censuses), *compare(starts, last_starts)]
     print("\n".join(faults) or "nothing needed a login, and everything has levelled off")
     return 1 if faults else 0

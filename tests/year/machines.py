@@ -4,6 +4,7 @@ The year lies in the past. The kernel stamps files with the real time, so a new 
 old, and it gets its proper time before the next jump.
 """
 
+import json
 import os
 import signal
 import struct
@@ -16,6 +17,7 @@ from pathlib import Path
 from actors.core.spec.job_types import JOB_TYPES
 from tests.bench.processes import tree
 from tests.integration.access.conftest import public_node
+from tests.integration.node_process import until
 
 LIBFAKETIME = next(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"), None)
 _DAY_S = 86_400
@@ -47,6 +49,7 @@ class Machine:
         joining = [f"--join={invite}"] if invite else []
         self.node = public_node(self.folder / self.name, *joining, has_keys=not invite)
         self.node.use_python(self.python)
+        self.node.program = (str(Path(__file__).with_name("census.py")),)
         self.node.environment |= {
             "JOBD_CFG_CLUSTER__HEARTBEAT_INTERVAL_MS": "200",
             "JOBD_CFG_NODE__WAIT_WHEN_AWAY": "24h",
@@ -77,6 +80,18 @@ class Machine:
         for pid in (pid for root in self._roots() for pid in tree(root)):
             with suppress(ProcessLookupError):
                 os.kill(pid, number)
+
+    def census(self):
+        """Return the bytes that the node has from malloc, and its objects' bytes by holder."""
+        report = self.folder / "census.json"
+        report.unlink(missing_ok=True)
+        for _ in range(3):  # a fork can catch another thread in the middle of its work
+            os.kill(self.node.pid, signal.SIGUSR2)
+            with suppress(AssertionError):
+                until(report.exists)
+                return json.loads(report.read_text())
+            print(f"the census of {self.name} failed:\n{self.node.log()[-2000:]}")
+        raise AssertionError(f"{self.name} takes no census")
 
     def _roots(self):
         if not self.is_on:

@@ -67,14 +67,22 @@ class Owner:
         assert fails or model.read_bytes() == samples * 2, "the model is damaged"
         return samples * 2
 
+    def rescue(self, model):
+        """Download the model from the kept folder of the last failed training."""
+        (self._project / "model").unlink(missing_ok=True)
+        self.jobctl("job", "download", self._failed_training(), "--folder", "model")
+        assert (self._project / "model").read_bytes() == model, "the folder has another model"
+
+    def _failed_training(self):
+        return self._json("job", "list", "--state=failed", "--name=train")["items"][0]["id"]
+
     def repeat_failures(self, model):
         """Rerun the last failed pipeline run, and retry the last failed training."""
         run = self._json("runs", "list", "--state=failed")["items"][0]["id"]
         rerun = self._json("runs", "rerun", run, "--wait")["run_id"]
         steps = self._json("runs", "get", rerun)["graph"]
         assert [step["name"] for step in steps if step["reused"]] == ["fetch"], steps
-        job = self._json("job", "list", "--state=failed", "--name=train")["items"][0]["id"]
-        job = self._json("job", "retry", job)["id"]
+        job = self._json("job", "retry", self._failed_training())["id"]
         self.jobctl("job", "wait", job)
         self.jobctl("job", "download", job, "--force")
         assert (self._project / "model").read_bytes() == model, "the retry had other samples"

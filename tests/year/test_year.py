@@ -36,4 +36,6 @@ def test_nothing_needs_a_login_and_old_work_leaves_nothing_behind(tmp_path):
 
 
 def _has_work(machine):
-    return _OF_WORK & set(keys_by_kind(machine)) or any(machine.node.data.glob("files/chunks/*/*"))
+    data = machine.node.data
+    files = [*data.glob("files/chunks/*/*"), *data.glob("work/*/files/model")]
+    return _OF_WORK & set(keys_by_kind(machine)) or files

@@ -59,6 +59,7 @@ class Sampler:
         self._cpu[pid] = now, used
         return {
             "rss_mib": round(int(status["VmRSS"].split()[0]) / 1024, 2),
+            "anon_mib": round(int(status["RssAnon"].split()[0]) / 1024, 2),
             "pss_mib": round(int(rollup["Pss"].split()[0]) / 1024, 2),
             "fds": sum(1 for _ in Path(f"/proc/{pid}/fd").iterdir()),
             "threads": int(status["Threads"]),
