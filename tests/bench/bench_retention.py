@@ -1,12 +1,15 @@
 """The cost of a full budget of kept records: `scripts/bench retention [jobs|runs|tasks]...`.
 
 A stopped node's state gets a little more than the budget. The node then starts, evicts the surplus,
-and runs jobs and serves lists until its controllers have made a reconcile pass.
+and runs jobs and serves lists until its controllers have made a reconcile pass. Finally, it
+restarts in place, and collects the stopped node 150 s later.
 """
 
 from __future__ import annotations
 
+import os
 import re
+import signal
 import sys
 import tempfile
 import time
@@ -21,9 +24,10 @@ from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.job import Task
+from jobd.node.boot import _RELEASED_S
 from tests.bench.processes import rss_mib
 from tests.bench.report import Report
-from tests.integration.node_process import NodeProcess
+from tests.integration.node_process import NodeProcess, until
 from tests.unit.pipelines.test_advance import JOB, World
 
 _KINDS = ("definition", "job", "output", "run", "spec", "step", "task")
@@ -73,13 +77,9 @@ def _fill(data: Path, what: str) -> None:
     with closing(SqliteStateStore.open(data / "state.sqlite")) as image:
         stored = image.load()
         image.write(
-            [
-                Row(key, 1, state.raw(key)[1])
-                for kind in _KINDS
-                for key, _ in state.scan(f"{kind}/")
-            ],
+            [Row(key, *state.raw(key)) for kind in _KINDS for key, _ in state.scan(f"{kind}/")],
             applied_index=stored.applied_index,
-            revision=stored.revision,
+            revision=max(stored.revision, state.revision),
             sessions=stored.sessions,
             position=stored.position,
         )
@@ -97,8 +97,8 @@ def _watch(node: NodeProcess, seconds: float) -> float:
     return rss_mib(node.pid)[1]
 
 
-def _longest_ms(log: str) -> float:
-    return max(map(float, re.findall(r"turn of ([\d.]+) ms", log)), default=0.0)
+def _longest_ms(name: str, log: str) -> float:
+    return max(map(float, re.findall(rf"{name} of ([\d.]+) ms", log)), default=0.0)
 
 
 def _measure(report: Report, node: NodeProcess, what: str) -> None:
@@ -107,11 +107,17 @@ def _measure(report: Report, node: NodeProcess, what: str) -> None:
     node.stop()
     _fill(node.data, what)
     stopped = len(node.log())
-    ready = len(node.start().log())
+    node.start()
     report.add(f"{what}: more memory", _watch(node, _WATCHED_S) - empty_mib, "MiB", at_most=150)
-    report.add(f"{what}: longest turn of the start", _longest_ms(node.log()[stopped:ready]), "ms")
-    report.add(f"{what}: longest later turn", _longest_ms(node.log()[ready:]), "ms", at_most=50)
+    log = node.log()[stopped:]
+    report.add(f"{what}: recovery from disk", _longest_ms("recovery", log), "ms")
+    report.add(f"{what}: start of the actors", _longest_ms("spawning", log), "ms", at_most=50)
+    report.add(f"{what}: longest turn with open ports", _longest_ms("turn", log), "ms", at_most=50)
     report.add(f"{what}: jobs in the store", sum(node.call("GET", "/status")["jobs"].values()))
+    os.kill(node.pid, signal.SIGUSR2)
+    time.sleep(_RELEASED_S)
+    collection_ms = until(lambda: _longest_ms("collection", node.log()))
+    report.add(f"{what}: collection after a restart in place", collection_ms, "ms", at_most=50)
 
 
 def main() -> None:
