@@ -8,6 +8,7 @@ from typing import Any, Final
 from jobd.cli.base import failure, transport
 from jobd.cli.base.failure import Failure
 
+NO_ROUTE: Final = "no such route"  # the response of a release that lacks a feature
 _REMEDIES: Final = {  # where the node's own is for those who write HTTP
     "unauthenticated": (
         "If your token has expired or was revoked, ask for a new token or invite. Pass a token "
@@ -46,6 +47,8 @@ class Refused(Failure):
             remedy=_REMEDIES.get(self.code) or self.own_remedy,
             exit_code=failure.of_problem(status, self.code),
         )
+        if cause == NO_ROUTE:
+            self.remedy = "The node may be too old for this command; see `jobctl node list`."
         self.status = status
         self.may_hold = self.code in ("outcome_unknown", "timeout")
         self.is_from_proxy = status in (502, 503, 504) and not cause

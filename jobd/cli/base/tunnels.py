@@ -22,7 +22,7 @@ from jobd.cli.base.api_paths import target_of
 from jobd.cli.base.client import HURRY_S, Client
 from jobd.cli.base.failure import Failure, too_old
 from jobd.cli.base.output import note
-from jobd.cli.base.request_errors import Refused, Unreachable, refusal_of
+from jobd.cli.base.request_errors import NO_ROUTE, Refused, Unreachable, refusal_of
 from jobd.tls.pinned import pinned_context
 from jobd.tunnel.ends import End, ResetError, SocketEnd, splice
 from jobd.tunnel.legs import Leg, opened
@@ -71,7 +71,7 @@ async def _leg(client: Client, target: str) -> AsyncIterator[Leg]:
                 failures.append(Unreachable(url, transport.why(error), remedy=remedy))
             except RejectedError as rejected:
                 failures.append(refusal_of(rejected.status, rejected.body))
-                if failures[-1].cause == "no such route":
+                if failures[-1].cause == NO_ROUTE:
                     raise too_old("tunnels") from None
                 if rejected.status != Unreachable.status:
                     raise failures[-1] from None

@@ -15,14 +15,13 @@ from jobd.cli.base import failure
 from jobd.cli.base.complete import NODE
 from jobd.cli.base.failure import Failure
 from jobd.cli.base.output import aligned, note, output_option, print_lines, print_one
-from jobd.cli.base.request_errors import Refused, Unreachable
+from jobd.cli.base.request_errors import NO_ROUTE, Refused, Unreachable
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.cluster.node_names import node_id
 
 _LOOK_S: Final = 0.3
 _KINDS: Final = {"upgrade": "upgrade", "config": "change of settings", "restart": "restart"}
 _UNDER_WAY: Final = ("preparing", "trial")
-_NO_ROUTE: Final = "no such route"  # the response of 0.1.0 and 0.2.0
 
 
 @click.command()
@@ -220,7 +219,7 @@ class _Node:
         try:
             return self._client.wait(f"{self._path}/machine")
         except (Unreachable, Refused) as error:
-            if error.cause == _NO_ROUTE:  # the client has failed over to an old node
+            if error.cause == NO_ROUTE:  # the client has failed over to an old node
                 self._client.prefer(self._client.nodes[-1])
             elif error.status != 503:
                 raise
@@ -237,7 +236,7 @@ def _explaining_an_old_node() -> Iterator[None]:
     try:
         yield
     except Refused as error:
-        if error.cause == _NO_ROUTE:
+        if error.cause == NO_ROUTE:
             error.remedy = (
                 "The node that jobctl contacts may be older than JobD 0.3.0. "
                 "Upgrade it on its machine, or contact another node."
