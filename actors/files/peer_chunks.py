@@ -20,6 +20,7 @@ from typing import Final
 from actors import addresses, limits
 from actors.core.cluster.peers import Peers
 from actors.core.files.bundle import Chunk
+from actors.core.files.datasets import dataset_of
 from actors.core.files.listing import Read, digest_of
 from actors.core.files.references import holders_of, no_such_set
 from actors.core.store.view import View
@@ -139,6 +140,8 @@ class PeerChunks:
         return sorted(others, key=lambda node: (self._holders[node].failed_s, node not in voters))
 
     def _away(self, digest: str, node: str) -> JobdError:
+        if name := dataset_of(self._view, digest):
+            return NodeUnreachable.at(node, f"the dataset {name}")
         if holders_of(self._view, digest) != (node,):
             return NodeUnreachable.at(node, f"the file set {digest}")
         error = NodeUnreachable.at(node, f"the only copy of the file set {digest}")

@@ -272,6 +272,15 @@ async def test_the_voters_copy_of_named_artifacts_is_spare_once_they_have_expire
 
 
 @on_two_nodes
+async def test_a_download_from_an_absent_node_names_the_dataset(world):
+    digest = (await world.push()).set
+    world.pc.link.is_cut = True
+    body = {"set": digest, "digests": [digest]}
+    with pytest.raises(NodeUnreachable, match="the dataset photos is on node n2"):
+        await world.voter.ask("read_dataset_chunks", body, name="photos")
+
+
+@on_two_nodes
 async def test_a_pruned_tree_is_unpacked_again(world):
     await world.push()
     tree = await world.enter()
