@@ -18,7 +18,7 @@ from __future__ import annotations
 import importlib
 from typing import TYPE_CHECKING, Any, Final
 
-__all__ = ["Call", "JobFailed", "JobFunction", "NotJson", "__version__", "job"]
+__all__ = ["Call", "JobFailed", "JobFunction", "NotJson", "__version__", "job", "sleep"]
 
 _PLACES: Final = {
     "Call": "jobd.functions.call",
@@ -26,6 +26,7 @@ _PLACES: Final = {
     "JobFunction": "jobd.functions.function",
     "NotJson": "actors.core.python.plain_json",
     "job": "jobd.functions.function",
+    "sleep": "jobd.functions.sleep",
 }
 
 if TYPE_CHECKING:
@@ -33,6 +34,7 @@ if TYPE_CHECKING:
     from jobd.functions.call import Call
     from jobd.functions.failure import JobFailed
     from jobd.functions.function import JobFunction, job
+    from jobd.functions.sleep import sleep
 
     __version__: str
 else:

@@ -30,6 +30,7 @@ from actors.core.job.launch import (
     late_ending,
     launch,
     output_to_file,
+    with_calls,
     with_checkpoint,
 )
 from actors.core.schedule.moment import nominal_time
@@ -354,6 +355,8 @@ class ExecutorSlot(LoopActor):
         if spec.server is not None and (attempt := self._view.get(self.attempt)) is not None:
             environment = what.environment | {"JOBD_PORT": str(attempt.noun.port)}
             what = msgspec.structs.replace(what, environment=environment)
+        if spec.durable:
+            what = with_calls(what, self._view, job_id)
         if self._input is not None:
             what = self._input.given_to(what)
         if spec.checkpoint is not None and not what.refusal:

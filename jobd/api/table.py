@@ -24,6 +24,7 @@ from jobd.api.cluster import (
 from jobd.api.files import dataset_pushes, datasets, file_sets
 from jobd.api.history import sql
 from jobd.api.jobs import (
+    calls,
     job_files,
     job_folders,
     job_logs,
@@ -56,6 +57,7 @@ ROUTES: Final[tuple[Route, ...]] = (
     *job_summary.ROUTES,
     *job_usage.ROUTES,
     *tunnels.ROUTES,
+    *calls.ROUTES,
     *maps.ROUTES,
     *why.ROUTES,
     *pipelines.ROUTES,

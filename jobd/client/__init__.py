@@ -28,6 +28,7 @@ from jobd.api.cluster.join_tokens import JoinTokenView
 from jobd.api.cluster.retention import RetentionView
 from jobd.api.files.datasets import DatasetView
 from jobd.api.gateway.results import NodeStatus
+from jobd.api.jobs.calls import CallView
 from jobd.api.jobs.job_files import JobFileView, ResultView
 from jobd.api.jobs.job_folders import FolderView
 from jobd.api.jobs.job_logs import LogLine
@@ -113,6 +114,7 @@ __all__ = [
     "Binary",
     "BroadcastDetail",
     "BroadcastView",
+    "CallView",
     "CauseLink",
     "CauseView",
     "Client",

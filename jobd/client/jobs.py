@@ -11,6 +11,7 @@ import msgspec
 from actors.errors import InvalidInput
 from jobd.api.base.message import ApiReply
 from jobd.api.gateway import Until
+from jobd.api.jobs.calls import CallPage, CallView
 from jobd.api.jobs.job_logs import LogLine, LogPageView
 from jobd.api.jobs.job_plan import Plan
 from jobd.api.jobs.job_results import ArtifactPage, AttemptPage
@@ -167,6 +168,11 @@ class JobVerbs(Verbs[C]):
     def attempts(self, job: JobLike) -> Items[AttemptView]:
         """Yield the attempts of a job's tasks."""
         return pages("list_attempts", AttemptPage, params={"id": id_of(job)})
+
+    @listing
+    def calls(self, job: JobLike) -> Items[CallView]:
+        """Yield the children and sleeps of a durable function."""
+        return pages("list_calls", CallPage, params={"id": id_of(job)})
 
     @listing
     def logs(

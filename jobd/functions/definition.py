@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import copy
+import inspect
 import os
 import re
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Final
 
 from actors.core.job.owner import OWNER
+from actors.core.python.durable import refuse
 from jobd.client import Client
 from jobd.files.large_module import without_large_code
 from jobd.files.sources import with_absolute_paths
@@ -37,11 +39,13 @@ class Definition:
     ) -> None:
         if fixed := [key for key in _FIXED if key in keys]:
             raise TypeError(f"jobd.job sets `{fixed[0]}` itself; leave it out")
+        if keys.get("durable") and inspect.iscoroutinefunction(function):
+            refuse("async def", "define it with def")
         self.name = function.__name__
         self.signature = Signature(function)
         self._client = client
         keys = dict(keys)
-        detached = keys.pop("detached", None)
+        detached = self.detached = keys.pop("detached", None)
         self.is_attached = detached is False
         # A job for later, or one that several submitters may share, belongs to none of them.
         self._is_detached = any(map(keys.get, _DETACHING)) if detached is None else bool(detached)

@@ -7,6 +7,7 @@ import types
 from collections.abc import Callable, Coroutine, Generator, Iterable
 from typing import TYPE_CHECKING, Any, Generic, Literal, ParamSpec, Protocol, TypeVar, overload
 
+from actors.core.python.durable import refuse, running
 from actors.core.python.loading import loading
 from jobd.functions.loaded import LoadedModule
 
@@ -120,6 +121,10 @@ class JobFunction(Generic[P, R, Returned]):
         `Client.submit`.
         """
         definition = self._definition
+        if running.attempt is not None:
+            from jobd.functions.durable import calls_of
+
+            return calls_of(running.attempt).submit(definition, args, kwargs)
         from jobd.functions.call import submit
 
         return submit(definition, args, kwargs)
@@ -165,6 +170,10 @@ class JobFunction(Generic[P, R, Returned]):
         `ordered=False`, the results come as they finish.
         """
         definition = self._definition
+        if running.attempt is not None:
+            refuse("map", "call it from a child")
+        if self._keys.get("durable"):
+            raise TypeError("map can't group the calls of a durable function; submit each item")
         from jobd.functions.mapping import map_items
 
         return map_items(definition, items, return_exceptions=return_exceptions, ordered=ordered)
@@ -199,6 +208,8 @@ def job(function: Any = None, /, **keys: Any) -> Any:
 
     A call that another job submits is cancelled together with that job if the job is waiting for
     its calls. With `detached=True` it never is, and with `detached=False` it always is.
+    With `durable=True`, the function holds no slot while it waits for its calls, and finds them
+    again after a crash.
     Raises TypeError for a function that a job could not import by its name.
     """
     if function is None:

@@ -13,7 +13,7 @@ from functools import partial
 from typing import Any, NoReturn
 
 from actors.backends.fork_server.server import Run, serve
-from actors.backends.python import hold_environment
+from actors.backends.python import hold_environment, preloading
 from actors.backends.python.job_module import JobModule
 from actors.backends.python.preloading import needs_new_interpreter, renew
 from actors.backends.python.running import run
@@ -28,6 +28,8 @@ def _load(what: Any, preload: bool) -> Run:
     module = JobModule(what["module"], what["code"])
     if preload:
         module.preload(trusted)
+        if what.get("durable"):  # or each of its many attempts would load the client library
+            preloading.preload("import jobd.functions.durable", trusted)
 
     def run_forked(call: Any) -> NoReturn:
         if "preload" not in what and os.environ.get(PRELOAD) == NONE:

@@ -13,6 +13,7 @@ from typing import Any, Final
 from actors.backends.python.job_module import JobModule
 from actors.backends.python.tracebacks import ArgumentError, ResultError, describe, fail
 from actors.core.python import groups
+from actors.core.python.durable import RECORDED_CALLS
 from actors.core.python.plain_json import NotJson, to_json
 from actors.core.python.variables import CONVERT
 
@@ -52,6 +53,10 @@ def call_function(module: JobModule, name: str, secrets: Sequence[str]) -> int:
             from actors.backends.python.converting import converting
 
             function = converting(function)
+        if RECORDED_CALLS in os.environ:
+            from actors.backends.python.durable import durably
+
+            function = durably(function)
         with _Loop() as loop:
             if type(given) is dict and groups.ITEMS in given:
                 values = [*(os.environ[each] for each in secrets), *_token_secret()]

@@ -53,7 +53,7 @@ def has_artifacts(spec: JobSpec, exit_: ExitRecord) -> bool:
     """Return whether an attempt with this exit may have left artifacts (rule 1)."""
     if spec.artifacts is None or exit_.reason == "spawn":
         return False
-    if exit_.reason != "killed":
+    if exit_.reason != "killed" and not spec.durable:
         return True
     return exit_.started_ms > 0 and launch.ending(exit_, spec, None).outcome != "preempted"
 

@@ -15,6 +15,7 @@ from actors import limits
 from actors.core.job.finish import LOST, Ending
 from actors.core.job.slot import DRAINED, EVICTED, ISOLATED
 from actors.core.job.work import load
+from actors.core.python.durable import RECORDED_CALLS, SUSPENSIONS
 from actors.core.spec.job_types import JOB_TYPES, JobType
 from actors.core.spec.job_types.job_type import LaunchContext
 from actors.core.spec.output import read_output
@@ -29,6 +30,7 @@ from actors.core.supervisor.supervisor_protocol import (
 )
 from actors.errors import Conflict, JobdError, TooLarge, Unavailable
 from actors.model import keys
+from actors.model.call import SUSPENDED
 from actors.model.job import Output
 from actors.model.spec import Checkpoint, JobSpec
 from actors.model.trace import SpanContext
@@ -136,6 +138,12 @@ def with_checkpoint(launched: Launch, checkpoint: Checkpoint, directory: str) ->
     return replace(launched, environment=environment, checkpoint=directory)
 
 
+def with_calls(launched: Launch, view: View, job_id: str) -> Launch:
+    """Tell a durable function how many calls it has to replay, and fix the order of its sets."""
+    recorded = {RECORDED_CALLS: str(view.count(keys.calls_of(job_id)))}
+    return replace(launched, environment={"PYTHONHASHSEED": "0"} | launched.environment | recorded)
+
+
 def with_own_volume(launched: Launch, volume: Volume) -> Launch:
     """Mount a part of the data directory, if the launch has a container."""
     if (container := launched.container) is None:
@@ -179,6 +187,7 @@ def _check(spec: JobSpec, can: Collection[str]) -> None:
         "secrets": spec.secrets,
         "gpu": spec.gpu,
         "exec": spec.interactive,
+        "durable": spec.durable,
         "checkpoint": spec.checkpoint,
         "container_options": spec.has_container_options,
         "ports": spec.has_free_ports,
@@ -265,6 +274,8 @@ def ending(exit_: ExitRecord, spec: JobSpec, filed: FiledOutput | None) -> Endin
         return Ending("failed", NOT_STARTED_IN_TIME, detail=detail)
     if exit_.reason == "killed":
         return _killed(failed, exit_.kill_reason)
+    if spec.durable and (number := SUSPENSIONS.get(failed.reason)):
+        return replace(failed, outcome="preempted", reason=SUSPENDED, exit_code=None, awaits=number)
     return _with_output(failed, exit_, spec, filed) if _is_success(exit_) else failed
 
 

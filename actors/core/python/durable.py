@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Hashable
 from typing import Final, NoReturn, Protocol
 
 from actors.limits import DURABLE_CALLS
@@ -18,7 +19,7 @@ def suspension(number: int) -> str:
 SUSPENSIONS: Final = {suspension(number): number for number in range(1, DURABLE_CALLS + 1)}
 
 
-class DurableAttempt(Protocol):
+class DurableAttempt(Hashable, Protocol):
     """An attempt of a durable function, which has `made` some calls so far."""
 
     job_id: str

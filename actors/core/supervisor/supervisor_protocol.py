@@ -48,6 +48,7 @@ CAPABILITIES: Final = (
     "ports",
     "exec",
     "private_data",
+    "durable",
 )
 FRAME_BYTES: Final = ENVELOPE_BYTES
 ANSWER_BYTES: Final = FRAME_BYTES - 1024  # of the value of an answer

@@ -6,18 +6,21 @@ from collections.abc import Callable
 
 import msgspec
 
-from actors.core.job import KeyUse, accept, cancel, evict, held_by, retry_job
+from actors.core.job import KeyUse, accept, cancel, evict, held_by, retry_job, within
 from actors.core.job.cache import forget
+from actors.core.job.calls import record_call
 from actors.core.records import buckets
 from actors.core.store.txn import Txn, with_checks
 from actors.core.store.view import Entry
 from actors.errors import Conflict, NotFound
 from actors.model import keys
 from actors.model.cache import CacheLookup
+from actors.model.call import CallRecord
 from actors.model.cause import Cause
 from actors.model.idempotency import hash_key
 from actors.model.ids import is_id
-from actors.model.job import TERMINAL, Job
+from actors.model.job import TERMINAL, Attempt, Job
+from actors.model.keys import Key
 from actors.model.spec import JobSpec
 from actors.runtime.messages.trace import CURRENT
 from jobd.api.gateway import Submitted
@@ -129,6 +132,39 @@ class Jobs:
 
         return await self._once(make, known_as, principal, body_hash, now_ms)
 
+    async def record_call(
+        self, attempt: Key[Attempt], number: int, digest: str, action: JobSpec | int
+    ) -> None:
+        """Record a durable function's call, which is a child or a sleep in milliseconds.
+
+        A call that already has a record stays as it is. Raises NotFound, Conflict and TooLarge.
+        """
+        parent = keys.attempt_parts(attempt)[0]
+
+        def decide() -> Txn | None:
+            if self._state.get(keys.call(parent, number)) is not None:
+                return None
+            now_ms = self._clock.now_ms()
+            if isinstance(action, int):
+                call = CallRecord("sleep", digest, wake_ms=now_ms + action)
+                return record_call(self._state, attempt, number, call, Txn((), (), now_ms=now_ms))
+            call = CallRecord(action.name, digest, self._new_id())
+            txn = accept(
+                self._state,
+                action,
+                call.job,
+                now_ms=now_ms,
+                principal=self.find(parent).noun.principal,
+                body_hash=digest,
+                trace=CURRENT.get() or "",
+                cause=within(self._state, parent),
+                parent=parent,
+            )
+            txn = with_checks(txn, self._check(action))
+            return record_call(self._state, attempt, number, call, txn)
+
+        await self._writer.write(decide, may_start=isinstance(action, JobSpec))
+
     async def _once(
         self,
         make: Callable[[], tuple[JobSpec, Txn]],
@@ -230,6 +266,11 @@ class Jobs:
             if entry.noun.state not in TERMINAL:
                 raise Conflict(f"job {job_id} has not finished", remedy="cancel it first")
             if holder := held_by(self._state, entry.noun):
+                if entry.noun.parent:
+                    raise Conflict(
+                        f"job {entry.noun.parent} still needs the result of its child {job_id}",
+                        remedy="wait for that job to finish, or cancel it first",
+                    )
                 what = "a step of run" if entry.noun.run else "part of broadcast"
                 raise Conflict(
                     f"job {job_id} is {what} {keys.last(holder)}",

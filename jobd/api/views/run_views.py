@@ -39,7 +39,7 @@ ShownState = Literal[
 ]
 _WAITS: Final = {
     "pending": "its job is waiting for a node",
-    "waiting": "its job is waiting for a concurrency key",
+    "waiting": "its job is waiting for a concurrency key or a child",
     "scheduled": "its job is waiting for its next attempt",
 }
 _LISTED_GATES: Final = 3

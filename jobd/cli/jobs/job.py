@@ -34,7 +34,7 @@ from jobd.cli.jobs.job_create import batch, create
 from jobd.cli.jobs.job_exec import exec_, is_interactive
 from jobd.cli.jobs.job_files import download, files
 from jobd.cli.jobs.job_forward import forward
-from jobd.cli.jobs.job_results import artifacts, attempts, events, logs, output, shown_output
+from jobd.cli.jobs.job_results import artifacts, attempts, calls, events, logs, output, shown_output
 from jobd.cli.specs.job_spec import TYPES
 
 STATES: Final = click.Choice(
@@ -89,6 +89,7 @@ def job() -> None:
 for _command in (
     artifacts,
     attempts,
+    calls,
     batch,
     create,
     download,

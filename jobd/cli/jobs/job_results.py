@@ -24,6 +24,12 @@ _ARTIFACTS: Final[tuple[Column, ...]] = (
     ("BYTES", lambda item: str(item["size_bytes"])),
     ("DIGEST", lambda item: item["digest"]),
 )
+_CALLS: Final[tuple[Column, ...]] = (
+    ("CALL", lambda item: str(item["number"])),
+    ("NAME", lambda item: item["name"]),
+    ("STATE", lambda item: item["state"] or ""),
+    ("JOB", lambda item: item["job"] or ""),
+)
 
 task_option = click.option(
     "--task",
@@ -126,6 +132,19 @@ def attempts(session: Session, reference: str, limit: int, cursor: str | None, f
         f"/jobs/{session.job_id(reference)}/attempts", limit=limit, cursor=cursor
     )
     print_items(form, body, kind="attempt", columns=_attempt_columns(session), key="attempt")
+
+
+@click.command()
+@click.argument("reference", metavar="JOB", type=JOB)
+@limit_option
+@cursor_option
+@output_option
+@pass_session
+def calls(session: Session, reference: str, limit: int, cursor: str | None, form: str) -> None:
+    """List the children and sleeps of a durable function."""
+    path = f"/jobs/{session.job_id(reference)}/calls"
+    body = session.client.get(path, limit=limit, cursor=cursor)
+    print_items(form, body, kind="call", columns=_CALLS, key="number")
 
 
 @click.command()

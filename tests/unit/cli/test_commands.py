@@ -83,6 +83,7 @@ COMMANDS = {
     "list_actors": "actor list",
     "list_artifacts": "job artifacts",
     "list_attempts": "job attempts",
+    "list_calls": "job calls",
     "list_audit": "audit",
     "list_client_keys": "cluster key list",
     "list_deliveries": "hook deliveries",
@@ -173,6 +174,7 @@ EXEMPT = {
         "for the UI's screens",
     ),
     "meet_tunnel": "for nodes",
+    "record_call": "for the attempts of durable functions",
     "list_servers": "for the UI's screens; `trigger list` shows servers too",
     **dict.fromkeys(
         [f"{method}_at_server" for method in ("get", "post", "put", "patch", "delete")],

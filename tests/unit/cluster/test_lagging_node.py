@@ -18,7 +18,7 @@ from actors.core.cluster.session import open_session
 from actors.core.files.bundle import bundle
 from actors.core.files.listing import build_listing
 from actors.core.files.packs import MARKER
-from actors.core.job import accept
+from actors.core.job import accept, claim
 from actors.core.security.invite_text import parse_node_invite, parse_person_invite
 from actors.core.store.txn import Txn
 from actors.core.topic.requests import Describe, Described, Fetch, Fetched
@@ -127,6 +127,20 @@ async def submit_batch(a: Node, b: Node) -> None:
     spec = JOB | {"environment": {"TOKEN": {"secret": "new"}}}
     made = await b.ask("submit_batch", {"jobs": [spec, spec]})
     assert all(item.id for item in made.value.items)
+
+
+@case
+async def record_call(a: Node, b: Node) -> None:
+    """A call that is repeated at another node gets the same child."""
+    a.order.add(Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
+    spec = {"name": "f", "type": "python", "code": "pass", "function": "f", "durable": True}
+    job_id = (await a.ask("submit_job", spec)).value.id
+    at = {"node": "n1", "session_revision": a.state.get(keys.session("n1")).revision, "slot": 0}
+    a.order.add(claim(a.state, job_id, 0, **at, supervisor="s", now_ms=a.host.clock.now_ms()))
+    b.replica.catch_up()
+    call = {"attempt": 1, "number": 1, "digest": "", "action": JOB}
+    first = await a.ask("record_call", call, id=job_id)
+    assert (await b.ask("record_call", call, id=job_id)).value == first.value
 
 
 @case

@@ -46,6 +46,7 @@ SPECS = [
     starting_deadline: 2d, catchup: {window: 1d}}, cache: {ttl: 7d, version: 2, refresh: true}}""",
     f"""{{name: d, type: command, cmd: ls, artifacts: {{paths: [out/], keep: 1d}},
     files: [{{set: {"a" * 64}, source: src, target: in}}], interactive: true}}""",
+    "{name: e, type: python, module: a.py, function: f, durable: true}",
 ]
 
 
@@ -68,7 +69,7 @@ def test_every_field_of_a_spec_is_written_back() -> None:
         assert parse_job(as_yaml([written_job(spec)]).encode(), now_ms=NOW_MS) == spec
     untested = set(JobSpec.__struct_fields__).difference(*map(normal_form, specs))
     by_the_node = {"batch", "cache_lookup", "input_digest", "module_digest", "server", "source"}
-    assert untested == by_the_node | {"durable"}
+    assert untested == by_the_node
 
 
 @pytest.mark.parametrize(

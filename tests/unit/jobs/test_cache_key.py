@@ -51,6 +51,7 @@ OTHERS = {
     "placement": [Placement(node="pc")],
     "gpu": [GpuRequest(1)],
     "cache": [Cache(1000, "2")],
+    "durable": [True],
 }
 COMMAND = {"type": "command", "shell": "true"}
 PINNED = {"type": "container", "image": "alpine@sha256:" + "a" * 64}

@@ -8,10 +8,11 @@ from typing import Any, get_args
 import pytest
 
 from actors.core import job
-from actors.core.job import task_set
+from actors.core.job import calls, task_set
 from actors.core.job.states import ATTEMPT, JOB, NEW, TASK, Transition, first, move
 from actors.model import keys
 from actors.model.cache import Cache
+from actors.model.call import CallRecord
 from actors.model.job import TERMINAL, Job, JobState, Task
 from actors.model.spec import Concurrency, NodeLost, OnLimit, Retry, Trigger
 from tests.unit.jobs.given import Given
@@ -141,6 +142,13 @@ def _cache_hit(given: Given) -> None:
     given.accept(cache=Cache(1))
 
 
+def _suspension(given: Given) -> None:
+    attempt, child = given.claim(given.accept(durable=True)), given.try_accept()
+    call = CallRecord("work", "", job.only_new_job(child))
+    given.commit(calls.record_call(given.state, attempt, 1, call, child))
+    given.finish(attempt, "preempted", "suspended", awaits=1)
+
+
 def _cancel(given: Given, job_id: str) -> None:
     given.commit(job.cancel(given.state, job_id, "user", given.now))
 
@@ -171,7 +179,7 @@ def test_the_decisions_take_every_row() -> None:
         return result
 
     given.state.apply = watched  # type: ignore[method-assign]
-    for exercise in (_timers, _runs, _keys, _fan_outs, _cache_hit):
+    for exercise in (_timers, _runs, _keys, _fan_outs, _cache_hit, _suspension):
         exercise(given)
     assert {(row.source, row.target) for row in JOB} - taken[Job] == set()
     assert {(row.source, row.target) for row in TASK} - taken[Task] == set()

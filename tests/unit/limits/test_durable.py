@@ -1,29 +1,124 @@
-"""The calls of a durable function: their limit, and what the store keeps for them."""
+"""The calls of a durable function: who may make them, their limits, and what the store keeps."""
 
 from __future__ import annotations
 
 import pytest
 
-from actors.core.job import accept
-from actors.core.job.calls import record_call
+from actors.core.job import Ending
+from actors.core.job.finish import LOST
+from actors.core.security.job_token import job_token
 from actors.core.store.txn import Txn
-from actors.errors import TooLarge
 from actors.model import keys
-from actors.model.call import CallRecord
-from actors.model.codec import SCHEMA, encode
-from actors.model.ids import make_id
+from actors.model.codec import SCHEMA, decode, encode
+from actors.model.job import Job
 from actors.model.level import Level
-from actors.model.spec import JobSpec
+from tests.integration.node_process import Refused
+from tests.unit.limits.node import JOB
+from tests.unit.limits.test_kept import DAY_S
+from tests.unit.limits.test_kept_cache import OUTPUT, TEXT
+
+DURABLE = {"name": "f", "type": "python", "code": "pass", "function": "f", "durable": True}
 
 
-@pytest.mark.limits(DURABLE_CALLS=1)
-def test_a_call_beyond_the_limit_is_refused(node) -> None:
-    state, now_ms, sleep = node.node.state, node.node.clock.now_ms(), CallRecord("sleep", "")
+class Parent:
+    """Plays the slot and the process of a durable function."""
+
+    def __init__(self, node) -> None:
+        self.node, self.id = node, node.call("POST", "/jobs", DURABLE)["id"]
+        self.start()
+
+    def start(self) -> None:
+        self.attempt = self.node.do(self.node.node.start, self.id)
+        self.token = job_token(self.node.node.state, self.attempt)
+
+    def call(self, number, action=JOB):
+        n = keys.attempt_parts(self.attempt)[2]
+        body = {"attempt": n, "number": number, "digest": "", "action": action}
+        return self.node.call("POST", f"/jobs/{self.id}/calls", body, token=self.token)
+
+    def end(self, ending) -> None:
+        self.node.do(self.node.node.end, self.attempt, ending)
+        self.node.pass_time(0)
+
+    def suspend(self, number) -> None:
+        self.end(Ending("preempted", "suspended", awaits=number))
+
+    def get(self, path=""):
+        return self.node.call("GET", f"/jobs/{self.id}{path}")
+
+
+@pytest.fixture
+def parent(node) -> Parent:
     node.do(node.node.commit, Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
-    spec, job_id = JobSpec(name="f", type="command", durable=True), make_id(now_ms, 1)
-    txn = accept(state, spec, job_id, now_ms=now_ms, principal="", body_hash="")
-    node.do(node.node.commit, txn)
-    attempt = node.do(node.node.start, job_id)
-    node.do(node.node.commit, record_call(state, attempt, 1, sleep, Txn((), ())))
-    with pytest.raises(TooLarge, match="DURABLE_CALLS"):
-        record_call(state, attempt, 2, sleep, Txn((), ()))
+    return Parent(node)
+
+
+@pytest.mark.limits(DURABLE_CALLS=12)
+def test_a_job_may_be_lost_and_suspended_for_every_call_up_to_the_limit(node, parent) -> None:
+    for number in range(1, 13):
+        child = parent.call(number)["job"]
+        parent.end(LOST)
+        parent.start()
+        assert parent.call(number)["job"] == child
+        if number > 6:
+            parent.suspend(number)
+            assert parent.get("/explain")["reasons"][0]["job"] == child
+            node.run_pending()
+            node.pass_time(0)
+            parent.start()
+    with pytest.raises(Refused, match=r"DURABLE_CALLS.*`map` in a child"):
+        parent.call(13)
+    parent.suspend(12)
+    assert (parent.get()["state"], parent.get()["reason"]) == ("failed", "replay")
+    assert [call["state"] for call in parent.get("/calls")["items"]] == ["succeeded"] * 12
+
+
+def test_a_child_and_its_large_output_stay_until_the_parent_finishes(node, parent) -> None:
+    child, ending = parent.call(1)["job"], Ending("succeeded", "exit", output=OUTPUT, data=TEXT)
+    node.do(lambda: node.node.end(node.node.start(child), ending))
+    parent.call(2, 30 * DAY_S * 1000)
+    parent.suspend(2)
+    node.pass_time(29 * DAY_S)
+    assert parent.get("/explain")["reasons"][0]["code"] == "sleep"
+    with pytest.raises(Refused, match="still needs the result"):
+        node.call("DELETE", f"/jobs/{child}")
+    node.pass_time(DAY_S)
+    parent.start()
+    first, sleep = parent.get("/calls?outputs=true")["items"]
+    assert (first["output_json"], sleep["state"]) == (TEXT.decode(), "succeeded")
+    parent.end(Ending("succeeded", "exit"))
+    node.pass_time(DAY_S)
+    assert [call["state"] for call in parent.get("/calls")["items"]] == [None, "succeeded"]
+    node.pass_time(14 * DAY_S)
+    assert not node.stored("job") + node.stored("call") + node.stored("content")
+
+
+def test_only_the_running_attempt_makes_calls(node, parent) -> None:
+    own = parent.token
+    for parent.token in (node.token, Parent(node).token):
+        with pytest.raises(Refused, match="403"):
+            parent.call(1)
+    parent.token = own
+    with pytest.raises(Refused, match="has not made call 1"):
+        parent.call(2)
+    parent.end(LOST)
+    with pytest.raises(Refused, match="401"):
+        parent.call(1)
+
+
+def test_settings_that_cannot_be_replayed_are_refused(node, parent) -> None:
+    unfit = {"tasks": 2, "checkpoint": {}, "concurrency": [{"key": "k", "max": 1}]}
+    unfit |= {"idempotent": False, "function": None, "placement": {"pool": "p"}}
+    for key, value in unfit.items():
+        with pytest.raises(Refused, match="durable"):
+            node.call("POST", "/jobs", DURABLE | {key: value})
+    for more in ({"trigger": {"every": "1h"}}, {"idempotency": {"key": "k"}}):
+        with pytest.raises(Refused, match="durable"):
+            parent.call(1, JOB | more)
+
+
+def test_only_children_and_suspended_jobs_need_the_new_schema() -> None:
+    plain = {"state": "waiting", "since_ms": 1, "name": "n", "type": "python", "submitted_ms": 1}
+    for more, schema in (({}, 1), ({"parent": "p"}, 6), ({"awaits": 1}, 6)):
+        stored = encode(job := Job(**plain, **more))
+        assert (stored[0], decode("job", stored)) == (schema, job)

@@ -26,6 +26,7 @@ from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.python.environments import Environment, environment_of
 from actors.backends.job_supervisor.python.own_node import node_variables
 from actors.backends.python import REASONS
+from actors.core.python.durable import RECORDED_CALLS, REPLAY, SUSPENSIONS
 from actors.core.python.preload import PRELOAD
 from actors.core.supervisor.log_record import STDERR
 from actors.limits import PYTHON_INSTALL_S
@@ -49,7 +50,7 @@ class _Installation:
 class Pythons(Forked):
     """The Python jobs that run. Implements `Runner`."""
 
-    _reasons = REASONS
+    _reasons = (*REASONS, REPLAY, *SUSPENSIONS)
 
     def __init__(self, poller: Poller, children: Children) -> None:
         super().__init__(poller, children)
@@ -81,6 +82,7 @@ class Pythons(Forked):
         assert python is not None, "only Python jobs come here"
         load = {"module": python.module, "code": python.code, "version": version}
         load["preload"] = waiting.plan.environment.get(PRELOAD, "")
+        load["durable"] = RECORDED_CALLS in launch.environment
         call = (python.function, python.args, tuple(launch.secrets.by_variable))
         if launch.interactive:
             self._hold(waiting, interpreter, json.dumps([python.module, python.code, call]))

@@ -9,6 +9,7 @@ import msgspec
 from actors.core.python.preload import PRELOAD, trusted_packages
 from actors.core.python.variables import CONVERT
 from actors.core.spec.job_types.command import COMMAND
+from actors.core.spec.job_types.durable import take_durable
 from actors.core.spec.job_types.job_type import JobType, LaunchContext, Values
 from actors.core.spec.job_types.requirements import (
     Needs,
@@ -43,6 +44,12 @@ _FORM: Final = {
         "convert the function's arguments and result by their annotations, such as dataclasses",
         "false",
     ),
+    "durable": Field(
+        "durable",
+        BOOLEAN,
+        "record the function's calls, and free its slot while it waits for them",
+        "false",
+    ),
     "args": Field("args", list_of(LINES), "the arguments in `sys.argv`", "[]"),
     "dependencies": Field(
         "dependencies",
@@ -73,6 +80,7 @@ class PythonKeys(msgspec.Struct, frozen=True):
 
 
 def _normalize(written: Values, values: Values, problems: Problems) -> None:
+    take_durable(values, problems)
     if "umask" in values:
         values["umask"] = int(values["umask"], 8)
     if type(choice := (values.get("environment") or {}).get(PRELOAD)) is str:

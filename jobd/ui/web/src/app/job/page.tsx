@@ -21,6 +21,7 @@ import { mapOf } from "@/lib/maps";
 import { useApi } from "@/lib/queries";
 import type { JobDetail } from "@/lib/schema";
 import { Attempts } from "./attempts";
+import { Calls } from "./calls";
 import { Data } from "./data";
 import { Files } from "./files";
 
@@ -132,6 +133,7 @@ export default function Job() {
           <Tabs
             tabs={{
               Log: <Log job={job} />,
+              Calls: Boolean(job.spec.durable) && <Calls job={job} />,
               Attempts: <Attempts job={job} />,
               "Input and output": <Data job={job} />,
               Files: Boolean(job.spec.artifacts) && <Files job={job} />,

@@ -57,6 +57,8 @@ export function JobState({ job }: { job: JobView }) {
   const { state } = job;
   if (state === "running")
     return job.cancel_requested ? <Running since={job.since} stopping /> : <Started job={job} />;
+  if (job.reason === "suspended")
+    return <State state={state}>{state === "waiting" ? "waiting for a child" : "sleeping"}</State>;
   if (state === "waiting") return <Queued id={job.id} />;
   if (state === "scheduled" && job.attempt)
     return (

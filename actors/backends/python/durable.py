@@ -1,0 +1,83 @@
+"""Run a durable function, and end its process when it has to wait.
+
+The process leaves with `os._exit`. An exception would run the function's `finally` blocks, and a
+bare `except` could swallow it.
+"""
+
+from __future__ import annotations
+
+import functools
+import os
+import sys
+import threading
+import traceback
+import types
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Any, NoReturn
+
+from actors.backends.fork_server.failure import report_failure
+from actors.core.python.durable import RECORDED_CALLS, REPLAY, refuse, running, suspension
+
+
+class _Attempt:
+    """Implements `DurableAttempt`."""
+
+    def __init__(self) -> None:
+        self.job_id = os.environ["JOBD_JOB_ID"]
+        self.n = int(os.environ["JOBD_ATTEMPT"])
+        self.recorded = int(os.environ.pop(RECORDED_CALLS))
+        self.made = 0
+        self._caller = (os.getpid(), threading.get_ident())
+
+    def check_caller(self) -> None:
+        if self._caller != (os.getpid(), threading.get_ident()):
+            raise TypeError(
+                "a durable function can't use calls in other threads or processes, because their "
+                "order would vary; submit all calls first, and then collect their results"
+            )
+
+    def suspend(self, number: int) -> NoReturn:
+        _leave("", suspension(number))
+
+    def fail(self, detail: str, reason: str = "") -> NoReturn:
+        frames = [
+            (frame, line)
+            for frame, line in traceback.walk_stack(sys._getframe())
+            if not frame.f_globals.get("__name__", "").startswith(("actors.", "jobd.", "runpy"))
+            and frame.f_globals.get("__package__") != __package__
+        ]
+        stack = "".join(traceback.StackSummary.extract(reversed(frames)).format())
+        sys.stderr.write(f"Traceback (most recent call last):\n{stack}{detail}\n")
+        _leave(detail, reason)
+
+    def diverge(self, difference: str) -> NoReturn:
+        remedy = "read the clock, random numbers and other systems only in children"
+        self.fail(f"{difference}; a durable function must repeat its calls, so {remedy}", REPLAY)
+
+
+def _leave(detail: str, reason: str) -> NoReturn:
+    try:
+        for stream in (sys.stdout, sys.stderr):
+            with suppress(Exception):  # the function may have closed or replaced it
+                stream.flush()
+        report_failure(detail, reason)
+    finally:
+        os._exit(1)
+
+
+def durably(function: Callable[..., Any]) -> Callable[..., Any]:
+    """Return the function with its calls recorded and replayed."""
+
+    @functools.wraps(function, updated=())
+    def run(*args: Any, **kwargs: Any) -> Any:
+        attempt = running.attempt = _Attempt()
+        result = function(*args, **kwargs)
+        if type(result) is types.CoroutineType:
+            result.close()
+            refuse("async def", "define it with def")
+        if attempt.made < attempt.recorded:
+            attempt.diverge(f"the function returned before call {attempt.made + 1} this time")
+        return result
+
+    return run

@@ -1,0 +1,161 @@
+"""Make the calls of a durable function, or replay those that its earlier attempts have made.
+
+The function sees only outcomes that are the same on every replay. Any other error, such as a
+refused request, fails the attempt without an exception that the function could catch.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import math
+import time
+from collections.abc import Callable
+from functools import cache
+from typing import Any, Final, NoReturn, TypeVar
+
+from actors import limits
+from actors.core.python.durable import DurableAttempt, refuse
+from actors.errors import JobdError, TooLarge, Unauthenticated
+from actors.model.job import TERMINAL
+from jobd.api.jobs.calls import CallPage, CallView
+from jobd.client.flow import Flow
+from jobd.client.json_value import json_of
+from jobd.client.operation import operation, read, reads_as, reads_items
+from jobd.client.sent_files import sent_values
+from jobd.functions.call import Call
+from jobd.functions.clients import blocking_client
+from jobd.functions.definition import Definition
+from jobd.functions.failure import JobFailed
+from jobd.functions.patience import patiently
+
+T = TypeVar("T")
+_WAIT_MS: Final = 1_000  # a longer wait suspends the function
+_START_MS: Final = 100  # a child that hasn't started by then may need its parent's slot
+
+
+class Calls:
+    """The calls of one attempt."""
+
+    def __init__(self, attempt: DurableAttempt) -> None:
+        self._attempt = attempt
+        self._client = self.certain(lambda: blocking_client(None))
+        self._params = {"id": attempt.job_id}
+        self._page: dict[int, CallView] = {}  # the next recorded calls
+
+    def submit(
+        self, definition: Definition, args: tuple[Any, ...], kwargs: dict[str, Any]
+    ) -> Call[Any]:
+        """Return the function's next call. Raises TypeError."""
+        self._attempt.check_caller()
+        if definition.client is not self._client or definition.detached:
+            raise TypeError(
+                "a child of a durable function can't be detached or have a client of its own; "
+                "submit that job from a child"
+            )
+        named = definition.signature.input_of(args, kwargs)
+        made = self._next(definition.name, named, lambda: definition.call_spec(named))
+        return _Child(self, definition, made)
+
+    def sleep(self, time_ms: int) -> None:
+        """Return once a time has passed since the function first got here."""
+        self._attempt.check_caller()
+        made = self._next("jobd.sleep", time_ms, lambda: time_ms)
+        if made.state not in TERMINAL and made.number >= self._attempt.recorded:
+            if time_ms > _WAIT_MS:
+                self._attempt.suspend(made.number)
+            time.sleep(time_ms / 1000)
+
+    def finished(self, call: CallView) -> CallView:
+        """Return a call once its child has finished, or suspend the function."""
+        self._attempt.check_caller()
+        if call.state not in TERMINAL:
+            (call,) = self._read(call.number, 1, _START_MS)
+        if call.state == "running":
+            (call,) = self._read(call.number, 1, _WAIT_MS - _START_MS)
+        if call.state not in TERMINAL:
+            self._attempt.suspend(call.number)
+        return call
+
+    def certain(self, request: Callable[[], T]) -> T:
+        """Return the response to a request, or fail the attempt. Raises only JobFailed."""
+        try:
+            return patiently(request)
+        except JobFailed:
+            raise
+        except Unauthenticated:
+            self._attempt.fail(
+                "the token that submitted this job has expired or was revoked; "
+                "submit durable functions with a token that outlasts them"
+            )
+        except JobdError as error:
+            self._attempt.fail("; ".join(filter(None, (error.message, error.remedy))))
+
+    def _next(self, name: str, arguments: object, action: Callable[[], object]) -> CallView:
+        attempt, number = self._attempt, self._attempt.made + 1
+        text = json.dumps([name, arguments], sort_keys=True)
+        digest = hashlib.blake2b(text.encode(), digest_size=16).hexdigest()
+        if number <= attempt.recorded and not self._page:
+            self._page = {each.number: each for each in self._read(number, limits.LIST_ITEMS)}
+        made = self._page.pop(number, None) or self.certain(
+            lambda: self._client.run(self._record(number, digest, action()))
+        )
+        if made.digest != digest:
+            before = (
+                f"{made.name} (job {made.job})" if made.job else f"a sleep until {made.wake_at}"
+            )
+            attempt.diverge(
+                f"call {number} was {before}, but is now {name} with {json.dumps(arguments)}"
+            )
+        attempt.made = number
+        return made
+
+    def _record(self, number: int, digest: str, action: object) -> Flow[CallView]:
+        if isinstance(action, dict):
+            action = yield from sent_values(action)
+        body = {"attempt": self._attempt.n, "number": number, "digest": digest, "action": action}
+        made: CallView = yield operation(
+            "record_call", reads_as(CallView), params=self._params, body=json_of(body)
+        )
+        return made
+
+    def _read(self, first: int, limit: int, wait_ms: int = 0) -> list[CallView]:
+        query = {"first": first, "limit": limit, "outputs": True, "wait": f"{wait_ms}ms"}
+        request = read("list_calls", reads_items(CallPage), params=self._params, query=query)
+        return self.certain(lambda: self._client.run(request))
+
+
+calls_of: Final = cache(Calls)
+
+
+class _Child(Call[Any]):
+    """A call whose `result` suspends the durable function that made it."""
+
+    def __init__(self, calls: Calls, definition: Definition, made: CallView) -> None:
+        super().__init__(made.job or "", definition.client)
+        self._conversion = definition.signature.result
+        self._calls, self._made = calls, made
+
+    def result(self, timeout_s: float | None = None) -> Any:
+        if timeout_s is not None:
+            refuse("result(timeout_s=…)", "set `total_timeout` on the child")
+        made = self._made = self._calls.finished(self._made)
+        name = f"the result of job {self.id}"
+        if made.output_bytes > limits.CONTENT_BYTES:
+            raise TooLarge(
+                f"{name} has {made.output_bytes} bytes, but a durable function can use at most "
+                f"{limits.CONTENT_BYTES} (CONTENT_BYTES); pass large data as artifacts"
+            )
+        if made.output_json is not None:
+            return self._conversion.decode(json.loads(made.output_json), name)
+        return self._calls.certain(lambda: self._outcome(self._client.get_job(self), math.inf))
+
+    async def result_async(self, timeout_s: float | None = None) -> NoReturn:
+        refuse("await", "call result()")
+
+    def done(self) -> NoReturn:
+        refuse("done()", "call result()")
+
+    def cancel(self) -> None:
+        if self._made.state not in TERMINAL:
+            self._calls.certain(super().cancel)

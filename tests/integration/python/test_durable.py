@@ -1,0 +1,76 @@
+"""Durable functions on a node with one slot, where every wait suspends them."""
+
+from __future__ import annotations
+
+import pytest
+
+import jobd
+from jobd.client import Client
+from tests.integration.node_process import running, until
+from tests.integration.python import workflows as w
+
+
+@pytest.fixture(scope="module")
+def client(tmp_path_factory):
+    data = tmp_path_factory.mktemp("durable") / "data"
+    with running(data, "--slots=1"), pytest.MonkeyPatch.context() as patch:
+        patch.setenv("JOBD_DATA", str(data))
+        with Client() as made:
+            yield made
+
+
+def test_nested_functions_finish_and_submit_each_child_once(client):
+    call = w.tree.options(client=client).submit(1)
+    assert call.result(60) == 4
+    assert len(list(client.list_jobs(name="tree"))) == 3
+    first = next(client.attempts(call))
+    assert (first.outcome, first.reason) == ("preempted", "suspended")
+
+
+@pytest.mark.slow
+def test_every_kind_of_outcome_is_replayed(client, tmp_path):
+    call = w.tour.options(client=client).submit(str(tmp_path / "trail"))
+    failure, large, tasks, slept_s = call.result(60)
+    assert ("TypeError" in failure, large, tasks) == (True, [200_000] * 2, [3, 3])
+    assert slept_s >= 1.1
+    assert (tmp_path / "trail").read_text() == "finally"
+    assert client.get_job(list(client.calls(call))[3].job).reason == "cached"
+
+
+@pytest.mark.slow
+def test_a_cancel_reaches_all_descendants(client):
+    call = w.stuck.options(client=client).submit(2)
+    until(lambda: list(client.list_jobs(name="stuck", state="scheduled")))
+    call.cancel()
+    ended = [client.wait(job, timeout_s=60).state for job in client.list_jobs(name="stuck")]
+    assert ended == ["cancelled"] * 3
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("how", "message"),
+    [("arguments", 'call 1 was echo .* now echo with {"value": 2'), ("return", "before call 1")],
+)
+def test_a_replay_that_takes_another_path_fails_once(client, how, message):
+    call = w.fickle.options(client=client).submit(how)
+    with pytest.raises(jobd.JobFailed, match=message) as raised:
+        call.result(60)
+    assert (raised.value.reason, client.get_job(call).attempt) == ("replay", 2)
+
+
+@pytest.mark.slow
+def test_whatever_cannot_be_replayed_is_refused(client):
+    messages = w.misuse.options(client=client).submit().result(60)
+    words = ("done()", "total_timeout", "map", "threads", "detached", "artifacts")
+    assert all(word in text for word, text in zip(words, messages, strict=True)), messages
+    with pytest.raises(jobd.JobFailed, match="colour") as raised:
+        w.invalid.options(client=client).submit().result(60)
+    assert "in invalid" in raised.value.remote_traceback
+    with pytest.raises(TypeError, match="submit each item"):
+        w.tree.options(client=client).map([1])
+
+
+@pytest.mark.parametrize("duration", ["soon", -1, float("nan"), "4000d"])
+def test_sleep_needs_a_duration(duration):
+    with pytest.raises(ValueError, match="12h"):
+        jobd.sleep(duration)

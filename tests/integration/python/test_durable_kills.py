@@ -1,0 +1,84 @@
+"""Kill parents, job supervisors and nodes JOBD_KILLS times. No finished child runs again."""
+
+from __future__ import annotations
+
+import os
+import random
+import signal
+import time
+from contextlib import suppress
+from itertools import cycle, islice
+
+import pytest
+
+from jobd.client import Client
+from jobd.dev.free_port import free_port
+from tests.bench.processes import tree
+from tests.integration.node_process import running, until
+from tests.integration.python.workflows import chain
+
+KILLS = int(os.environ.get("JOBD_KILLS", "4"))
+_LENGTH, _PARENTS = 10, 2
+
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(120 + 10 * KILLS)]
+
+
+class _Campaign:
+    def __init__(self, node, client, folder) -> None:
+        self.node, self.folder = node, folder
+        self.chain = chain.options(client=client)
+        self.calls, self.open = [], []
+        self.finished: dict[str, int] = {}  # the last attempt of each child, when it was first seen
+        (folder / "steps").touch()
+
+    def steps(self) -> list[list[str]]:
+        return [line.split() for line in (self.folder / "steps").read_text().splitlines()]
+
+    def keep_busy(self) -> None:
+        self.open = [call for call in self.open if not self.node.job(call.id)["finished_at"]]
+        while len(self.open) < _PARENTS:
+            self.open.append(self.chain.submit(str(self.folder), _LENGTH))
+            self.calls.append(self.open[-1])
+
+    def await_progress(self) -> None:
+        before = len(self.steps())
+        until(lambda: self.keep_busy() or len(self.steps()) > before)
+        for job in self.node.call("GET", "/jobs?name=step&state=succeeded")["items"]:
+            self.finished.setdefault(job["id"], job["attempt"])
+
+    def kill(self, victim: str) -> bool:
+        if victim == "node":
+            self.node.kill()
+            self.node.start()
+            return True
+        pids = [until(lambda: self.node.supervisor_pid(self.node.data / "python"))]
+        with suppress(ProcessLookupError, FileNotFoundError):
+            if victim == "parent":
+                pids = [pid for pid in tree(pids[0]) if (self.folder / f"parent-{pid}").exists()]
+            if pids:
+                os.kill(pids[0], signal.SIGKILL)
+                return True
+        self.keep_busy()
+        return False
+
+
+def test_no_finished_child_runs_again(tmp_path, monkeypatch):
+    monkeypatch.setenv("JOBD_DATA", str(tmp_path / "data"))
+    flags, dice = ("--slots=2", f"--cluster=127.0.0.1:{free_port()}"), random.Random(0)
+    with running(tmp_path / "data", *flags) as node, Client() as client:
+        campaign = _Campaign(node, client, tmp_path)
+        for victim in islice(cycle(("parent", "supervisor", "parent", "node")), KILLS):
+            campaign.await_progress()
+            time.sleep(dice.random() / 10)  # so that kills meet every phase of a call
+            until(lambda victim=victim: campaign.kill(victim))
+        assert {call.result(120) for call in campaign.calls} == {_LENGTH}
+        children = {
+            (f"{call.id}/{made.number - 1}", made.job)
+            for call in campaign.calls
+            for made in client.calls(call)
+        }
+        assert len(list(client.list_jobs(name="step"))) == len(campaign.calls) * _LENGTH
+    steps = campaign.steps()
+    assert {(key, job) for key, job, _ in steps} == children
+    assert len({(job, n) for _, job, n in steps}) == len(steps)
+    assert not [job for _, job, n in steps if int(n) > campaign.finished.get(job, int(n))]

@@ -1,0 +1,106 @@
+"""The durable functions that the tests submit, and their children."""
+
+from __future__ import annotations
+
+import os
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from datetime import datetime
+from pathlib import Path
+
+import jobd
+
+STUBBORN = {"max_attempts": 100, "delay": "1ms", "backoff": "constant"}
+
+
+@jobd.job
+def echo(value=None, times=1):
+    return value * times
+
+
+@jobd.job
+def now() -> datetime:
+    return datetime.now().astimezone()
+
+
+@jobd.job(durable=True)
+def tree(depth: int) -> int:
+    calls = [tree.submit(depth - 1) if depth else echo.submit(1) for _ in range(2)]
+    return sum(call.result() for call in calls)
+
+
+@jobd.job(durable=True, artifacts={"paths": ["report"]})
+def tour(trail: str):
+    try:
+        began = now.submit().result()
+        try:
+            echo.submit().result()
+        except jobd.JobFailed as error:
+            failure = error.message
+        large = [len(echo.options(cache="1h").submit("x", 200_000).result()) for _ in range(2)]
+        tasks = echo.options(tasks=2).submit(3).result()
+        jobd.sleep("1100ms")
+        jobd.sleep(0)
+        slept_s = (now.submit().result() - began).total_seconds()
+        Path("report").write_text("done")
+        return failure, large, tasks, slept_s
+    finally:
+        with Path(trail).open("a") as file:
+            file.write("finally")
+
+
+@jobd.job(durable=True)
+def stuck(depth: int):
+    if depth:
+        return stuck.submit(depth - 1).result()
+    return jobd.sleep("1d")
+
+
+@jobd.job(durable=True, retry=STUBBORN)
+def fickle(how: str):
+    attempt = int(os.environ["JOBD_ATTEMPT"])
+    if attempt == 1 or how == "arguments":
+        with suppress(BaseException):
+            echo.submit(attempt).result()
+
+
+@jobd.job(durable=True)
+def misuse():
+    call, messages = echo.submit("x", 2**20), []
+    for wrong in (
+        call.done,
+        lambda: call.result(timeout_s=1),
+        lambda: echo.map([1]),
+        lambda: ThreadPoolExecutor().submit(echo.submit, 1).result(),
+        lambda: echo.options(detached=True).submit(1),
+        call.result,
+    ):
+        try:
+            wrong()
+        except Exception as error:
+            messages.append(str(error))
+    return messages
+
+
+@jobd.job(durable=True)
+def invalid():
+    with suppress(BaseException):
+        echo.options(colour="red").submit(1)
+
+
+@jobd.job(retry=STUBBORN, idempotent=True)
+def step(folder: str, key: str, value: int) -> int:
+    with Path(folder, "steps").open("a") as file:
+        file.write(f"{key} {os.environ['JOBD_JOB_ID']} {os.environ['JOBD_ATTEMPT']}\n")
+    time.sleep(0.02)
+    return value + 1
+
+
+@jobd.job(durable=True, retry=STUBBORN)
+def chain(folder: str, length: int) -> int:
+    Path(folder, f"parent-{os.getpid()}").touch()
+    value = 0
+    for i in range(length):
+        value = step.submit(folder, f"{os.environ['JOBD_JOB_ID']}/{i}", value).result()
+    return value
