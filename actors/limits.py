@@ -246,6 +246,11 @@ EVENT_GAP_WAIT_S: Final = 600
 CAUSE_REPEATS: Final = 3
 # Concurrency keys of one job. More are rejected with InvalidSpec.
 CONCURRENCY_KEYS: Final = 8
+# The `max` of a rate limit. A larger value is rejected with InvalidSpec.
+RATE_STARTS: Final = 1000
+# Starts that all rate limits together still count. Beyond that, a new job with a rate limit gets
+# Busy (429).
+RATE_PERMITS: Final = 200_000
 # Idempotency keys of one token, of one webhook, or of all specs together. More get Busy (429).
 # Keys that a node or a client has generated may exceed this by half.
 IDEMPOTENCY_KEYS_PER_TOKEN: Final = 200_000

@@ -30,7 +30,7 @@ from actors.core.cluster.peers import Peers
 from actors.core.cluster.pool_lease import attempts_in
 from actors.core.gpu.admission import beside, choose
 from actors.core.job.checkpoint import is_kept
-from actors.core.job.permits import holders
+from actors.core.job.permits import hash_of, in_use
 from actors.core.job.work import open_work
 from actors.core.placement import (
     NodeCapacity,
@@ -449,12 +449,13 @@ class Scheduler(StoreActor):
         within = []
         records = (holder for holder in self._held if keys.kind(holder) != "attempt")
         claims = (work_of(key)[0] for key in records if self.view.get(key))  # or made with it
-        taken = Counter(each.key for job_id in claims for each in self._spec(job_id).concurrency)
+        taken = Counter(
+            hash_of(each) for job_id in claims for each in self._spec(job_id).concurrency
+        )
         for found in placed:
             wanted = self._spec(found.job_id).concurrency
-            held = {each.key: sum(1 for _ in holders(self.view, each)) for each in wanted}
-            if all(held[each.key] + taken[each.key] < each.max for each in wanted):
-                taken.update(held.keys())
+            if all(in_use(self.view, each) + taken[hash_of(each)] < each.max for each in wanted):
+                taken.update(set(map(hash_of, wanted)))
                 within.append(found)
         return within
 

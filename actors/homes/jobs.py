@@ -1,8 +1,8 @@
 """The controller for jobs, their tasks and their attempts.
 
 It handles retries, delays and `at`, expiry, timeouts and lost attempts. It also advances fan-outs,
-passes permits on, wakes durable functions, cancels jobs with their owners, and forgets idempotency
-keys and closed buckets.
+expires permits and passes them on, wakes durable functions, cancels jobs with their owners, and
+forgets idempotency keys and closed buckets.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from actors import addresses
 from actors.core import job
 from actors.core.cluster.peers import Peers
 from actors.core.job.owner import Owned
-from actors.core.job.permits import Waiters, key_hash
+from actors.core.job.permits import Waiters, hash_of
 from actors.core.job.work import open_work
 from actors.core.store.state import State
 from actors.core.store.txn import Txn
@@ -27,7 +27,7 @@ from actors.model.keys import Key
 from actors.model.spec import JobSpec
 from actors.runtime import Effect, Effects, Tell
 
-_OTHER_KINDS: Final = ("attempt/", "idempotency/", "closed/")
+_OTHER_KINDS: Final = ("attempt/", "permit/", "idempotency/", "closed/")
 _LINE: Final = 16  # how far a turn looks past jobs that wait for another key too
 
 
@@ -139,7 +139,7 @@ class JobHome(Home):
         if insists and record.state in ("waiting", "pending"):
             self._insistent.add(job_id, record, spec)
         for concurrency in spec.concurrency:
-            self._look_at_line(key_hash(concurrency.key))
+            self._look_at_line(hash_of(concurrency))
 
     def _permit_changed(self, hashed: str) -> None:
         """Check the jobs that want a permit which has just been freed or taken."""
@@ -162,7 +162,7 @@ class JobHome(Home):
         in_line = {
             keys.job(job_id)
             for concurrency in (spec.noun.concurrency if spec is not None else ())
-            for job_id in self._waiters.first(key_hash(concurrency.key), _LINE)
+            for job_id in self._waiters.first(hash_of(concurrency), _LINE)
         }
         return any(
             self.undecided(other) or self._turns.is_due(other, now_ms) for other in in_line - {key}

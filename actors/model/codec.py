@@ -76,7 +76,7 @@ def _schema_of_spec(spec: JobSpec) -> int:
     is_of_5 = spec.type in TYPES_OF_SCHEMA_5 or spec.has_container_options
     least = (
         6
-        if spec.has_free_ports or spec.datasets
+        if spec.has_free_ports or spec.datasets or spec.has_rate_limit
         else 5
         if is_of_5 or spec.placement.pool is not None
         else 1
@@ -113,6 +113,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     NodeCertificate: lambda _: 5,
     Receipt: lambda _: 3,
     Registration: lambda _: 3,
+    Permit: lambda permit: 6 if permit.per_ms else 1,
     Pipeline: lambda pipeline: 3 if pipeline.source else 1,
     PoolLease: lambda _: 5,
     RetentionPolicy: lambda _: 6,

@@ -93,10 +93,12 @@ class Attempt(msgspec.Struct, frozen=True, array_like=True, gc=False):
 
 
 class Permit(msgspec.Struct, frozen=True, array_like=True):
-    """permit/<hash>/<i>: one unit of a concurrency key, held by an attempt."""
+    """permit/<hash>/<i>: one unit of a concurrency key, taken by an attempt."""
 
     key: str
     attempt: str
+    per_ms: int = 0  # the window of a rate limit, whose permits outlive their attempts
+    expires_ms: int = 0  # the end of that window; 0 until the job controller has set it
 
 
 class Output(msgspec.Struct, frozen=True, array_like=True):

@@ -70,6 +70,7 @@ else:
 
 # The prefixes of all keys of a kind.
 ATTEMPTS: Final[Key[Attempt]] = "attempt/"
+PERMITS: Final[Key[Permit]] = "permit/"
 BROADCASTS: Final[Key[Broadcast]] = "broadcast/"
 CACHED: Final[Key[CachedResult]] = "cache/"
 CERTIFICATES: Final[Key[NodeCertificate]] = "certificate/"

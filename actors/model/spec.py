@@ -81,11 +81,15 @@ def pool_executor(pool: str) -> str:
 
 
 class Concurrency(msgspec.Struct, frozen=True, array_like=True, gc=False):
-    """At most `max` attempts with this key run at once in the cluster. Templates are filled in."""
+    """At most `max` attempts with this key run at once in the cluster. Templates are filled in.
+
+    With `per_ms`, it is a rate limit: at most `max` attempts start in any window of that length.
+    """
 
     key: str
     max: int
     on_limit: OnLimit = "queue"
+    per_ms: int = 0
 
 
 class Limits(msgspec.Struct, frozen=True, array_like=True, gc=False):
@@ -207,6 +211,11 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
     def local_gpu(self) -> GpuRequest | None:
         """What it needs of its node's GPUs. A job in a pool gets the pool's GPUs instead."""
         return self.gpu if self.placement.pool is None else None
+
+    @property
+    def has_rate_limit(self) -> bool:
+        """Whether one of its concurrency keys has a window."""
+        return any(limit.per_ms for limit in self.concurrency)
 
     @property
     def fanned_out(self) -> bool:

@@ -7,6 +7,7 @@ Invariants
 1. Each item yields exactly one result or failure.
 2. An item that may have started runs again only if the spec has `retry` or `idempotent`.
 3. Memory is bounded by the window and `MAP_WAITING_BYTES`, however many items there are.
+4. A rate limit counts jobs, so under such a limit the groups keep their first size of one item.
 """
 
 from __future__ import annotations
@@ -263,7 +264,8 @@ class _Map:
             return
         count = len(output[VALUES])
         first_s, rest_s, size_bytes = output[MEASURED]
-        self._size.learn(count, first_s, rest_s, size_bytes, job.spec.get("timeout_ms", 0))
+        if not any("per_ms" in limit for limit in job.spec.get("concurrency", ())):  # invariant 4
+            self._size.learn(count, first_s, rest_s, size_bytes, job.spec.get("timeout_ms", 0))
         results = self._results(group, job, output, retry)
         first, item_bytes = group.first, size_bytes // count + _ITEM_BYTES
         for is_retried, run in groupby(results, lambda result: isinstance(result, _Group)):

@@ -20,6 +20,7 @@ from actors.core.dag.graph import Graph, graph_of
 from actors.core.dag.step_files import entries_of, sets_of, uses_files
 from actors.core.files.references import drop
 from actors.core.records import content
+from actors.core.spec import concurrency
 from actors.core.store.txn import Check, Op, Txn, at
 from actors.core.store.view import View
 from actors.errors import TooLarge
@@ -70,7 +71,9 @@ def _is_newer(step: StepSpec) -> bool:
 
 
 def _needs_schema_6(step: StepSpec) -> bool:
-    return "cache" in step.job or any(entries_of(step.job, "dataset"))
+    if concurrency.needs_schema_6(step.job.get("concurrency")):
+        return True
+    return "cache" in step.job or "durable" in step.job or any(entries_of(step.job, "dataset"))
 
 
 def _encoded(spec: PipelineSpec) -> bytes:

@@ -17,7 +17,7 @@ from typing import NamedTuple
 
 import msgspec
 
-from actors.core.job import cache, permits
+from actors.core.job import cache, permits, rates
 from actors.core.job.files import keep_files
 from actors.core.job.input import keep_input
 from actors.core.job.modules import keep_module
@@ -69,8 +69,9 @@ def accept(
     `idempotency` has the client's key, the spec's key, both or neither. `trace` is the request's
     traceparent. `cause` is what started the job, or None for a request. `run` and `step` are set
     for a step of a pipeline, and `parent` for a call of a durable function. Raises TooLarge for an
-    input that is too large, and Busy if the store holds too many large inputs.
+    input that is too large, and Busy if the store holds too many large inputs or permits.
     """
+    rates.require_room(view, spec)
     spec, held = keep_content(view, job_id, spec, is_step=bool(run or parent))
     job_key, due_ms = keys.job(job_id), first_due_ms(spec, now_ms)
     state = first_state(view, spec, due_ms, now_ms)

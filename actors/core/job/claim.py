@@ -30,8 +30,8 @@ from actors.core.store.txn import Txn, absent, at
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.gpu import GpuGrant
-from actors.model.job import Attempt, Permit
-from actors.model.spec import Concurrency, JobSpec
+from actors.model.job import Attempt
+from actors.model.spec import JobSpec
 
 
 class Wait(NamedTuple):
@@ -70,9 +70,8 @@ def claim(
         return Wait("state", f"it is {work.record.state}")
     if work.stopping:
         return Wait("stopping", "it was asked to stop")
-    taken = permits.take(view, work.spec)
-    if isinstance(taken, Concurrency):
-        return Wait("concurrency", f"key {taken.key}: all {taken.max} permits are in use")
+    if full := permits.first_full(view, work.spec):
+        return Wait("concurrency", f"key {full.key}: all {full.max} permits are in use")
     if work.spec.local_gpu is not None and not gpus:
         return Wait("gpu", "nothing was granted to it")
     n = work.record.n + 1
@@ -94,11 +93,13 @@ def claim(
     if pool:
         checks.append(at(keys.pool(pool), epoch))
     port = 0 if work.spec.server is None else work.spec.server.source.port or free_port()
-    held = Attempt(node, slot, supervisor, now_ms, tuple(taken), gpus, pool, port)
+    taken = permits.take(view, work.spec, attempt)
+    owned = tuple([key for key, permit in taken.items() if not permit.per_ms])
+    held = Attempt(node, slot, supervisor, now_ms, owned, gpus, pool, port)
     ops = [put(work.key, record), put(attempt, held)]
-    for permit, concurrency in zip(taken, work.spec.concurrency, strict=True):
-        checks.append(absent(permit))
-        ops.append(put(permit, Permit(concurrency.key, attempt)))
+    for key, permit in taken.items():
+        checks.append(absent(key))
+        ops.append(put(key, permit))
     events = () if work.spec.batch else (work.event("started", attempt=n, node=node),)
     return Txn(tuple(checks), tuple(ops), events, now_ms)
 

@@ -16,7 +16,7 @@ from __future__ import annotations
 
 import msgspec
 
-from actors.core.job import calls, permits, retry
+from actors.core.job import calls, permits, rates, retry
 from actors.core.job.accept import first_due_ms
 from actors.core.job.cancel import cancel, flag
 from actors.core.job.finish import lose, loss_due_at
@@ -29,15 +29,15 @@ from actors.core.store.view import View
 from actors.core.timing.due import earliest
 from actors.model import keys
 from actors.model.event import EventDraft
-from actors.model.job import TERMINAL, Job, JobState, Progress, Task
+from actors.model.job import TERMINAL, Job, JobState, Permit, Progress, Task
 from actors.model.spec import Concurrency
 
 
 def due_at(view: View, key: str) -> int | None:
     """When an entity has something due next (Unix milliseconds), None when nothing is ahead.
 
-    `key` is a job, a task, an attempt, an idempotency key or a closed bucket. A finished job or
-    task has nothing due here, and its spec isn't decoded.
+    `key` is a job, a task, an attempt, a permit, an idempotency key or a closed bucket. A finished
+    job or task has nothing due here, and its spec isn't decoded.
     """
     found = view.get(key)
     if found is None or (isinstance(found.noun, Progress) and found.noun.state in TERMINAL):
@@ -50,6 +50,8 @@ def due_at(view: View, key: str) -> int | None:
         return _attempt_due_at(work) if work is not None else None
     if keys.is_under(key, keys.ATTEMPTS):
         return loss_due_at(view, key)
+    if isinstance(found.noun, Permit):
+        return rates.due_at(found.noun)
     if keys.is_under(key, keys.IDEMPOTENCY_KEYS) and (entry := view.get(key)):
         return entry.noun.expires_ms
     return buckets.due_at(key) if keys.kind(key) == "closed" else None
@@ -68,6 +70,8 @@ def due(view: View, key: str, *, now_ms: int, rand: float) -> Txn | None:
         return _attempt_due(view, work, now_ms, rand) if work is not None else None
     if keys.is_under(key, keys.ATTEMPTS):
         return lose(view, key, now_ms=now_ms, rand=rand)
+    if keys.is_under(key, keys.PERMITS) and (permit := view.get(key)):
+        return rates.due(key, permit, now_ms)
     if keys.is_under(key, keys.IDEMPOTENCY_KEYS) and _is_due(due_at(view, key), now_ms):
         return Txn(checks=(at(key, entry.revision),), ops=((key, None),), now_ms=now_ms)
     return buckets.compact(view, key, now_ms) if keys.kind(key) == "closed" else None
@@ -208,6 +212,8 @@ def _limited(view: View, work: Work, now_ms: int) -> Txn | None:
     full = permits.first_full(view, work.spec)
     if full is None or full.on_limit == "queue":
         return None
+    if full.per_ms and work.job.n:
+        return None  # it isn't a new job, and its own earlier start may be filling the window
     if full.on_limit == "cancel_running":
         return _cancel_oldest(view, work, full, now_ms)
     target: JobState = "cancelled" if full.on_limit == "cancel_new" else "failed"
@@ -217,7 +223,7 @@ def _limited(view: View, work: Work, now_ms: int) -> Txn | None:
         target,
         now_ms,
         "concurrency",
-        f"the concurrency key {full.key} is at its limit",
+        f"the concurrency key {full.key} is at its {'rate limit' if full.per_ms else 'limit'}",
     )
 
 

@@ -3,14 +3,16 @@
 Rules:
 P1  A claim takes one permit for each key in its spec, and checks `absent(permit)`. So two claims
     never hold the same permit, and the whole cluster holds at most `max`.
-P2  The transaction that deletes an attempt also deletes its permits, so none can leak (I-d).
+P2  The transaction that deletes an attempt also deletes its permits, so none can leak (I-d). The
+    permits of rate limits expire instead (`rates`).
 P3  There is no counter: the permits that are held are those in the view.
 """
 
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Iterator
+import zlib
+from collections.abc import Container, Iterator
 from typing import NamedTuple
 
 from sortedcontainers import SortedList
@@ -26,35 +28,53 @@ def key_hash(key: str) -> str:
     return hashlib.blake2b(key.encode(), digest_size=16, person=b"jobd-permit").hexdigest()
 
 
-def take(view: View, spec: JobSpec) -> list[str] | Concurrency:
-    """Return a free permit for each concurrency key, or the first of these that is full."""
-    taken: list[str] = []
-    for concurrency in spec.concurrency:
-        free = _free(view, concurrency, taken)
-        if free is None:
-            return concurrency
-        taken.append(free)
+def hash_of(limit: Concurrency) -> str:
+    """Return the hash of a limit's permits. Each window of a key has its own permits."""
+    return f"{key_hash(limit.key)}-{limit.per_ms}" if limit.per_ms else key_hash(limit.key)
+
+
+def take(view: View, spec: JobSpec, attempt: str) -> dict[str, Permit]:
+    """Return a free permit for each limit of a spec, by its store key. No limit may be full."""
+    taken: dict[str, Permit] = {}
+    for limit in spec.concurrency:
+        if limit.per_ms:  # many claims are made at once, and would conflict on the lowest permit
+            free = _free(view, limit, (), first=zlib.crc32(attempt.encode()))
+        else:
+            free = _free(view, limit, taken)
+        assert free is not None, "a limit that isn't full has a free permit"
+        taken[free] = Permit(limit.key, attempt, limit.per_ms)
     return taken
 
 
 def first_full(view: View, spec: JobSpec) -> Concurrency | None:
-    """Return the spec's first concurrency key that has no free permit."""
-    if not spec.concurrency:
-        return None
-    taken = take(view, spec)
-    return taken if isinstance(taken, Concurrency) else None
+    """Return the spec's first limit that has no free permit."""
+    taken: list[str] = []
+    for limit in spec.concurrency:
+        if limit.per_ms:
+            if in_use(view, limit) >= limit.max:
+                return limit
+        elif free := _free(view, limit, taken):
+            taken.append(free)
+        else:
+            return limit
+    return None
 
 
-def holders(view: View, concurrency: Concurrency) -> Iterator[Permit]:
-    """Yield the permits of a key that are held, in their order."""
-    for _, entry in view.scan(keys.permits_of(key_hash(concurrency.key))):
+def in_use(view: View, limit: Concurrency) -> int:
+    """Return how many permits of a limit are held."""
+    return view.count(keys.permits_of(hash_of(limit)))
+
+
+def holders(view: View, limit: Concurrency) -> Iterator[Permit]:
+    """Yield the permits of a limit that are held, in their order."""
+    for _, entry in view.scan(keys.permits_of(hash_of(limit))):
         yield entry.noun
 
 
-def _free(view: View, concurrency: Concurrency, taken: list[str]) -> str | None:
-    hashed = key_hash(concurrency.key)
-    for i in range(concurrency.max):
-        key = keys.permit(hashed, i)
+def _free(view: View, limit: Concurrency, taken: Container[str], first: int = 0) -> str | None:
+    hashed = hash_of(limit)
+    for i in range(first, first + limit.max):
+        key = keys.permit(hashed, i % limit.max)
         if key not in taken and view.get(key) is None:
             return key
     return None
@@ -84,7 +104,7 @@ class Waiters:
         """Add a waiting job under each of its keys; a job that is there already is placed again."""
         self.discard(job_id)
         waiter = _Waiter(-job.priority, job.submitted_ms, job_id)
-        hashes = frozenset(key_hash(concurrency.key) for concurrency in spec.concurrency)
+        hashes = frozenset(map(hash_of, spec.concurrency))
         self._of_job[job_id] = (waiter, hashes)
         for hashed in hashes:
             self._by_hash.setdefault(hashed, SortedList()).add(waiter)

@@ -166,7 +166,7 @@ PIPELINE: Final[dict[str, Field]] = {
     "outputs": Field("outputs", map_of(text(lines=True), JSON), "the outputs of a run", "{}"),
     "concurrency": Field(
         "concurrency",
-        record(_LIMIT, RunLimit, ("max",)),
+        record(_LIMIT, RunLimit, ("max",), {"per": "a rate limit counts jobs; set it on a step"}),
         "limits how many runs are active at once",
         "any",
     ),

@@ -20,7 +20,7 @@ from actors.core.cluster.node_names import with_node_names
 from actors.core.cluster.pool_lease import is_adopted, node_of
 from actors.core.cluster.restore import is_former
 from actors.core.gpu.outlook import Holder, outlook
-from actors.core.job import permits
+from actors.core.job import permits, rates
 from actors.core.job.accept import first_due_ms, first_state
 from actors.core.job.calls import awaited_child
 from actors.core.job.checkpoint import bound_to, placed_there
@@ -33,6 +33,7 @@ from actors.core.placement import DISK_FULL, NodeRoom
 from actors.core.recurrence.times import next_ms
 from actors.core.scheduling.pool_report import pool_reasons
 from actors.core.spec.job_types import JOB_TYPES
+from actors.core.spec.quantity import duration_text
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.job import TERMINAL, Progress
@@ -177,8 +178,15 @@ def _concurrency(view: View, spec: JobSpec) -> Iterable[dict[str, Any]]:
 
 def _full(view: View, full: Concurrency) -> dict[str, Any]:
     held = [keys.attempt_parts(permit.attempt)[0] for permit in permits.holders(view, full)]
-    text = f"concurrency key {full.key}: {len(held)} of {full.max} in use by {_names(held)}"
-    return _reason("concurrency", text, key=full.key, max=full.max, holders=held)
+    facts = {"key": full.key, "max": full.max, "holders": held}
+    if not full.per_ms:
+        text = f"concurrency key {full.key}: {len(held)} of {full.max} in use by {_names(held)}"
+        return _reason("concurrency", text, **facts)
+    used = f"{len(held)} of {full.max} starts used in the last {duration_text(full.per_ms)}"
+    if due_ms := rates.next_start_ms(view, full):
+        facts["due_ms"] = due_ms
+    text = f"rate limit {full.key}: {used}; waiting for the next free start"
+    return _reason("concurrency", text, per_ms=full.per_ms, **facts)
 
 
 def _files_away(view: View, spec: JobSpec) -> Iterable[dict[str, Any]]:

@@ -12,7 +12,7 @@ from typing import Final
 
 from actors.core.job.checkpoint import bound_to, placed_there
 from actors.core.job.files import Holders, holders_for
-from actors.core.job.permits import first_full, key_hash
+from actors.core.job.permits import first_full, hash_of
 from actors.core.job.work import load
 from actors.core.placement import Candidate, NodeRoom, Shape, fits, keeps_until_ms
 from actors.core.scheduling.backlog import Backlog
@@ -176,7 +176,7 @@ class WaitingWork:
         """Let an entry wait until a permit of its full key is free."""
         full = first_full(self._view, spec_of(self._view, entry.job_id))
         assert full is not None, "the claim found that key full in this very view"
-        self.blocked.add(entry, key_hash(full.key))
+        self.blocked.add(entry, hash_of(full))
 
     def unblock(self, hashed: str) -> None:
         """Let the best entry that waits for a permit try: one is free."""

@@ -18,7 +18,7 @@ _NODES_TOLD: Final = 3
 # Any other reason may name other jobs or a command, so its own sentence is only in the detail.
 _PUBLIC: Final = _NEEDS_A_PERSON | {"no_room", "node_away", "queue", "starting", "engine"}
 _INSTEAD: Final = {
-    "concurrency": "it is waiting for another job to finish",
+    "concurrency": "it is waiting for another job to finish, or for a rate limit",
     "disk_full": "the disk of its node is full",
 }
 

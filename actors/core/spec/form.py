@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
 from actors.core.spec.cache import CACHE
+from actors.core.spec.concurrency import CONCURRENCY, KEY_TEMPLATE
 from actors.core.spec.files import FILES
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.spec.kinds import (
@@ -34,7 +35,7 @@ from actors.core.spec.kinds import (
 )
 from actors.core.spec.problems import Path, Problems, shown
 from actors.core.spec.trigger import TRIGGER
-from actors.limits import CONCURRENCY_KEYS, DURATION_MS, TASKS
+from actors.limits import DURATION_MS, TASKS
 from actors.model.ids import NAME_RE
 from actors.model.spec import NodeLost, Placement, Retry
 
@@ -49,7 +50,6 @@ REQUIRED: Final = ("name", "type")
 _NAME: Final = text(NAME_RE.pattern, "a name of up to 63 characters from a-z, 0-9, `.`, `_`, `-`")
 _LABEL: Final = text(r"[A-Za-z0-9][A-Za-z0-9._/-]{0,62}", "a label of letters, digits, . _ / -")
 _ENV_NAME: Final = text(r"[A-Za-z_][A-Za-z0-9_]*", "the name of an environment variable")
-_TEMPLATE: Final = text(r".+", "text that isn't empty", most=512)
 _VERSION: Final = text(r"[0-9]{1,5}(\.[0-9]{1,5}){0,3}", 'a version as text, such as "8.9"')
 
 
@@ -114,20 +114,8 @@ _NODE_LOST: Final = {
     **durations("wait", "wait_ms", "how long to wait for the node", least_ms=0, default="2m"),
     "then": Field("then", choice("requeue", "fail"), "what happens after the wait"),
 }
-_CONCURRENCY: Final = {
-    "key": Field("key", _TEMPLATE, "attempts with the same key share the limit"),
-    "max": Field(
-        "max", integer(1, 10_000), "maximum number of attempts at once, across the cluster"
-    ),
-    "on_limit": Field(
-        "on_limit",
-        choice("queue", "cancel_running", "cancel_new", "fail"),
-        "what happens to a new job when the limit is reached",
-        "queue",
-    ),
-}
 _IDEMPOTENCY: Final = {
-    "key": Field("key", _TEMPLATE, "a second submission with this key returns the first job"),
+    "key": Field("key", KEY_TEMPLATE, "a second submission with this key returns the first job"),
     **durations("ttl", "ttl_ms", "how long the key is kept", default="24h"),
 }
 _GPU: Final = {
@@ -237,12 +225,7 @@ COMMON: Final[dict[str, Field]] = {
     ),
     "placement": Field("placement", record(_PLACEMENT, Placement), "where the job may run"),
     "priority": Field("priority", integer(0, 100), "jobs with a higher priority start first", "50"),
-    "concurrency": Field(
-        "concurrency",
-        list_of(record(_CONCURRENCY, dict, ("key", "max")), most=CONCURRENCY_KEYS),
-        "limits shared between jobs",
-        "[]",
-    ),
+    "concurrency": Field("concurrency", CONCURRENCY, "limits shared between jobs", "[]"),
     "idempotency": Field(
         "idempotency", record(_IDEMPOTENCY, dict, ("key",)), "at most one job for each key"
     ),

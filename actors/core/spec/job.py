@@ -272,7 +272,7 @@ def _take_keys(values: Values, problems: Problems) -> None:
         _leave_keys(values)
         return
     defines = trigger.defines
-    seen: set[str] = set()
+    seen: set[tuple[str, int]] = set()
     entries = []
     for i, entry in enumerate(values.get("concurrency", ())):
         if entry is None:  # has a problem of its own
@@ -280,10 +280,11 @@ def _take_keys(values: Values, problems: Problems) -> None:
         path: Path = ("concurrency", i, "key")
         filled = fill(entry["key"], data, path, problems)
         entry["key"] = entry["key"] if defines else filled
-        if entry["key"] in seen:
-            problems.add(path, f"the key {shown(entry['key'])} appears twice")
-        seen.add(entry["key"])
-        entries.append(Concurrency(**entry))
+        limit = Concurrency(**entry)
+        if (limit.key, limit.per_ms) in seen:
+            problems.add(path, f"the key {shown(limit.key)} appears twice")
+        seen.add((limit.key, limit.per_ms))
+        entries.append(limit)
     values["concurrency"] = tuple(entries)
     if idempotency := values.pop("idempotency", None):
         path = ("idempotency", "key")

@@ -32,7 +32,7 @@ from actors.model.cause import Cause
 from actors.model.idempotency import hash_key
 from actors.model.job import TERMINAL
 from actors.model.run import RUN_TERMINAL
-from actors.model.spec import Concurrency, JobSpec
+from actors.model.spec import JobSpec
 from actors.model.target import Target
 
 _NOWHERE: Final = (0, 0)
@@ -157,10 +157,8 @@ def _with_input(template: JobSpec, given: Any) -> JobSpec | Refused:
     problems = Problems()
     try:
         filled = tuple(
-            Concurrency(
-                fill(entry.key, value, ("concurrency", i, "key"), problems),
-                entry.max,
-                entry.on_limit,
+            msgspec.structs.replace(
+                entry, key=fill(entry.key, value, ("concurrency", i, "key"), problems)
             )
             for i, entry in enumerate(template.concurrency)
         )

@@ -45,6 +45,8 @@ def written_job(spec: JobSpec) -> dict[str, Any]:
         fields["idempotency"] = {"key": spec.idempotency_key, "ttl_ms": spec.idempotency_ttl_ms}
     if spec.idempotent or spec.node_lost != NodeLost():
         fields["node_lost"] = asdict(spec.node_lost)
+    if spec.concurrency:
+        fields["concurrency"] = list(map(_with_units, fields["concurrency"]))
     if spec.files:
         fields["files"] = _files(spec)
     if spec.artifacts is not None:

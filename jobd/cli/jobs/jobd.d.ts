@@ -34,11 +34,24 @@ declare namespace JobD {
     };
   }
 
+  /** A limit that all jobs with the same `key` and `per` share, across the cluster. */
+  interface Concurrency {
+    key: string;
+    /** The number of attempts that may run at once or, with `per`, start in any window. */
+    max: number;
+    /** The window of a rate limit, such as "1m". */
+    per?: string;
+    /** "queue" (the default), "cancel_new", "fail" or, without `per`, "cancel_running". */
+    on_limit?: string;
+    [key: string]: unknown;
+  }
+
   /** A job's spec, with the same keys as in a spec file. */
   interface JobSpec {
     name: string;
     type?: string;
     input?: unknown;
+    concurrency?: Concurrency | readonly Concurrency[];
     [key: string]: unknown;
   }
 

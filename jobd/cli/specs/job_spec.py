@@ -123,6 +123,12 @@ _OPTIONS: Final = (
         help="From 0 to 100. Jobs with a higher priority start first.  [default: 50]",
     ),
     click.option(
+        "--concurrency",
+        multiple=True,
+        metavar="KEY=N[/PER]",
+        help="Share a limit with other jobs: api=4 at once, or api=60/1m starts. Repeatable.",
+    ),
+    click.option(
         "--at", metavar="TIME", help="Start at this time, such as 2026-12-01T09:00:00+01:00."
     ),
     click.option("--delay", metavar="DURATION", help="Start after this delay, such as 10m."),
@@ -267,6 +273,7 @@ def make_spec(
         "timeout": options["timeout"],
         "retry": {"max_attempts": retry + 1} if retry is not None else None,
         "priority": options["priority"],
+        "concurrency": list(map(_limit, options["concurrency"])),
         "trigger": _trigger(options),
         "placement": _given(node=options["node"], pool=options["pool"]),
         "cwd": options["cwd"],
@@ -285,6 +292,17 @@ def make_spec(
     if type_ == "python":
         return without_large_code(spec, Path((*words, *(argv or ()))[0]))
     return spec
+
+
+def _limit(text: str) -> dict[str, Any]:
+    found = re.fullmatch(r"(.+)=([0-9]{1,18})(?:/(.+))?", text)
+    if found is None:
+        raise Failure(
+            f"--concurrency must be KEY=N or KEY=N/PER, not {text!r}",
+            remedy="Write api=4 for four jobs at once, or api=60/1m for 60 starts a minute.",
+            exit_code=USAGE,
+        )
+    return _given(key=found[1], max=int(found[2]), per=found[3])
 
 
 def _dataset(text: str) -> dict[str, str]:

@@ -48,6 +48,8 @@ features:
     title: "[Pipeline steps](../guides/pipelines.md) that pass on their output"
   fan_out:
     title: Fan-out with `tasks`
+  rate_limit:
+    title: "[Rate limits](../guides/jobs.md#rate-limits)"
   forward:
     title: "[Forwarded ports](../guides/reach.md#forward-a-port)"
     refused:

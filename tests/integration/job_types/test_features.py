@@ -120,6 +120,11 @@ class Cell:
         job_id = self.submit("index", tasks=3)
         assert [self.output(job_id, f"?task={task}") for task in range(3)] == [0, 1, 2]
 
+    def rate_limit(self):
+        limit = {"key": self.type, "max": 1, "per": "1h", "on_limit": "fail"}
+        assert self.node.ended(self.submit("index", concurrency=limit))["state"] == "succeeded"
+        assert self.node.ended(self.submit("index", concurrency=limit))["reason"] == "concurrency"
+
     def forward(self):
         port = free_port()
         check_forwards({"type": self.type}, [Forward(port)])

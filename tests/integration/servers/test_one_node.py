@@ -218,7 +218,7 @@ def test_a_narrow_token_is_not_told_which_job_holds_a_concurrency_key(server, no
     server.define(serve={"wait": "1s"}, concurrency=concurrency)
     hidden, told = narrow(server)[0].refusal(), server.refusal()
     node.call("POST", f"/jobs/{holder}/cancel")
-    assert hidden.endswith("was not ready within 1s: it is waiting for another job to finish")
+    assert hidden.endswith("1s: it is waiting for another job to finish, or for a rate limit")
     assert f"concurrency key payroll: 1 of 1 in use by job {holder}" in told
 
 

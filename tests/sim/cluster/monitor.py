@@ -7,7 +7,8 @@ C-d  a node has no more attempts than slots, one to a slot
 C-e  a terminal record never changes, and only terminal records go, once a majority has them in
      its history
 C-f  no attempt is claimed after a cancel of its job was answered
-C-g  a permit is below its maximum and held by the attempt that names it
+C-g  a permit is below its maximum and held by the attempt that names it; no window of a rate limit
+     contains more claims than its maximum
 C-h  open tasks never exceed the parallelism
 C-i  an attempt is claimed by a node that its job allows, in a session that is up
 C-j  what the actors derive equals a rescan of the state; reconcile repairs nothing
@@ -28,7 +29,7 @@ from collections import Counter
 
 from actors import addresses
 from actors.core import job as jobs
-from actors.core.job.permits import key_hash
+from actors.core.job.permits import hash_of
 from actors.core.job.work import load
 from actors.core.scheduling.room import cordoned
 from actors.core.store.state import State
@@ -44,7 +45,7 @@ from tests.sim.violation import need
 
 _CLOCKS_MS = 300  # by which the nodes' clocks may differ
 _NOTE_S = 0.02  # contact is looked at so often
-_KINDS = ("job/", "task/", "attempt/", "idempotency/", "closed/")
+_KINDS = ("job/", "task/", "attempt/", "permit/", "idempotency/", "closed/")
 
 
 class Monitor:
@@ -59,6 +60,7 @@ class Monitor:
         self._judged = 0
         self._ended: dict[str, str] = {}
         self._cancelled: dict[str, int] = {}
+        self.starts_ms: dict[str, list[int]] = {}  # when the claims of each rate limit committed
         self.spawns: set[str] = set()
         self._cut_off_s: dict[str, float] = {}
         self._well_ms: dict[str, int] = {}  # since when a node runs, in contact with a majority
@@ -144,6 +146,8 @@ class Monitor:
         for key, value in txn.ops:
             self._op(node, key, value is None, txn.now_ms)
             self.runs.look(key)
+            if key.startswith("attempt/") and value is not None:
+                self._rates(key)
         for key in ended:
             entry = before[key]
             own = entry is not None and entry.noun.node == node
@@ -230,15 +234,27 @@ class Monitor:
             ok = len(slots) <= SLOTS and len(set(slots)) == len(slots)
             need(ok, "C-d", f"slots {slots} of {node}")
 
+    def _rates(self, attempt: str) -> None:
+        spec = self.truth.get(keys.spec(keys.attempt_parts(attempt)[0]))
+        assert spec is not None
+        now_ms = self._order.host.true_ms
+        for limit in (each for each in spec.noun.concurrency if each.per_ms):
+            starts = self.starts_ms.setdefault(hash_of(limit), [])
+            starts.append(now_ms)
+            recent = sum(now_ms - each < limit.per_ms - _CLOCKS_MS for each in starts)
+            need(recent <= limit.max, "C-g", f"{attempt} is start {recent} in its window")
+
     def _permits(self) -> None:
         truth = self.truth
         for key, entry in truth.scan("permit/"):
+            if entry.noun.per_ms:
+                continue
             attempt = truth.get(entry.noun.attempt)
             named = attempt is not None and key in attempt.noun.permits
             need(named, "C-g", f"{key} is held by {entry.noun.attempt}, which is gone")
             spec = truth.get(keys.spec(keys.attempt_parts(entry.noun.attempt)[0]))
             assert spec is not None
-            most = {key_hash(each.key): each.max for each in spec.noun.concurrency}
+            most = {hash_of(each): each.max for each in spec.noun.concurrency}
             _, hashed, number = key.split("/")
             need(int(number) < most[hashed], "C-g", f"{key} is above {most[hashed]}")
 

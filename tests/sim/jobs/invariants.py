@@ -27,7 +27,7 @@ LETTERS = {
     "I-a": "an attempt is spawned at most once",
     "I-b": "only the attempt with the fencing token finishes its job or task, with its true result",
     "I-c": "once the faults stop, every accepted job finishes and nothing is left behind",
-    "I-d": "each permit belongs to one running attempt, and no key exceeds its maximum",
+    "I-d": "a permit expires or belongs to one running attempt, and no key exceeds its maximum",
     "I-e": "open tasks never exceed the parallelism, and a fan-out's result follows from its tasks",
     "I-f": "terminal states are final, and a stop is never overwritten or followed by an attempt",
     "I-g": "only terminal jobs are evicted",
@@ -163,7 +163,7 @@ def _state(world: World) -> None:
             need(held, "I-d", f"{key} runs without {permit}")
     for key, entry in of["permit"].items():
         holder = truth.get(entry.noun.attempt)
-        held = holder is not None and key in holder.noun.permits
+        held = entry.noun.per_ms or (holder is not None and key in holder.noun.permits)
         need(held, "I-d", f"{key} held by {entry.noun.attempt}, which does not hold it")
         need(int(keys.last(key)) < world.key_max, "I-d", f"{key} above its maximum")
     for node, held_slots in on_node.items():

@@ -345,6 +345,7 @@ class Node:
             return
         of = self.view.of
         ks = [*of["attempt"], *of["job"], *of["task"], *of["closed"]]
+        ks += [key for key, entry in of["permit"].items() if entry.noun.per_ms]
         for key in ks if y is None else [sorted(ks)[y % len(ks)]] if ks else ():
             self._home(key)
         for job_id in sorted(self.cancels):
@@ -364,6 +365,8 @@ class Node:
         view, now, kind = self.view, self.world.now, keys.kind(key)
         if kind == "attempt":
             self._home_of_attempt(key)
+        elif kind == "permit":
+            self.submit("window", key, jobs.due(view, key, now_ms=now, rand=0.0), key)
         elif kind == "closed":
             self.submit("compact", key, jobs.due(view, key, now_ms=now, rand=0.0), key)
         elif kind == "task":

@@ -60,12 +60,12 @@ def test_a_template_that_changed_meanwhile_conflicts(given: Given) -> None:
 
 
 def test_keys_are_filled_by_the_input_that_is_given(given: Given) -> None:
-    key = Concurrency("user ${input.user}", 1)
+    key = Concurrency("user ${input.user}", 1, per_ms=1000)
     _template(given, concurrency=(key,), idempotency_key="order ${input.order}")
     txn = _start(given, given_input={"user": "ann", "order": 5})
     given.commit(txn if isinstance(txn, Txn) else None)
     spec = _spec(given)
-    assert (spec.concurrency[0].key, spec.has_input) == ("user ann", True)
+    assert (*spec.concurrency, spec.has_input) == (Concurrency("user ann", 1, per_ms=1000), True)
     again = _start(given, 8, given_input={"user": "bob", "order": 5})
     assert isinstance(again, Refused)
     assert again.reason == "duplicate"

@@ -71,6 +71,7 @@ SPECS = [
     size(
         "CONCURRENCY_KEYS", lambda n: job(concurrency=[{"key": k, "max": 1} for k in many("k", n)])
     ),
+    size("RATE_STARTS", lambda n: job(concurrency={"key": "k", "max": n, "per": "1m"})),
     size("CRON_EXPRESSIONS", lambda n: job(trigger={"cron": [f"{m} 3 * * *" for m in range(n)]})),
     size(
         "CATCHUP_RUNS",
