@@ -732,7 +732,7 @@ RAY_SILENT_S: Final = 30
 # Rows that a node sends to its history at once. The rest go into the next batch.
 HISTORY_BATCH_ROWS: Final = 5_000
 # The size of a batch for the history. The rest goes into the next batch.
-HISTORY_BATCH_BYTES: Final = 1024 * 1024
+HISTORY_BATCH_BYTES: Final = 512 * 1024
 # Finished jobs that the store keeps while the history is down. Beyond that, the oldest are not
 # recorded.
 HISTORY_WAIT_JOBS: Final = 60_000
