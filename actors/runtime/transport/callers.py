@@ -21,7 +21,7 @@ from typing import Final
 import zmq
 
 from actors import limits
-from actors.runtime.transport.origin import Origin, Socket, ends_of
+from actors.runtime.transport.origin import Origin, Socket, ends_of, socket_of
 
 CALLER_EVENTS: Final = int(zmq.EVENT_ACCEPTED | zmq.EVENT_DISCONNECTED)
 _ACCEPTED: Final = int(zmq.EVENT_ACCEPTED)
@@ -86,6 +86,6 @@ class Callers:
         remote = self._remotes[descriptor]
         self._heard(descriptor)
         self.cut += 1
-        with contextlib.suppress(OSError), socket.socket(fileno=socket.dup(descriptor)) as held:
+        with contextlib.suppress(OSError), socket_of(descriptor) as held:
             if held.getpeername()[:2] == remote:
                 held.shutdown(socket.SHUT_RDWR)

@@ -39,10 +39,22 @@ def origin_of(frame: zmq.Frame) -> Origin:
     return Origin(key, *ends, descriptor)
 
 
+def socket_of(descriptor: int) -> socket.socket:
+    """Return a duplicate of one of ZeroMQ's sockets. Raises OSError if it is no socket any more."""
+    # The number may now be a file's, and closing a duplicate would release that file's locks.
+    socket.socket(fileno=descriptor).detach()
+    duplicate = socket.dup(descriptor)
+    try:
+        return socket.socket(fileno=duplicate)
+    except OSError:
+        socket.close(duplicate)
+        raise
+
+
 def ends_of(descriptor: int) -> tuple[Socket, Socket] | None:
     """Return both ends of a TCP connection, None when the descriptor is not one's any more."""
     try:
-        with socket.socket(fileno=socket.dup(descriptor)) as held:
+        with socket_of(descriptor) as held:
             if held.family not in (socket.AF_INET, socket.AF_INET6):
                 return None
             here, there = held.getsockname(), held.getpeername()
