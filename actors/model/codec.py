@@ -76,7 +76,7 @@ def _schema_of_spec(spec: JobSpec) -> int:
     is_of_5 = spec.type in TYPES_OF_SCHEMA_5 or spec.has_container_options
     least = (
         6
-        if spec.has_free_ports or spec.datasets or spec.has_rate_limit
+        if spec.has_free_ports or spec.datasets or spec.has_rate_limit or "convert" in spec.backend
         else 5
         if is_of_5 or spec.placement.pool is not None
         else 1

@@ -73,7 +73,8 @@ def _is_newer(step: StepSpec) -> bool:
 def _needs_schema_6(step: StepSpec) -> bool:
     if concurrency.needs_schema_6(step.job.get("concurrency")):
         return True
-    return "cache" in step.job or "durable" in step.job or any(entries_of(step.job, "dataset"))
+    has_new_key = not step.job.keys().isdisjoint(("cache", "convert", "durable"))
+    return has_new_key or any(entries_of(step.job, "dataset"))
 
 
 def _encoded(spec: PipelineSpec) -> bytes:

@@ -187,6 +187,7 @@ def _check(spec: JobSpec, can: Collection[str]) -> None:
         "secrets": spec.secrets,
         "gpu": spec.gpu,
         "exec": spec.interactive,
+        "convert": spec.backend.get("convert"),
         "durable": spec.durable,
         "checkpoint": spec.checkpoint,
         "container_options": spec.has_container_options,

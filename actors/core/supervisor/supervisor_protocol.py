@@ -48,6 +48,7 @@ CAPABILITIES: Final = (
     "ports",
     "exec",
     "private_data",
+    "convert",
     "durable",
 )
 FRAME_BYTES: Final = ENVELOPE_BYTES
