@@ -50,7 +50,8 @@ def sent_release(archive: Path) -> Flow[dict[str, str]]:
 def _values(spec: Spec) -> Any:
     if isinstance(spec, Mapping):
         return dict(spec)
-    if b"files" in (text := document(spec)) or b"wasm" in text or len(text) > SPEC_BYTES // 2:
+    text = document(spec)
+    if any(word in text for word in (b"files", b"wasm", b"project")) or len(text) > SPEC_BYTES // 2:
         from actors.core.spec.document import read_document
         from actors.core.spec.form import AS_WRITTEN
 

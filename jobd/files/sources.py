@@ -1,7 +1,7 @@
 """Replace the local paths in a spec's `files` with the file sets that hold their contents.
 
 The module of a WebAssembly job counts as one of its files, and so does JavaScript that is too large
-for a spec.
+for a spec, and the code of a Python job's `project`.
 """
 
 from __future__ import annotations
@@ -19,6 +19,7 @@ from actors.folders.packing import Packed, pack, walk
 from actors.folders.script_modules import read_modules
 from jobd.files.digest_cache import DigestFile
 from jobd.files.large_script import large_modules, with_modules_sent
+from jobd.files.project import with_project
 from jobd.files.selection import Selection, select_folder
 from jobd.files.sent_sets import remember
 from jobd.files.sizes import some_of
@@ -51,7 +52,7 @@ def has_local_paths(spec: Any) -> bool:
     found: list[object] = []
 
     def look(job: dict[str, Any]) -> dict[str, Any]:
-        found.append(_unlisted_module(job) or large_modules(job))
+        found.append(_unlisted_module(job) or large_modules(job) or _has_project(job))
         return _map_files(job, lambda _written, _target: found.append(True))
 
     _map_jobs(spec, look)
@@ -64,6 +65,7 @@ def with_sets(spec: Any, start: Path, send: Callable[[Source], str]) -> Any:
     Relative paths begin at `start`. Raises InvalidInput before anything is sent if one is missing.
     """
     start = start.absolute()
+    spec = _map_jobs(spec, lambda job: with_project(job, start) if _has_project(job) else job)
     has_shared_files = isinstance(spec, dict) and bool(spec.get("files"))
     spec = _map_jobs(spec, lambda job: _with_module(job, start, has_shared_files))
     _map_sources(spec, lambda written, target: _locate(written, target, start))
@@ -80,6 +82,10 @@ def with_sets(spec: Any, start: Path, send: Callable[[Source], str]) -> Any:
 
     spec = _map_jobs(spec, lambda job: _map_files(job, partial(replace, job.get("type") == "js")))
     return _map_jobs(spec, lambda job: with_modules_sent(job, send_modules))
+
+
+def _has_project(job: dict[str, Any]) -> bool:
+    return job.get("type") == "python" and isinstance(job.get("project"), str | os.PathLike)
 
 
 def _unlisted_module(job: dict[str, Any]) -> str:

@@ -13,10 +13,12 @@ from actors.core.job.owner import OWNER
 from actors.core.python.durable import refuse
 from jobd.client import Client
 from jobd.files.large_module import without_large_code
+from jobd.files.project import with_script_lock
 from jobd.files.sources import with_absolute_paths
 from jobd.functions.clients import blocking_client
 from jobd.functions.loaded import LoadedModule
 from jobd.functions.module_copy import file_with
+from jobd.functions.own_code import with_own_code
 from jobd.functions.signature import Signature
 from jobd.functions.source import source_of
 
@@ -61,6 +63,7 @@ class Definition:
             **with_absolute_paths(keys, source.root),
         }
         self._file = source.root / source.path
+        spec = with_script_lock(with_own_code(spec, source), self._file)
         self._keys = without_large_code(spec, self._file)
         self._schemas = _given(
             input_schema=self.signature.input_schema(accepts_whole=False),

@@ -17,13 +17,13 @@ import shutil
 import ssl
 import subprocess
 import sys
-from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
 from actors.backends.python import READY
 from actors.backends.python.retention import remove, remove_unused
 from actors.backends.syncfs import sync_file_system
+from actors.folders.uv_program import find_uv
 
 _OWN: Final = ("jobd", "actors")
 # The packages that `jobd.client` imports, and the distribution of each.
@@ -105,11 +105,7 @@ def _uv(*arguments: str) -> None:
 
 
 def _find_uv() -> str:
-    with suppress(ImportError, FileNotFoundError):
-        import uv
-
-        return uv.find_uv_bin()
-    if found := shutil.which("uv"):
+    if found := find_uv():
         return found
     raise SystemExit(
         "uv, which installs a job's dependencies, is missing from this node's environment; "

@@ -20,6 +20,7 @@ from typing import Any, Final
 from actors.backends.python.module_files import ModuleFiles
 from actors.backends.python.preloading import is_installed, preload
 from actors.core.python.loading import LoadingStopped, loading
+from actors.core.python.variables import OWN_PACKAGE, PROJECT
 
 _KEPT: Final = ("__main__", "actors")  # they run the job
 
@@ -48,6 +49,7 @@ class JobModule:
         self._is_in_library = "/" in path and self._is_taken and is_installed(top)
         self._shared = 0  # how many of `sys.modules` the fork server has imported
         self._directory = ""
+        self._root = ""  # the folder of its package, with a slash, unless that is the directory
 
     def preload(self, trusted: Collection[str]) -> None:
         """Compile the module, and import the libraries that attempts can share.
@@ -80,9 +82,12 @@ class JobModule:
         files = ModuleFiles()
         package, _, stem = self.path.removesuffix(".py").rpartition("/")
         package = package.replace("/", ".")
+        if package and self._needs_sent_package(package.partition(".")[0]):
+            self._root = f"{OWN_PACKAGE}/"
+            self._read_source(self.path)
         if stem == "__init__" and package:
             module = self._create(package, "", files)
-            module.__path__ = [os.path.abspath(os.path.dirname(self.path))]  # noqa: PTH100, PTH120
+            module.__path__ = [str(module.__file__).rpartition("/")[0]]
         else:
             stem = "__job__" if stem == "__main__" else stem  # or it would run as a program
             module = self._create(f"{package}.{stem}" if package else stem, "", files)
@@ -91,10 +96,10 @@ class JobModule:
             files.offer_module(module, self.path, self._source)
         if package and package != module.__name__ and self._can_import(package):
             sys.modules.pop(module.__name__)
-            with (
-                loading,
-                suppress(LoadingStopped, ModuleNotFoundError),
-            ):  # it may not have been sent
+            # The package may not have been sent, or have come unasked. An import that needs it
+            # runs into the error again.
+            tolerated = Exception if self._root else ModuleNotFoundError
+            with loading, suppress(LoadingStopped, tolerated):
                 importlib.import_module(package)
         if sys.modules.setdefault(module.__name__, module) is not module:
             module = sys.modules[module.__name__]  # its package has imported it
@@ -105,6 +110,11 @@ class JobModule:
             raise AttributeError(f"{self.path} has no function {name!r}")
         is_decorated = type(found).__module__ == "jobd.functions.function"
         return getattr(found, "__wrapped__", found) if is_decorated else found
+
+    def _needs_sent_package(self, top: str) -> bool:
+        """Return whether the module's package came with it, and the job has no other copy."""
+        is_sent = not self._is_taken and os.access(f"{OWN_PACKAGE}/{top}", os.F_OK)
+        return is_sent and not os.access(f"{top}/__init__.py", os.F_OK)
 
     def _can_import(self, package: str) -> bool:
         """Return whether the module's package may be there. A module can come without it."""
@@ -132,11 +142,19 @@ class JobModule:
     def _create(self, name: str, folder: str, files: ModuleFiles) -> types.ModuleType:
         """Register an empty module, whose imports are looked for in a folder first."""
         here = self._directory = f"{os.getcwd()}/"  # noqa: PTH109 - pathlib is slow to import
+        if PROJECT in os.environ:
+            project, _, version = os.environ[PROJECT].partition("==")
+            if project and version:
+                files.offer_version(project, version)
+            if folder:  # a script in any folder can import the project
+                sys.path.insert(0, here[:-1])
+        if self._root:
+            sys.path.insert(0, here + OWN_PACKAGE)
         sys.path.insert(0, here + folder if folder else here[:-1])
         self._forget_shadowed(sys.path[0])
         self._shared -= sys.modules.pop(name, None) is not None
         module = sys.modules[name] = types.ModuleType(name)
-        self._locate(module, here + self.path)
+        self._locate(module, here + self._root + self.path)
         if self._source is not None and not self._is_taken:
             files.write_source(here[:-1], self.path, self._source)
         return module
@@ -161,17 +179,21 @@ class JobModule:
                     del sys.modules[name]
                     self._shared -= 1
 
-    def _execute(self, module: types.ModuleType) -> None:
+    def _read_source(self, path: str) -> str:
         if self._source is None:
             try:
-                with open(str(module.__file__), "rb") as file:  # noqa: PTH123
+                with open(path, "rb") as file:  # noqa: PTH123
                     self._source = importlib.util.decode_source(file.read())
             except FileNotFoundError:
                 raise ModuleNotFoundError(
                     f"{self.path} is not in the job's working directory; "
                     "send it with `code` or `files`"
                 ) from None
-        code = self._code or compile(self._source, self.path, "exec", dont_inherit=True)
+        return self._source
+
+    def _execute(self, module: types.ModuleType) -> None:
+        source = self._read_source(str(module.__file__))
+        code = self._code or compile(source, self.path, "exec", dont_inherit=True)
         exec(code, module.__dict__)  # noqa: S102 - this is the job
 
 

@@ -48,6 +48,12 @@ class ModuleFiles:
         self._write(self._attempt, f"modules/{name}.py", _STUB % (path, source, module.__file__))
         sys.path.insert(0, self._folder)
 
+    def offer_version(self, name: str, version: str) -> None:
+        """Let `importlib.metadata` find a project that was sent instead of installed."""
+        path = f"project/{name.replace('-', '_')}-{version}.dist-info/METADATA"
+        self._write(self._attempt, path, f"Name: {name}\nVersion: {version}\n")
+        sys.path.insert(0, f"{self._attempt}/project")
+
     def _write(self, place: str, path: str, text: str) -> None:
         *folders, name = path.split("/")
         with suppress(OSError):

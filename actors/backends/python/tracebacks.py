@@ -9,6 +9,10 @@ from typing import Final
 from actors.backends.fork_server.failure import report_failure
 
 _OURS: Final = os.path.dirname(__file__)  # noqa: PTH120 - pathlib is slow to import
+_MISSING: Final = (
+    "; set `project` to bring your project and its packages, or list a package in `dependencies` "
+    "and your own modules in `files`"
+)
 
 
 class ArgumentError(TypeError):
@@ -32,7 +36,9 @@ def describe(error: BaseException) -> tuple[str, str]:
         frames = frames.tb_next
     lines = traceback.format_exception(type(error), error, frames)
     summary = traceback.format_exception_only(type(error), error)
-    return next(line for line in summary if not line.startswith(" ")).strip(), "".join(lines)
+    first = next(line for line in summary if not line.startswith(" ")).strip()
+    is_missing = isinstance(error, ModuleNotFoundError) and error.name
+    return first + (_MISSING if is_missing else ""), "".join(lines)
 
 
 def fail(error: BaseException, reason: str = "") -> int:

@@ -5,3 +5,5 @@ from __future__ import annotations
 from typing import Final
 
 CONVERT: Final = "JOBD_CONVERT"  # a variable that is set for a job with `convert`
+PROJECT: Final = "JOBD_PROJECT"  # a variable with NAME==VERSION, either of which may be empty
+OWN_PACKAGE: Final = ".jobd-package"  # the folder for a package that the job may have already

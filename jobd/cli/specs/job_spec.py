@@ -20,8 +20,7 @@ import click
 from jobd.cli.base.complete import POOL
 from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure
 from jobd.cli.base.options import no_cache_option
-from jobd.cli.specs.module_files import module_files, python_file
-from jobd.files.large_module import without_large_code
+from jobd.cli.specs.module_files import module_files, python_file, python_spec
 
 TYPES: Final = click.Choice(["command", "container", "js", "javascript", "python", "wasm"])
 YAML: Final = "application/yaml"
@@ -159,6 +158,12 @@ _OPTIONS: Final = (
         "and the job then runs on this machine's node.",
     ),
     click.option(
+        "--project",
+        metavar="DIR",
+        help="Give a Python job the code of this project, and the packages in its uv.lock or "
+        "requirements.txt.",
+    ),
+    click.option(
         "--send",
         multiple=True,
         metavar="PATH",
@@ -277,6 +282,7 @@ def make_spec(
         "trigger": _trigger(options),
         "placement": _given(node=options["node"], pool=options["pool"]),
         "cwd": options["cwd"],
+        "project": options["project"],
         "files": [*options["send"], *map(_dataset, options["datasets"])],
         "artifacts": list(options["get"]),
         "cache": _given(ttl=options["cache"], version=options["cache_version"]),
@@ -290,7 +296,7 @@ def make_spec(
     if options["input_"] is not None:
         spec["input"] = read_input(options["input_"])
     if type_ == "python":
-        return without_large_code(spec, Path((*words, *(argv or ()))[0]))
+        return python_spec(spec, Path((*words, *(argv or ()))[0]))
     return spec
 
 

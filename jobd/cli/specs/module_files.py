@@ -56,7 +56,7 @@ def _with_files(spec: dict[str, Any], start: Path) -> dict[str, Any]:
         for file in (start / module, start / _DIRECTORY / module):
             if file.is_file():
                 if spec.get("type") == "python":
-                    return without_large_code(spec | python_file(module, file), file)
+                    return python_spec(spec | python_file(module, file), file)
                 return spec | module_files(file)
     return spec
 
@@ -77,6 +77,13 @@ def module_files(file: Path) -> dict[str, Any]:
         return {"module": file.name, "code": bundled(file, package)}
     code = sources.pop(file.name)
     return {"module": file.name, "code": code} | ({"modules": sources} if sources else {})
+
+
+def python_spec(spec: dict[str, Any], file: Path) -> dict[str, Any]:
+    """Return the spec to send for the `code` of a Python file. Raises InvalidInput."""
+    from jobd.files.project import with_script_lock
+
+    return without_large_code(with_script_lock(spec, file), file)
 
 
 def python_file(given: str, file: Path) -> dict[str, Any]:

@@ -28,7 +28,7 @@ from jobd.cli.specs.module_files import map_steps, with_module_files
 from jobd.discovery import local_nodes, node_in
 
 # Signs that a document may name a path of this machine.
-_LOCAL: Final = (b"cwd", b"volumes", b"module", b"js", b"./", b"files")
+_LOCAL: Final = (b"cwd", b"volumes", b"module", b"js", b"./", b"files", b"project")
 
 
 def settle(session: Session, spec: dict[str, Any], start: Path) -> dict[str, Any]:
@@ -69,7 +69,8 @@ def _has_local_files(spec: dict[str, Any]) -> bool:
 def with_sent_files(session: Session, spec: Any, start: Path) -> Any:
     """Return a spec with file sets instead of the local paths in its `files`. Raises Failure."""
     if not isinstance(spec, dict) or not (
-        spec.keys() & {"files", "jobs", "job", "js", "code"} or spec.get("type") == "wasm"
+        spec.keys() & {"files", "jobs", "job", "js", "code", "project"}
+        or spec.get("type") == "wasm"
     ):
         return spec  # most commands needn't load the code for files
     from jobd.cli.specs.sent_files import send_files

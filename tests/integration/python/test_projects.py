@@ -8,6 +8,8 @@ import sys
 
 import pytest
 
+from tests.integration.gpu.test_search import REACH
+
 pytestmark = pytest.mark.slow
 
 _TASKS = """\
@@ -33,7 +35,12 @@ def run(node, tmp_path):
         variables = {"PATH": os.environ["PATH"], "HOME": str(tmp_path), "JOBD_DATA": str(node.data)}
         command = [sys.executable, *arguments]
         return subprocess.run(
-            command, cwd=tmp_path / cwd, env=variables, capture_output=True, text=True, check=False
+            command,
+            cwd=tmp_path / cwd,
+            env=variables | REACH | {"UV_PYTHON_DOWNLOADS": "never"},
+            capture_output=True,
+            text=True,
+            check=False,
         )
 
     return run
@@ -69,3 +76,114 @@ def test_jobctl_runs_a_script_with_its_block_its_arguments_and_its_files(run, in
 def test_jobctl_says_that_a_script_is_missing(run):
     done = run({}, "-m", "jobd.cli", "run", "-t", "python", "missing.py")
     assert done.returncode == 64 and "there is no file missing.py" in done.stderr
+
+
+@pytest.mark.parametrize("padding", ["", _PADDING], ids=["small", "large"])
+def test_a_function_brings_its_own_package(run, padding):
+    nested = "@jobd.job\ndef outer(): return gross.submit(1).result()\n"
+    files = {
+        "shop/__init__.py": "",
+        "shop/rates.py": "TAX = 5",
+        "shop/tasks.py": padding + _TASKS.replace('(files=["."])', "") + nested,
+    }
+    done = run(files, "-c", "from shop.tasks import outer; print(outer.submit().result())")
+    assert done.stdout == "6\n", done.stderr
+
+
+def test_an_installed_package_is_preferred_to_the_package_that_came_along(run, index):
+    tasks = "import jobd, greeting\n@jobd.job\ndef is_ours(): return hasattr(greeting, 'OURS')\n"
+    main = f"""from greeting.tasks import is_ours
+for keys in {{}}, dict(dependencies=["greeting"], environment={index}), dict(files=[]):
+    print(is_ours.options(**keys).submit().result())"""
+    done = run({"greeting/__init__.py": "OURS = 1", "greeting/tasks.py": tasks}, "-c", main)
+    assert done.stdout == "True\nFalse\nFalse\n", done.stderr
+
+
+_SHOP = {
+    "pyproject.toml": """
+[project]
+name = "shop"
+version = "1.2"
+requires-python = ">=3.11"
+dependencies = ["fastapi", "httpx", "numpy", "tabulate"]
+""",
+    "src/shop/__init__.py": "",
+    "src/shop/models.py": """
+from decimal import Decimal
+from pydantic import BaseModel
+
+TAX = 1
+
+class Order(BaseModel):
+    net: Decimal
+
+class Invoice(BaseModel):
+    gross: Decimal
+    versions: list[str]
+""",
+    "src/shop/tasks.py": """
+from importlib.metadata import version
+import jobd
+from .models import TAX, Invoice, Order
+
+@jobd.job(project=True)
+def tax() -> int:
+    import numpy
+    return numpy.int32(TAX)
+
+@jobd.job(project=True, cache="1h")
+def bill(order: Order) -> Invoice:
+    gross = order.net + tax.submit().result()
+    return Invoice(gross=gross, versions=[version("shop"), version("tabulate")])
+""",
+    "src/shop/web.py": """
+from fastapi import FastAPI
+from fastapi.testclient import TestClient
+from .models import Invoice, Order
+from .tasks import bill
+
+app = FastAPI()
+
+@app.post("/orders")
+async def order(order: Order) -> str:
+    return (await bill.submit_async(order)).id
+
+@app.get("/invoices/{id}")
+async def invoice(id: str) -> Invoice:
+    return await bill.call(id)
+
+browser = TestClient(app)
+id = browser.post("/orders", json={"net": "1.10"}).json()
+print(browser.get(f"/invoices/{id}").text, bill.call(id).done())
+""",
+    "job.yaml": "{name: tax, type: python, project: ., module: src/shop/tasks.py, function: tax}",
+    "scripts/report.py": "import shop.models, tabulate\nprint(tabulate.__version__)",
+}
+
+
+@pytest.mark.timeout(300)
+def test_a_web_application_runs_its_locked_project_without_listing_anything(run, node, tmp_path):
+    def output(files, *arguments, cwd="."):
+        done = run(files, *arguments, cwd=cwd)
+        assert done.returncode == 0, done.stderr
+        return done.stdout
+
+    def environments():
+        return set(node.data.glob("python/environments/*/*/ready"))
+
+    before = environments()
+    sync = ["sync", "--python", sys.executable, "--no-install-package=numpy"]
+    output(_SHOP, "-m", "uv", *sync, "--upgrade-package=tabulate==0.8.10")
+    (packages,) = tmp_path.glob(".venv/lib/*/site-packages")
+    web = ["-B", "-c", f"import sys; sys.path.insert(1, '{packages}'); import shop.web"]
+    assert output({}, *web, cwd="src") == '{"gross":"2.10","versions":["1.2","0.8.10"]} True\n'
+
+    edited = {"src/shop/models.py": _SHOP["src/shop/models.py"].replace("TAX = 1", "TAX = 2")}
+    assert '"3.10"' in output(edited, *web, cwd="src")
+    output({}, "-m", "jobd.cli", "job", "create", "-f", "job.yaml", "--follow")
+    script = ["-m", "jobd.cli", "run", "-t", "python", "--project", ".", "scripts/report.py"]
+    assert output({}, *script) == "0.8.10\n"
+    assert len(environments() - before) == 1
+
+    stale = run({"pyproject.toml": _SHOP["pyproject.toml"].replace('"httpx", ', "")}, *script)
+    assert "doesn't match pyproject.toml" in stale.stderr and "Run `uv lock`" in stale.stderr

@@ -123,7 +123,7 @@ def test_an_exception_fails_the_attempt_with_its_traceback_and_without_secrets(n
     ("keys", "reason", "detail"),
     [
         ({"code": "def run(:"}, "exit", "SyntaxError: invalid syntax"),
-        ({"code": "import missing"}, "exit", "No module named 'missing'"),
+        ({"code": "import missing"}, "exit", "No module named 'missing'; set `project`"),
         ({"code": "pass", "function": "f"}, "exit", "main.py has no function 'f'"),
         ({"code": "def run(): return {1: 2}"}, "output", "the result has the key 1"),
         ({"code": "import os; os.abort()"}, "signal", "SIGABRT"),

@@ -141,4 +141,4 @@ def test_conversion_is_a_key_of_the_spec_and_of_the_cache():
     assert "convert" in parts_of(None, spec)
     assert _schema_of_spec(spec) == 6  # an older node would pass plain JSON
     with pytest.raises(InvalidSpec, match="set `function`"):
-        job_from_mapping({"type": "python", "code": "pass", "convert": True}, now_ms=0)
+        job_from_mapping({"name": "a", "type": "python", "code": "pass", "convert": True}, now_ms=0)

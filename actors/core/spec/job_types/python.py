@@ -21,6 +21,7 @@ from actors.core.spec.kinds import BOOLEAN, LINE, LINES, Field, list_of, text
 from actors.core.spec.problems import Problems
 from actors.core.supervisor.supervisor_protocol import Launch, Python
 from actors.limits import PYTHON_DEPENDENCIES
+from actors.model.job_files import FileSource
 from actors.model.spec import JobSpec
 
 _OF_COMMANDS: Final = COMMAND.form.keys() - {"cmd", "args", "shell"}
@@ -57,6 +58,12 @@ _FORM: Final = {
         "packages to install, such as `pillow>=11`, besides those in the script block of `code`",
         "[]",
     ),
+    "project": Field(
+        "project",
+        text(r".+", "the path of a folder, such as `.`", most=4096),
+        "a local folder with `uv.lock` or `requirements.txt`; a client sends its code as `files`, "
+        "and its packages as `dependencies`",
+    ),
     "python": Field(
         "python",
         text(r".+", 'a version such as "3.12"', most=128),
@@ -90,6 +97,8 @@ def _normalize(written: Values, values: Values, problems: Problems) -> None:
             problems.add(("environment", PRELOAD), str(error))
     if written.get("convert") is True and not written.get("function"):
         problems.add(("convert",), "a script has no annotations to convert by; set `function`")
+    if project := values.pop("project", None):  # a node refuses an unsent path
+        values["files"] = (*(values.get("files") or ()), FileSource(source=project))
     if not problems.clean("code", "dependencies", "python"):
         return
     own, key = values["backend"], "code"

@@ -33,6 +33,7 @@ _SOURCES: Final = (
     "actors/core/security/secret_forms.py",
     "actors/folders/__init__.py",
     "actors/folders/removing.py",
+    "actors/folders/uv_program.py",
     "jobd/__init__.py",
     "jobd/functions/__init__.py",
     "jobd/functions/failure.py",

@@ -1,0 +1,139 @@
+"""Read the packages that a lock file of uv or a `requirements.txt` asks for.
+
+All functions raise InvalidInput.
+"""
+
+from __future__ import annotations
+
+import logging
+import re
+import subprocess
+import tomllib
+from collections.abc import Iterable, Iterator
+from functools import lru_cache
+from pathlib import Path
+from typing import Any, Final, NamedTuple
+
+from actors.errors import InvalidInput
+from actors.folders.uv_program import find_uv
+
+_log: Final = logging.getLogger("jobd.client")
+_PYPI: Final = "https://pypi.org/simple"
+_EXPORT: Final = (
+    *("export", "--locked", "--no-hashes", "--no-python-downloads", "--color=never"),
+    "--prune=jobd-cluster",  # the node supplies it
+)
+_OPTION: Final = re.compile(r"(--[\w-]+|-\w)?[\s=]*(.*)")
+_HASH: Final = re.compile(r"\s+--hash[=\s]\S+")
+
+
+class Packages(NamedTuple):
+    """Requirements, the folders of local projects, and indexes other than PyPI."""
+
+    requirements: tuple[str, ...]
+    folders: tuple[Path, ...] = ()
+    indexes: tuple[str, ...] = ()
+    default_index: str = ""  # replaces PyPI
+
+
+def refusal(message: str, *, remedy: str = "") -> InvalidInput:
+    """Return an error whose remedy also appears in the traceback of a `submit`."""
+    error = InvalidInput(message, remedy=remedy)
+    if remedy:
+        error.add_note(remedy)
+    return error
+
+
+def read_toml(file: Path) -> dict[str, Any]:
+    """Return the tables of a file."""
+    try:
+        return tomllib.loads(_read(file))
+    except tomllib.TOMLDecodeError as error:
+        raise refusal(f"{file} is not TOML: {error}") from None
+
+
+def locked_packages(lock: Path, owner: Path) -> Packages:
+    """Return the packages that are locked for a `pyproject.toml` or a script."""
+    return _exported(lock, owner, (lock.stat().st_mtime_ns, owner.stat().st_mtime_ns))
+
+
+@lru_cache(maxsize=16)
+def _exported(lock: Path, owner: Path, _version: object) -> Packages:
+    if (uv := find_uv()) is None:
+        raise refusal(f"{lock} can't be read without uv", remedy="Run `pip install uv`.")
+    script = () if owner.name == "pyproject.toml" else (f"--script={owner.name}",)
+    done = subprocess.run(  # noqa: S603
+        (uv, *_EXPORT, *(script or ("--no-dev", "--no-emit-project"))),
+        cwd=owner.parent,
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        encoding="utf-8",
+        errors="replace",
+        check=False,
+    )
+    if done.returncode:
+        cause = " ".join(done.stderr.split("error: ", 1)[-1].split())[:1000]
+        problem = (
+            f"doesn't match {owner.name}" if "--locked" in cause else f"can't be used: {cause}"
+        )
+        command = " ".join(("uv lock", *script))
+        raise refusal(f"{lock} {problem}", remedy=f"Run `{command}` in {owner.parent}.")
+    packages = _packages(_lines(done.stdout, (lock,)), lock)
+    pins = {each.partition(" ")[0] for each in packages.requirements}
+    indexes = {
+        each["source"].get("registry", _PYPI).rstrip("/")
+        for each in read_toml(lock).get("package", ())
+        if f"{each['name']}=={each.get('version')}" in pins
+    }
+    return packages._replace(indexes=tuple(sorted(indexes - {_PYPI})))
+
+
+def listed_packages(file: Path) -> Packages:
+    """Return the packages of a `requirements.txt`, and of the files that it includes."""
+    return _packages(_lines(_read(file), (file,)), file)
+
+
+def _lines(text: str, files: tuple[Path, ...]) -> Iterator[tuple[str, str]]:
+    """Yield the option and the value of each line. `files` is the chain of includes."""
+    text, hashes = _HASH.subn("", text.replace("\\\n", " "))
+    if hashes:
+        _warn_of_hashes(files[-1])
+    for line in text.splitlines():
+        option, value = _OPTION.findall(re.sub(r"(^|\s)#.*", "", line).strip())[0]
+        if option in ("-r", "--requirement"):
+            if (included := (files[-1].parent / value).resolve()) not in files:
+                yield from _lines(_read(included), (*files, included))
+        elif option or value:
+            yield option, value
+
+
+@lru_cache(maxsize=16)
+def _warn_of_hashes(file: Path) -> None:
+    _log.warning("the job gets the versions in %s, but their hashes are not checked", file)
+
+
+def _packages(lines: Iterable[tuple[str, str]], file: Path) -> Packages:
+    requirements, folders, indexes, default_index = [], [], [], ""
+    for option, value in lines:
+        local = file.parent / value.partition(" ;")[0]
+        if option in ("-i", "--index-url"):
+            default_index = value
+        elif option == "--extra-index-url":
+            indexes.append(value)
+        elif not option and not re.match(r"[./]|[\w+]+:", value):
+            requirements.append(value)
+        elif option in ("", "-e", "--editable") and local.is_dir():
+            folders.append(local.resolve())
+        else:
+            raise refusal(
+                f"a node can't install `{f'{option} {value}'.strip()}` from {file}",
+                remedy="Use a package from an index, `NAME @ URL`, or the folder of a project.",
+            )
+    return Packages(tuple(requirements), tuple(folders), tuple(indexes), default_index)
+
+
+def _read(file: Path) -> str:
+    try:
+        return file.read_text("utf-8-sig")
+    except (OSError, UnicodeDecodeError) as error:
+        raise refusal(f"{file} can't be read: {error}") from None

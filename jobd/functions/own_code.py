@@ -1,0 +1,95 @@
+"""Add a function's project, or else its own package, to its spec."""
+
+from __future__ import annotations
+
+import ast
+import logging
+import os
+from collections.abc import Iterator
+from functools import cache, lru_cache
+from pathlib import Path
+from typing import Any, Final
+
+from actors.core.python.variables import OWN_PACKAGE, PROJECT
+from actors.errors import InvalidInput, TooLarge
+from jobd.files.project import code_folder, nearest_project, with_defaults
+from jobd.files.selection import select_folder
+from jobd.functions.clients import blocking_client
+from jobd.functions.source import Source
+
+_log: Final = logging.getLogger("jobd.client")
+
+
+def with_own_code(spec: dict[str, Any], source: Source) -> dict[str, Any]:
+    """Return a spec that brings the code around its module. Raises InvalidInput, TypeError."""
+    spec = dict(spec)
+    project = spec.pop("project", None)
+    if not isinstance(project, bool | str | os.PathLike | None):
+        raise TypeError(f"`project` must be True or the path of a folder, not {project!r}")
+    if project and PROJECT in os.environ and "JOBD_JOB_ID" in os.environ:
+        return with_defaults(spec, _project_of_job(os.environ["JOBD_JOB_ID"]))
+    if project:
+        file = source.root / source.path
+        folder = nearest_project(file) if project is True else (source.root / project).resolve()
+        spec["project"] = str(folder)
+        if code_folder(folder) == source.root:
+            return spec
+    package, _, rest = source.path.partition("/")
+    is_wanted = rest and spec.get("cwd") is None and not _is_chosen(package, spec.get("files"))
+    if is_wanted and _imports(source.code, package) and _can_send(source.root / package):
+        entry = {"source": str(source.root / package), "target": f"{OWN_PACKAGE}/{package}"}
+        return with_defaults(spec, {"files": [entry]})
+    return spec
+
+
+@cache
+def _project_of_job(job_id: str) -> dict[str, Any]:
+    """Return the keys with which a job's children get its project. A job has no lock file."""
+    spec = blocking_client(None).get_job(job_id).spec
+    sent = [each for each in spec.get("files", ()) if each.get("set") and each.get("source")]
+    return {
+        "dependencies": spec["backend"].get("dependencies"),
+        "python": spec["backend"].get("python"),
+        "files": [
+            {key: each[key] for key in ("set", "source", "target") if each.get(key)}
+            for each in sent
+            if each.get("target", "").partition("/")[0] in ("", OWN_PACKAGE)
+        ],
+        "environment": {
+            name: os.environ[name]
+            for name in spec.get("environment", ())
+            if name in os.environ and name.startswith(("UV_", "SSL_CERT_", PROJECT))
+        },
+    }
+
+
+def _is_chosen(package: str, files: Any) -> bool:
+    """Return whether `files` is empty, or already says which parts of a package to send."""
+    if not isinstance(files, list | tuple):
+        return False
+    targets = [str(each.get("target")) for each in files if isinstance(each, dict)]
+    return not files or any(each == "." or Path(each).parts[:1] == (package,) for each in targets)
+
+
+@lru_cache(maxsize=64)
+def _imports(code: str, package: str) -> bool:
+    """Return whether a module imports anything from its own package."""
+    return any(name.partition(".")[0] in ("", package) for name in _imported_names(code))
+
+
+def _imported_names(code: str) -> Iterator[str]:
+    for node in ast.walk(ast.parse(code)):
+        if isinstance(node, ast.ImportFrom):
+            yield "." * node.level + (node.module or "")
+        elif isinstance(node, ast.Import):
+            yield from (alias.name for alias in node.names)
+
+
+@lru_cache(maxsize=64)
+def _can_send(folder: Path) -> bool:
+    """A job may not need its package, so a package that can't be sent is only a warning."""
+    try:
+        return folder.is_dir() and bool(select_folder(folder.resolve()).found)
+    except (InvalidInput, TooLarge) as error:
+        _log.warning("the function's package is not sent: %s. %s", error.message, error.remedy)
+        return False

@@ -1,0 +1,112 @@
+"""A project becomes pins and files. The real uv writes and reads the lock files."""
+
+from __future__ import annotations
+
+import subprocess
+
+import pytest
+
+from actors.core.spec.job import job_from_mapping
+from actors.errors import InvalidInput
+from actors.folders.uv_program import find_uv
+from jobd.cli.specs.module_files import with_module_files
+from jobd.files.project import with_project
+from tests.integration.python.conftest import write_wheel
+
+
+@pytest.fixture
+def write(tmp_path):
+    def write(files):
+        for name, text in files.items():
+            (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+            (tmp_path / name).write_text(text)
+
+    return write
+
+
+@pytest.fixture
+def offline(tmp_path, monkeypatch):
+    """Let uv find only a few local packages, and return the variables for that."""
+    (wheels := tmp_path / "wheels").mkdir()
+    for name, requires in {"one": ["two"], "two": [], "tool": [], "jobd_cluster": ["tool"]}.items():
+        write_wheel(wheels, name, "", requires)
+    variables = {"UV_FIND_LINKS": str(wheels), "UV_OFFLINE": "1", "UV_PYTHON_DOWNLOADS": "never"}
+    for name, value in (variables | {"UV_CACHE_DIR": str(tmp_path / "cache")}).items():
+        monkeypatch.setenv(name, value)
+    return variables
+
+
+def _project(name, *needs):
+    about = f"name = '{name}'\nversion = '1'\nrequires-python = '>=3.11'"
+    return f"[project]\n{about}\ndependencies = {list(needs)}\n"
+
+
+def test_a_workspace_member_brings_its_siblings_but_neither_jobd_nor_tools(
+    tmp_path, write, offline
+):
+    rest = "[tool.uv.sources]\nlib.workspace = true\n[dependency-groups]\ndev = ['tool']"
+    write(
+        {
+            "pyproject.toml": "[tool.uv.workspace]\nmembers = ['app', 'lib']",
+            "app/pyproject.toml": _project("app", "lib", "jobd-cluster") + rest,
+            "lib/pyproject.toml": _project("lib", "one"),
+            "lib/src/lib/__init__.py": "",
+        }
+    )
+    subprocess.run([find_uv(), "lock"], cwd=tmp_path, check=True)
+    job = with_project({"project": "app", "environment": offline}, tmp_path)
+    assert (job["dependencies"], job["python"]) == (["one==1.0", "two==1.0"], ">=3.11")
+    assert [each["source"] for each in job["files"]] == [f"{tmp_path}/lib/src", f"{tmp_path}/app"]
+    with pytest.raises(InvalidInput, match="wheels is local"):  # PyPI may have the same names
+        with_project({"project": "app"}, tmp_path)
+
+
+def test_a_script_gets_the_pins_of_its_lock_file_while_that_matches(tmp_path, write, offline):
+    script = "# /// script\n# requires-python = '>=3.11'\n# dependencies = ['one']\n# ///\n"
+    write({"a.py": script})
+    subprocess.run([find_uv(), "lock", "--script", "a.py"], cwd=tmp_path, check=True)
+    job = {"type": "python", "module": "a.py", "environment": offline}
+    assert with_module_files(job, tmp_path)["dependencies"] == ["one==1.0", "two==1.0"]
+    write({"a.py": script.replace("one", "tool")})
+    with pytest.raises(InvalidInput, match=r"doesn't match a\.py") as raised:
+        with_module_files(job, tmp_path)
+    assert "uv lock --script=a.py" in raised.value.remedy
+
+
+def test_requirements_are_read_with_their_includes_and_indexes(tmp_path, write, caplog):
+    write(
+        {
+            "requirements.txt": "-r more/base.txt\n-e .\none==1 \\\n  --hash=sha256:00  # why\n",
+            "more/base.txt": "--extra-index-url=https://example.com/a\ntwo\n-r ../requirements.txt",
+            ".python-version": "3.12.4\n",
+        }
+    )
+    job = with_project({"project": ".", "dependencies": ["own"]}, tmp_path)
+    assert (job["dependencies"], job["python"]) == (["two", "one==1", "own"], "3.12")
+    assert job["environment"]["UV_INDEX"] == "https://example.com/a"
+    assert job["files"] == [{"source": str(tmp_path), "target": "."}]
+    assert "hashes are not checked" in caplog.text
+
+
+@pytest.mark.parametrize(
+    ("files", "cause"),
+    [
+        ({"pyproject.toml": _project("a")}, "has neither"),
+        ({"pyproject.toml": _project("a"), "uv.lock": "<<<<"}, "can't be used"),
+        ({"requirements.txt": "./a.whl"}, "can't install `./a.whl`"),
+        ({"requirements.txt": "-c pins.txt"}, "can't install `-c pins.txt`"),
+        ({"requirements.txt": "-r gone.txt"}, "gone.txt can't be read"),
+        ({"requirements.txt": "-i https://me:word@example.com"}, "index example.com is local or"),
+    ],
+)
+def test_a_project_that_cannot_travel_is_refused(tmp_path, write, offline, files, cause):
+    write(files)
+    with pytest.raises(InvalidInput, match=cause):
+        with_project({"project": "."}, tmp_path)
+
+
+def test_a_project_that_no_client_has_replaced_is_an_unsent_path():
+    spec = job_from_mapping(
+        {"name": "a", "type": "python", "module": "a.py", "project": "app"}, now_ms=0
+    )
+    assert [(each.source, each.set) for each in spec.files] == [("app", "")]
