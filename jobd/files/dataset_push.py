@@ -1,7 +1,8 @@
 """Push a folder to a node as a dataset.
 
 A scan finds the size and any bad name before anything is sent, and lists the packs in a temporary
-file. Reading, hashing and sending then overlap, and each file is read at most once.
+file. Batches of chunks are then read, hashed and offered ahead of the requests that send them, so
+the network never waits for a hash. Each file is read at most once.
 """
 
 from __future__ import annotations
@@ -27,7 +28,7 @@ from actors.folders.dataset_reading import LocalPack, scan
 from actors.folders.packing import FileChanged
 from jobd.files.cache_files import cache_of, name_for, save
 from jobd.files.digest_cache import SETTLED_NS
-from jobd.files.transfer import Progress, counting, overlapped
+from jobd.files.transfer import Progress, counting, in_any_order, overlapped
 
 Step = Literal["begin_push", "offer_chunks", "push_chunks", "finish_push"]
 # Performs an operation for a node's id, with bytes or JSON as its body. Any thread may call it.
@@ -59,6 +60,10 @@ class _Piece:
     data: bytes = b""
     load: Callable[[], bytes] = bytes
     counted_bytes: int = 0  # for the progress, which leaves out indexes and the listing
+
+    @property
+    def digest(self) -> str:
+        return self.digests[self.number]
 
 
 def push(request: Request, folder: Path, node: str, progress: Progress | None = None) -> Pushed:
@@ -150,21 +155,18 @@ class _Sender:
         self._node = node
         self._scanned = scanned
         self._count = counting(progress, "sending", scanned.size_bytes)
-        self._counting = threading.Lock()
-        self._is_over = False
+        self._reading = threading.Lock()  # several readers would compete for the disk and the GIL
         self._files: list[tuple[str, int, list[str]]] = []  # of the set
         self.sent_bytes = 0
 
     def send_all(self) -> str:
         """Send the chunks that the node lacks, and return the digest of the set."""
         try:
-            self.sent_bytes += sum(overlapped(self._send, _batches(self._pieces())))
+            self._send(self._pieces())
             entries = (FileEntry(path, "file", size, tuple(d)) for path, size, d in self._files)
             summary, chunks = build_listing([MARKER, *entries])
-            listing = (_Piece([""], 0, data) for data in chunks.values())
-            self.sent_bytes += sum(overlapped(self._send, _batches(listing)))
+            self._send(_Piece([""], 0, data) for data in chunks.values())
         finally:
-            self._is_over = True
             self._scanned.save_digests()  # also after Ctrl-C, so that resuming reads less
         return summary.digest
 
@@ -179,39 +181,46 @@ class _Sender:
             for number, start in enumerate(range(0, pack.size_bytes, limits.FILE_CHUNK_BYTES)):
                 load = partial(pack.read, start)
                 size_bytes = min(limits.FILE_CHUNK_BYTES, pack.size_bytes - start)
-                yield _Piece(digests, number, b"" if digests[number] else load(), load, size_bytes)
+                yield _Piece(digests, number, b"", load, size_bytes)
 
-    def _send(self, batch: list[_Piece]) -> int:
-        for piece in batch:
-            if piece.data:
-                piece.digests[piece.number] = digest_of(piece.data)
-        offer = {"digests": [piece.digests[piece.number] for piece in batch]}
-        missing, sent_bytes = set(self._request("offer_chunks", self._node, offer)["missing"]), 0
-        for bundle in bundles(self._chunks(batch, missing)):
-            self._request("push_chunks", self._node, bundle)
-            sent_bytes += len(bundle)
-        return sent_bytes
+    def _send(self, pieces: Iterable[_Piece]) -> None:
+        offered = overlapped(self._offer, _batches(pieces))
+        chunks = (chunk for batch, missing in offered for chunk in self._chunks(batch, missing))
+        self.sent_bytes += sum(in_any_order(self._push, bundles(chunks)))
+
+    def _offer(self, batch: list[_Piece]) -> tuple[list[_Piece], set[str]]:
+        """Complete the digests of a batch, and return it with the digests that the node lacks."""
+        unknown = [piece for piece in batch if not piece.digest]
+        with self._reading:
+            for piece in unknown:
+                piece.data = piece.data or piece.load()
+        for piece in unknown:
+            piece.digests[piece.number] = digest_of(piece.data)
+        offer = {"digests": [piece.digest for piece in batch]}
+        return batch, set(self._request("offer_chunks", self._node, offer)["missing"])
 
     def _chunks(self, batch: list[_Piece], missing: set[str]) -> Iterator[Chunk]:
         for piece in batch:
-            if (digest := piece.digests[piece.number]) in missing:
+            if (digest := piece.digest) in missing:
                 missing.remove(digest)
                 data = piece.data or piece.load()
                 if not piece.data and digest_of(data) != digest:
                     piece.digests[:] = [""] * len(piece.digests)
                     raise FileChanged(f"a file in {self._scanned.folder}")
                 yield digest, data
-            if self._is_over:  # another thread has failed
-                return
-            with self._counting:
-                self._count(piece.counted_bytes)
+            self._count(piece.counted_bytes)
+
+    def _push(self, bundle: bytes) -> int:
+        self._request("push_chunks", self._node, bundle)
+        return len(bundle)
 
 
 def _batches(pieces: Iterable[_Piece]) -> Iterator[list[_Piece]]:
     batch, size_bytes = [], 0
     for piece in pieces:
         batch.append(piece)
-        size_bytes += len(piece.data)
+        if not piece.digest:  # its data will be in memory
+            size_bytes += len(piece.data) + piece.counted_bytes
         if size_bytes >= _BATCH_BYTES or len(batch) == _BATCH_CHUNKS:
             yield batch
             batch, size_bytes = [], 0

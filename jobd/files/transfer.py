@@ -6,6 +6,7 @@ import threading
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Future
+from queue import SimpleQueue
 from typing import Final, Literal, TypeVar
 
 A = TypeVar("A")
@@ -57,3 +58,17 @@ def overlapped(request: Callable[[A], T], arguments: Iterable[A]) -> Iterator[T]
             yield under_way.popleft().result()
     while under_way:
         yield under_way.popleft().result()
+
+
+def in_any_order(request: Callable[[A], T], arguments: Iterable[A]) -> Iterator[T]:
+    """Like `overlapped`, but a slow request doesn't hold up the later requests."""
+    finished: SimpleQueue[Future[T]] = SimpleQueue()
+    under_way = 0
+    for argument in arguments:
+        if under_way == _AT_ONCE:
+            yield finished.get().result()
+        else:
+            under_way += 1
+        in_thread(request, argument).add_done_callback(finished.put)
+    for _ in range(under_way):
+        yield finished.get().result()

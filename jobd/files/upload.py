@@ -11,7 +11,7 @@ from actors.errors import Unavailable
 from actors.folders.packing import FileChanged
 from jobd.files.digest_cache import DigestFile
 from jobd.files.sources import Prepared
-from jobd.files.transfer import Progress, overlapped
+from jobd.files.transfer import Progress, in_any_order
 
 _FRUITLESS_ROUNDS: Final = 5  # after which a node evidently doesn't keep what it is sent
 
@@ -56,8 +56,9 @@ def _send_missing(
     total = packed.summary.size_bytes
     is_data = not any(digest in packed.listing for digest in state["missing"])
     chunks = ((digest, packed.read(digest)) for digest in state["missing"])
+    add = partial(_add, port, packed.summary.digest)
     try:
-        for size_bytes in overlapped(partial(_add, port, packed.summary.digest), bundles(chunks)):
+        for size_bytes in in_any_order(add, bundles(chunks)):
             sent += size_bytes
             if progress is not None and is_data:
                 progress("sending", min(total, total - state["missing_bytes"] + sent), total)

@@ -9,6 +9,8 @@ S2  Pinning, finding the missing chunks and deleting take turns under one lock, 
 S3  A chunk leaves the index before its file is deleted.
 S4  The directory is created on first use, so a node without files has no index.
 S5  Listings are parsed without the lock, so that a large upload delays no other.
+S6  The edges of a temporary name aren't synced by themselves. They are durable once a later chunk
+    is listed. If a power failure loses an edge, `mark` notices any chunk that was swept.
 """
 
 from __future__ import annotations
@@ -255,13 +257,13 @@ class DiskChunks:
 
     def collect(self, name: str, chunks: Sequence[Chunk]) -> None:
         """Store chunks under a pinned temporary name, while their set has no digest yet."""
-        with self._locked() as db, db:
+        with self._locked() as db, index.unsynced_transaction(db):  # S6
             _add_edges(db, name, ((digest, len(data)) for digest, data in chunks))
         self._write(chunks)
 
     def offer(self, name: str, digests: Sequence[str]) -> list[str]:
         """Keep those of these chunks that are here under a pinned name, and return the others."""
-        with self._locked() as db, db:
+        with self._locked() as db, index.unsynced_transaction(db):  # S6
             sizes = {digest: self._size(db, digest) for digest in digests}
             _add_edges(db, name, ((digest, size) for digest, size in sizes.items() if size))
         return [digest for digest, size_bytes in sizes.items() if not size_bytes]
@@ -285,10 +287,21 @@ class DiskChunks:
         for digest, data in new.items():
             if not _is_small(len(data)):
                 self._write_large(digest, data)
+        self._sync_if_due()
+
+    def _sync_if_due(self) -> None:
+        """Sync a full group. Other writers continue meanwhile, until they have filled the next."""
+        groups = self._full_groups()
+        if groups and self._syncing.acquire(blocking=groups > 1):
+            try:
+                if self._full_groups():
+                    self._sync()
+            finally:
+                self._syncing.release()
+
+    def _full_groups(self) -> int:
         with self._lock:
-            is_due = sum(self._unsynced.values()) >= _UNSYNCED_BYTES
-        if is_due:
-            self._sync(only_if_due=True)
+            return sum(self._unsynced.values()) // _UNSYNCED_BYTES
 
     @refusing(_FAILED)
     def _write_large(self, digest: str, data: bytes) -> None:
@@ -309,12 +322,12 @@ class DiskChunks:
         finally:
             partial.unlink(missing_ok=True)
 
-    def _sync(self, *, only_if_due: bool = False) -> None:
+    def _sync(self) -> None:
         """Make the large chunks durable, and list them (S1). After a failure they are missing."""
         with self._syncing:
             with self._lock:
                 group = dict(self._unsynced)
-            if not group or (only_if_due and sum(group.values()) < _UNSYNCED_BYTES):
+            if not group:
                 return
             paths = [chunk_path(self._directory, digest) for digest in group]
             try:

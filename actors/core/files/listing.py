@@ -110,7 +110,8 @@ def check_path(path: str) -> None:
 
 
 def _check_names(path: str) -> None:
-    if max(map(len, path.encode().split(b"/"))) > limits.FILE_NAME_BYTES:
+    raw, most = path.encode(), limits.FILE_NAME_BYTES
+    if len(raw) > most and max(map(len, raw.split(b"/"))) > most:
         raise InvalidInput(
             f"{path!r} has a name that is longer than {limits.FILE_NAME_BYTES} bytes "
             "(FILE_NAME_BYTES)",

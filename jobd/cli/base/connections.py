@@ -211,7 +211,8 @@ class Connections:
         headers: dict[str, str],
     ) -> http.client.HTTPResponse:
         if body and len(body) > _PIECE_BYTES:  # on a slow link, each piece gets the whole timeout
-            pieces = (body[i : i + _PIECE_BYTES] for i in range(0, len(body), _PIECE_BYTES))
+            view = memoryview(body)
+            pieces = (view[i : i + _PIECE_BYTES] for i in range(0, len(body), _PIECE_BYTES))
             length = {"Content-Length": str(len(body))}
             connection.request(method, target, pieces, self.headers | headers | length)
         else:
