@@ -5,6 +5,8 @@ It needs rsync, sshd, ip, iptables and tc.
 The node and sshd run in a network namespace. jobctl logs in with an invite, so both are encrypted.
 JobD's times are those of a whole `jobctl run`: upload, job, collecting and download.
 A dataset's push is compared with plain rsync and one final sync, which is rsync's fastest safe way.
+Both end when the data is durable. JobD then unpacks it, which is reported separately.
+Both ends share this machine's cores, so compare the CPU times with the time of the push.
 """
 
 from __future__ import annotations
@@ -12,19 +14,19 @@ from __future__ import annotations
 import argparse
 import filecmp
 import os
+import resource
 import shlex
-import shutil
 import statistics
 import subprocess
 import sys
 import tempfile
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Final
 
-from tests.bench.processes import rss_mib
+from tests.bench.processes import cpu_s, rss_mib
 from tests.bench.report import Report
 from tests.cluster.namespaces import Namespaces, namespaces
 from tests.integration.node_process import NodeProcess, until
@@ -45,10 +47,14 @@ class Machines:
         """Run jobctl on the laptop, and return its seconds and its highest memory in MiB."""
         began = time.perf_counter()
         command = [sys.executable, "-m", "jobd.cli", *arguments]
+        peak_mib = 0.0  # `ru_maxrss` would start at the peak of this process
         with subprocess.Popen(command, cwd=folder, env=self.environment) as process:
-            _, status, usage = os.wait4(process.pid, 0)
-        assert status == 0, arguments
-        return time.perf_counter() - began, usage.ru_maxrss / 1024
+            while process.poll() is None:
+                with suppress(KeyError):  # it has just exited
+                    _, peak_mib = rss_mib(process.pid)
+                time.sleep(0.02)
+        assert process.returncode == 0, arguments
+        return time.perf_counter() - began, peak_mib
 
     def rsync(self, source: str, target: str, flags: str = "--fsync") -> float:
         """Run rsync on the laptop, and return its seconds."""
@@ -166,7 +172,10 @@ def dataset(report: Report, both: Machines, count: int, file_bytes: int) -> tupl
     both.rsync(f"{folder}/", f"{both.host}:{remote}", "--whole-file")
     os.sync()
     rsync_s = time.perf_counter() - began
+    Path(f"/proc/{both.node.pid}/clear_refs").write_text("5")  # forgets the peak of its memory
+    before = _cpu_times(both)
     push_s, jobctl_mib = both.jobctl(folder, "dataset", "push", name, ".")
+    jobctl_s, node_s = (b - a for a, b in zip(before, _cpu_times(both), strict=True))
     first_s, _ = _start_and_end(both, "--dataset", name)
     pairs = [(_start_and_end(both, "--dataset", name), _start_and_end(both)) for _ in range(3)]
     start_s, end_s = (statistics.median(a[i] - b[i] for a, b in pairs) for i in (0, 1))
@@ -175,16 +184,24 @@ def dataset(report: Report, both: Machines, count: int, file_bytes: int) -> tupl
         ("rsync", rsync_s, "s", None),
         ("push", push_s, "s", None),
         ("push / rsync", push_s / rsync_s, "x", 1.2),
+        ("CPU time of jobctl", jobctl_s, "s", None),
+        ("CPU time of the node", node_s, "s", None),
         ("first start, which waits for unpacking", first_s, "s", None),
+        ("push and first start / rsync", (push_s + first_s) / rsync_s, "x", None),
         ("delay of a later start", start_s, "s", 1),
         ("delay of that command's end", end_s, "s", None),
         ("peak of jobctl", jobctl_mib, "MiB", None),
         ("peak of the node", node_mib, "MiB", None),
     ):
         report.add(f"{count:,} x {file_bytes // 1024:,} KiB: {label}", value, unit, at_most=most)
-    for each in (folder, remote):
-        shutil.rmtree(each)
+    # Nothing is deleted yet: after many deletions, ext4 creates files slowly for a while.
     return push_s, jobctl_mib, node_mib
+
+
+def _cpu_times(both: Machines) -> tuple[float, float]:
+    """Return the CPU seconds of the laptop's finished commands, and those of the node."""
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime, cpu_s([both.node.pid])
 
 
 def _start_and_end(both: Machines, *flags: str) -> tuple[float, float]:
