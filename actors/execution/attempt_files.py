@@ -169,4 +169,10 @@ class AttemptFiles:
         """Delete the directory, unless it is marked or has artifacts that no result has."""
         may_have_run = self.may_have_run is not False
         stays = may_have_run and is_uncollected(self._view, self._attempt, self._spec, exit_)
-        return self._ask("discard", partial(self._workspaces.discard, self._attempt, stays))
+
+        async def discard(files: NodeFiles) -> None:
+            if exit_ is not None and exit_.reason == "spawn":
+                await self._workspaces.leave_datasets(self._attempt, self._spec)
+            await self._workspaces.discard(self._attempt, stays, files)
+
+        return self._ask("discard", discard)

@@ -12,15 +12,24 @@ import msgspec
 from actors import addresses
 from actors.core.store.view import Change, View
 from actors.errors import JobdError
-from actors.execution.trees import Trees
+from actors.execution.trees import Trees, TreeWait
 from actors.files.messages import RunFileTask
 from actors.model import keys
 from actors.model.job_files import FileSource
-from actors.runtime import After, Context, Effect, Effects, Tell, handles
+from actors.runtime import After, Context, Effect, Effects, Reply, Tell, handles
 from actors.store.store_actor import StoreActor
 
 _log: Final = logging.getLogger(__name__)
 _SWEEP_EVERY_S: Final = 600.0
+
+
+class FindTreeWait(msgspec.Struct, frozen=True):
+    """Answered with a TreeWait if a job waits for a dataset on this node, or else with None."""
+
+    job_id: str
+
+
+TREE_TYPES: Final = (FindTreeWait, TreeWait)
 
 
 class _Sweep(msgspec.Struct, frozen=True):
@@ -54,6 +63,11 @@ class TreeKeeper(StoreActor):
     def decide(self) -> Effects:
         """Do nothing, because trees have no records."""
         return None
+
+    @handles(FindTreeWait)
+    def find_wait(self, message: FindTreeWait, context: Context) -> Effects:
+        """Say which dataset a job is waiting for."""
+        return [Reply(context.reply, self._trees.wait_of(message.job_id))]
 
     @handles(_Sweep)
     def sweep(self, message: _Sweep, context: Context) -> Effects:

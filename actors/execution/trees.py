@@ -15,9 +15,12 @@ import asyncio
 import logging
 from collections.abc import Callable
 from functools import partial
+from itertools import count
 from pathlib import Path
 from typing import Final, TypeVar
 from weakref import WeakValueDictionary
+
+import msgspec
 
 from actors.core.files.datasets import check_held, dataset_of
 from actors.core.files.listing import read_listing
@@ -35,6 +38,13 @@ T = TypeVar("T")
 _log: Final = logging.getLogger(__name__)
 
 
+class TreeWait(msgspec.Struct, frozen=True):
+    """An attempt waits for a dataset. Without a `percent` of unpacking, it waits for a scan."""
+
+    dataset: str
+    percent: int | None
+
+
 class Trees:
     """One per node. It is also the `DiskUser` of the trees."""
 
@@ -44,6 +54,8 @@ class Trees:
         self._node = node
         self._files = files
         self._locks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
+        self._waiting: dict[str, FileSource] = {}  # by attempt
+        self._percent: dict[str, int] = {}  # of the trees that are being unpacked
 
     def _lock(self, digest: str) -> asyncio.Lock:
         """Return the lock for creating and deleting a tree, and for changing its notes."""
@@ -60,10 +72,22 @@ class Trees:
     async def enter(self, attempt: str, source: FileSource, *, may_write: bool) -> None:
         """Make a dataset ready for an attempt. Raises NotFound, Corrupt, ReadOnly, InvalidInput."""
         check_held(self._view, source.dataset, source.set)
-        if not source.copy:
+        if source.copy:
+            return
+        self._waiting[attempt] = source
+        try:
             async with self._lock(source.set):
                 await self._make_ready(source)
                 await self._files.threads.run(self.store.enter, source.set, attempt, may_write)
+        finally:
+            del self._waiting[attempt]
+
+    def wait_of(self, job_id: str) -> TreeWait | None:
+        """Return the longest wait of a job's attempts for a tree."""
+        for attempt, source in self._waiting.items():
+            if attempt.startswith(keys.attempts_of(job_id)):
+                return TreeWait(source.dataset, self._percent.get(source.set))
+        return None
 
     async def unpack(self, source: FileSource) -> None:
         """Unpack a dataset before any job needs it. Raises as `enter` does."""
@@ -80,9 +104,13 @@ class Trees:
                 await threads.run(self.store.forget, digest, ended)
                 return
             _log.warning("the dataset %s was changed, so it is unpacked again", source.dataset)
-        await self._long(self.store.delete, digest)
-        await self.sweep()
-        await threads.run_long("disk", partial(self._write, source, None))
+        self._percent[digest] = 0
+        try:
+            await self._long(self.store.delete, digest)
+            await self.sweep()
+            await threads.run_long("disk", partial(self._write, source, None))
+        finally:
+            del self._percent[digest]
 
     def place(self, source: FileSource, top: Path, worker: Worker) -> None:
         """Put a dataset into a working directory. It blocks, and raises as `enter` does."""
@@ -99,11 +127,16 @@ class Trees:
             worker.check()
             return files.store.read(chunk)
 
+        def read_and_count(chunk: str) -> bytes:
+            self._percent[source.set] = 100 * next(done) // chunks
+            return read(chunk)
+
         try:
             entries = read_listing(source.set, read)
+            done, chunks = count(), sum(len(entry.chunks) for entry in entries)
             worker.call(files.holdings.spare_disk(sum(entry.size_bytes for entry in entries)))
             if top is None:
-                self.store.build(source.set, entries, read, worker.check)
+                self.store.build(source.set, entries, read_and_count, worker.check)
             else:
                 self.store.copy(entries, read, top, source.folder)
         except (Corrupt, NotFound):
@@ -114,6 +147,14 @@ class Trees:
             ) from None
 
     # -- after an attempt
+
+    async def leave_unused(self, attempt: str, digest: str) -> None:
+        """Note that an attempt never had a process, so that the next start needs no scan (T3)."""
+        if (tree := await self._find(digest)) is not None and attempt in tree.unchecked:
+            async with self._lock(digest):
+                if (tree := await self._find(digest)) is not None:
+                    unused = tree.unchecked & {attempt}
+                    await self._files.threads.run(self.store.clear, digest, unused)
 
     async def was_changed(self, attempt: str, digest: str) -> bool:
         """Return whether a tree has changed since an attempt got it, and if so delete it (T2)."""

@@ -216,6 +216,12 @@ class Workspaces:
                 return f"the dataset {source.dataset} could not be checked: {_final_cause(error)}"
         return ""
 
+    async def leave_datasets(self, attempt: str, spec: JobSpec) -> None:
+        """Note that an attempt could not be started, and so has not touched its datasets."""
+        for source in spec.datasets:
+            with suppress(JobdError):  # the next start then scans the dataset
+                await self._trees.leave_unused(attempt, source.set)
+
     async def collect(
         self,
         attempt: str,

@@ -10,6 +10,7 @@ from actors.folders.archives import pack_tar
 from tests.cluster.cluster import running
 from tests.cluster.files import VERIFY, download, hidden_worker, make_files, upload
 from tests.integration.doors.conftest import Laptop
+from tests.integration.job_files.unpacking import stalled_unpacking, waits_of
 from tests.integration.node_process import Refused, until
 
 pytestmark = pytest.mark.slow
@@ -103,6 +104,11 @@ def test_a_dataset_reaches_a_hidden_worker_that_crashes_and_its_jobs_follow_it(c
         assert pushing.returncode == 0
         spec = {"shell": f"cd photos && {VERIFY}", "files": [{"dataset": "photos"}]}
         assert succeeded(voter, voter.submit(**spec, tasks=3))
+        chunk = next(c for c in pc.data.glob("files/chunks/*/*") if c.suffix != ".part")
+        with stalled_unpacking(pc, chunk):
+            waiting = voter.submit(shell="true", files=spec["files"])
+            until(lambda: "node trainer is unpacking" in str(waits_of(voter, waiting)))
+        assert succeeded(voter, waiting)
         pinned = voter.submit(**spec, placement={"node": "n1"})
         assert b"doesn't have the dataset photos" in laptop("job", "why", pinned).out
         assert laptop("dataset", "download", "photos").code == 0

@@ -14,6 +14,8 @@ from actors.core.files.references import holders_of
 from actors.core.store.level import is_about_to_rise, not_yet
 from actors.core.store.txn import Txn
 from actors.errors import JobdError, NodeUnreachable, NotFound, ReadOnly, TooLarge, Unavailable
+from actors.execution.tree_keeper import FindTreeWait
+from actors.execution.trees import TreeWait
 from actors.files.pushes import BeginPush, CheckPush, EndPush, PushChecked, PushStep
 from actors.model import keys
 from actors.model.codec import encode
@@ -21,7 +23,7 @@ from actors.model.dataset import Dataset
 from actors.model.job_files import JobResult
 from actors.runtime import LoopHost
 from actors.store.forwarding import at_node
-from jobd.api.gateway.peer_reader import AWAY
+from jobd.api.gateway.peer_reader import AWAY, READ_S
 from jobd.api.gateway.repeats import Repeats
 
 _STEP_S: Final = 120.0  # a slow link may have other bundles ahead
@@ -65,7 +67,7 @@ class Datasets:
 
     async def ask(self, node: str, step: PushStep) -> Any:
         """Have a node take one step of a push. Raises its error, NodeUnreachable."""
-        address = addresses.FILES if node == self._peers.node else at_node(node, addresses.FILES)
+        address = self._at(node, addresses.FILES)
         name = name_of(self._state, node)
         try:
             async with self._relayed.setdefault(node, asyncio.Semaphore(limits.DATASET_BUNDLES)):
@@ -85,6 +87,25 @@ class Datasets:
         if isinstance(away, NodeUnreachable):
             away.node = node
         raise away
+
+    def _at(self, node: str, address: str) -> str:
+        return address if node == self._peers.node else at_node(node, address)
+
+    async def waits_of(self, job_id: str) -> dict[str, TreeWait]:
+        """Return a job's wait for a dataset on each node. Unreachable nodes are left out."""
+
+        async def ask(node: str) -> Any:
+            with suppress(*AWAY):
+                address = self._at(node, addresses.TREES)
+                return await self._host.ask(address, FindTreeWait(job_id), timeout_s=READ_S)
+
+        spec = self._state.get(keys.spec(job_id))
+        if spec is None or not spec.noun.datasets:
+            return {}
+        running = {entry.noun.node for _, entry in self._state.scan(keys.attempts_of(job_id))}
+        nodes = sorted(running & {self._peers.node, *self._peers.reachable()})
+        waits = await asyncio.gather(*map(ask, nodes))
+        return {node: wait for node, wait in zip(nodes, waits, strict=True) if wait is not None}
 
     async def name_result(self, name: str, result: JobResult) -> Dataset:
         """Create or replace a dataset with the artifacts of a job. Raises Conflict, NotFound."""

@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from actors.core.cluster.heartbeat import DISK_LOW, ENGINE_AWAY
+from actors.core.cluster.node_names import name_of
 from actors.core.job import output_of, text_of_output
 from actors.core.placement import ENGINE_DISK_FULL
 from actors.core.scheduling.explain import explain
@@ -76,7 +77,20 @@ async def explain_job(call: Call[ReadQuery, None]) -> Reply:
     found["home"] = gateway.cluster.home_of(keys.job(job_id))
     if found["state"] == "running":
         found["reasons"] += await _waiting_in_pool(gateway, job_id)
+        found["reasons"] += await _waiting_for_datasets(gateway, job_id)
     return Reply(found)
+
+
+async def _waiting_for_datasets(gateway: Gateway, job_id: str) -> list[dict[str, Any]]:
+    """The datasets that nodes have to unpack or check before they can start the job."""
+    reasons = []
+    for node, wait in (await gateway.datasets.waits_of(job_id)).items():
+        work = f"unpacking the dataset {wait.dataset} ({wait.percent}%); later jobs will reuse it"
+        if wait.percent is None:
+            work = f"checking that the dataset {wait.dataset} is unchanged"
+        text = f"node {name_of(gateway.view, node)} is {work}"
+        reasons.append({"code": "unpacking", "message": text, "node": node})
+    return reasons
 
 
 async def _waiting_in_pool(gateway: Gateway, job_id: str) -> list[dict[str, Any]]:

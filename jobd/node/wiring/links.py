@@ -22,6 +22,7 @@ from actors.core.topic.requests import REQUEST_TYPES
 from actors.core.tunnel import TUNNEL_TYPES
 from actors.errors import Forbidden
 from actors.execution.folder_keeper import FOLDER_TYPES
+from actors.execution.tree_keeper import TREE_TYPES
 from actors.files.messages import FILE_TYPES
 from actors.files.pushes import PUSH_TYPES
 from actors.model import keys
@@ -55,6 +56,7 @@ NODE_TYPES: Final = (
     *PEER_TYPES,
     *REQUEST_TYPES,
     *SNAPSHOT_TYPES,
+    *TREE_TYPES,
     *TUNNEL_TYPES,
 )
 _REMOVED: Final = (

@@ -4,9 +4,11 @@ import json
 
 import pytest
 
+from actors.core.files.listing import digest_of
 from jobd.client import Client
 from tests.integration.doors.conftest import Laptop
 from tests.integration.job_files.conftest import succeeded, upload
+from tests.integration.job_files.unpacking import stalled_unpacking, waits_of
 from tests.integration.node_process import Refused, until
 
 WORDS = [{"dataset": "words"}]
@@ -86,6 +88,26 @@ def test_all_steps_and_reruns_of_a_run_see_the_same_contents(node, client, push,
     assert client.runs.wait(run_id).state == "succeeded"
     again = node.call("POST", f"/runs/{run_id}/rerun", {"from": "start"})["run_id"]
     assert client.runs.wait(again).state == "succeeded"
+
+
+def test_a_job_explains_that_it_waits_for_unpacking(node, push, tmp_path):
+    push(text := "word" * 50_000)
+    succeeded(node, node.submit(shell="true", files=WORDS))
+    (chunk,) = node.data.glob(f"files/chunks/*/{digest_of(text.encode())}")
+    with stalled_unpacking(node, chunk):
+        job_id = node.submit(shell=pause(tmp_path), files=WORDS)
+        until(lambda: "is unpacking the dataset words (50%)" in str(waits_of(node, job_id)))
+    until((tmp_path / "started").exists)
+    assert waits_of(node, job_id) == []
+    (tmp_path / "go").touch()
+    succeeded(node, job_id)
+
+
+def test_a_mistyped_command_leaves_no_scan_for_the_next_start(node, push):
+    users = node.data / "trees" / push("untouched").set / "users"
+    assert node.ended(node.submit(cmd="no-such-program", files=WORDS))["reason"] == "spawn"
+    until(lambda: not list(users.glob("*.unchecked")))
+    assert list(users.iterdir())
 
 
 def test_a_schedule_gets_the_latest_contents(node, client, push):
