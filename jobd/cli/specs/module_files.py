@@ -15,7 +15,8 @@ from pathlib import Path
 from typing import Any, Final
 
 from actors.core.supervisor.module_names import names_of
-from jobd.cli.base.failure import USAGE, Failure
+from actors.errors import InvalidInput
+from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure
 from jobd.cli.specs.bundle import bundled, first_package
 from jobd.files.large_module import without_large_code
 
@@ -80,10 +81,13 @@ def module_files(file: Path) -> dict[str, Any]:
 
 
 def python_spec(spec: dict[str, Any], file: Path) -> dict[str, Any]:
-    """Return the spec to send for the `code` of a Python file. Raises InvalidInput."""
+    """Return the spec to send for the `code` of a Python file. Raises Failure."""
     from jobd.files.project import with_script_lock
 
-    return without_large_code(with_script_lock(spec, file), file)
+    try:
+        return without_large_code(with_script_lock(spec, file), file)
+    except InvalidInput as error:
+        raise Failure(error.message, remedy=error.remedy, exit_code=INVALID_SPEC) from None
 
 
 def python_file(given: str, file: Path) -> dict[str, Any]:

@@ -77,7 +77,7 @@ def test_annotations_convert_the_values_of_calls_and_maps(on, client):
 def test_an_argument_that_does_not_fit_fails_once(client):
     spec = jobd.job(kind_of, retry={"max_attempts": 3}).spec() | {"input": {"day": "soon"}}
     job = client.submit(spec, wait=True)
-    assert (job.reason, len(client.attempts(job))) == ("input", 1)
+    assert (job.reason, len(list(client.attempts(job)))) == ("input", 1)
     assert "the argument day doesn't fit datetime.date" in job.detail
 
 

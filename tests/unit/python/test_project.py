@@ -9,6 +9,7 @@ import pytest
 from actors.core.spec.job import job_from_mapping
 from actors.errors import InvalidInput
 from actors.folders.uv_program import find_uv
+from jobd.cli.base.failure import Failure
 from jobd.cli.specs.module_files import with_module_files
 from jobd.files.project import with_project
 from tests.integration.python.conftest import write_wheel
@@ -68,7 +69,7 @@ def test_a_script_gets_the_pins_of_its_lock_file_while_that_matches(tmp_path, wr
     job = {"type": "python", "module": "a.py", "environment": offline}
     assert with_module_files(job, tmp_path)["dependencies"] == ["one==1.0", "two==1.0"]
     write({"a.py": script.replace("one", "tool")})
-    with pytest.raises(InvalidInput, match=r"doesn't match a\.py") as raised:
+    with pytest.raises(Failure, match=r"doesn't match a\.py") as raised:
         with_module_files(job, tmp_path)
     assert "uv lock --script=a.py" in raised.value.remedy
 
