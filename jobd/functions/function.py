@@ -7,7 +7,6 @@ import types
 from collections.abc import Callable, Coroutine, Generator, Iterable
 from typing import TYPE_CHECKING, Any, Generic, Literal, ParamSpec, Protocol, TypeVar, overload
 
-from actors.core.python.durable import refuse, running
 from actors.core.python.loading import loading
 from jobd.functions.loaded import LoadedModule
 
@@ -121,6 +120,8 @@ class JobFunction(Generic[P, R, Returned]):
         `Client.submit`.
         """
         definition = self._definition
+        from actors.core.python.durable import running
+
         if running.attempt is not None:
             from jobd.functions.durable import calls_of
 
@@ -170,6 +171,8 @@ class JobFunction(Generic[P, R, Returned]):
         `ordered=False`, the results come as they finish.
         """
         definition = self._definition
+        from actors.core.python.durable import refuse, running
+
         if running.attempt is not None:
             refuse("map", "call it from a child")
         if self._keys.get("durable"):
