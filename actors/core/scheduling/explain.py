@@ -156,8 +156,8 @@ def _cache(spec: JobSpec) -> Iterable[dict[str, Any]]:
 
 def _suspended(view: View, work: Work) -> dict[str, Any]:
     if child := awaited_child(view, work):
-        return _reason("child", work.job.detail, job=child)
-    return _reason("sleep", work.job.detail, due_ms=work.job.due_ms)
+        return _reason("child", f"the function continues when job {child} has finished", job=child)
+    return _reason("sleep", "the function continues when its sleep ends", due_ms=work.job.due_ms)
 
 
 def _until(work: Work, due_ms: int) -> dict[str, Any]:
