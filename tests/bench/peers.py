@@ -82,6 +82,20 @@ def _worker(python: str, name: str, socket: str, workers: int) -> list[str]:
 
 
 @contextmanager
+def worker(peer: Peer, log: Path, processes: int) -> Iterator[int]:
+    """Run a worker for a peer's queue, and yield its process id."""
+    command = _worker(peer.python, peer.name, peer.socket, processes)
+    with log.open("wb") as file:
+        process = subprocess.Popen(
+            command, env=peer.environment(), cwd=log.parent, stdout=file, stderr=file
+        )
+    try:
+        yield process.pid
+    finally:
+        _end(process)
+
+
+@contextmanager
 def peers(
     directory: Path,
     workers: int,
@@ -97,13 +111,8 @@ def peers(
                 place = directory / f"{name}-{durability}"
                 socket, redis = stack.enter_context(redis_server(place, durability))
                 peer = Peer(name, python, socket, (redis,))
-                command = _worker(python, name, socket, workers)
-                log = stack.enter_context((place / "worker.log").open("wb"))
-                process = subprocess.Popen(
-                    command, env=peer.environment(), cwd=place, stdout=log, stderr=log
-                )
-                stack.callback(_end, process)
-                peer = peer._replace(pids=(redis, process.pid))
+                pid = stack.enter_context(worker(peer, place / "worker.log", workers))
+                peer = peer._replace(pids=(redis, pid))
                 peer.run(2 * workers)  # every worker has begun
                 found[f"{name}, redis {durability}"] = peer
         yield found
