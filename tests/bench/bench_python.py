@@ -1,6 +1,6 @@
 """Python functions as durable jobs, beside Celery over a Redis that syncs every write.
 
-Run: scripts/bench python [PART...]; parts: calls map latency memory. Both systems have 8 workers,
+Run: scripts/bench python [PART...]; `--help` lists the parts. Both systems have 8 workers,
 and 16 threads submit the single calls. Compared rounds alternate, and medians are given. CPU time
 is that of the servers and the workers, without the submitter.
 """
@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from tests.bench import bench_jobs
+from tests.bench.durable_functions import durable
 from tests.bench.load import drained
 from tests.bench.no_op import no_op
 from tests.bench.peers import Peer, missing, peers
@@ -113,7 +114,7 @@ def memory(bench: Bench) -> None:
 
 def main() -> None:
     """Measure the parts that are asked for, all by default."""
-    parts = {"memory": memory, "calls": calls, "map": map_, "latency": latency}
+    parts = {"memory": memory, "calls": calls, "map": map_, "latency": latency, "durable": durable}
     parser = argparse.ArgumentParser(prog="scripts/bench python", description=__doc__)
     parser.add_argument("parts", nargs="*", metavar="PART", help=f"of {', '.join(parts)}")
     parser.add_argument("--calls", type=int, default=1000, help="single calls in each round")

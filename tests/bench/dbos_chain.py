@@ -1,0 +1,40 @@
+"""Run in DBOS's environment: time a chain for each line of input, such as `children 40`.
+
+Without a Conductor key and without OTLP, DBOS connects only to the database in the argument.
+"""
+
+from __future__ import annotations
+
+import sys
+import time
+
+from dbos import DBOS
+
+
+@DBOS.workflow()
+def _child(value: int) -> int:
+    return value + 1
+
+
+@DBOS.step()
+def _step(value: int) -> int:
+    return value + 1
+
+
+@DBOS.workflow()
+def _chain(kind: str, length: int) -> int:
+    value = 0
+    for _ in range(length):
+        value = _step(value) if kind == "steps" else DBOS.start_workflow(_child, value).get_result()
+    return value
+
+
+if __name__ == "__main__":
+    quiet = {"enable_otlp": False, "log_level": "ERROR"}
+    DBOS(config={"name": "bench", "system_database_url": sys.argv[1], **quiet})
+    DBOS.launch()
+    for kind, length in map(str.split, sys.stdin):
+        began = time.perf_counter()
+        assert _chain(kind, int(length)) == int(length)
+        print(time.perf_counter() - began, flush=True)
+    DBOS.destroy()
