@@ -104,3 +104,15 @@ def chain(folder: str, length: int) -> int:
     for i in range(length):
         value = step.submit(folder, f"{os.environ['JOBD_JOB_ID']}/{i}", value).result()
     return value
+
+
+@jobd.job(durable=True)
+def stranded(note: str) -> int:
+    """Submit a child to its own node, and stay on that node until it is lost."""
+    node = os.environ["JOBD_NODE"]
+    large = echo.options(placement={"node": node}).submit("x", 200_000)
+    if not Path(note).read_text():
+        Path(note).write_text(f"{node} {large.id}")
+        time.sleep(120)
+    jobd.sleep("1100ms")
+    return len(large.result()) + tree.submit(0).result()

@@ -12,10 +12,11 @@ from actors.model import keys
 from actors.model.codec import SCHEMA, decode, encode
 from actors.model.job import Job
 from actors.model.level import Level
-from tests.integration.node_process import Refused
+from tests.integration.node_process import Refused, until
 from tests.unit.limits.node import JOB
 from tests.unit.limits.test_kept import DAY_S
 from tests.unit.limits.test_kept_cache import OUTPUT, TEXT
+from tests.unit.limits.test_kept_files import leave
 
 DURABLE = {"name": "f", "type": "python", "code": "pass", "function": "f", "durable": True}
 
@@ -91,6 +92,14 @@ def test_a_child_and_its_large_output_stay_until_the_parent_finishes(node, paren
     assert [call["state"] for call in parent.get("/calls")["items"]] == [None, "succeeded"]
     node.pass_time(14 * DAY_S)
     assert not node.stored("job") + node.stored("call") + node.stored("content")
+
+
+def test_the_artifacts_of_a_child_stay_until_the_parent_finishes(node, parent) -> None:
+    leave(node, parent.call(1, JOB | {"artifacts": {"paths": ["out"], "keep": "1h"}})["job"])
+    node.pass_time(DAY_S)
+    assert node.stored("result")
+    parent.end(Ending("succeeded", "exit"))
+    until(lambda: node.pass_time(DAY_S) or not node.stored("result"))
 
 
 def test_only_the_running_attempt_makes_calls(node, parent) -> None:
