@@ -101,15 +101,19 @@ def accept(
     fine, hour = buckets.buckets_of(job_id)
     checks: tuple[Check, ...] = (absent(job_key), absent(fine), absent(hour), *held.checks)
     ops: tuple[Op, ...] = (put(keys.spec(job_id), spec), *held.ops)
+    for use in idempotency:
+        check, op = _idempotent(view, use, job_id, body_hash, now_ms)
+        checks, ops = (*checks, check), (*ops, op)
+    return Txn(checks, (*ops, put(job_key, record)), _events(job_id, spec, record), now_ms=now_ms)
+
+
+def _events(job_id: str, spec: JobSpec, record: Job) -> Events:
     events: Events = (
         () if spec.batch else (event("job", "submitted", job_id, record, state=record.state),)
     )
     if record.state == "succeeded":
         events += (event("job", "completed", job_id, record, reason=CACHED, attempt=0),)
-    for use in idempotency:
-        check, op = _idempotent(view, use, job_id, body_hash, now_ms)
-        checks, ops = (*checks, check), (*ops, op)
-    return Txn(checks, (*ops, put(job_key, record)), events, now_ms=now_ms)
+    return events
 
 
 def _through_cache(

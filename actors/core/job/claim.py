@@ -97,9 +97,8 @@ def claim(
     owned = tuple([key for key, permit in taken.items() if not permit.per_ms])
     held = Attempt(node, slot, supervisor, now_ms, owned, gpus, pool, port)
     ops = [put(work.key, record), put(attempt, held)]
-    for key, permit in taken.items():
-        checks.append(absent(key))
-        ops.append(put(key, permit))
+    checks += map(absent, taken)
+    ops += [put(key, permit) for key, permit in taken.items()]
     events = () if work.spec.batch else (work.event("started", attempt=n, node=node),)
     return Txn(tuple(checks), tuple(ops), events, now_ms)
 
