@@ -18,7 +18,6 @@ from actors.errors import InvalidInput
 from actors.folders.uv_program import find_uv
 
 _log: Final = logging.getLogger("jobd.client")
-_PYPI: Final = "https://pypi.org/simple"
 _EXPORT: Final = (
     *("export", "--locked", "--no-hashes", "--no-python-downloads", "--color=never"),
     "--prune=jobd-cluster",  # the node supplies it
@@ -28,12 +27,12 @@ _HASH: Final = re.compile(r"\s+--hash[=\s]\S+")
 
 
 class Packages(NamedTuple):
-    """Requirements, the folders of local projects, and indexes other than PyPI."""
+    """Requirements, the folders of local projects, and the indexes that have the packages."""
 
     requirements: tuple[str, ...]
     folders: tuple[Path, ...] = ()
-    indexes: tuple[str, ...] = ()
-    default_index: str = ""  # replaces PyPI
+    indexes: tuple[str, ...] = ()  # each is a URL or NAME=URL; they are searched first
+    default_indexes: tuple[str, ...] = ()
 
 
 def refusal(message: str, *, remedy: str = "") -> InvalidInput:
@@ -80,12 +79,25 @@ def _exported(lock: Path, owner: Path, _version: object) -> Packages:
         raise refusal(f"{lock} {problem}", remedy=f"Run `{command}` in {owner.parent}.")
     packages = _packages(_lines(done.stdout, (lock,)), lock)
     pins = {each.partition(" ")[0] for each in packages.requirements}
-    indexes = {
-        each["source"].get("registry", _PYPI).rstrip("/")
+    used = {
+        each["source"]["registry"].rstrip("/")
         for each in read_toml(lock).get("package", ())
-        if f"{each['name']}=={each.get('version')}" in pins
+        if f"{each['name']}=={each.get('version')}" in pins and "registry" in each["source"]
     }
-    return packages._replace(indexes=tuple(sorted(indexes - {_PYPI})))
+    declared = {} if script else dict(_declared_indexes(owner, lock.with_name(owner.name)))
+    return packages._replace(
+        indexes=tuple(named for url, named in declared.items() if url in used),
+        default_indexes=tuple(sorted(used - declared.keys())),
+    )
+
+
+def _declared_indexes(*projects: Path) -> Iterator[tuple[str, str]]:
+    """Yield each URL, and the URL with the name that selects uv's variables for credentials."""
+    for file in projects:
+        for index in read_toml(file).get("tool", {}).get("uv", {}).get("index", ()):
+            if not index.get("default"):
+                url = index.get("url", "").rstrip("/")
+                yield url, f"{index['name']}={url}" if "name" in index else url
 
 
 def listed_packages(file: Path) -> Packages:
@@ -113,11 +125,11 @@ def _warn_of_hashes(file: Path) -> None:
 
 
 def _packages(lines: Iterable[tuple[str, str]], file: Path) -> Packages:
-    requirements, folders, indexes, default_index = [], [], [], ""
+    requirements, folders, indexes, defaults = [], [], [], []
     for option, value in lines:
         local = file.parent / value.partition(" ;")[0]
         if option in ("-i", "--index-url"):
-            default_index = value
+            defaults.append(value)
         elif option == "--extra-index-url":
             indexes.append(value)
         elif not option and not re.match(r"[./]|[\w+]+:", value):
@@ -129,7 +141,7 @@ def _packages(lines: Iterable[tuple[str, str]], file: Path) -> Packages:
                 f"a node can't install `{f'{option} {value}'.strip()}` from {file}",
                 remedy="Use a package from an index, `NAME @ URL`, or the folder of a project.",
             )
-    return Packages(tuple(requirements), tuple(folders), tuple(indexes), default_index)
+    return Packages(tuple(requirements), tuple(folders), tuple(indexes), tuple(defaults[-1:]))
 
 
 def _read(file: Path) -> str:

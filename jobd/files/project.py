@@ -59,7 +59,7 @@ def with_project(job: dict[str, Any], start: Path) -> dict[str, Any]:
     if module.is_relative_to(code) and not start.resolve().is_relative_to(code):
         job["module"] = module.relative_to(code).as_posix()  # src/shop/a.py is the module shop.a
     identity = f"{about.get('name', '')}=={about.get('version', '')}"
-    keys = _keys_of(packages._replace(folders=(*packages.folders, folder)), job, tables)
+    keys = _keys_of(packages._replace(folders=(*packages.folders, folder)), job)
     keys["environment"][PROJECT] = identity
     return with_defaults(job, keys | {"python": _python_of(folder, about)})
 
@@ -72,7 +72,7 @@ def with_script_lock(job: dict[str, Any], script: Path) -> dict[str, Any]:
         or "# /// script" not in job["code"]
     ):
         return job
-    return with_defaults(job, _keys_of(locked_packages(lock, script), job, {}))
+    return with_defaults(job, _keys_of(locked_packages(lock, script), job))
 
 
 def with_defaults(job: dict[str, Any], keys: dict[str, Any]) -> dict[str, Any]:
@@ -110,34 +110,32 @@ def _python_of(folder: Path, about: dict[str, Any]) -> Any:
     return pinned[0] if pinned else about.get("requires-python")
 
 
-def _keys_of(packages: Packages, job: dict[str, Any], tables: dict[str, Any]) -> dict[str, Any]:
+def _keys_of(packages: Packages, job: dict[str, Any]) -> dict[str, Any]:
     variables = job.get("environment")
     has_index = isinstance(variables, dict) and not _CHOSEN_INDEX.isdisjoint(variables)
     folders = dict.fromkeys(map(code_folder, packages.folders))
     return {
         "dependencies": list(packages.requirements),
         "files": [{"source": str(each), "target": "."} for each in folders],
-        "environment": {} if has_index else _index_variables(packages, tables),
+        "environment": {} if has_index else _index_variables(packages),
     }
 
 
-def _index_variables(packages: Packages, tables: dict[str, Any]) -> dict[str, str]:
-    """Return uv's variables for the indexes. Their names select the variables with credentials."""
-    for url in filter(None, (*packages.indexes, packages.default_index)):
-        if not re.match(r"https?://[^/@]+(/|$)", url):
-            raise refusal(
-                f"the index {url.rpartition('@')[2]} is local or has credentials, so it isn't sent",
-                remedy="Set UV_INDEX or UV_FIND_LINKS in the job's `environment`.",
-            )
-    variables = {"UV_DEFAULT_INDEX": packages.default_index} if packages.default_index else {}
+def _index_variables(packages: Packages) -> dict[str, str]:
+    remedy = "Set UV_INDEX or UV_FIND_LINKS in the job's `environment`."
+    for url in (*packages.indexes, *packages.default_indexes):
+        if not re.match(r"([\w.-]+=)?https?://[^/@]+(/|$)", url):
+            problem = "is local or has credentials, so it isn't sent"
+            raise refusal(f"the index {url.rpartition('@')[2]} {problem}", remedy=remedy)
+    variables = {}
+    match packages.default_indexes:
+        case [url]:
+            variables["UV_DEFAULT_INDEX"] = url
+        case [one, other, *_]:
+            problem = "but no [[tool.uv.index]] says which comes first"
+            raise refusal(f"the lock file uses {one} and {other}, {problem}", remedy=remedy)
     if packages.indexes:
-        declared = tables.get("tool", {}).get("uv", {}).get("index", ())
-        names = {
-            each.get("url", "").rstrip("/"): f"{each['name']}="
-            for each in declared
-            if "name" in each
-        }
-        variables["UV_INDEX"] = " ".join(names.get(url, "") + url for url in packages.indexes)
+        variables["UV_INDEX"] = " ".join(packages.indexes)
         # These indexes come before PyPI, but PyTorch's also has old versions of PyPI's packages.
         variables["UV_INDEX_STRATEGY"] = "unsafe-first-match"
     return variables

@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import subprocess
+import threading
+from functools import partial
+from http.server import HTTPServer, SimpleHTTPRequestHandler
 
 import pytest
 
@@ -72,6 +75,35 @@ def test_a_script_gets_the_pins_of_its_lock_file_while_that_matches(tmp_path, wr
     with pytest.raises(Failure, match=r"doesn't match a\.py") as raised:
         with_module_files(job, tmp_path)
     assert "uv lock --script=a.py" in raised.value.remedy
+
+
+def test_a_job_gets_the_indexes_of_its_lock_file_in_a_known_order(
+    tmp_path, write, offline, monkeypatch
+):
+    for index, name in ("private", "one"), ("public", "two"):
+        (tmp_path / index / name).mkdir(parents=True)
+        write_wheel(tmp_path / index / name, name, "")
+
+    def variables(tables):
+        write({"pyproject.toml": _project("app", "one", "two") + tables})
+        subprocess.run([find_uv(), "lock"], cwd=tmp_path, check=True)
+        return with_project({"project": "."}, tmp_path)["environment"]
+
+    with HTTPServer(("127.0.0.1", 0), partial(SimpleHTTPRequestHandler, directory=tmp_path)) as web:
+        threading.Thread(target=web.serve_forever).start()
+        url = f"http://127.0.0.1:{web.server_port}"
+        monkeypatch.delenv("UV_OFFLINE")
+        monkeypatch.delenv("UV_FIND_LINKS")
+        monkeypatch.setenv("UV_DEFAULT_INDEX", f"{url}/public")
+        try:
+            found = variables(f"[[tool.uv.index]]\nname = 'ours'\nurl = '{url}/private/'")
+            assert found["UV_INDEX"] == f"ours={url}/private"
+            assert found["UV_DEFAULT_INDEX"] == f"{url}/public"
+            monkeypatch.setenv("UV_INDEX", f"{url}/private")
+            with pytest.raises(InvalidInput, match="which comes first"):
+                variables("")
+        finally:
+            web.shutdown()
 
 
 def test_requirements_are_read_with_their_includes_and_indexes(tmp_path, write, caplog):
