@@ -120,6 +120,8 @@ BEHIND_S: Final = 2
 FEED_COMMITS: Final = 65_536
 # Changes that an actor reads from the change feed in one step.
 FEED_TAKE: Final = 4_096
+# Older events leave the memory. Commits leave the change feed after up to twice this time.
+RECENT_AGE_S: Final = 14 * 24 * 3600
 # How long a write waits for a new cluster to set its schema version before it fails.
 LEVEL_WAIT_S: Final = 10
 # How often a request is retried after a conflict before it fails with Busy.

@@ -92,12 +92,18 @@ class EventBus(LoopActor):
 
     def _drop(self) -> None:
         """Keep the last events within the bounds, and before them what is nowhere else yet."""
-        while (
-            len(self._recent) > _RECENT or self._size > limits.EVENTS_RECENT_BYTES
-        ) and self._recent[0].event.revision <= self._on_disk:
+        while self._is_over_limit() and self._recent[0].event.revision <= self._on_disk:
             oldest = self._recent.popleft()
             self._size -= oldest.size
             self._floor = oldest.event.place
+
+    def _is_over_limit(self) -> bool:
+        recent = self._recent
+        return bool(recent) and (
+            len(recent) > _RECENT
+            or self._size > limits.EVENTS_RECENT_BYTES
+            or recent[-1].event.time_ms - recent[0].event.time_ms > limits.RECENT_AGE_S * 1000
+        )
 
     @handles(ReadEvents)
     def read(self, message: ReadEvents, context: Context) -> Effects:

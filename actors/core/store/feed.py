@@ -7,36 +7,40 @@ ring rescans the state, which works because actors are level-triggered.
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Iterable
+from itertools import islice
 
 from actors import limits
 from actors.core.store.view import Change
 
 
 class Feed:
-    """The last `size` commits.
+    """The last `size` commits, unless they have expired.
 
     Revisions have no gaps, so the revision gives a commit's position.
     """
 
     def __init__(self, revision: int = 0, size: int = limits.FEED_COMMITS) -> None:
-        self._size = size
-        self._ring: list[tuple[Change, ...]] = []  # as long as it has been needed
-        self._first = revision + 1
+        self._ring: deque[tuple[Change, ...]] = deque(maxlen=size)
         self._revision = revision
+        self._expiring, self._expires_ms = revision, 0  # the commits up to this revision go next
         self._latest: dict[str, int] = {}  # kind of keys → the last revision that changed one
 
     def push(self, revision: int, changes: tuple[Change, ...], kinds: Iterable[str]) -> None:
         """Add the next commit, with the kinds of its keys."""
         assert revision == self._revision + 1, "revisions are dense"
-        place = (revision - self._first) % self._size
-        if place == len(self._ring):
-            self._ring.append(changes)
-        else:
-            self._ring[place] = changes
+        self._ring.append(changes)
         for kind in kinds:
             self._latest[kind] = revision
         self._revision = revision
+
+    def expire(self, now_ms: int) -> None:
+        """Drop old commits. They expire in batches, so that they need no timestamps."""
+        if now_ms >= self._expires_ms:
+            while len(self._ring) > self._revision - self._expiring:
+                self._ring.popleft()
+            self._expiring, self._expires_ms = self._revision, now_ms + limits.RECENT_AGE_S * 1000
 
     def kinds_after(self, revision: int) -> set[str]:
         """Return the kinds of keys that were changed above a revision."""
@@ -48,13 +52,14 @@ class Feed:
         Returns None if the feed no longer reaches back that far. If `kinds` is given and no change
         has one of them, the list is empty.
         """
-        if revision < max(self._first - 1, self._revision - self._size):
+        behind = max(self._revision - revision, 0)
+        if behind > len(self._ring):
             return None
         if kinds and self.kinds_after(revision).isdisjoint(kinds):
             return []
         taken: list[Change] = []
-        for r in range(revision + 1, self._revision + 1):
-            taken.extend(self._ring[(r - self._first) % self._size])
+        for changes in reversed(list(islice(reversed(self._ring), behind))):
+            taken.extend(changes)
             if len(taken) >= limit:
                 break
         return taken

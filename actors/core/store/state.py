@@ -2,7 +2,7 @@
 
 Rules:
 A1  `apply` is generic and deterministic. It uses no clock, randomness, floats, I/O or domain logic,
-    and never compares times. A transaction's `now_ms` is only a timestamp to record.
+    and never compares times. A transaction's `now_ms` only stamps events and ages the local feed.
 A2  A commit takes the next revision. `Conflict`, `Stale` and repeated transactions take none.
 A3  All checks see the state before the transaction, and all operations get its revision.
 A4  Values are immutable bytes. Decoded records are cached by (key, revision), once per node. Plain
@@ -187,6 +187,7 @@ class State:
         if self._feed is not None:
             changes = tuple([Change(revision, key, value is None) for key, value in txn.ops])
             self._feed.push(revision, changes, kinds)
+            self._feed.expire(txn.now_ms)
         for k, draft in enumerate(txn.events):
             self._events.append(
                 Event(

@@ -161,3 +161,13 @@ def test_large_events_stay_within_the_bounds_of_memory_and_page(events: EventSeg
         assert len(page.events) == limits.EVENT_PAGE_BYTES // size
         assert page.more and page.upto == page.events[-1].place
     assert read_all(host) == [each.revision for each in made]
+
+
+def test_old_events_leave_the_memory_once_they_are_on_disk(events: EventSegments) -> None:
+    made = [Event(n, 0, n * limits.RECENT_AGE_S * 1000, "x", "s") for n in range(1, 6)]
+    host = started(events, [])
+    host.tell(addresses.EVENT_BUS, Published(tuple(made)))
+    for on_disk, kept in ((1, made[1:]), (5, made[3:])):
+        host.tell(addresses.EVENT_BUS, EventsWritten(on_disk))
+        host.run_for(0.1)
+        assert [recent.event for recent in bus(host)._recent] == kept

@@ -1,6 +1,9 @@
 """The ring of the last commits."""
 
+from actors import limits
 from actors.core.store.feed import Feed
+from actors.core.store.state import State
+from actors.core.store.txn import Txn
 from actors.core.store.view import Change
 
 
@@ -30,3 +33,11 @@ def test_who_follows_other_kinds_looks_at_nothing() -> None:
     assert feed.after(2, 10, ("job", "run")) == []
     found = feed.after(0, 10, ("job", "run"))
     assert found is not None and [change.revision for change in found] == [1, 2, 2, 3]
+
+
+def test_a_quiet_cluster_forgets_its_old_commits() -> None:
+    state, days = State(), limits.RECENT_AGE_S // 86_400
+    for day in range(1, 100):
+        state.apply(Txn((), (("kv/a", b"x"),), now_ms=day * 86_400_000))
+        assert len(state.changes(max(day - days, 0), 100) or ()) == min(day, days)
+        assert state.changes(day - 2 * days, 100) is None
