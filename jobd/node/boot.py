@@ -42,7 +42,7 @@ from jobd.http.app import build_app, build_metrics_app, serve, serve_tls
 from jobd.http.refusals import RefusalMetrics
 from jobd.node.admin_token import adopt_token, ensure_token
 from jobd.node.data.data_directory import NodeDirectory, new_node_id, write_atomically
-from jobd.node.garbage import collect_daily, free_stopped_node
+from jobd.node.garbage import collect_daily, free_stopped_node, share_arenas
 from jobd.node.open_files import allow_more
 from jobd.node.serving.another_address import with_remedy
 from jobd.node.serving.cluster_port import FLAG, endpoint, open_cluster_port
@@ -96,6 +96,7 @@ def run(config: Config, options: Options) -> None:
         return
     sys.setswitchinterval(_SWITCH_INTERVAL_S)
     gc.set_threshold(_YOUNG_OBJECTS, _YOUNG_ROUNDS)
+    share_arenas()
     allow_more()
     os.umask(0o077)  # specs and output are nobody else's, also in a directory that others may enter
     if options.invite is not None and not Path(config.node.data).exists():

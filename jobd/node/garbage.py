@@ -5,10 +5,22 @@ from __future__ import annotations
 import asyncio
 import ctypes
 import gc
+import os
 from typing import Final
 
 _DAY_S: Final = 86_400.0
-_malloc_trim: Final = getattr(ctypes.CDLL(None), "malloc_trim", None)  # only glibc has it
+_LIBC: Final = ctypes.CDLL(None)
+_IS_GLIBC: Final = hasattr(_LIBC, "gnu_get_libc_version")
+_M_ARENA_MAX: Final = -8
+
+
+def share_arenas() -> None:
+    """Let all threads share two of glibc's arenas. Call this before you start a thread.
+
+    By default there are up to eight per core, and each keeps free memory that no trim returns.
+    """
+    if _IS_GLIBC and "MALLOC_ARENA_MAX" not in os.environ:
+        _LIBC.mallopt(_M_ARENA_MAX, 2)
 
 
 def collect_daily(loop: asyncio.AbstractEventLoop) -> None:
@@ -27,5 +39,5 @@ def free_stopped_node() -> None:
 def _collect() -> None:
     gc.collect()
     # glibc keeps the free pages that lie between blocks in use.
-    if _malloc_trim is not None:
-        _malloc_trim(ctypes.c_size_t(0))
+    if _IS_GLIBC:
+        _LIBC.malloc_trim(ctypes.c_size_t(0))
