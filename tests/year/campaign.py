@@ -7,7 +7,7 @@ failed training's kept folder. The PC is away twice.
 
 import tempfile
 import time
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
 from tests.bench.processes import cpu_s
@@ -146,9 +146,12 @@ def soak_year(place):
             if not year.pc.is_asleep and (day in _EARLIER or day in _LATER):
                 samples[day in _LATER].append(year.measure())
                 if day % 14 == 2:
-                    censuses[day in _LATER].append(year.census())
+                    with suppress(TimeoutError):
+                        censuses[day in _LATER].append(year.census())
         year.owner.check_history()
         last_starts = [year.restart() for _ in range(3)]
-        faults = [*compare(*samples), *compare(*censuses), *compare(starts, last_starts)]
+        faults = [*compare(*samples), *compare(starts, last_starts)]
+        has_censuses = min(map(len, censuses)) >= 3  # of four in each period
+        faults += compare(*censuses) if has_censuses else ["too many censuses have failed"]
     print("\n".join(faults) or "nothing needed a login, and everything has levelled off")
     return 1 if faults else 0

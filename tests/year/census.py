@@ -10,14 +10,18 @@ import json
 import os
 import signal
 import sys
+import time
 import traceback
 from collections import Counter, deque
 from pathlib import Path
+from threading import Thread
 from types import ModuleType
 
 from msgspec import Raw, Struct, structs
 
 from jobd.__main__ import main
+
+PATIENCE_S = 30
 
 
 def bytes_by_holder(roots, others):
@@ -77,13 +81,21 @@ def _allocated_bytes():
     return counters[4] + counters[7]  # hblkhd and uordblks
 
 
+def _reap(child):
+    """End a copy that hangs. It may have inherited libfaketime's lock from another thread."""
+    for _ in range(PATIENCE_S * 10):
+        if os.waitpid(child, os.WNOHANG)[0]:
+            return
+        time.sleep(0.1)
+    os.kill(child, signal.SIGKILL)
+    os.waitpid(child, 0)
+
+
 def _report(*_):
     if child := os.fork():
-        os.waitpid(child, 0)
+        Thread(target=_reap, args=[child], daemon=True).start()
         return
     try:
-        if os.fork():  # the node waits only for the first copy, so it misses no heartbeat
-            return
         gc.disable()
         gc.unfreeze()  # or `get_objects` omits the frozen objects
         allocated = _allocated_bytes()

@@ -24,12 +24,11 @@ _CEILINGS["history database", "MiB"] = 8  # it grows in steps, at the first few 
 # A process's size hides a slow leak, so the node's heap is judged too, with no share. The periods
 # are 126 days apart, so objects may grow by about 1 KiB a day. Malloc's figure moves in steps
 # of 1 MiB, and includes parts of the buffers.
-_HEAP_SLACK_KIB = {"objects": 128, "buffers": 6144, "malloc": 3072}
+_HEAP_SLACK_KIB = {"objects": 128, "buffers": 2048, "malloc": 3072}
 # These holders have limits, which a few jobs a day take years to reach.
 _BUFFERS = {
     "DedupWindow._known",
-    "EventBus._recent",
-    "Feed._ring",
+    "Feed._ring",  # it levels off, but swings by two weeks of commits
     "LoadSeries._samples",
     "actors.core.dag.definition._plans",
     "actors.core.job.spans.job_span",

@@ -18,6 +18,7 @@ from actors.core.spec.job_types import JOB_TYPES
 from tests.bench.processes import tree
 from tests.integration.access.conftest import public_node
 from tests.integration.node_process import until
+from tests.year.census import PATIENCE_S
 
 LIBFAKETIME = next(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"), None)
 _DAY_S = 86_400
@@ -88,10 +89,10 @@ class Machine:
         for _ in range(3):  # a fork can catch another thread in the middle of its work
             os.kill(self.node.pid, signal.SIGUSR2)
             with suppress(AssertionError):
-                until(report.exists)
+                until(report.exists, timeout_s=PATIENCE_S + 1)
                 return json.loads(report.read_text())
             print(f"the census of {self.name} failed:\n{self.node.log()[-2000:]}")
-        raise AssertionError(f"{self.name} takes no census")
+        raise TimeoutError(f"{self.name} takes no census")
 
     def _roots(self):
         if not self.is_on:
