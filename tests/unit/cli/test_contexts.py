@@ -19,6 +19,7 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.connections import other_urls
 from jobd.cli.base.discovery import Found
 from jobd.cli.base.request_errors import Refused, Unreachable
+from jobd.cli.base.suggestions import with_context
 from tests.unit.cli.conftest import Jobctl
 from tests.unit.http.facade import Facade, facade
 from tests.unit.http.test_cluster import populate
@@ -277,3 +278,13 @@ def test_what_may_have_been_received_is_not_sent_twice(served: Facade) -> None:
         assert served.api("GET", "/events?types=twice").json["items"] == []
         assert client(url, served.url, token=served.token).get("/status")["name"] == "n1"
         taking.join()
+
+
+def test_suggested_commands_name_the_chosen_context(served: Facade, jobctl: Jobctl, home: Path):
+    jobctl("context", "add", "prod", served.url)
+    missing = ("--token", served.token, "job", "get", "missing")
+    assert "`jobctl --context prod job list" in jobctl("--context", "prod", *missing).err
+    assert with_context("  jobctl job files 1") == "  jobctl --context prod job files 1"
+    assert "--context" not in with_context("jobctl has no token; run `jobctl login`")
+    jobctl("context", "use", "prod")
+    assert "`jobctl job list" in jobctl(*missing).err
