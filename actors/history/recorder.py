@@ -295,7 +295,7 @@ class History(StoreActor):
         if page.more:  # perhaps of the last revision, too
             upto = page.events[-1].revision
         batch = next_batch(
-            self.view, self._stored, self._ended, page.events, upto, tuple(self._samples)
+            self._state, self._stored, self._ended, page.events, upto, tuple(self._samples)
         )
         if batch.items:
             self._batch, self._sent = batch, len(self._samples)

@@ -24,7 +24,7 @@ from actors.core.history.history import (
     batch_of,
 )
 from actors.core.records.content import joined
-from actors.core.store.view import View
+from actors.core.store.state import State
 from actors.model import keys
 from actors.model.event import Event
 from actors.model.job import Output, Task
@@ -32,7 +32,7 @@ from actors.model.spec import JobSpec
 
 
 def next_batch(
-    view: View,
+    state: State,
     after: Position,
     ended: Iterable[tuple[int, str]],
     events: Iterable[Event],
@@ -40,42 +40,44 @@ def next_batch(
     samples: Iterable[NodeSample] = (),
 ) -> Batch:
     """Return what follows a position in the state, as `batch_of` does."""
-    return batch_of(partial(_items, view), after, ended, events, upto, samples)
+    return batch_of(partial(_items, state), after, ended, events, upto, samples)
 
 
-def _items(view: View, revision: int, key: str, after: Position) -> Iterator[tuple[Position, Item]]:
+def _items(
+    state: State, revision: int, key: str, after: Position
+) -> Iterator[tuple[Position, Item]]:
     """Yield the items of a job or run that are not in yet, each with the position behind it."""
     if keys.kind(key) == "job":
-        yield from _of_job(view, revision, keys.last(key), after)
+        yield from _of_job(state, revision, keys.last(key), after)
         return
     behind = Position(revision, keys.last(key), WHOLE)
-    run = summary_of(view, keys.last(key)) if behind > after else None
+    run = summary_of(state, keys.last(key)) if behind > after else None
     if run is not None:
         yield behind, run
 
 
 def _of_job(
-    view: View, revision: int, job_id: str, after: Position
+    state: State, revision: int, job_id: str, after: Position
 ) -> Iterator[tuple[Position, Item]]:
-    entry = view.get(keys.job(job_id))
-    spec = view.get(keys.spec(job_id))
+    entry = state.peek(keys.job(job_id))
+    spec = state.peek(keys.spec(job_id))
     if entry is None or spec is None:  # deleted meanwhile
         return
     job = entry.noun
     members: list[Task] = []
-    for name, member in view.scan(keys.tasks_of(job_id)) if job.tasks > 1 else ():
+    for name, member in state.scan(keys.tasks_of(job_id)) if job.tasks > 1 else ():
         index = int(keys.last(name))
         members.append(member.noun)
         behind = Position(revision, job_id, index + 1)
         if behind > after:
-            output = _output(view, job_id, index)
+            output = _output(state, job_id, index)
             yield behind, EndedTask(job_id, index, member.noun, output)
     behind = Position(revision, job_id, WHOLE)
     if behind > after:
         totals = _totals(members) if job.tasks > 1 else None
-        output = _output(view, job_id, 0) if job.tasks == 1 else None
+        output = _output(state, job_id, 0) if job.tasks == 1 else None
         kept = _without_secrets(spec.noun)
-        content = joined(view, keys.content(kept.input_digest)) if kept.input_digest else b""
+        content = joined(state, keys.content(kept.input_digest)) if kept.input_digest else b""
         yield behind, EndedJob(job_id, entry.revision, job, kept, totals, output, content)
 
 
@@ -89,8 +91,8 @@ def _totals(members: list[Task]) -> TaskTotals:
     )
 
 
-def _output(view: View, job_id: str, task: int) -> Output | None:
-    entry = view.get(keys.output(job_id, task))
+def _output(state: State, job_id: str, task: int) -> Output | None:
+    entry = state.peek(keys.output(job_id, task))
     return entry.noun if entry is not None else None
 
 

@@ -4,6 +4,7 @@ import pytest
 
 from actors.core.cluster.peers import Peers
 from actors.core.history.history import Position, batch_of
+from actors.core.history.history_source import next_batch
 from actors.core.placement import NodeCapacity
 from actors.core.store.state import State
 from actors.core.store.txn import Txn
@@ -73,3 +74,9 @@ def test_a_batch_for_the_history_reads_no_more_jobs_than_it_needs():
     ended = iter([(revision, f"job/{revision}") for revision in range(100)])
     batch_of(lambda *_: (), Position(), ended, events=(), upto=10)
     assert len(list(ended)) > 80
+
+
+def test_a_batch_for_the_history_leaves_no_decoded_jobs_in_memory():
+    state = _restored(_two_jobs()[0])
+    assert next_batch(state, Position(), state.jobs.finished(), (), state.revision + 1).items
+    assert not state._nouns
