@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
+import os
 import socket
+import stat
+import sys
 from typing import Final, NamedTuple
 
 import zmq
 from zmq.utils import z85
 
 Socket = tuple[str, int]  # host and port
+# A duplicate shares its blocking mode. Without Linux's flag, a default timeout would change it.
+_KEEPING_MODE: Final = socket.SOCK_STREAM | getattr(socket, "SOCK_NONBLOCK", 0)
 
 
 class Origin(NamedTuple):
@@ -42,10 +47,11 @@ def origin_of(frame: zmq.Frame) -> Origin:
 def socket_of(descriptor: int) -> socket.socket:
     """Return a duplicate of one of ZeroMQ's sockets. Raises OSError if it is no socket any more."""
     # The number may now be a file's, and closing a duplicate would release that file's locks.
-    socket.socket(fileno=descriptor).detach()
+    if sys.platform != "win32" and not stat.S_ISSOCK(os.fstat(descriptor).st_mode):
+        raise OSError(f"descriptor {descriptor} is not a socket")
     duplicate = socket.dup(descriptor)
     try:
-        return socket.socket(fileno=duplicate)
+        return socket.socket(type=_KEEPING_MODE, fileno=duplicate)
     except OSError:
         socket.close(duplicate)
         raise

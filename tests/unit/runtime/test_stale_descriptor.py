@@ -26,3 +26,15 @@ def test_a_connection_stays_open_when_its_ends_are_read():
         socket.create_connection(server.getsockname()) as client,
     ):
         assert ends_of(client.fileno()) == (client.getsockname(), server.getsockname())
+
+
+@pytest.mark.parametrize("is_blocking", [False, True])
+def test_a_socket_keeps_its_mode_in_a_program_with_a_default_timeout(is_blocking):
+    with socket.socket() as other:
+        other.setblocking(is_blocking)
+        socket.setdefaulttimeout(5)
+        try:
+            ends_of(other.fileno())
+        finally:
+            socket.setdefaulttimeout(None)
+        assert os.get_blocking(other.fileno()) == is_blocking
