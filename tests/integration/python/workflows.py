@@ -112,7 +112,7 @@ def stranded(note: str) -> int:
     node = os.environ["JOBD_NODE"]
     large = echo.options(placement={"node": node}).submit("x", 200_000)
     if not Path(note).read_text():
-        Path(note).write_text(f"{node} {large.id}")
+        Path(note).write_text(f"{node} {large.id} {os.getpid()}")
         time.sleep(120)
     jobd.sleep("1100ms")
     return len(large.result()) + tree.submit(0).result()
