@@ -804,6 +804,10 @@ SERVER_BODY_BYTES: Final = 64 * 1024**3
 SERVER_PROBE_S: Final = 10
 # How long a server must be idle before it gives way to waiting work, a game or a new definition.
 SERVER_YIELD_S: Final = 10
+# Calls that wait for a warm class. A further call is rejected with Busy.
+METHOD_CALLS_WAITING: Final = 256
+# The arguments or the result of a call to a warm class, as JSON. More fails the call with TooLarge.
+METHOD_VALUE_BYTES: Final = 16 * 1024**2
 
 # -- tunnels
 # Tunnels in which a node takes part. A further tunnel is rejected with Busy.

@@ -18,22 +18,41 @@ from __future__ import annotations
 import importlib
 from typing import TYPE_CHECKING, Any, Final
 
-__all__ = ["Call", "JobFailed", "JobFunction", "NotJson", "__version__", "job", "sleep"]
+__all__ = [
+    "Call",
+    "JobFailed",
+    "JobFunction",
+    "NotJson",
+    "Server",
+    "ServerUnavailable",
+    "__version__",
+    "get_server",
+    "job",
+    "method",
+    "server",
+    "sleep",
+]
 
 _PLACES: Final = {
     "Call": "jobd.functions.call",
     "JobFailed": "jobd.functions.failure",
     "JobFunction": "jobd.functions.function",
     "NotJson": "actors.core.python.plain_json",
+    "Server": "jobd.functions.server",
+    "ServerUnavailable": "jobd.functions.failure",
+    "get_server": "jobd.functions.server",
     "job": "jobd.functions.function",
+    "method": "jobd.functions.server",
+    "server": "jobd.functions.server",
     "sleep": "jobd.functions.sleep",
 }
 
 if TYPE_CHECKING:
     from actors.core.python.plain_json import NotJson
     from jobd.functions.call import Call
-    from jobd.functions.failure import JobFailed
+    from jobd.functions.failure import JobFailed, ServerUnavailable
     from jobd.functions.function import JobFunction, job
+    from jobd.functions.server import Server, get_server, method, server
     from jobd.functions.sleep import sleep
 
     __version__: str

@@ -5,7 +5,6 @@ from __future__ import annotations
 import copy
 import inspect
 import os
-import re
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Final
 
@@ -16,6 +15,7 @@ from jobd.files.large_module import without_large_code
 from jobd.files.project import with_script_lock
 from jobd.files.sources import with_absolute_paths
 from jobd.functions.clients import blocking_client
+from jobd.functions.function import name_for
 from jobd.functions.loaded import LoadedModule
 from jobd.functions.module_copy import file_with
 from jobd.functions.own_code import with_own_code
@@ -44,7 +44,8 @@ class Definition:
         if keys.get("durable") and inspect.iscoroutinefunction(function):
             refuse("async def", "define it with def")
         self.name = function.__name__
-        self.signature = Signature(function)
+        # The job of a warm class has neither an input nor an output.
+        self.signature = Signature((lambda: None) if isinstance(function, type) else function)
         self._client = client
         keys = dict(keys)
         detached = self.detached = keys.pop("detached", None)
@@ -54,7 +55,7 @@ class Definition:
         source = source_of(function, loaded)
         self.code = source.code
         spec = {
-            "name": re.sub(r"[^a-z0-9_]+", "-", self.name.lower()).strip("-_")[:63] or "function",
+            "name": name_for(function),
             "type": "python",
             "module": source.path,
             "code": source.code,

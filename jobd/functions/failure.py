@@ -1,8 +1,8 @@
-"""The error that a function's job raises in the program that submitted it."""
+"""The errors that functions and warm classes raise in the program that calls them."""
 
 from __future__ import annotations
 
-from actors.errors import JobdError
+from actors.errors import JobdError, Unavailable
 
 
 class JobFailed(JobdError):
@@ -41,3 +41,24 @@ class JobFailed(JobdError):
             remote_traceback=self.remote_traceback,
             index=index,
         )
+
+
+class ServerUnavailable(Unavailable):
+    """A warm class gave no response. `maybe_executed` says whether the call may have run.
+
+    `was_reached` is true if a connection to the server broke, and false if none could be opened.
+    """
+
+    __module__ = "jobd"
+
+    def __init__(
+        self,
+        message: str,
+        *,
+        remedy: str = "",
+        maybe_executed: bool = False,
+        was_reached: bool = False,
+    ) -> None:
+        super().__init__(message, remedy=remedy)
+        self.maybe_executed = maybe_executed
+        self.was_reached = was_reached

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import re
 import types
 from collections.abc import Callable, Coroutine, Generator, Iterable
 from typing import TYPE_CHECKING, Any, Generic, Literal, ParamSpec, Protocol, TypeVar, overload
@@ -24,10 +25,11 @@ R_co = TypeVar("R_co", covariant=True)
 T_contra = TypeVar("T_contra", contravariant=True)
 
 
-class _Mappable(Protocol[T_contra, R_co]):
-    """A job function that can be called with a single argument."""
+class Mappable(Protocol[T_contra, R_co]):
+    """A function or a method that can be called with a single argument."""
 
-    def __call__(self, item: T_contra, /) -> object: ...
+    def __call__(self, item: T_contra, /) -> object:
+        """Call it with an item."""
 
     @property
     def _result_type(self) -> R_co: ...
@@ -145,7 +147,7 @@ class JobFunction(Generic[P, R, Returned]):
 
     @overload
     def map(
-        self: _Mappable[T, R_co],
+        self: Mappable[T, R_co],
         items: Iterable[T],
         *,
         return_exceptions: Literal[False] = False,
@@ -154,7 +156,7 @@ class JobFunction(Generic[P, R, Returned]):
 
     @overload
     def map(
-        self: _Mappable[T, R_co],
+        self: Mappable[T, R_co],
         items: Iterable[T],
         *,
         return_exceptions: bool,
@@ -218,6 +220,11 @@ def job(function: Any = None, /, **keys: Any) -> Any:
     if function is None:
         return lambda decorated: JobFunction(decorated, keys)
     return JobFunction(function, keys)
+
+
+def name_for(function: Callable[..., Any]) -> str:
+    """Return the default name of the jobs of a function or a class."""
+    return re.sub(r"[^a-z0-9_]+", "-", function.__name__.lower()).strip("-_")[:63] or "function"
 
 
 def _layers(function: object) -> list[object]:

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sized
 
+from actors.core.python.conversion import mismatch
 from actors.limits import MAP_GROUP_BYTES
 from jobd.functions.definition import Definition
-from jobd.functions.signature import argument_of, mismatch
+from jobd.functions.signature import argument_of
 
 
 class Items:

@@ -24,6 +24,7 @@ from typing import Any, Final, NamedTuple
 import msgspec
 
 from actors.core.job.retry import may_retry
+from actors.core.python.conversion import mismatch
 from actors.core.python.groups import ERRORS, FIRST, ITEMS, MEASURED, RAISES, SECONDS, VALUES
 from actors.core.python.map_progress import MAP, RANGE, REPEATS, TOTAL
 from actors.core.python.plain_json import NotJson
@@ -40,7 +41,6 @@ from jobd.functions.group_size import GroupSize
 from jobd.functions.items import Items
 from jobd.functions.patience import patiently
 from jobd.functions.progress import Progress
-from jobd.functions.signature import mismatch
 
 _FIRST_POLL_S: Final = 0.1
 _POLL_S: Final = 1.0  # at least this often, other jobs are collected and the progress is redrawn

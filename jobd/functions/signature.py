@@ -37,15 +37,6 @@ def argument_of(value: Any, name: str, conversion: Conversion) -> tuple[Any, str
     return json.loads(text, parse_int=checked if _LONG_NUMBER.search(text) else None), text
 
 
-def mismatch(value: Any, wanted: Any) -> str:
-    """Return why a value doesn't have a type, or "" if it does."""
-    try:
-        msgspec.convert(value, wanted)
-    except msgspec.ValidationError as error:
-        return str(error)
-    return ""
-
-
 class Signature:
     """The parameters and the result of a function. Raises TypeError if they can't be JSON."""
 

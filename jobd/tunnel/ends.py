@@ -6,7 +6,7 @@ import asyncio
 import socket
 import struct
 import sys
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
 from contextlib import asynccontextmanager, suppress
 from typing import Final, Protocol, Self
 
@@ -95,15 +95,20 @@ class SocketEnd:
 
 async def splice(one: End, other: End) -> None:
     """Copy in both directions until an end has finished. Raises the error of a broken end."""
-    copies = [asyncio.create_task(_copy(*ends)) for ends in ((one, other), (other, one))]
+    await until_first(_copy(one, other), _copy(other, one))
+
+
+async def until_first(*parts: Coroutine[object, object, None]) -> None:
+    """Run coroutines until the first has ended, and cancel the others. Raises the first's error."""
+    tasks = [asyncio.create_task(part) for part in parts]
     try:
-        ended, _ = await asyncio.wait(copies, return_when=asyncio.FIRST_COMPLETED)
+        ended, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
     finally:
-        for copy in copies:
-            copy.cancel()
-        await asyncio.gather(*copies, return_exceptions=True)
-    for copy in ended:
-        copy.result()
+        for task in tasks:
+            task.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)
+    for task in ended:
+        task.result()
 
 
 async def _copy(source: End, sink: End) -> None:

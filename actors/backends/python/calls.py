@@ -11,15 +11,14 @@ from collections.abc import Callable, Sequence
 from typing import Any, Final
 
 from actors.backends.python.job_module import JobModule
-from actors.backends.python.tracebacks import ArgumentError, ResultError, describe, fail
+from actors.backends.python.tracebacks import ResultError, fail, masked_failure, reason_of
 from actors.core.python import groups
 from actors.core.python.durable import RECORDED_CALLS
 from actors.core.python.plain_json import NotJson, to_json
-from actors.core.python.variables import CONVERT
+from actors.core.python.variables import CONVERT, METHODS
 
 _NO_INPUT: Final = object()
 _VARKEYWORDS: Final = 0x08  # inspect.CO_VARKEYWORDS
-_TRACEBACK_CHARS: Final = 16_384
 
 
 class _Loop:
@@ -49,6 +48,10 @@ def call_function(module: JobModule, name: str, secrets: Sequence[str]) -> int:
     try:
         given = _read_input()
         function = module.function(name)
+        if METHODS in os.environ:
+            from actors.backends.python.serving import serve
+
+            serve(function, os.environ.pop(METHODS), _secret_values(secrets))
         if CONVERT in os.environ:
             from actors.backends.python.converting import converting
 
@@ -59,23 +62,22 @@ def call_function(module: JobModule, name: str, secrets: Sequence[str]) -> int:
             function = durably(function)
         with _Loop() as loop:
             if type(given) is dict and groups.ITEMS in given:
-                values = [*(os.environ[each] for each in secrets), *_token_secret()]
-                text = _call_each(function, given, loop, began, values)
+                text = _call_each(function, given, loop, began, _secret_values(secrets))
             else:
                 text = _result_text(_call(function, given), loop)
     except KeyboardInterrupt:
         raise
     except BaseException as error:
-        return fail(error, _reason_of(error))
+        return fail(error, reason_of(error))
     fd = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
     with open(fd, "wb") as file:  # noqa: PTH123
         file.write(text.encode())
     return 0
 
 
-def _token_secret() -> list[str]:
-    """Return the secret part of the job's API token, if it has a token."""
-    return os.environ.get("JOBD_TOKEN", "").split("_")[2:]
+def _secret_values(names: Sequence[str]) -> list[str]:
+    """Return the values of these variables, and the secret part of the job's API token."""
+    return [os.environ[name] for name in names] + os.environ.get("JOBD_TOKEN", "").split("_")[2:]
 
 
 def _read_input() -> Any:
@@ -135,12 +137,6 @@ def _result_text(result: Any, loop: _Loop) -> str:
         raise ResultError(error) from None
 
 
-def _reason_of(error: BaseException) -> str:
-    if isinstance(error, ArgumentError):
-        return "input"
-    return "output" if isinstance(error, ResultError) else "exit"
-
-
 def _call_each(
     function: Callable[..., Any],
     group: dict[str, Any],
@@ -159,7 +155,7 @@ def _call_each(
         except BaseException as error:
             if group[groups.RAISES] or isinstance(error, KeyboardInterrupt):
                 raise
-            text, errors[len(values)] = "null", _item_error(error, secrets)
+            text, errors[len(values)] = "null", masked_failure(error, secrets)
             size += sum(map(len, errors[len(values)]))
             print(f"Item {first + len(values)} failed:", file=sys.stderr)  # noqa: T201
             print(errors[len(values)][-1], end="", file=sys.stderr)  # noqa: T201
@@ -175,12 +171,3 @@ def _call_each(
         len(values), [first + i for i in errors], len(group[groups.ITEMS]) - len(values)
     )
     return f'{{"{groups.SUMMARY}":"{told}","{groups.VALUES}":[{",".join(values)}],{rest[1:]}'
-
-
-def _item_error(error: BaseException, secrets: list[str]) -> list[str]:
-    """Describe an error with its secrets masked, or the output of all items would be rejected."""
-    from actors.core.security.secret_forms import masked
-
-    line, text = [masked(part, secrets) for part in describe(error)]
-    told = (line[:_TRACEBACK_CHARS], text[-_TRACEBACK_CHARS:])
-    return [_reason_of(error), *(part.encode(errors="replace").decode() for part in told)]

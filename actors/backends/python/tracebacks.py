@@ -8,6 +8,7 @@ from typing import Final
 
 from actors.backends.fork_server.failure import report_failure
 
+_TRACEBACK_CHARS: Final = 16_384
 _OURS: Final = os.path.dirname(__file__)  # noqa: PTH120 - pathlib is slow to import
 _MISSING: Final = (
     "; set `project` to bring your project and its packages, or list a package in `dependencies` "
@@ -47,3 +48,19 @@ def fail(error: BaseException, reason: str = "") -> int:
     sys.stderr.write(text)
     report_failure(summary, reason)
     return 1
+
+
+def reason_of(error: BaseException) -> str:
+    """Return the `reason` with which an exception fails a call."""
+    if isinstance(error, ArgumentError):
+        return "input"
+    return "output" if isinstance(error, ResultError) else "exit"
+
+
+def masked_failure(error: BaseException, secrets: list[str]) -> list[str]:
+    """Return an error's reason, summary and traceback, with its secrets masked."""
+    from actors.core.security.secret_forms import masked
+
+    line, text = [masked(part, secrets) for part in describe(error)]
+    told = (line[:_TRACEBACK_CHARS], text[-_TRACEBACK_CHARS:])
+    return [reason_of(error), *(part.encode(errors="replace").decode() for part in told)]

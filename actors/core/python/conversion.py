@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import importlib
 import inspect
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from typing import Any, Final, get_args
 
@@ -116,6 +116,15 @@ class _ByPydantic(_ByMsgspec):
 UNCHANGED: Final = Conversion()
 
 
+def mismatch(value: Any, wanted: Any) -> str:
+    """Return why a value doesn't have a type, or "" if it does."""
+    try:
+        msgspec.convert(value, wanted)
+    except msgspec.ValidationError as error:
+        return str(error)
+    return ""
+
+
 class Annotations:
     """The conversions of a function's values. Raises NotJson for a type that has none."""
 
@@ -136,6 +145,22 @@ class Annotations:
     def argument(self, name: str) -> Conversion:
         """Return the conversion of a named argument."""
         return self.parameters.get(name, self._of_others)
+
+    def converted(
+        self,
+        convert: Callable[[Conversion, Any, str], Any],
+        args: Sequence[Any],
+        kwargs: dict[str, Any],
+    ) -> tuple[list[Any], dict[str, Any]]:
+        """Pass each argument to `convert`, with its conversion and its name. Raises TypeError."""
+        self.signature.bind(*args, **kwargs)
+        names = [p.name for p in self.signature.parameters.values() if p.kind <= p.VAR_POSITIONAL]
+
+        def one(name: str, value: Any) -> Any:
+            return convert(self.argument(name), value, f"the argument {name}")
+
+        by_position = [one(names[min(i, len(names) - 1)], each) for i, each in enumerate(args)]
+        return by_position, {name: one(name, each) for name, each in kwargs.items()}
 
 
 def _resolve(annotation: Any, names: dict[str, Any], subject: str) -> Conversion:

@@ -169,6 +169,26 @@ def test_type_checkers_see_the_signature_through_submit_and_map(tmp_path):
         @jobd.job
         async def fetch(url: str) -> list[str]: return []
 
+        @jobd.server(idle="1m")
+        class Model(jobd.Server):
+            def plain(self) -> str: return ""
+            @jobd.method
+            def size(self, text: str, unit: int = 1) -> int: return 1
+            @jobd.method
+            async def fetch(self, url: str) -> bytes: return b""
+
+        async def call_a_server() -> None:
+            model = Model.deploy()
+            assert_type(jobd.get_server(Model).plain(), str)
+            assert_type(model.size("a", unit=2), int)
+            assert_type(next(model.size.map(["a"])), int)
+            assert_type(next(model.size.map(["a"], return_exceptions=True)), int | jobd.JobFailed)
+            assert_type(await model.fetch("a"), bytes)
+            assert_type(next(model.fetch.map(["a"])), bytes)
+            model.size(1)  # wrong
+            model.size.map([1])  # wrong
+            model.other()  # wrong
+
         async def main() -> None:
             assert_type(size("a"), int)
             assert_type(size.options(priority=1).submit("a", unit=2).result(), int)

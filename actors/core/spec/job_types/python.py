@@ -7,7 +7,7 @@ from typing import Any, Final, cast
 import msgspec
 
 from actors.core.python.preload import PRELOAD, trusted_packages
-from actors.core.python.variables import CONVERT
+from actors.core.python.variables import CONVERT, METHODS
 from actors.core.spec.job_types.command import COMMAND
 from actors.core.spec.job_types.durable import take_durable
 from actors.core.spec.job_types.job_type import JobType, LaunchContext, Values
@@ -17,7 +17,17 @@ from actors.core.spec.job_types.requirements import (
     checked_versions,
     script_needs,
 )
-from actors.core.spec.kinds import BOOLEAN, LINE, LINES, Field, list_of, text
+from actors.core.spec.kinds import (
+    BOOLEAN,
+    LINE,
+    LINES,
+    Field,
+    durations,
+    integer,
+    list_of,
+    record,
+    text,
+)
 from actors.core.spec.problems import Problems
 from actors.core.supervisor.supervisor_protocol import Launch, Python
 from actors.limits import PYTHON_DEPENDENCIES
@@ -25,6 +35,19 @@ from actors.model.job_files import FileSource
 from actors.model.spec import JobSpec
 
 _OF_COMMANDS: Final = COMMAND.form.keys() - {"cmd", "args", "shell"}
+_METHODS: Final = {
+    "threads": Field("threads", integer(1, 64), "how many calls run at once", "1"),
+    **durations(
+        "call_timeout",
+        "call_timeout_ms",
+        "a longer call ends the job",
+        least_ms=1000,
+        default="10m",
+    ),
+    "idempotent": Field(
+        "idempotent", BOOLEAN, "let the Python client repeat interrupted calls", "false"
+    ),
+}
 _FORM: Final = {
     "module": Field(
         "module",
@@ -50,6 +73,11 @@ _FORM: Final = {
         BOOLEAN,
         "record the function's calls, and free its slot while it waits for them",
         "false",
+    ),
+    "methods": Field(
+        "methods",
+        record(_METHODS, dict),
+        "with `trigger.serve`, construct the class that `function` names, and serve its methods",
     ),
     "args": Field("args", list_of(LINES), "the arguments in `sys.argv`", "[]"),
     "dependencies": Field(
@@ -81,6 +109,7 @@ class PythonKeys(msgspec.Struct, frozen=True):
     code: str | None = None
     function: str | None = None
     convert: bool = False
+    methods: dict[str, Any] | None = None
     args: tuple[str, ...] = ()
     dependencies: tuple[str, ...] = ()
     python: str = ""
@@ -99,6 +128,10 @@ def _normalize(written: Values, values: Values, problems: Problems) -> None:
         problems.add(("convert",), "a script has no annotations to convert by; set `function`")
     if project := values.pop("project", None):  # a node refuses an unsent path
         values["files"] = (*(values.get("files") or ()), FileSource(source=project))
+    if written.get("methods") is not None and problems.clean("trigger"):
+        is_server = getattr(values.get("trigger"), "serve", None) is not None
+        if not (is_server and written.get("function")):
+            problems.add(("methods",), "a class needs `trigger.serve`, and its name in `function`")
     if not problems.clean("code", "dependencies", "python"):
         return
     own, key = values["backend"], "code"
@@ -133,6 +166,8 @@ def _launch(launch: Launch, context: LaunchContext[PythonKeys, None]) -> Launch:
     )
     as_command = COMMAND.launch(launch, cast(Any, context))  # which reads no keys
     variables = as_command.environment | ({CONVERT: "1"} if keys.convert else {})
+    if keys.methods is not None:
+        variables[METHODS] = msgspec.json.encode(keys.methods).decode()
     return msgspec.structs.replace(as_command, python=python, environment=variables)
 
 

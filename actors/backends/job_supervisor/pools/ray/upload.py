@@ -39,6 +39,7 @@ _SOURCES: Final = (
     "jobd/functions/failure.py",
     "jobd/functions/function.py",
     "jobd/functions/loaded.py",
+    "jobd/functions/server.py",
 )
 
 

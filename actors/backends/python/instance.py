@@ -1,0 +1,86 @@
+"""Call the methods of a warm class with JSON, and check the values against their annotations."""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+import threading
+import types
+from collections.abc import Callable, Coroutine
+from contextlib import suppress
+from typing import Any, Final
+
+import msgspec
+
+from actors import limits
+from actors.backends.python.tracebacks import ArgumentError, ResultError, masked_failure
+from actors.core.python.call_lines import CallProblem
+from actors.core.python.conversion import Annotations, Conversion, mismatch
+from actors.core.python.plain_json import NotJson, to_json
+from actors.core.python.public_methods import public_methods
+
+_ARGUMENTS: Final = msgspec.json.Decoder(tuple[list[Any], dict[str, Any]])
+
+
+class Instance:
+    """The only instance of a class. `secrets` are masked in errors."""
+
+    def __init__(self, cls: type, secrets: list[str]) -> None:
+        self._name = cls.__name__
+        self._secrets = secrets
+        self._methods = {
+            name: (method, Annotations(method))
+            for name, method in public_methods(cls, cls()).items()
+        }
+        self._loop = asyncio.new_event_loop()  # for all threads, as clients belong to one loop
+        threading.Thread(target=self._run_loop, daemon=True).start()
+
+    def call(self, name: str, arguments: bytes) -> bytes | CallProblem:
+        """Return the result of a call as JSON, or why the call has failed."""
+        if name not in self._methods:
+            detail = f"{self._name} has no public method {name!r}"
+            remedy = f"Call one of {', '.join(self._methods)}, or deploy the class again."
+            return CallProblem.of(404, "not_found", detail, remedy=remedy)
+        try:
+            result = self._result(*self._methods[name], arguments)
+        except BaseException as error:
+            reason, line, text = masked_failure(error, self._secrets)
+            if isinstance(error, ArgumentError):
+                return CallProblem.of(400, "invalid_input", f"{name}(): {line.partition(': ')[2]}")
+            sys.stderr.write(text)
+            detail = f"{self._name}.{name} failed: {line}"
+            return CallProblem.of(500, "job_failed", detail, reason=reason, traceback=text)
+        if len(result) > limits.METHOD_VALUE_BYTES:
+            return CallProblem.too_large(f"the result of {name}", limits.METHOD_VALUE_BYTES)
+        return result
+
+    def _result(self, method: Callable[..., Any], annotated: Annotations, text: bytes) -> bytes:
+        try:
+            args, kwargs = annotated.converted(_received, *_ARGUMENTS.decode(text))
+        except (TypeError, ValueError, RecursionError) as error:
+            raise ArgumentError(error) from None
+        result = method(*args, **kwargs)
+        if type(result) is types.CoroutineType:
+            result = self._awaited(result)
+        try:
+            encoded = to_json(annotated.result.encode(result, "the result"), "the result").encode()
+            if annotated.result.is_plain and annotated.result.schema_type is not Any:
+                _received(annotated.result, msgspec.json.decode(encoded), "the result")
+        except NotJson as error:
+            raise ResultError(error) from None
+        return encoded
+
+    def _awaited(self, coroutine: Coroutine[Any, Any, Any]) -> Any:
+        return asyncio.run_coroutine_threadsafe(coroutine, self._loop).result()
+
+    def _run_loop(self) -> None:
+        while True:
+            with suppress(SystemExit, KeyboardInterrupt):  # they fail only their call
+                self._loop.run_forever()
+
+
+def _received(conversion: Conversion, value: Any, name: str) -> Any:
+    """Decode a value. Plain JSON is checked too, because no node has checked it with a schema."""
+    if conversion.is_plain and (why := mismatch(value, conversion.schema_type)):
+        raise NotJson(f"{name} doesn't fit its annotation: {why}")
+    return conversion.decode(value, name)

@@ -1,0 +1,150 @@
+"""The decorator `server`, which keeps an instance of a class warm between calls.
+
+Like `function.py`, this module is imported by jobs, so it loads the others only on demand.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Coroutine, Generator, Iterable
+from typing import (
+    TYPE_CHECKING,
+    Any,
+    Concatenate,
+    Final,
+    Literal,
+    NamedTuple,
+    ParamSpec,
+    Protocol,
+    Self,
+    TypeVar,
+    cast,
+    overload,
+)
+
+from actors.core.python.loading import loading
+from jobd.functions.function import Mappable, name_for
+from jobd.functions.loaded import LoadedModule
+
+if TYPE_CHECKING:
+    from jobd.functions.failure import JobFailed
+
+P = ParamSpec("P")
+R = TypeVar("R")
+T = TypeVar("T")
+R_co = TypeVar("R_co", covariant=True)
+Returned_co = TypeVar("Returned_co", covariant=True)  # R, or a coroutine for R
+_DECLARED: Final = "_jobd_server"
+
+
+class _Declared(NamedTuple):
+    keys: dict[str, Any]
+    loaded: LoadedModule
+
+
+class Server:
+    """An optional base class, which shows type checkers the `deploy` that `jobd.server` adds."""
+
+    @classmethod
+    def deploy(cls, **keys: Any) -> Self:
+        """Store the class as a server, and return its handle. The first call starts the server.
+
+        `keys` override those of the decorator. A running server is replaced only if something has
+        changed. Raises TypeError, and the errors of `Client.submit`.
+        """
+        loading.stop()
+        from jobd.functions.deployment import deploy
+        from jobd.functions.remote import RemoteServer
+
+        declared = _declared(cls)
+        keys = declared.keys | keys
+        handle = RemoteServer(keys["name"], cls)  # which checks the methods
+        deploy(cls, declared.loaded, keys)
+        return cast("Self", handle)
+
+
+@overload
+def server(cls: type[T], /, **keys: Any) -> type[T]: ...
+
+
+@overload
+def server(**keys: Any) -> Callable[[type[T]], type[T]]: ...
+
+
+def server(cls: Any = None, /, **keys: Any) -> Any:
+    """Give a class the method `deploy`, which makes it a server that starts on demand.
+
+    `keys` are keys of a job spec, of its `trigger.serve` (such as `idle`) and of its `methods`
+    (such as `threads`). Raises TypeError for a class that a job could not import by its name.
+    """
+    if cls is None:
+        return lambda decorated: server(decorated, **keys)
+    if not isinstance(cls, type) or "." in cls.__qualname__:
+        raise TypeError(f"jobd.server needs a class at the top level of a module, not {cls!r}")
+    deploy = vars(Server)["deploy"]
+    if any(vars(each).get("deploy", deploy) is not deploy for each in cls.__mro__):
+        raise TypeError(f"jobd.server adds `deploy` to {cls.__name__}; rename your own `deploy`")
+    declared = _Declared({"name": name_for(cls)} | keys, LoadedModule(cls.__module__))
+    for name, value in ((_DECLARED, declared), ("deploy", deploy)):
+        setattr(cls, name, value)
+    return cls
+
+
+@overload
+def get_server(name: str, /) -> Any: ...
+
+
+@overload
+def get_server(cls: type[T], /, name: str = "") -> T: ...
+
+
+def get_server(wanted: str | type, /, name: str = "") -> Any:
+    """Return the handle of a deployed server, without connecting to it or changing its code.
+
+    With only a name, arguments and results are plain JSON. With the class, they are converted.
+    """
+    from jobd.functions.remote import RemoteServer
+
+    if isinstance(wanted, str):
+        return RemoteServer(wanted)
+    return RemoteServer(name or _declared(wanted).keys["name"], wanted)
+
+
+def _declared(cls: type) -> _Declared:
+    if not isinstance(found := vars(cls).get(_DECLARED), _Declared):
+        raise TypeError(f"{cls.__name__} is not a server; decorate it with @jobd.server")
+    return found
+
+
+class Method(Protocol[P, R_co, Returned_co]):
+    """A method of a server's handle."""
+
+    @property
+    def _result_type(self) -> R_co: ...
+
+    def __call__(self, *args: P.args, **kwargs: P.kwargs) -> Returned_co:
+        """Call the method. Raises TypeError, JobFailed, ServerUnavailable, Busy and TooLarge."""
+
+    @overload
+    def map(
+        self: Mappable[T, R], items: Iterable[T], *, return_exceptions: Literal[False] = False
+    ) -> Generator[R, None, None]: ...
+
+    @overload
+    def map(
+        self: Mappable[T, R], items: Iterable[T], *, return_exceptions: bool
+    ) -> Generator[R | JobFailed, None, None]: ...
+
+
+@overload
+def method(
+    function: Callable[Concatenate[Any, P], Coroutine[Any, Any, R]], /
+) -> Method[P, R, Coroutine[Any, Any, R]]: ...
+
+
+@overload
+def method(function: Callable[Concatenate[Any, P], R], /) -> Method[P, R, R]: ...
+
+
+def method(function: Any, /) -> Any:
+    """Show type checkers that a handle's method has `map`. This changes nothing at run time."""
+    return function

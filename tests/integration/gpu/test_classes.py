@@ -1,0 +1,35 @@
+"""A warm class on a GPU that its owner pauses."""
+
+from __future__ import annotations
+
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+import jobd
+from tests.integration.node_process import running, until
+from tests.integration.python.classes import Model
+from tests.integration.python.deploying import as_default
+from tests.nvml.machine import RTX_4090
+
+
+@pytest.mark.slow
+def test_a_map_waits_through_a_pause_and_a_call_does_not(machine, tmp_path, caplog):
+    machine.set(RTX_4090)
+    with running(tmp_path / "node", environment=machine.environment) as node, as_default(node):
+        (card,) = until(lambda: node.call("GET", "/gpus")["items"])
+        model = Model.deploy(resources={"gpu": {"memory": "8GiB"}})
+        results = model.who.map(range(50))
+        first, _ = next(results)
+        node.call("POST", f"/nodes/{card['node']}/gpus/pause", {})
+        assert node.ended(first)["reason"] == "evicted"
+        with pytest.raises(jobd.ServerUnavailable, match="are paused; the call has not run"):
+            model.who()
+        with ThreadPoolExecutor() as pool:
+            rest = pool.submit(list, results)
+            try:
+                until(lambda: "map is waiting" in caplog.text)
+            finally:
+                node.call("POST", f"/nodes/{card['node']}/gpus/resume")
+        assert len(rest.result()) == 49
+        assert rest.result()[-1][0] != first
