@@ -1,6 +1,5 @@
-"""Embed Markdown files on all nodes, and search them: `embed.py FOLDER QUESTION`."""
+"""Search Markdown files with a model that stays loaded: `embed.py FOLDER QUESTION`."""
 
-import functools
 import sys
 from pathlib import Path
 
@@ -9,38 +8,36 @@ import jobd
 MODEL = "Xenova/all-MiniLM-L6-v2"
 
 
-@functools.cache
-def load():
-    import onnxruntime
-    from huggingface_hub import hf_hub_download
-    from tokenizers import Tokenizer
+@jobd.server(dependencies=["onnxruntime", "huggingface-hub", "tokenizers<1"], idempotent=True)
+class Embedder:
+    """Loads the model once, when the first call starts the server."""
 
-    tokenizer = Tokenizer.from_file(hf_hub_download(MODEL, "tokenizer.json"))
-    tokenizer.enable_truncation(256)
-    tokenizer.no_padding()
-    options = onnxruntime.SessionOptions()
-    options.intra_op_num_threads = 1  # a node runs one job on each core
-    return tokenizer, onnxruntime.InferenceSession(
-        hf_hub_download(MODEL, "onnx/model.onnx"), options
-    )
+    def __init__(self):
+        import onnxruntime
+        from huggingface_hub import hf_hub_download
+        from tokenizers import Tokenizer
 
+        self.tokenizer = Tokenizer.from_file(hf_hub_download(MODEL, "tokenizer.json"))
+        self.tokenizer.enable_truncation(256)
+        self.tokenizer.no_padding()
+        self.model = onnxruntime.InferenceSession(hf_hub_download(MODEL, "onnx/model.onnx"))
+        print("loaded", MODEL)
 
-@jobd.job(dependencies=["onnxruntime", "huggingface-hub", "tokenizers<1"], idempotent=True)
-def embed(text: str) -> list[float]:
-    import numpy as np
+    def embed(self, text: str) -> list[float]:
+        """Return a unit vector. Texts with similar meanings get similar vectors."""
+        import numpy as np
 
-    tokenizer, model = load()
-    ids = np.array([tokenizer.encode(text).ids])
-    inputs = {"input_ids": ids, "attention_mask": ids * 0 + 1, "token_type_ids": ids * 0}
-    vector = model.run(None, inputs)[0][0].mean(axis=0)
-    return (vector / np.linalg.norm(vector)).tolist()
+        ids = np.array([self.tokenizer.encode(text).ids])
+        inputs = {"input_ids": ids, "attention_mask": ids * 0 + 1, "token_type_ids": ids * 0}
+        vector = self.model.run(None, inputs)[0][0].mean(axis=0)
+        return (vector / np.linalg.norm(vector)).tolist()
 
 
 if __name__ == "__main__":
     folder, question = sys.argv[1:]
     files = sorted(Path(folder).rglob("*.md"))
     paragraphs = [text for file in files for text in file.read_text("utf-8").split("\n\n")]
-    vectors = embed.map([question, *paragraphs])
+    vectors = Embedder.deploy().embed.map([question, *paragraphs])
     wanted = next(vectors)
     scores = [sum(a * b for a, b in zip(wanted, vector, strict=True)) for vector in vectors]
     print(len(scores), "paragraphs")

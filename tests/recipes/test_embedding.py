@@ -1,18 +1,16 @@
-"""The recipe's example embeds this project's first pages on three nodes, of which one is killed."""
+"""The recipe's example embeds this project's first pages with a real model."""
 
 from __future__ import annotations
 
-import json
-import os
 import subprocess
 import sys
 
 import pytest
 
-from tests.cluster.cluster import running
 from tests.docs.pages import ROOT
 from tests.integration.gpu.test_search import REACH
-from tests.integration.node_process import until
+from tests.integration.node_process import running
+from tests.integration.python.deploying import as_default
 from tests.parts import need
 
 
@@ -24,37 +22,18 @@ def _example(environment):
 
 
 @pytest.mark.timeout(400)
-def test_a_map_completes_although_a_node_is_killed(tmp_path):
-    uv = {
-        "UV_CONSTRAINT": str(ROOT / "scripts" / "requirements-search.lock"),
-        "UV_CACHE_DIR": str(tmp_path / "uv"),  # the three nodes download the packages once
-    }
+def test_two_runs_load_the_model_once(tmp_path):
+    uv = {"UV_CONSTRAINT": str(ROOT / "scripts" / "requirements-search.lock")}
     (tmp_path / "embed.py").write_text(_example(REACH | uv))
     pages = ROOT / "docs" / "start"
     command = [sys.executable, str(tmp_path / "embed.py"), str(pages), "Does it need a database?"]
-    with running([tmp_path / name for name in "abc"], "--slots=1") as cluster:
-        victim, witness, _ = cluster.nodes
-        victim_id = json.loads((victim.data / "node.json").read_text())["id"]
-        environment = os.environ | {"JOBD_DATA": str(victim.data), "JOBD_TOKEN": cluster.token}
-        pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
-        with subprocess.Popen(command, env=environment, text=True, **pipes) as program:
-
-            def nodes_with(state):
-                jobs = witness.call("GET", f"/jobs?state={state}")["items"]
-                return {job["node"] for job in jobs}
-
-            def all_are_at_work():
-                return len(nodes_with("succeeded")) == 3 and victim_id in nodes_with("running")
-
-            try:
-                until(lambda: program.poll() is not None or all_are_at_work(), 300)
-                victim.lose_power()
-                said, _ = program.communicate(timeout=300)
-            finally:
-                program.kill()
-        need("models", "huggingface.co" not in said and "failed (install)" not in said, said)
-        assert program.returncode == 0, said
-        jobs = witness.call("GET", "/jobs?limit=500")["items"]
-        assert any(job["attempt"] > 1 for job in jobs), "a job of the killed node ran again"
+    with running(tmp_path / "node") as node, as_default(node):
+        for _ in range(2):
+            ran = subprocess.run(command, text=True, capture_output=True, check=False)
+            said = ran.stdout + ran.stderr
+            need("models", "huggingface.co" not in said and "reason install" not in said, said)
+            assert ran.returncode == 0, said
+        (job,) = node.call("GET", "/jobs")["items"]
+        assert sum("loaded Xenova" in line["text"] for line in node.logs(job["id"])) == 1
     count = sum(len(page.read_text("utf-8").split("\n\n")) for page in pages.glob("*.md"))
     assert said.startswith(f"{count} paragraphs\n") and "its state in a database" in said
