@@ -19,7 +19,7 @@ from itertools import islice
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from tests.bench import bench_jobs
+from tests.bench import bench_jobs, warm_classes
 from tests.bench.durable_functions import durable
 from tests.bench.load import drained
 from tests.bench.no_op import no_op
@@ -115,6 +115,7 @@ def memory(bench: Bench) -> None:
 def main() -> None:
     """Measure the parts that are asked for, all by default."""
     parts = {"memory": memory, "calls": calls, "map": map_, "latency": latency, "durable": durable}
+    parts |= {"warm": warm_classes.warm, "load": warm_classes.load}
     parser = argparse.ArgumentParser(prog="scripts/bench python", description=__doc__)
     parser.add_argument("parts", nargs="*", metavar="PART", help=f"of {', '.join(parts)}")
     parser.add_argument("--calls", type=int, default=1000, help="single calls in each round")
