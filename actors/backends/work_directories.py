@@ -27,9 +27,10 @@ from typing import Final
 
 import msgspec
 
-from actors.backends.disk import NO_ROOM, check_room, refusing, sync_path
+from actors.backends.disk import NO_ROOM, refusing, sync_path
 from actors.backends.job_supervisor.spool import PASSABLE, attempt_of, directory_name
 from actors.backends.job_supervisor.succession import boot_id
+from actors.backends.job_supervisor.work_files import write_files
 from actors.core.files.listing import FileEntry, Read
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import ARCHIVE, ENTRIES, FILES, Check, Stage
@@ -37,7 +38,6 @@ from actors.folders.archives import pack_tar
 from actors.folders.collecting import artifacts_in, dangling_links, skipped_in_archive
 from actors.folders.packing import Packed, Skipped, Store, is_folder, pack, walk
 from actors.folders.removing import remove_tree
-from actors.folders.unpacking import unpack
 
 _log: Final = logging.getLogger(__name__)
 _WHAT: Final = "the working directory"
@@ -184,17 +184,6 @@ class WorkDirectories:
         """Finish the deletions that were interrupted."""
         for left in self._root.glob(".trash/*"):
             _empty_out(left, check)
-
-
-def write_files(entries: Sequence[FileEntry], top: Path, read: Read, check: Check) -> None:
-    """Write a job's files, and leave the disk's reserve alone. Raises JobdError, OSError."""
-
-    def progress(size_bytes: int) -> None:
-        check()
-        check_room(top.parent, size_bytes)  # others use the disk meanwhile
-
-    check_room(top.parent, sum(entry.size_bytes for entry in entries))
-    unpack(entries, top, read, progress=progress)
 
 
 def _hand_over(top: Path, user: str, check: Check) -> None:

@@ -30,7 +30,7 @@ from actors.core.job.work import load
 from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import ExitRecord, Launch
 from actors.execution.workspaces import Workspaces
-from actors.files.messages import RunFileTask
+from actors.files.keeper import RunFileTask
 from actors.files.node_files import NodeFiles
 from actors.model import keys
 from actors.model.spec import JobSpec

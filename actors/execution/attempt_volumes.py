@@ -16,7 +16,7 @@ from actors.core.job.finish import Ending
 from actors.core.supervisor.supervisor_protocol import Container, Launch
 from actors.core.supervisor.volume import is_name
 from actors.errors import InvalidInput
-from actors.files.messages import RunFileTask
+from actors.files.keeper import RunFileTask
 from actors.files.node_files import NodeFiles
 from actors.runtime import Ask, Effect
 

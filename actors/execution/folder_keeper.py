@@ -18,7 +18,8 @@ from actors.core.files.kept import KeptFolder, Selection
 from actors.execution.folder_readings import FolderSet
 from actors.execution.keep_awake import StayAwake
 from actors.execution.kept_folders import KeptFolders
-from actors.files.messages import ReadChunks, RunFileTask
+from actors.files.keeper import RunFileTask
+from actors.files.messages import ReadChunks
 from actors.runtime import (
     After,
     Answered,

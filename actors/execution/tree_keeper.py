@@ -13,7 +13,7 @@ from actors import addresses
 from actors.core.store.view import Change, View
 from actors.errors import JobdError
 from actors.execution.trees import Trees, TreeWait
-from actors.files.messages import RunFileTask
+from actors.files.keeper import RunFileTask
 from actors.model import keys
 from actors.model.job_files import FileSource
 from actors.runtime import After, Context, Effect, Effects, Reply, Tell, handles

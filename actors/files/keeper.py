@@ -10,10 +10,12 @@ import logging
 from collections.abc import Awaitable, Callable, Iterator
 from typing import ClassVar, Final, get_args
 
+import msgspec
+
 from actors.core.cluster.peers import Peers
 from actors.core.store.view import Change, View
 from actors.errors import Cancelled, JobdError
-from actors.files.messages import CopySet, ReadChunks, RunFileTask
+from actors.files.messages import CopySet, ReadChunks
 from actors.files.node_files import NodeFiles
 from actors.files.pushes import Pushes, PushStep
 from actors.files.upkeep import Upkeep
@@ -23,6 +25,17 @@ from actors.store.store_actor import StoreActor
 
 _log: Final = logging.getLogger(__name__)
 _STAY_AWAKE_EVERY_S: Final = 10.0
+
+
+class RunFileTask(msgspec.Struct, frozen=True):
+    """Answered with the result of `work`.
+
+    It cancels earlier tasks that have the same name, and starts once they have stopped using the
+    disk. Their asks fail with Cancelled.
+    """
+
+    name: str
+    work: Callable[[NodeFiles], Awaitable[object]]
 
 
 class FileKeeper(StoreActor):

@@ -1,28 +1,10 @@
-"""The messages of the `/files` actor."""
+"""The messages that the `/files` actors of different nodes exchange."""
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING, ClassVar, Final
+from typing import ClassVar, Final
 
 import msgspec
-
-if TYPE_CHECKING:
-    from actors.files.node_files import NodeFiles
-
-
-class RunFileTask(msgspec.Struct, frozen=True):
-    """Answered with the result of `work`.
-
-    It cancels earlier tasks that have the same name, and starts once they have stopped using the
-    disk. Their asks fail with Cancelled.
-    """
-
-    name: str
-    work: Callable[[NodeFiles], Awaitable[object]]
-
-
-# -- between nodes
 
 
 class ReadChunks(msgspec.Struct, frozen=True):

@@ -26,7 +26,12 @@ BREAKS = (
     (
         "actors/core/spec/planted.py",
         "import actors.core.trigger.start",
-        "core, the runtime and the API",
+        "core, files, the runtime and the API",
+    ),
+    (
+        "actors/backends/job_supervisor/planted.py",
+        "import actors.backends.work_directories",
+        "Backends have no import cycles",
     ),
     ("actors/core/spec/planted.py", "import time", "core and model use no clock"),
     ("actors/model/planted.py", "import os.path", "core and model use no clock"),

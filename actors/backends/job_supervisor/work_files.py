@@ -1,4 +1,4 @@
-"""Read the `files` of an attempt from its node's chunk store, for a container or a pool."""
+"""Read the `files` of an attempt from its node's chunk store into a directory or an archive."""
 
 from __future__ import annotations
 
@@ -8,15 +8,28 @@ from pathlib import Path
 import msgspec
 
 from actors.backends.chunk_store import ChunkReader
-from actors.core.files.listing import FileEntry
-from actors.core.files.work_port import ENTRIES
+from actors.backends.disk import check_room
+from actors.core.files.listing import FileEntry, Read
+from actors.core.files.work_port import ENTRIES, Check
 from actors.core.supervisor.supervisor_protocol import Work
 from actors.folders.archives import tar_pieces
+from actors.folders.unpacking import unpack
 
 
 def entries_of(work: Work) -> list[FileEntry]:
     """Return the files that an attempt starts with. Raises OSError."""
     return msgspec.msgpack.decode(Path(work.directory, ENTRIES).read_bytes(), type=list[FileEntry])
+
+
+def write_files(entries: Sequence[FileEntry], top: Path, read: Read, check: Check) -> None:
+    """Write a job's files, and leave the disk's reserve alone. Raises JobdError, OSError."""
+
+    def progress(size_bytes: int) -> None:
+        check()
+        check_room(top.parent, size_bytes)  # others use the disk meanwhile
+
+    check_room(top.parent, sum(entry.size_bytes for entry in entries))
+    unpack(entries, top, read, progress=progress)
 
 
 def archive_of(

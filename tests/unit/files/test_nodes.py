@@ -33,7 +33,8 @@ from actors.errors import (
     TooLarge,
 )
 from actors.files import peer_chunks
-from actors.files.messages import ChunkData, RunFileTask
+from actors.files.keeper import RunFileTask
+from actors.files.messages import ChunkData
 from actors.files.spare_sets import SpareSets
 from actors.folders.archives import tar_pieces, tar_size
 from actors.folders.packing import Packed, pack, walk
