@@ -12,7 +12,7 @@ from actors.errors import JobdError, NoQuorum, OutcomeUnknown
 from actors.model.token import SCOPES
 from jobd.api.base.audit import recorded
 from jobd.api.gateway import RequestKey
-from jobd.node.data.data_directory import write_atomically
+from jobd.atomic_file import write_atomically
 from jobd.node.wiring.node import Node
 
 _log: Final = logging.getLogger(__name__)

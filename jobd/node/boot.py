@@ -35,13 +35,14 @@ from actors.model import keys
 from actors.model.keys import attempt_parts
 from actors.runtime.hosts.clock import SystemClock
 from actors.runtime.link.link import Link
+from jobd.atomic_file import write_atomically
 from jobd.config import Config
 from jobd.config_sections.cluster import from_this_machine
 from jobd.discovery import is_alive, noted_places
 from jobd.http.app import build_app, build_metrics_app, serve, serve_tls
 from jobd.http.refusals import RefusalMetrics
 from jobd.node.admin_token import adopt_token, ensure_token
-from jobd.node.data.data_directory import NodeDirectory, new_node_id, write_atomically
+from jobd.node.data.data_directory import NodeDirectory, new_node_id
 from jobd.node.garbage import collect_daily, free_stopped_node, share_arenas
 from jobd.node.open_files import allow_more
 from jobd.node.serving.another_address import with_remedy

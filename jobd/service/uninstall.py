@@ -12,8 +12,8 @@ from typing import Final
 
 from actors.errors import ConfigError
 from jobd.cli.base.failure import Failure
-from jobd.dev.process_tree import below, holds
 from jobd.discovery import is_alive
+from jobd.process_tree import below, holds
 from jobd.release.installed import remains_of_installation
 from jobd.service.account import as_owner_of
 from jobd.service.layout import SYSTEM, Layout

@@ -17,7 +17,7 @@ from msgspec.structs import replace
 from actors import limits
 from actors.errors import DataDirectory, InvalidInput, JobdError
 from actors.model.codec import SCHEMA
-from jobd.node.data.data_directory import write_atomically
+from jobd.atomic_file import write_atomically
 from jobd.release.installed import read_manifest, release_in
 from jobd.release.installer.cleaning import remove_unused
 from jobd.release.installer.manifest import Manifest

@@ -21,7 +21,11 @@ BREAKS = (
     ("actors/model/planted.py", "import actors.core", "Packages of actors import only"),
     ("actors/core/planted.py", "import actors.runtime", "Packages of actors import only"),
     ("actors/runtime/planted.py", "from actors import store", "Packages of actors import only"),
-    ("actors/backends/planted.py", "import actors.runtime", "Backends import the ports of core"),
+    (
+        "actors/backends/job_supervisor/planted.py",
+        "import actors.runtime",
+        "Backends import the ports of core",
+    ),
     ("jobd/planted.py", "import actors.backends", "Only jobd.node.wiring imports backends"),
     (
         "actors/core/spec/planted.py",
@@ -39,6 +43,7 @@ BREAKS = (
     ("actors/core/planted.py", "import zmq.asyncio", "zmq and pykka only in"),
     ("jobd/node/planted.py", "import aiohttp.web", "aiohttp only in jobd.http"),
     ("jobd/cli/planted.py", "import jobd.http", "HTTP, the client library and the command line"),
+    ("jobd/upgrade/planted.py", "import jobd.node", "Packages of jobd import only"),
     ("jobd/api/planted.py", "import zmq", "The API imports no transport"),
 )
 

@@ -23,7 +23,6 @@ import shutil
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
-from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
@@ -32,6 +31,7 @@ import msgspec
 from actors.core.cluster.lineage import Start, extended
 from actors.errors import DataDirectory, Unavailable
 from actors.model.ids import make_id
+from jobd.atomic_file import write_atomically
 
 # 2: the log has records of a cluster's consensus, and the image says where that stands. A node that
 # knows only 1 can't go on from it; what 1 wrote is read as it is.
@@ -207,36 +207,6 @@ def filling(path: Path, *, new_id: str) -> Iterator[None]:
 def new_node_id() -> str:
     """Mint the id of a new node."""
     return make_id(time.time_ns() // 1_000_000, secrets.randbits(80))
-
-
-def write_atomically(path: Path, content: bytes, *, sync: bool = False, mode: int = 0o600) -> None:
-    """Replace a file as a whole: readers see the old content or the new one.
-
-    Raises DataDirectory when it can't be written; the old content then stands.
-    """
-    try:
-        _replace(path, content, sync, mode)
-    except OSError as error:
-        raise DataDirectory(
-            f"{path} can't be written: {error.strerror}",
-            remedy="free up space on its disk, or fix its owner and permissions",
-        ) from None
-
-
-def _replace(path: Path, content: bytes, sync: bool, mode: int) -> None:
-    temporary = path.with_name(f".{path.name}.new")
-    with open(temporary, "wb", opener=partial(os.open, mode=mode)) as file:
-        file.write(content)  # all of it, or it raises
-        file.flush()
-        if sync:
-            os.fsync(file.fileno())
-    temporary.replace(path)
-    if sync:
-        directory = os.open(path.parent, os.O_RDONLY | os.O_DIRECTORY)
-        try:
-            os.fsync(directory)
-        finally:
-            os.close(directory)
 
 
 def check_writable(path: Path) -> None:

@@ -29,7 +29,8 @@ from actors.model import keys
 from actors.model.spec import JobSpec
 from actors.runtime import LoopHost
 from jobd.api.views.disk_views import DiskReport, disk_report
-from jobd.node.data.data_directory import RESERVE, NodeDirectory, write_atomically
+from jobd.atomic_file import write_atomically
+from jobd.node.data.data_directory import RESERVE, NodeDirectory
 from jobd.node.wiring.actors import PinnedActors
 
 _COVERED: Final = ("containers", "files", "joblogs", "python", "trees")  # by users of their own

@@ -22,8 +22,8 @@ from actors.backends.job_supervisor.spool import attempt_of
 from actors.core.spec.job_types import JOB_TYPES
 from actors.execution.supervisor_link import LinkLost, Reach, Unreached
 from actors.runtime import LoopHost
-from jobd.dev.process_tree import holds
 from jobd.node.wiring.actors import PinnedActors
+from jobd.process_tree import holds
 
 _log: Final = logging.getLogger(__name__)
 _LOOK_S: Final = 30.0
