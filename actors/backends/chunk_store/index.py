@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import sqlite3
-from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 from typing import Final
 
@@ -82,7 +80,7 @@ ORDER BY digest LIMIT ?
 
 
 def open_index(directory: Path) -> sqlite3.Connection:
-    """Open the index for writing, and create it if it is missing. Commits are durable."""
+    """Open the index for writing, and create it if it is missing. Every commit is durable."""
     connection = sqlite3.connect(directory / INDEX, check_same_thread=False)
     try:
         connection.executescript(_SCHEMA)
@@ -90,14 +88,3 @@ def open_index(directory: Path) -> sqlite3.Connection:
         connection.close()
         raise
     return connection
-
-
-@contextmanager
-def unsynced_transaction(connection: sqlite3.Connection) -> Iterator[None]:
-    """Commit without a sync. The log keeps its order, so the next durable commit covers this."""
-    connection.execute("PRAGMA synchronous = NORMAL")
-    try:
-        with connection:
-            yield
-    finally:
-        connection.execute("PRAGMA synchronous = FULL")

@@ -9,8 +9,10 @@ S2  Pinning, finding the missing chunks and deleting take turns under one lock, 
 S3  A chunk leaves the index before its file is deleted.
 S4  The directory is created on first use, so a node without files has no index.
 S5  Listings are parsed without the lock, so that a large upload delays no other.
-S6  The edges of a temporary name aren't synced by themselves. They are durable once a later chunk
-    is listed. If a power failure loses an edge, `mark` notices any chunk that was swept.
+S6  Every commit is synced. Otherwise a failed sync could leave a gap in SQLite's log, and a power
+    failure would then lose all later commits.
+S7  The edges of a temporary name wait in memory until chunks are listed or swept. If a crash or a
+    failed commit loses an edge, `mark` notices any chunk that was swept.
 """
 
 from __future__ import annotations
@@ -50,6 +52,7 @@ _UNSYNCED_BYTES: Final = 64 * 1024 * 1024
 _PIN_PRECISION_MS: Final = 10_000  # a pin that is used again sooner isn't rewritten
 _SWEPT_AT_ONCE: Final = 1_000
 _EDGES_AT_ONCE: Final = 20_000
+_WAITING_EDGES: Final = 1_000
 _FAILED: Final = "the node can't store files"
 
 _Edge = tuple[str, int]  # a child's digest and size
@@ -75,6 +78,7 @@ class DiskChunks:
         self._syncing = threading.RLock()  # taken before `_lock`
         self._index: sqlite3.Connection | None = None
         self._unsynced: dict[str, int] = {}
+        self._waiting_edges: list[tuple[str, _Edge]] = []
         self._used_bytes = 0
         self._has_garbage = True
         self._has_leftovers = True
@@ -257,22 +261,34 @@ class DiskChunks:
 
     def collect(self, name: str, chunks: Sequence[Chunk]) -> None:
         """Store chunks under a pinned temporary name, while their set has no digest yet."""
-        with self._locked() as db, index.unsynced_transaction(db):  # S6
-            _add_edges(db, name, ((digest, len(data)) for digest, data in chunks))
+        self._keep(name, ((digest, len(data)) for digest, data in chunks))
         self._write(chunks)
 
     def offer(self, name: str, digests: Sequence[str]) -> list[str]:
         """Keep those of these chunks that are here under a pinned name, and return the others."""
-        with self._locked() as db, index.unsynced_transaction(db):  # S6
+        with self._locked() as db:
             sizes = {digest: self._size(db, digest) for digest in digests}
-            _add_edges(db, name, ((digest, size) for digest, size in sizes.items() if size))
+            self._keep(name, ((digest, size) for digest, size in sizes.items() if size))
         return [digest for digest, size_bytes in sizes.items() if not size_bytes]
+
+    def _keep(self, name: str, edges: Iterable[_Edge]) -> None:
+        with self._locked() as db, db:
+            self._waiting_edges += ((name, edge) for edge in edges)
+            if len(self._waiting_edges) >= _WAITING_EDGES:
+                self._add_waiting_edges(db)
+
+    def _add_waiting_edges(self, db: sqlite3.Connection) -> None:
+        """Add the edges of temporary names to the current transaction (S7)."""
+        waiting, self._waiting_edges = self._waiting_edges, []
+        for name, edge in waiting:
+            _add_edges(db, name, [edge])
 
     def collected(self, prefix: str) -> dict[str, tuple[int, int]]:
         """Return the kept bytes and the last use of each pinned name with this prefix."""
         if not self._exists:
             return {}
-        with self._locked() as db:
+        with self._locked() as db, db:
+            self._add_waiting_edges(db)
             rows = db.execute(index.COLLECTED, {"prefix": bytes.fromhex(prefix)})
             return {name.hex(): (int(size), used_ms) for name, used_ms, size in rows}
 
@@ -281,6 +297,8 @@ class DiskChunks:
             new = {digest: data for digest, data in chunks if self._size(db, digest) is None}
             small = [(bytes.fromhex(d), data) for d, data in new.items() if _is_small(len(data))]
             with db:
+                if small:
+                    self._add_waiting_edges(db)
                 db.executemany("INSERT INTO small VALUES (?, ?)", small)
                 db.executemany("INSERT INTO chunk VALUES (?, ?)", [(d, len(v)) for d, v in small])
             self._used_bytes += sum(len(data) for _, data in small)
@@ -327,7 +345,7 @@ class DiskChunks:
         with self._syncing:
             with self._lock:
                 group = dict(self._unsynced)
-            if not group:
+            if not group and not self._waiting_edges:
                 return
             paths = [chunk_path(self._directory, digest) for digest in group]
             try:
@@ -335,6 +353,7 @@ class DiskChunks:
                     for path in (*paths, *{p.parent for p in paths}, self._directory / "chunks"):
                         sync_path(path)
                 with self._locked() as db, db:
+                    self._add_waiting_edges(db)
                     rows = [(bytes.fromhex(digest), size) for digest, size in group.items()]
                     db.executemany("INSERT INTO chunk VALUES (?, ?)", rows)
             except BaseException:
@@ -407,11 +426,14 @@ class DiskChunks:
 
     def _delete_garbage(self) -> None:
         with self._locked() as db, db:
+            self._add_waiting_edges(db)
             while db.execute(index.DELETE_LOOSE_EDGES).rowcount:
                 pass
         after = b""
         while True:
             with self._locked() as db:
+                with db:
+                    self._add_waiting_edges(db)  # S2
                 rows = db.execute(index.LOOSE_CHUNKS, (after, _SWEPT_AT_ONCE)).fetchall()
                 if not rows:
                     return

@@ -5,7 +5,7 @@ from contextlib import closing
 
 import pytest
 
-from actors.backends.chunk_store import DiskChunks, index, store
+from actors.backends.chunk_store import DiskChunks, store
 from actors.core.files.listing import digest_of
 from jobd.files.transfer import in_any_order, in_thread
 
@@ -58,16 +58,3 @@ def test_chunks_are_written_during_a_sync_until_the_next_group_is_full(tmp_path,
             may_finish.set()
         syncing.result(WAIT_S)
         waiting.result(WAIT_S)
-
-
-def test_commits_are_durable_again_after_a_failed_unsynced_transaction(tmp_path):
-    def fail():
-        with index.unsynced_transaction(db):
-            db.execute("INSERT INTO released VALUES (x'00')")
-            raise InterruptedError
-
-    with closing(index.open_index(tmp_path)) as db:
-        before = db.execute("PRAGMA synchronous").fetchone()
-        with pytest.raises(InterruptedError):
-            fail()
-        assert db.execute("PRAGMA synchronous").fetchone() == before

@@ -1,0 +1,77 @@
+"""The chunk store delays some syncs, but never loses a set that it has reported as complete."""
+
+import shutil
+from contextlib import closing
+
+import pytest
+
+from actors.backends.chunk_store import DiskChunks, index, store
+from actors.core.files.listing import FileEntry, build_listing, digest_of
+
+NAME = "ab"
+DATA = bytes(100_000)
+DIGEST = digest_of(DATA)
+SUMMARY, LISTING = build_listing([FileEntry("a", "file", len(DATA), (DIGEST,))])
+LOG = f"{index.INDEX}-wal"
+
+
+@pytest.fixture
+def chunks(tmp_path):
+    with closing(DiskChunks(tmp_path / "files")) as opened:
+        opened.pin(NAME, 1)
+        yield opened
+
+
+def after_a_crash(tmp_path):
+    return closing(DiskChunks(shutil.copytree(tmp_path / "files", tmp_path / "copy")))
+
+
+def finish(chunks):
+    chunks.collect(NAME, list(LISTING.items()))
+    chunks.pin(SUMMARY.digest, 1)
+    assert chunks.mark(SUMMARY.digest)
+
+
+def test_a_mark_does_not_depend_on_earlier_writes_that_were_not_synced(chunks, tmp_path):
+    """After a failed sync, Linux never writes those pages again, and the next sync succeeds."""
+    start = (tmp_path / "files" / LOG).stat().st_size
+    chunks.collect(NAME, [(DIGEST, DATA)])
+    end = (tmp_path / "files" / LOG).stat().st_size
+    finish(chunks)
+    with after_a_crash(tmp_path) as restarted:
+        with (tmp_path / "copy" / LOG).open("r+b") as log:
+            log.seek(start)
+            log.write(bytes(end - start))
+        assert SUMMARY.digest in restarted.marked()
+
+
+@pytest.mark.parametrize("data", [b"small", DATA], ids=len)
+def test_a_listed_chunk_of_a_push_survives_a_crash(chunks, tmp_path, monkeypatch, data):
+    monkeypatch.setattr(store, "_UNSYNCED_BYTES", len(DATA))
+    chunks.collect(NAME, [(digest_of(data), data)])
+    with after_a_crash(tmp_path) as restarted:
+        restarted.sweep(0, ())
+        assert restarted.read(digest_of(data)) == data
+
+
+def test_a_sweep_spares_a_chunk_that_is_offered_meanwhile(chunks, monkeypatch):
+    loose = {digest_of(data): data for data in (b"a", b"b")}
+    chunks.collect("cd", list(loose.items()))
+    delete = chunks._delete
+
+    def delete_and_offer(*arguments):
+        delete(*arguments)
+        assert chunks.offer(NAME, list(loose)) == [min(loose)]
+
+    monkeypatch.setattr(store, "_SWEPT_AT_ONCE", 1)
+    monkeypatch.setattr(chunks, "_delete", delete_and_offer)
+    chunks.sweep(0, ())
+    assert chunks.read(max(loose))
+
+
+def test_offers_do_not_pile_up_in_memory(chunks, tmp_path):
+    chunks.collect("cd", [(digest_of(b"a"), b"a")])
+    for _ in range(1_000):
+        chunks.offer(NAME, [digest_of(b"a")])
+    with after_a_crash(tmp_path) as restarted:
+        assert restarted.collected(NAME) == {NAME: (1, 1)}
