@@ -189,6 +189,18 @@ class DiskChunks:
 
         Raises InvalidInput or TooLarge for a malformed listing.
         """
+        missing = self._missing(digest, limit)
+        may_be_unsynced = self._unsynced and not missing.digests
+        if may_be_unsynced and self._is_marked(digest) and digest in self.damaged():
+            self._sync()  # another upload has brought the lost chunks, and no `mark` follows
+            return self._missing(digest, limit)
+        return missing
+
+    def _is_marked(self, digest: str) -> bool:
+        with self._locked() as db:
+            return db.execute(index.IS_MARKED, (bytes.fromhex(digest),)).fetchone() is not None
+
+    def _missing(self, digest: str, limit: int) -> Missing:
         data = self._listing(digest)
         if data is None:
             return Missing([digest], 0, None)
@@ -254,7 +266,7 @@ class DiskChunks:
                         f"this node hasn't asked for the chunk {chunk}, or the upload has expired",
                         remedy=f"Send PUT /filesets/{digest} to learn which chunks are missing.",
                     )
-            is_repair = db.execute(index.IS_MARKED, (bytes.fromhex(digest),)).fetchone()
+            is_repair = self._is_marked(digest)
         self._write(chunks)
         if is_repair:  # no `mark` follows, which would sync the chunks
             self._sync()

@@ -7,6 +7,7 @@ import pytest
 
 from actors.backends.chunk_store import DiskChunks, index, store
 from actors.core.files.listing import FileEntry, build_listing, digest_of
+from actors.errors import NotFound
 
 NAME = "ab"
 DATA = bytes(100_000)
@@ -75,3 +76,15 @@ def test_offers_do_not_pile_up_in_memory(chunks, tmp_path):
         chunks.offer(NAME, [digest_of(b"a")])
     with after_a_crash(tmp_path) as restarted:
         assert restarted.collected(NAME) == {NAME: (1, 1)}
+
+
+def test_a_repair_by_another_upload_is_durable_before_the_set_is_complete(chunks, tmp_path):
+    chunks.collect(NAME, [(DIGEST, DATA)])
+    finish(chunks)
+    next(tmp_path.glob("files/chunks/*/*")).unlink()
+    with pytest.raises(NotFound):
+        chunks.read(DIGEST)
+    chunks.collect(NAME, [(DIGEST, DATA)])
+    assert not chunks.missing(SUMMARY.digest, 1).digests
+    with after_a_crash(tmp_path) as restarted:
+        assert not restarted.missing(SUMMARY.digest, 1).digests
