@@ -119,7 +119,7 @@ def client_page() -> str:
             page += f"\n### {title}(...)\n\n{made}"
         for name, verb in _verbs(kind):
             signature = _signature(prefix + name, verb)
-            told += signature
+            told += signature.partition(" -> ")[2]
             page += f"\n### {prefix}{name}\n\n{signature}\n{_prose(verb)}\n"
         page += "\n"
     page += "## Responses\n\nTimes are RFC 3339 strings, or None if they haven't happened yet.\n\n"
@@ -172,7 +172,7 @@ def _parameter(parameter: inspect.Parameter) -> str:
 
 
 def _answers(told: str) -> dict[str, type]:
-    """Return the types that signatures name."""
+    """Return the types that the methods return."""
     known = {
         name: each
         for module in MODULES
