@@ -9,10 +9,10 @@ from collections import deque
 from collections.abc import Generator
 from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar, overload
 
 from actors.core.python.conversion import UNCHANGED
-from actors.errors import InvalidInput, JobdError
+from actors.errors import InvalidInput, JobdError, NotFound
 from actors.model.job import TERMINAL
 from jobd.client import Accepted, Client, JobDetail, LogLine
 from jobd.functions.awaited import cancelling_kept_calls, kept
@@ -37,10 +37,19 @@ class Call(Generic[R]):
     the result by the function's annotation. In asyncio, `await call` returns the result.
     """
 
-    def __init__(self, job: str | Accepted, client: Client | AsyncClient | None = None) -> None:
+    @overload
+    def __init__(self, job: str | Accepted, client: Client | AsyncClient | None = None) -> None: ...
+    @overload
+    def __init__(self, client: Client, accepted: Accepted) -> None: ...
+    def __init__(self, job: Any = None, client: Any = None, accepted: Any = None) -> None:  # type: ignore[misc]
+        if isinstance(job, Client):
+            job, client = client, job
+        if (job := accepted or job) is None:
+            raise TypeError("jobd.Call needs the id of a job")
         self._client = blocking_client(client)
-        self._accepted = Accepted(job, "") if isinstance(job, str) else job
+        self._accepted: Accepted = Accepted(job, "") if isinstance(job, str) else job
         self._conversion = UNCHANGED
+        self._function = ""  # that the job must have called
 
     def __await__(self) -> Generator[Any, None, R]:
         return self.result_async().__await__()
@@ -59,7 +68,7 @@ class Call(Generic[R]):
 
     def done(self) -> bool:
         """Return whether the job has finished, with or without success. Raises NotFound."""
-        return self._client.get_job(self.id).state in TERMINAL
+        return self._checked(self._client.get_job(self.id)).state in TERMINAL
 
     async def done_async(self) -> bool:
         """Do the same as `done` without blocking the event loop."""
@@ -89,7 +98,15 @@ class Call(Generic[R]):
             )
             return await asyncio.to_thread(self._outcome, job, deadline)
 
+    def _checked(self, job: JobDetail) -> JobDetail:
+        """Refuse the job of another function, because a web application's visitors choose ids."""
+        called = job.spec.get("backend", {}).get("function")
+        if self._function and job.spec and called != self._function:  # a spec may be hidden
+            raise NotFound(f"job {self.id} is not a call of {self._function}")
+        return job
+
     def _outcome(self, job: JobDetail, deadline: float) -> R:
+        self._checked(job)
         kept.pop(job.id, None)
         if job.state != "succeeded":
             raise failure_of(self._client, job)
@@ -103,6 +120,8 @@ class Call(Generic[R]):
 
     def cancel(self) -> None:
         """Cancel the job. This has no effect if it has already finished."""
+        if self._function:
+            self._checked(self._client.get_job(self.id))
         self._client.cancel(self.id)
 
     async def cancel_async(self) -> None:
@@ -122,6 +141,7 @@ def call_of(definition: Definition, job: str | Accepted) -> Call[Any]:
     """Return a call whose result is converted by its function's annotation."""
     call: Call[Any] = Call(job, definition.client)
     call._conversion = definition.signature.result
+    call._function = definition.name if isinstance(job, str) else ""
     return call
 
 

@@ -88,6 +88,20 @@ def test_an_annotated_function_gets_plain_json_without_convert(client):
     assert jobd.Call(client.submit(spec), client).result() == "str"
 
 
+def test_a_call_still_takes_its_client_first(client):
+    accepted = client.submit(f.square.spec(3))
+    assert jobd.Call(client, accepted).result() == 9
+    assert jobd.Call(client, accepted=accepted).result() == 9
+    assert jobd.Call(client=client, accepted=accepted).result() == 9
+
+
+def test_a_function_does_not_reveal_or_cancel_the_call_of_another(on):
+    other = on(f.invert).call(on(f.square).submit(3).id)
+    for use in (other.result, other.done, other.cancel):
+        with pytest.raises(NotFound, match="not a call of invert"):
+            use()
+
+
 def test_calls_can_be_awaited_and_polled(on, client):
     async def main():
         async with AsyncClient() as other:
