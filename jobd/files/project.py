@@ -6,11 +6,14 @@ installs nothing, and the cache key covers both. All functions raise InvalidInpu
 
 from __future__ import annotations
 
+import logging
 import re
+from functools import lru_cache
 from pathlib import Path
 from typing import Any, Final
 
 from actors.core.python.variables import PROJECT
+from actors.errors import InvalidInput
 from jobd.files.locked_packages import (
     Packages,
     listed_packages,
@@ -19,6 +22,7 @@ from jobd.files.locked_packages import (
     refusal,
 )
 
+_log: Final = logging.getLogger("jobd.client")
 _PYPROJECT: Final = "pyproject.toml"
 _REQUIREMENTS: Final = "requirements.txt"
 _CHOSEN_INDEX: Final = frozenset(("UV_INDEX", "UV_DEFAULT_INDEX", "UV_FIND_LINKS"))
@@ -65,14 +69,30 @@ def with_project(job: dict[str, Any], start: Path) -> dict[str, Any]:
 
 
 def with_script_lock(job: dict[str, Any], script: Path) -> dict[str, Any]:
-    """Return a job with the pins of `uv lock --script`, if its script has them."""
+    """Return a job with the pins of `uv lock --script`, if its script has them.
+
+    Nobody asked for that lock file, so a job that can't use it runs without, after a warning.
+    """
     script = script.absolute()
     if (
         not (lock := script.with_name(f"{script.name}.lock")).is_file()
         or "# /// script" not in job["code"]
     ):
         return job
-    return with_defaults(job, _keys_of(locked_packages(lock, script), job))
+    if job.get("dependencies") or job.get("project"):
+        _warn_of_unlocked(f"the job has other dependencies, which may conflict with {lock}.")
+        return job
+    try:
+        packages = locked_packages(lock, script)
+    except InvalidInput as error:
+        _warn_of_unlocked(f"{error.message}. {error.remedy}")
+        return job
+    return with_defaults(job, {"dependencies": list(packages.requirements)})
+
+
+@lru_cache(maxsize=16)
+def _warn_of_unlocked(cause: str) -> None:
+    _log.warning("the script's locked versions are not used, because %s", cause)
 
 
 def with_defaults(job: dict[str, Any], keys: dict[str, Any]) -> dict[str, Any]:

@@ -12,7 +12,6 @@ import pytest
 from actors.core.spec.job import job_from_mapping
 from actors.errors import InvalidInput
 from actors.folders.uv_program import find_uv
-from jobd.cli.base.failure import Failure
 from jobd.cli.specs.module_files import with_module_files
 from jobd.files.project import with_project
 from tests.integration.python.conftest import write_wheel
@@ -65,16 +64,21 @@ def test_a_workspace_member_brings_its_siblings_but_neither_jobd_nor_tools(
         with_project({"project": "app"}, tmp_path)
 
 
-def test_a_script_gets_the_pins_of_its_lock_file_while_that_matches(tmp_path, write, offline):
+def test_a_script_gets_the_pins_of_its_lock_file_while_that_matches(
+    tmp_path, write, offline, caplog
+):
     script = "# /// script\n# requires-python = '>=3.11'\n# dependencies = ['one']\n# ///\n"
     write({"a.py": script})
     subprocess.run([find_uv(), "lock", "--script", "a.py"], cwd=tmp_path, check=True)
-    job = {"type": "python", "module": "a.py", "environment": offline}
+    job = {"type": "python", "module": "a.py"}
     assert with_module_files(job, tmp_path)["dependencies"] == ["one==1.0", "two==1.0"]
+    assert with_module_files(job | {"dependencies": ["two>1"]}, tmp_path)["dependencies"] == [
+        "two>1"
+    ]
+    assert "has other dependencies" in caplog.text
     write({"a.py": script.replace("one", "tool")})
-    with pytest.raises(Failure, match=r"doesn't match a\.py") as raised:
-        with_module_files(job, tmp_path)
-    assert "uv lock --script=a.py" in raised.value.remedy
+    assert "dependencies" not in with_module_files(job, tmp_path)
+    assert "doesn't match a.py" in caplog.text and "uv lock --script=a.py" in caplog.text
 
 
 def test_a_job_gets_the_indexes_of_its_lock_file_in_a_known_order(
