@@ -21,6 +21,8 @@ _NAMED: Final = 3  # of the largest folders, in an error
 # The files that keep an otherwise ignored folder in Git.
 _PLACEHOLDER: Final = re.compile(r"\.gitignore|\.(git)?keep")
 _PLACEHOLDER_OR_README: Final = re.compile(rf"{_PLACEHOLDER.pattern}|(?i:readme(\.\w+)?)")
+_SUBPACKAGE: Final = re.compile(r"\w+")
+_MODULE: Final = re.compile(r"\w+\.py")
 
 
 class Selection(NamedTuple):
@@ -55,6 +57,25 @@ def select_folder(folder: Path) -> Selection:
             f"{_largest(found)}.",
         ) from None
     return selection
+
+
+def select_modules(package: Path) -> Selection:
+    """Return the Python files of a package that aren't ignored. Raises InvalidInput."""
+    rules = IgnoreRules(package)
+    unusable: list[str] = []
+
+    def keep(path: str, is_a_folder: bool) -> bool:
+        is_code = (_SUBPACKAGE if is_a_folder else _MODULE).fullmatch(path.rpartition("/")[2])
+        if not is_code or rules.reason_to_leave_out(path, is_a_folder):
+            return False
+        file = f"{package}/{path}"
+        if os.path.islink(file) or not os.access(file, os.R_OK):  # noqa: PTH114 - Path is slow
+            unusable.append(path)
+            return False
+        return True
+
+    found = list(walk(package, keep=keep, skipped=[]))
+    return Selection(found, {"a link, or not readable": unusable} if unusable else {}, [])
 
 
 def _select_named(folder: Path) -> Selection:

@@ -14,13 +14,14 @@ from pathlib import Path, PurePath
 from typing import Any, NamedTuple
 
 from actors.core.files.links import Links
+from actors.core.python.variables import OWN_PACKAGE
 from actors.errors import InvalidInput
 from actors.folders.packing import Packed, pack, walk
 from actors.folders.script_modules import read_modules
 from jobd.files.digest_cache import DigestFile
 from jobd.files.large_script import large_modules, with_modules_sent
 from jobd.files.project import with_project
-from jobd.files.selection import Selection, select_folder
+from jobd.files.selection import Selection, select_folder, select_modules
 from jobd.files.sent_sets import remember
 from jobd.files.sizes import some_of
 from jobd.files.transfer import Progress, counting
@@ -36,6 +37,7 @@ class Source(NamedTuple):
     name: str
     is_temporary: bool = False  # JobD wrote it, so nothing is left out or remembered
     has_modules: bool = False  # a JavaScript job gets it
+    is_own_package: bool = False  # it goes with a function unasked, so its data stays behind
 
 
 class Prepared(NamedTuple):
@@ -69,12 +71,15 @@ def with_sets(spec: Any, start: Path, send: Callable[[Source], str]) -> Any:
     has_shared_files = isinstance(spec, dict) and bool(spec.get("files"))
     spec = _map_jobs(spec, lambda job: _with_module(job, start, has_shared_files))
     _map_sources(spec, lambda written, target: _locate(written, target, start))
-    digests: dict[tuple[Path, str, bool], str] = {}
+    digests: dict[Source, str] = {}
 
     def replace(has_modules: bool, written: str, target: str | None) -> dict[str, str]:
         source, folder = _locate(written, target, start)
-        if (key := (source.path, source.name, has_modules)) not in digests:
-            digests[key] = send(source._replace(has_modules=has_modules))
+        source = source._replace(
+            has_modules=has_modules, is_own_package=folder.startswith(f"{OWN_PACKAGE}/")
+        )
+        if (key := source._replace(written="")) not in digests:
+            digests[key] = send(source)
         return {"set": digests[key], "source": written} | ({"target": folder} if folder else {})
 
     def send_modules(module: str, folder: Path) -> str:
@@ -209,6 +214,8 @@ def prepare(source: Source, progress: Progress | None = None) -> Prepared:
     """Read a source and return its file set. Raises InvalidInput, TooLarge."""
     if source.name or source.is_temporary:
         selection = Selection(list(walk(source.path, source.name)), {}, [])
+    elif source.is_own_package:
+        selection = select_modules(source.path)
     else:
         selection = select_folder(source.path)
     if source.has_modules:

@@ -11,13 +11,14 @@ from pathlib import Path
 from typing import Any, Final
 
 from actors.core.python.variables import OWN_PACKAGE, PROJECT
-from actors.errors import InvalidInput, TooLarge
+from actors.errors import InvalidInput
 from jobd.files.project import code_folder, nearest_project, with_defaults
-from jobd.files.selection import select_folder
+from jobd.files.selection import select_modules
 from jobd.functions.clients import blocking_client
-from jobd.functions.source import Source
+from jobd.functions.source import MAIN_GUARDS, Source
 
 _log: Final = logging.getLogger("jobd.client")
+_FALSE_IN_JOBS: Final = (*MAIN_GUARDS, "TYPE_CHECKING", "typing.TYPE_CHECKING")
 
 
 def with_own_code(spec: dict[str, Any], source: Source) -> dict[str, Any]:
@@ -36,8 +37,10 @@ def with_own_code(spec: dict[str, Any], source: Source) -> dict[str, Any]:
             return spec
     package, _, rest = source.path.partition("/")
     is_wanted = rest and spec.get("cwd") is None and not _is_chosen(package, spec.get("files"))
-    if is_wanted and _imports(source.code, package) and _can_send(source.root / package):
-        entry = {"source": str(source.root / package), "target": f"{OWN_PACKAGE}/{package}"}
+    received = source.root / OWN_PACKAGE / package  # a job passes it on to its children
+    folder = received if received.is_dir() else source.root / package
+    if is_wanted and _imports(source.code, package) and _can_send(folder):
+        entry = {"source": str(folder), "target": f"{OWN_PACKAGE}/{package}"}
         return with_defaults(spec, {"files": [entry]})
     return spec
 
@@ -74,22 +77,29 @@ def _is_chosen(package: str, files: Any) -> bool:
 @lru_cache(maxsize=64)
 def _imports(code: str, package: str) -> bool:
     """Return whether a module imports anything from its own package."""
-    return any(name.partition(".")[0] in ("", package) for name in _imported_names(code))
+    names = _imported_names(ast.parse(code))
+    return any(name.partition(".")[0] in ("", package) for name in names)
 
 
-def _imported_names(code: str) -> Iterator[str]:
-    for node in ast.walk(ast.parse(code)):
+def _imported_names(module: ast.AST) -> Iterator[str]:
+    nodes = [module]
+    while nodes:
+        node = nodes.pop()
         if isinstance(node, ast.ImportFrom):
             yield "." * node.level + (node.module or "")
         elif isinstance(node, ast.Import):
             yield from (alias.name for alias in node.names)
+        elif isinstance(node, ast.If) and ast.unparse(node.test) in _FALSE_IN_JOBS:
+            nodes += node.orelse
+        else:
+            nodes += ast.iter_child_nodes(node)
 
 
 @lru_cache(maxsize=64)
 def _can_send(folder: Path) -> bool:
     """A job may not need its package, so a package that can't be sent is only a warning."""
     try:
-        return folder.is_dir() and bool(select_folder(folder.resolve()).found)
-    except (InvalidInput, TooLarge) as error:
+        return folder.is_dir() and bool(select_modules(folder.resolve()).found)
+    except InvalidInput as error:
         _log.warning("the function's package is not sent: %s. %s", error.message, error.remedy)
         return False

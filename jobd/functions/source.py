@@ -13,7 +13,7 @@ from weakref import WeakKeyDictionary
 from jobd.functions.function import JobFunction
 from jobd.functions.loaded import LoadedModule
 
-_GUARDS: Final = ("__name__ == '__main__'", "'__main__' == __name__")
+MAIN_GUARDS: Final = ("__name__ == '__main__'", "'__main__' == __name__")
 # The text of a program and its functions, at the time of its first submission.
 _FIRST: Final[WeakKeyDictionary[ModuleType, tuple[str, dict[str, object]]]] = WeakKeyDictionary()
 
@@ -71,7 +71,9 @@ def _is_replacement(function: Callable[..., Any], program: ModuleType, code: str
 @lru_cache(maxsize=1)
 def _main_blocks(code: str) -> list[ast.stmt]:
     blocks = [each for each in ast.parse(code).body if isinstance(each, ast.If)]
-    return [line for block in blocks if ast.unparse(block.test) in _GUARDS for line in block.body]
+    return [
+        line for block in blocks if ast.unparse(block.test) in MAIN_GUARDS for line in block.body
+    ]
 
 
 def _binds(node: ast.AST, name: str) -> bool:

@@ -84,10 +84,9 @@ class JobModule:
         package = package.replace("/", ".")
         if package and self._needs_sent_package(package.partition(".")[0]):
             self._root = f"{OWN_PACKAGE}/"
-            self._read_source(self.path)
         if stem == "__init__" and package:
             module = self._create(package, "", files)
-            module.__path__ = [str(module.__file__).rpartition("/")[0]]
+            module.__path__ = [self._directory + self._root + self.path.rpartition("/")[0]]
         else:
             stem = "__job__" if stem == "__main__" else stem  # or it would run as a program
             module = self._create(f"{package}.{stem}" if package else stem, "", files)
@@ -98,8 +97,8 @@ class JobModule:
             sys.modules.pop(module.__name__)
             # The package may not have been sent, or have come unasked. An import that needs it
             # runs into the error again.
-            tolerated = Exception if self._root else ModuleNotFoundError
-            with loading, suppress(LoadingStopped, tolerated):
+            tolerated = (Exception, SystemExit) if self._root else (ModuleNotFoundError,)
+            with loading, suppress(LoadingStopped, *tolerated):
                 importlib.import_module(package)
         if sys.modules.setdefault(module.__name__, module) is not module:
             module = sys.modules[module.__name__]  # its package has imported it
@@ -154,7 +153,7 @@ class JobModule:
         self._forget_shadowed(sys.path[0])
         self._shared -= sys.modules.pop(name, None) is not None
         module = sys.modules[name] = types.ModuleType(name)
-        self._locate(module, here + self._root + self.path)
+        self._locate(module, here + self.path)
         if self._source is not None and not self._is_taken:
             files.write_source(here[:-1], self.path, self._source)
         return module
@@ -179,21 +178,17 @@ class JobModule:
                     del sys.modules[name]
                     self._shared -= 1
 
-    def _read_source(self, path: str) -> str:
+    def _execute(self, module: types.ModuleType) -> None:
         if self._source is None:
             try:
-                with open(path, "rb") as file:  # noqa: PTH123
+                with open(str(module.__file__), "rb") as file:  # noqa: PTH123
                     self._source = importlib.util.decode_source(file.read())
             except FileNotFoundError:
                 raise ModuleNotFoundError(
                     f"{self.path} is not in the job's working directory; "
                     "send it with `code` or `files`"
                 ) from None
-        return self._source
-
-    def _execute(self, module: types.ModuleType) -> None:
-        source = self._read_source(str(module.__file__))
-        code = self._code or compile(source, self.path, "exec", dont_inherit=True)
+        code = self._code or compile(self._source, self.path, "exec", dont_inherit=True)
         exec(code, module.__dict__)  # noqa: S102 - this is the job
 
 

@@ -7,6 +7,7 @@ import sys
 from typing import Final
 
 from actors.backends.fork_server.failure import report_failure
+from actors.core.python.variables import OWN_PACKAGE
 
 _TRACEBACK_CHARS: Final = 16_384
 _OURS: Final = os.path.dirname(__file__)  # noqa: PTH120 - pathlib is slow to import
@@ -14,6 +15,7 @@ _MISSING: Final = (
     "; set `project` to bring your project and its packages, or list a package in `dependencies` "
     "and your own modules in `files`"
 )
+_NO_DATA: Final = "; only your package's modules were sent, so list the package in `files`"
 
 
 class ArgumentError(TypeError):
@@ -38,8 +40,14 @@ def describe(error: BaseException) -> tuple[str, str]:
     lines = traceback.format_exception(type(error), error, frames)
     summary = traceback.format_exception_only(type(error), error)
     first = next(line for line in summary if not line.startswith(" ")).strip()
-    is_missing = isinstance(error, ModuleNotFoundError) and error.name
-    return first + (_MISSING if is_missing else ""), "".join(lines)
+    return first + _remedy(error), "".join(lines)
+
+
+def _remedy(error: BaseException) -> str:
+    if isinstance(error, FileNotFoundError) and os.access(OWN_PACKAGE, os.F_OK):
+        packages = os.listdir(OWN_PACKAGE)  # noqa: PTH208 - pathlib is slow to import
+        return _NO_DATA if any(f"/{name}/" in str(error.filename) for name in packages) else ""
+    return _MISSING if isinstance(error, ModuleNotFoundError) and error.name else ""
 
 
 def fail(error: BaseException, reason: str = "") -> int:

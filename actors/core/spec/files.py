@@ -9,6 +9,7 @@ from __future__ import annotations
 from pathlib import PurePosixPath
 from typing import Any, Final
 
+from actors.core.python.variables import OWN_PACKAGE
 from actors.core.security.url_policy import parse_url
 from actors.core.spec.job_types import JobType
 from actors.core.spec.kinds import (
@@ -203,6 +204,10 @@ def takes_files(job_type: JobType[Any, Any], cwd: object) -> bool:
 
 def check_files(values: dict[str, Any], job_type: JobType[Any, Any], problems: Problems) -> None:
     """Refuse `files` and `artifacts` where the job has no place for them."""
+    if values.get("files"):
+        values["files"] = tuple(
+            each for each in values["files"] if not _is_dispensable(each, values.get("cwd"))
+        )
     if job_type.files in ("", "modules"):
         refused = {"artifacts"} if job_type.files else FILES.keys()
         for key in refused & values.keys():
@@ -223,6 +228,13 @@ def check_files(values: dict[str, Any], job_type: JobType[Any, Any], problems: P
                 "directory",
             )
     _check_datasets(values, job_type, problems)
+
+
+def _is_dispensable(source: FileSource | None, cwd: str | None) -> bool:
+    """Return whether this is a function's own package, which nobody asked for, and can't arrive."""
+    if source is None or not source.source or not source.target.startswith(f"{OWN_PACKAGE}/"):
+        return False
+    return cwd is not None or not source.set
 
 
 def _check_datasets(

@@ -90,6 +90,29 @@ def test_a_function_brings_its_own_package(run, padding):
     assert done.stdout == "6\n", done.stderr
 
 
+def test_a_function_that_does_not_need_its_package_runs_as_it_does_without(run):
+    tasks = """import jobd, pathlib
+def unused(): import shop
+@jobd.job(files=["rate"])
+def read(): return (pathlib.Path(__file__).resolve().parents[1] / "rate").read_text()
+"""
+    exits = "import os, sys\nif 'JOBD_JOB_ID' in os.environ: sys.exit('no settings')"
+    files = {"shop/__init__.py": exits, "shop/tasks.py": tasks, "rate": "5"}
+    done = run(files, "-c", "from shop.tasks import read; print(read.submit().result())")
+    assert done.stdout == "5\n", done.stderr
+
+
+def test_a_missing_data_file_of_the_package_has_a_remedy(run):
+    files = {
+        "shop/__init__.py": "",
+        "shop/rates.py": "TAX = open(__file__ + '.txt').read()",
+        "shop/rates.py.txt": "5",
+        "shop/tasks.py": _TASKS.replace('(files=["."])', ""),
+    }
+    done = run(files, "-c", "from shop.tasks import gross; gross.submit(1).result()")
+    assert "list the package in `files`" in done.stderr
+
+
 def test_an_installed_package_is_preferred_to_the_package_that_came_along(run, index):
     tasks = "import jobd, greeting\n@jobd.job\ndef is_ours(): return hasattr(greeting, 'OURS')\n"
     main = f"""from greeting.tasks import is_ours
