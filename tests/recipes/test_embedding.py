@@ -1,4 +1,4 @@
-"""The recipe's example embeds this project's first pages with a real model."""
+"""The recipe's example embeds a few notes with a real model."""
 
 from __future__ import annotations
 
@@ -25,8 +25,11 @@ def _example(environment):
 def test_two_runs_load_the_model_once(tmp_path):
     uv = {"UV_CONSTRAINT": str(ROOT / "scripts" / "requirements-search.lock")}
     (tmp_path / "embed.py").write_text(_example(REACH | uv))
-    pages = ROOT / "docs" / "start"
-    command = [sys.executable, str(tmp_path / "embed.py"), str(pages), "Does it need a database?"]
+    (folder := tmp_path / "notes").mkdir()
+    notes = [f"Invoice {n} is paid." for n in range(30)]
+    notes.insert(17, "The spare key is under the flowerpot.")
+    (folder / "home.md").write_text("\n\n".join(notes))
+    command = [sys.executable, str(tmp_path / "embed.py"), str(folder), "How do I unlock the door?"]
     with running(tmp_path / "node") as node, as_default(node):
         for _ in range(2):
             ran = subprocess.run(command, text=True, capture_output=True, check=False)
@@ -35,5 +38,4 @@ def test_two_runs_load_the_model_once(tmp_path):
             assert ran.returncode == 0, said
         (job,) = node.call("GET", "/jobs")["items"]
         assert sum("loaded Xenova" in line["text"] for line in node.logs(job["id"])) == 1
-    count = sum(len(page.read_text("utf-8").split("\n\n")) for page in pages.glob("*.md"))
-    assert said.startswith(f"{count} paragraphs\n") and "its state in a database" in said
+    assert said.startswith("31 paragraphs\nThe spare key")
