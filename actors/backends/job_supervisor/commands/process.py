@@ -38,6 +38,7 @@ from actors.backends.job_supervisor.commands.process_tree import (
 )
 from actors.backends.job_supervisor.commands.spawn import Child, Plan
 from actors.backends.proc import name_of
+from actors.core.python.durable import SUSPENSIONS
 from actors.core.supervisor.attempt_mark import mark_of
 from actors.core.supervisor.log_record import STDERR, STDOUT
 from actors.core.supervisor.supervisor_protocol import ExitReason
@@ -241,7 +242,9 @@ class Process:
         code = os.waitstatus_to_exitcode(self._status)
         reason, detail = self._why(code)
         said = failure if reason == "exit" else Failure(detail)
-        left, cause, left_in = _named(self._left_files()), self.attempt.cause, ""
+        is_suspended = said.reason in SUSPENSIONS  # its replay writes the files again
+        left = "" if is_suspended else _named(self._left_files())
+        cause, left_in = self.attempt.cause, ""
         if left and (code or cause) and cause != "killed":  # its node may keep them
             left_in = f"{self.attempt.directory}/work"
             self.attempt.log_note(f"the job has left these files in its folder: {left}")
