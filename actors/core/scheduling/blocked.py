@@ -1,58 +1,78 @@
 """Pending work that a scheduler sets aside because one of its concurrency keys is full.
 
-When a permit is freed, the best entry for its key returns to the backlog. If that entry doesn't
-take the permit, the next entry returns in its place.
+When a permit is freed, the best entry in each of its key's lines returns to the backlog. If that
+entry leaves the backlog without taking the permit, the next entry in its line takes its place.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import NamedTuple
 
+from actors.core.placement import Shape
 from actors.core.scheduling.pending import Pending, PendingQueue
 
 
+class Line(NamedTuple):
+    """Entries share a line only if they need the same permits and fit the same nodes.
+
+    Otherwise an entry whose node is down, or whose `max` is lower, would hold up those behind it.
+    """
+
+    hashed: str
+    max: int
+    shape: Shape
+
+
 class Blocked:
-    """A queue for each full key, by the key's hash."""
+    """The lines of each full key, by the key's hash."""
 
     def __init__(self) -> None:
-        self._queues: dict[str, PendingQueue] = {}
-        self._key_of: dict[tuple[str, int], str] = {}
-        self._let_through: dict[tuple[str, int], str] = {}  # by a permit that was freed: its key
+        self._queues: dict[str, dict[Line, PendingQueue]] = {}
+        self._line_of: dict[tuple[str, int], Line] = {}
+        self._let_through: dict[tuple[str, int], Line] = {}
 
     def __len__(self) -> int:
-        return len(self._key_of)
+        return len(self._line_of)
 
     def __iter__(self) -> Iterator[tuple[str, int]]:
         """Yield (job id, task index) of every entry, in no order."""
-        return iter(self._key_of)
+        return iter(self._line_of)
 
-    def add(self, entry: Pending, hashed: str) -> None:
+    def lines(self, hashed: str) -> list[Line]:
+        """Return the lines in which entries wait for a key."""
+        return list(self._queues.get(hashed, ()))
+
+    def add(self, entry: Pending, line: Line) -> None:
         """Let an entry wait until a permit of a key is free."""
         work = entry.job_id, entry.task_index
-        self._queues.setdefault(hashed, PendingQueue()).add(entry)
-        self._key_of[work] = hashed
-        if self._let_through.get(work) == hashed:
+        self._queues.setdefault(line.hashed, {}).setdefault(line, PendingQueue()).add(entry)
+        self._line_of[work] = line
+        if self._let_through.get(work) == line:
             del self._let_through[work]  # another one was faster
 
     def discard(self, job_id: str, task_index: int) -> None:
         """Take an entry out, if it is there."""
-        hashed = self._key_of.pop((job_id, task_index), None)
-        if hashed is not None:
-            queue = self._queues[hashed]
-            queue.discard(job_id, task_index)
-            if not len(queue):
-                del self._queues[hashed]
+        line = self._line_of.pop((job_id, task_index), None)
+        if line is None:
+            return
+        queues = self._queues[line.hashed]
+        queues[line].discard(job_id, task_index)
+        if not len(queues[line]):
+            del queues[line]
+        if not queues:
+            del self._queues[line.hashed]
 
-    def let_through(self, hashed: str, now_ms: int) -> Pending | None:
-        """Take out and return the best entry of a key, None when none waits."""
-        queue = self._queues.get(hashed)
+    def let_through(self, line: Line, now_ms: int) -> Pending | None:
+        """Take out and return the best entry of a line, None when none waits."""
+        queue = self._queues.get(line.hashed, {}).get(line)
         if queue is None:
             return None
         best = next(queue.best_first(now_ms))
         self.discard(best.job_id, best.task_index)
-        self._let_through[best.job_id, best.task_index] = hashed
+        self._let_through[best.job_id, best.task_index] = line
         return best
 
-    def end_turn(self, job_id: str, task_index: int) -> str | None:
-        """Forget that an entry was let through; return for which key, None if it was not."""
+    def end_turn(self, job_id: str, task_index: int) -> Line | None:
+        """Forget that an entry was let through; return from which line, None if it was not."""
         return self._let_through.pop((job_id, task_index), None)

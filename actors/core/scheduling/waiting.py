@@ -14,9 +14,9 @@ from actors.core.job.checkpoint import bound_to, placed_there
 from actors.core.job.files import Holders, holders_for
 from actors.core.job.permits import first_full, hash_of
 from actors.core.job.work import load
-from actors.core.placement import Candidate, NodeRoom, Shape, fits, keeps_until_ms
+from actors.core.placement import Candidate, NodeRoom, Shape, fits, keeps_until_ms, shape_of
 from actors.core.scheduling.backlog import Backlog
-from actors.core.scheduling.blocked import Blocked
+from actors.core.scheduling.blocked import Blocked, Line
 from actors.core.scheduling.lending import is_child
 from actors.core.scheduling.pending import Pending
 from actors.core.scheduling.unfetchable import Unfetchable
@@ -174,21 +174,26 @@ class WaitingWork:
 
     def block(self, entry: Pending) -> None:
         """Let an entry wait until a permit of its full key is free."""
-        full = first_full(self._view, spec_of(self._view, entry.job_id))
+        spec = self.wanted(entry.job_id, entry.task_index)
+        full = first_full(self._view, spec)
         assert full is not None, "the claim found that key full in this very view"
-        self.blocked.add(entry, hash_of(full))
+        self.blocked.add(entry, Line(hash_of(full), full.max, shape_of(spec)))
 
     def unblock(self, hashed: str) -> None:
-        """Let the best entry that waits for a permit try: one is free."""
-        best = self.blocked.let_through(hashed, self._now_ms())
+        """Let the best entry in each line of a key try to take a freed permit."""
+        for line in self.blocked.lines(hashed):
+            self._let_through(line)
+
+    def _let_through(self, line: Line) -> None:
+        best = self.blocked.let_through(line, self._now_ms())
         if best is not None:
             self.backlog.add(best, self.wanted(best.job_id, best.task_index))
 
     def pass_on(self, job_id: str, task_index: int) -> None:
         """Let the next entry try if this one was let through and does not take the permit."""
-        hashed = self.blocked.end_turn(job_id, task_index)
-        if hashed is not None:
-            self.unblock(hashed)
+        line = self.blocked.end_turn(job_id, task_index)
+        if line is not None:
+            self._let_through(line)
 
 
 def spec_of(view: View, job_id: str) -> JobSpec:

@@ -9,7 +9,7 @@ import pytest
 from actors.core.job.permits import hash_of
 from actors.core.store.level import level_of
 from actors.model.codec import SCHEMA
-from actors.model.spec import Concurrency, NodeLost
+from actors.model.spec import Concurrency, NodeLost, Placement
 from tests.sim.cluster.scenarios import _Cluster
 
 pytestmark = pytest.mark.slow
@@ -51,3 +51,22 @@ def test_the_limit_holds_while_nodes_are_killed(seed):
     assert len(sim.monitor.starts_ms[hash_of(RATE)]) > len(jobs), "requeues count"
     sim.rest()
     sim.monitor.derived()
+
+
+@pytest.mark.parametrize("per_ms", [0, 3000])
+def test_work_for_a_lost_node_does_not_hold_up_the_others(per_ms):
+    sim = _cluster(1)
+    limit = (Concurrency("api", 1, per_ms=per_ms),)
+    sim.running(concurrency=limit, argv=("3000:0",), placement=Placement(node="a"))
+    sim.submit(concurrency=limit, tasks=2, priority=90, placement=Placement(node="c"))
+    anywhere = sim.submit(concurrency=limit, tasks=2)
+    sim.run_for(1)
+    sim.crash("c", back_s=10_000, power=True)
+    assert sim.until_ended(anywhere, 20).state == "succeeded"
+
+
+def test_work_with_a_lower_maximum_does_not_hold_up_the_others():
+    sim = _cluster(1)
+    sim.running(concurrency=(Concurrency("api", 1, per_ms=RATE.per_ms),), tasks=4, priority=90)
+    raised = sim.submit(concurrency=(RATE,), tasks=2 * (RATE.max - 1))
+    assert sim.until_ended(raised, 15).state == "succeeded"
