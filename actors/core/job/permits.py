@@ -48,16 +48,20 @@ def take(view: View, spec: JobSpec, attempt: str) -> dict[str, Permit]:
 
 def first_full(view: View, spec: JobSpec) -> Concurrency | None:
     """Return the spec's first limit that has no free permit."""
+    return next(all_full(view, spec), None) if spec.concurrency else None
+
+
+def all_full(view: View, spec: JobSpec) -> Iterator[Concurrency]:
+    """Yield the spec's limits that have no free permit."""
     taken: list[str] = []
     for limit in spec.concurrency:
         if limit.per_ms:
             if in_use(view, limit) >= limit.max:
-                return limit
+                yield limit
         elif free := _free(view, limit, taken):
             taken.append(free)
         else:
-            return limit
-    return None
+            yield limit
 
 
 def in_use(view: View, limit: Concurrency) -> int:

@@ -170,10 +170,7 @@ def _until(work: Work, due_ms: int) -> dict[str, Any]:
 
 
 def _concurrency(view: View, spec: JobSpec) -> Iterable[dict[str, Any]]:
-    """The first full key only: the rest is not looked at before it is free."""
-    full = permits.first_full(view, spec)
-    if full is not None:
-        yield _full(view, full)
+    return (_full(view, full) for full in permits.all_full(view, spec))
 
 
 def _full(view: View, full: Concurrency) -> dict[str, Any]:

@@ -74,6 +74,14 @@ def test_each_window_of_a_key_has_its_own_permits(given):
     assert given.state.count(keys.PERMITS) == 3
 
 
+def test_every_full_window_is_explained(given):
+    day_ms = 86_400_000
+    both = rate() + rate(per_ms=day_ms)
+    start(given, concurrency=both)
+    reasons = explain(given.state, given.accept(concurrency=both), [], given.now)["reasons"]
+    assert [reason["due_ms"] for reason in reasons] == [NOW + 60_000, NOW + day_ms]
+
+
 def test_a_lowered_maximum_counts_all_earlier_starts(given):
     for _ in range(3):
         start(given, concurrency=rate(1000))
