@@ -140,15 +140,11 @@ def _attempt_due(view: View, work: Work, now_ms: int, rand: float) -> Txn | None
         return _one(work, waiting, now_ms)
     fails, reason = record.fails + 1, "schedule_timeout"
     if not retry.may_retry(spec.retry, fails, reason, None):
-        return _end(
-            work,
-            "timeout",
-            "failed",
-            now_ms,
-            reason,
-            "no node had free capacity within its schedule_timeout",
-            fails=fails,
-        )
+        if full := permits.first_full(view, spec):
+            detail = f"the concurrency key {full.key} was at its limit when {reason} expired"
+        else:
+            detail = "no node had free capacity within its schedule_timeout"
+        return _end(work, "timeout", "failed", now_ms, reason, detail, fails=fails)
     again = move(
         record,
         "retry",

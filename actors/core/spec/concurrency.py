@@ -59,6 +59,20 @@ def _read(value: Any, path: Path, problems: Problems) -> Any:
 CONCURRENCY: Final = Kind({"anyOf": [_ENTRY.schema, _LIMITS.schema]}, _read)
 
 
+def check_rates(values: dict[str, Any], problems: Problems) -> None:
+    """Reject a rate limit with `schedule_timeout`, which would fail a backlog's jobs by chance.
+
+    A free start admits several jobs, and those that don't get it remain `pending`.
+    """
+    entries = filter(None, values.get("concurrency", ()))
+    if values.get("schedule_timeout_ms") and any(entry.get("per_ms") for entry in entries):
+        problems.add(
+            ("concurrency",),
+            "a rate limit can't be combined with schedule_timeout, which would fail jobs that are "
+            "waiting for their turn; use expires or total_timeout",
+        )
+
+
 def needs_schema_6(written: Any) -> bool:
     """Return whether a valid `concurrency` has a rate limit, or a single limit without a list."""
     return isinstance(written, dict) or any(_PER.keys() & each.keys() for each in written or ())

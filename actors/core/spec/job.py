@@ -23,6 +23,7 @@ from typing import Any, Final
 import msgspec
 
 from actors.core.spec.cache import cache_warnings, check_cache
+from actors.core.spec.concurrency import check_rates
 from actors.core.spec.document import read_document
 from actors.core.spec.files import check_files
 from actors.core.spec.form import ALSO, AS_WRITTEN, COMMON, REQUIRED, SecretName
@@ -168,6 +169,7 @@ def read_job(
         _check_delays(obj, values, problems)
         _check_schemas(values, problems)
     _take_input(obj, values, problems)
+    check_rates(values, problems)
     _take_keys(values, problems)
     _take_fan_out(values, problems)
     _check_trigger(values, problems, now_ms)

@@ -127,6 +127,19 @@ def test_a_bad_limit_is_rejected(written, expected):
     assert expected in problem
 
 
+def test_a_schedule_timeout_is_rejected():
+    (problem,) = problems(concurrency=WRITTEN, schedule_timeout="1m")
+    assert "use expires or total_timeout" in problem
+
+
+def test_a_schedule_timeout_names_the_key_that_a_job_waited_for(given):
+    limit = (Concurrency("api", 1),)
+    late = given.accept(concurrency=limit, schedule_timeout_ms=1000)
+    start(given, concurrency=limit)
+    given.due(keys.job(late))
+    assert given.job(late).detail.startswith("the concurrency key api was at its limit")
+
+
 def test_a_bad_template_in_a_single_limit_is_located():
     text = b'name: a\ntype: command\ncmd: x\nconcurrency: {key: "${input.a}", max: 1}'
     with pytest.raises(InvalidSpec) as caught:
