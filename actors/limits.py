@@ -155,7 +155,7 @@ CRI_UNREAD_BYTES: Final = 256 * 1024 * 1024  # of a log of containerd; older lin
 CRI_FILE_MOUNTS: Final = 256  # entries directly in absolute targets of `files`; then the job fails
 # How long jobs keep running after their data directory has been removed.
 ABANDONED_S: Final = 600
-# A larger output is stored as an artifact.
+# A larger output is stored as a file.
 INLINE_OUTPUT_BYTES: Final = 48 * 1024
 # The size of a job's output. A larger output fails the attempt with the reason `output`.
 OUTPUT_BYTES: Final = 64 * 1024 * 1024
@@ -610,7 +610,7 @@ LOG_KEEP_S: Final = 7 * 24 * 3600
 ARTIFACT_KEEP_S: Final = LOG_KEEP_S
 # The default of `storage.outputs.max_size`. Beyond that, the oldest large outputs are deleted, but
 # none within TERMINAL_KEEP_S.
-ARTIFACT_KEEP_BYTES: Final = LOG_KEEP_BYTES
+OUTPUT_KEEP_BYTES: Final = LOG_KEEP_BYTES
 # Logs and outputs that a worker has yet to copy to a voter. Beyond that, the oldest are skipped.
 UNCOPIED_RESULTS: Final = 100_000
 # How long a voter keeps an incomplete copy of a log or an output.

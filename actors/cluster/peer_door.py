@@ -101,7 +101,7 @@ class PeerEvents(msgspec.Struct, frozen=True):
 
 
 class ForgetPeerJob(msgspec.Struct, frozen=True):
-    """A job was deleted: so go its log, its artifacts and its history here. Sent at most once."""
+    """A job was deleted: so go its log, its outputs and its history here. Sent at most once."""
 
     job_id: str
 

@@ -14,7 +14,7 @@ from actors import addresses, limits
 from actors.core.job.launch import FiledOutput
 from actors.core.records.retention_policy import default_policy
 from actors.core.spec import read_output
-from actors.core.storage.ports import ArtifactStore, JobLogStore
+from actors.core.storage.ports import JobLogStore, OutputStore
 from actors.core.storage.result_copies import (
     CopyPieces,
     Inbox,
@@ -44,7 +44,7 @@ class ReadLog(msgspec.Struct, frozen=True):
 
 
 class Archive(msgspec.Struct, frozen=True):
-    """Store a finished attempt's log, and its output as an artifact. The response is `Archived`.
+    """Store a finished attempt's log, and its output as a file. The response is `Archived`.
 
     `output` is a path or bytes. It is validated against `schema` in this actor's thread, because
     decoding it on the event loop would delay all other actors.
@@ -58,14 +58,14 @@ class Archive(msgspec.Struct, frozen=True):
 
 
 class Archived(msgspec.Struct, frozen=True):
-    """`output` describes the artifact, or says why there is none."""
+    """`output` describes the output file, or says why there is none."""
 
     attempt: str
     output: FiledOutput | None
 
 
 class Forget(msgspec.Struct, frozen=True):
-    """Delete the logs and artifacts of a deleted job.
+    """Delete the logs and output files of a deleted job.
 
     Those of other jobs expire by age and size.
     """
@@ -101,7 +101,7 @@ class Keeping(NamedTuple):
 
     policy: Callable[[], RetentionPolicy] = default_policy
     logs_bytes: int = limits.LOG_KEEP_BYTES
-    outputs_bytes: int = limits.ARTIFACT_KEEP_BYTES
+    outputs_bytes: int = limits.OUTPUT_KEEP_BYTES
 
 
 class _Prune(msgspec.Struct, frozen=True):
@@ -117,13 +117,13 @@ class RunLog(ThreadActor):
     def __init__(
         self,
         logs: JobLogStore,
-        artifacts: ArtifactStore,
+        outputs: OutputStore,
         copies: Copies | None = None,
         keeping: Keeping | None = None,
     ) -> None:
         super().__init__()
         self._logs = logs
-        self._artifacts = artifacts
+        self._outputs = outputs
         self._copies = copies
         self._keeping = keeping or Keeping()
 
@@ -190,10 +190,10 @@ class RunLog(ThreadActor):
         job_id, task, _ = keys.attempt_parts(attempt)
         source = output if isinstance(output, bytes) else Path(output)
         try:
-            digest = self._artifacts.take(job_id, task, source, self.clock.now_ms())
+            digest = self._outputs.take(job_id, task, source, self.clock.now_ms())
         except NotFound as error:
             return FiledOutput("", reason="output", detail=error.message)
-        content = self._artifacts.read(job_id, task)
+        content = self._outputs.read(job_id, task)
         _, reason, detail = read_output(content, schema)
         data = content if len(content) <= limits.CONTENT_BYTES else b""
         return FiledOutput(digest, len(content), reason, detail, data)
@@ -205,7 +205,7 @@ class RunLog(ThreadActor):
             if self._copies is not None:
                 self._copies.inbox.forget(message.job_id)
             self._logs.delete(message.job_id)
-            self._artifacts.delete(message.job_id)
+            self._outputs.delete(message.job_id)
         except JobdError:
             return [After(_RETRY_S, message)]
         return None
@@ -230,12 +230,12 @@ class RunLog(ThreadActor):
 
     @handles(_Prune)
     def prune(self, message: _Prune, context: Context) -> Effects:
-        """Delete the oldest logs and artifacts above the limits."""
+        """Delete the oldest logs and output files above the limits."""
         with suppress(JobdError):  # the disk refuses: the next round does it
             now_ms = self._ageing.now_ms()
             keeping, policy = self._keeping, self._keeping.policy()
             self._logs.prune(now_ms, policy.logs_ms // 1000, keeping.logs_bytes)
-            self._artifacts.prune(now_ms, policy.artifacts_ms // 1000, keeping.outputs_bytes)
+            self._outputs.prune(now_ms, policy.artifacts_ms // 1000, keeping.outputs_bytes)
             if self._copies is not None:
                 self._copies.inbox.prune()
         return [After(_PRUNE_EVERY_S, _Prune(), key="prune")]

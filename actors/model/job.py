@@ -102,7 +102,7 @@ class Permit(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Output(msgspec.Struct, frozen=True, array_like=True):
-    """output/<job>/<task>: an output as inline JSON, or the digest of an artifact.
+    """output/<job>/<task>: an output as inline JSON, or the digest of an output file.
 
     For a failed task, it holds the digest of the rejected output.
     """

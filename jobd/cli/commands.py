@@ -135,7 +135,7 @@ ENTRY_POINTS: Final = {
 # Other names for a group's commands. Every `list` is also called `ls`.
 _ALIASES: Final = {
     "cluster": {"add": "promote"},
-    "job": {"get": "describe", "why": "explain"},
+    "job": {"get": "describe", "output-files": "artifacts", "why": "explain"},
     "pipeline": {"trigger": "run"},
     "schedule": {"fire": "run"},
 }

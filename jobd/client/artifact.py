@@ -1,4 +1,4 @@
-"""Write a downloaded artifact to a temporary file, check its digest, and move it into place."""
+"""Write a downloaded output to a temporary file, check its digest, and move it into place."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ Destination: TypeAlias = str | os.PathLike[str] | IO[bytes]
 
 
 class Writer:
-    """Takes the bytes of one artifact, from the beginning again after a broken link."""
+    """Takes the bytes of one output file, from the beginning again after a broken link."""
 
     def __init__(self, file: IO[bytes], digest: str | None, path: Path | None) -> None:
         self._file = file
@@ -34,12 +34,12 @@ class Writer:
 
     @classmethod
     def to(
-        cls, destination: Destination, artifacts: list[ArtifactView], name: str, task: int
+        cls, destination: Destination, files: list[ArtifactView], name: str, task: int
     ) -> Writer:
-        """Write one of a job's artifacts. Raises NotFound."""
-        found = [each for each in artifacts if (each.name, each.task) == (name, task)]
+        """Write one of a job's output files. Raises NotFound."""
+        found = [each for each in files if (each.name, each.task) == (name, task)]
         if not found:
-            raise NotFound(f"task {task} of the job has no artifact {name!r}")
+            raise NotFound(f"task {task} of the job has no output file {name!r}")
         if not isinstance(destination, str | os.PathLike):
             return cls(destination, found[0].digest, None)
         path = Path(destination)
@@ -67,7 +67,7 @@ class Writer:
     def finish(self) -> int:
         """Check the bytes, put them in their place and return their number. Raises Corrupt."""
         if self._digest is not None and self._hash.hexdigest() != self._digest:
-            raise Corrupt(f"the downloaded artifact is corrupt: its digest is not {self._digest}")
+            raise Corrupt(f"the downloaded output is corrupt: its digest is not {self._digest}")
         self._file.flush()
         if self._path is not None:
             self._file.close()

@@ -80,7 +80,7 @@ def _get(job: JobLike, state: Until = "terminal", wait_s: float = 0.0) -> Operat
     return read("get_job", reads_as(JobDetail), params=params, query=query, takes_s=wait_s)
 
 
-def _artifacts(job: JobLike) -> Operation[list[ArtifactView]]:
+def _output_files(job: JobLike) -> Operation[list[ArtifactView]]:
     return read("list_artifacts", reads_items(ArtifactPage), params={"id": id_of(job)})
 
 
@@ -214,19 +214,22 @@ class JobVerbs(Verbs[C]):
 
     @verb
     def artifacts(self, job: JobLike) -> Operation[list[ArtifactView]]:
-        """Return the outputs that are stored as files because they were too large or rejected."""
-        return _artifacts(job)
+        """Return the outputs that are stored as files because they were too large or rejected.
+
+        For the `artifacts` of the job's spec, use `download_files`.
+        """
+        return _output_files(job)
 
     @verb
     def download(
         self, job: JobLike, to: Destination, *, name: str = "output", task: int = 0
     ) -> Flow[int]:
-        """Write an artifact to a path or a binary file and return its size in bytes.
+        """Write an output file to a path or a binary file and return its size in bytes.
 
         The path appears only once the download is complete. Raises Corrupt if the data doesn't
-        match the artifact's digest.
+        match the output's digest.
         """
-        writer = Writer.to(to, (yield _artifacts(job)), name, task)
+        writer = Writer.to(to, (yield _output_files(job)), name, task)
         try:
             yield _fetch("get_artifact", {"id": id_of(job), "name": name}, task, writer)
             return writer.finish()

@@ -179,9 +179,9 @@ OUTPUTS: Final = Table(
     (
         _text("job_id", "The job's id"),
         _number("task", "The task's index, or 0 if the job is not a fan-out", "INTEGER"),
-        Column("value", "JSON", "The output; null when it is an artifact", "VARCHAR"),
+        Column("value", "JSON", "The output; null when it is stored as a file", "VARCHAR"),
         _number("size_bytes", "The output's size"),
-        _text("digest", "The artifact's SHA-256 digest in hexadecimal; null for other outputs"),
+        _text("digest", "The file's SHA-256 digest in hexadecimal; null for other outputs"),
         _time("ended_at", "When the job finished"),
     ),
 )

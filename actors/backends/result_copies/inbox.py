@@ -10,10 +10,10 @@ from pathlib import Path
 from typing import Final
 
 from actors import limits
-from actors.backends.artifacts import Artifacts, sha256_of
 from actors.backends.disk import refusing
 from actors.backends.job_log_archive import Archive, Archived, Part
 from actors.backends.job_supervisor.spool import chunk_name, chunks_of, directory_name
+from actors.backends.output_files import OutputFiles, sha256_of
 from actors.core.storage.ports import DiskUsage
 from actors.core.storage.result_copies import (
     START,
@@ -36,7 +36,7 @@ class DiskInbox:
     """The `Inbox` port. `usage` measures the file system of the data directory."""
 
     def __init__(
-        self, data: Path, logs: Archive, outputs: Artifacts, usage: Callable[[], DiskUsage]
+        self, data: Path, logs: Archive, outputs: OutputFiles, usage: Callable[[], DiskUsage]
     ) -> None:
         self._incoming = data / "copies" / "incoming"
         self._logs = logs

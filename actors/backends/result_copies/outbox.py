@@ -9,9 +9,9 @@ from pathlib import Path
 from typing import Final
 
 from actors import limits
-from actors.backends.artifacts import Artifacts, sha256_of
 from actors.backends.disk import refusing
 from actors.backends.job_log_archive import Archive, Part
+from actors.backends.output_files import OutputFiles, sha256_of
 from actors.core.storage.result_copies import (
     START,
     CopyPieces,
@@ -39,7 +39,7 @@ CREATE TABLE IF NOT EXISTS original (
 class DiskOutbox:
     """The `Outbox` port. Its file exists only once the node has had something to copy."""
 
-    def __init__(self, data: Path, logs: Archive, outputs: Artifacts) -> None:
+    def __init__(self, data: Path, logs: Archive, outputs: OutputFiles) -> None:
         self._path = data / "copies" / "outbox.sqlite"
         self._logs = logs
         self._outputs = outputs

@@ -39,7 +39,7 @@ _ENCODER: Final = msgspec.json.Encoder()
 
 
 class FiledOutput(NamedTuple):
-    """An output that was stored as an artifact. If it is invalid, `reason` says why.
+    """An output that was stored as a file. If it is invalid, `reason` says why.
 
     `data` is the output for the other steps of a run. It is empty if the output is too large for
     them.
@@ -237,7 +237,7 @@ def _environment(
 
 
 def output_to_file(exit_: ExitRecord | None, spec: JobSpec) -> str | bytes | None:
-    """Return the output that must be stored as an artifact before the attempt finishes, if any.
+    """Return the output that must be stored as a file before the attempt finishes, if any.
 
     This is the path of an output that is too large for a record, or the bytes of an invalid output,
     which the job's author needs to see. A failed attempt's output is deleted with its spool.
@@ -255,7 +255,7 @@ def _is_success(exit_: ExitRecord) -> bool:
 
 
 def ending(exit_: ExitRecord, spec: JobSpec, filed: FiledOutput | None) -> Ending:
-    """Return the ending that an exit implies. `filed` is the artifact made from its output."""
+    """Return the ending that an exit implies. `filed` is the file made from its output."""
     failed = Ending(
         "failed",
         exit_.obstacle or exit_.reason,

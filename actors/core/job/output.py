@@ -72,7 +72,7 @@ def value_of_output(view: View, job_id: str, task: int) -> Any:
         )
         if output.size_bytes <= limits.CONTENT_BYTES:
             why = "the store was too full to hold it (CONTENTS_BYTES)"
-        raise TooLarge(f"is {output.size_bytes} bytes and was stored as an artifact; {why}")
+        raise TooLarge(f"is {output.size_bytes} bytes and was stored as a file; {why}")
     return content.value_of(view, output.digest or "")
 
 

@@ -279,7 +279,7 @@ class CheckpointStore(Protocol):
         """Delete a checkpoint, if it exists. Raises ReadOnly, StorageFailed."""
 
 
-class ArtifactStore(Protocol):
+class OutputStore(Protocol):
     """Outputs that are too large for a record or were rejected, one for each task. Calls block.
 
     A change raises ReadOnly or StorageFailed if the disk rejects it, and is safe to repeat.

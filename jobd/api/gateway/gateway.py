@@ -9,7 +9,7 @@ from typing import Any
 from actors.core.cluster.peers import Peers
 from actors.core.job.files import check_sent
 from actors.core.security.sealing import Vault
-from actors.core.storage.ports import ArtifactStore
+from actors.core.storage.ports import OutputStore
 from actors.core.store.state import State
 from actors.core.store.txn import Check, Txn
 from actors.core.store.view import Entry, View
@@ -74,7 +74,7 @@ class Gateway:
         *,
         clock: Clock,
         new_id: Callable[[], str],
-        artifacts: ArtifactStore,
+        outputs: OutputStore,
         peers: Peers,
         failure_timeout_ms: int,
         own: OwnNode,
@@ -89,7 +89,7 @@ class Gateway:
         self._others = PeerReader(host, peers.node, peers.reachable, peers.voters)
         self._writer = writer = Writer(host, state, contact)
         self._repeats = repeats = Repeats(state, writer, clock=clock, new_id=new_id)
-        self.reads = reads = Reads(host, state, artifacts, self._others)
+        self.reads = reads = Reads(host, state, outputs, self._others)
         self.secrets = Secrets(vault, state, writer, clock=clock)
         self.jobs = Jobs(repeats, self._check_spec)
         self.job_files = JobFiles(repeats, own.files)

@@ -1,4 +1,4 @@
-"""Read job logs, artifacts and events for the API, from whichever node has them.
+"""Read job logs, output files and events for the API, from whichever node has them.
 
 An attempt's record names its node. Local data comes from this node's actors and files, and other
 nodes' data comes over the mesh. While a node is away, the voters are asked for copies of its logs
@@ -16,7 +16,7 @@ from msgspec.structs import replace
 
 from actors import addresses
 from actors.core.scheduling.load import Load
-from actors.core.storage.ports import ArtifactStore, EventPage, LogPage
+from actors.core.storage.ports import EventPage, LogPage, OutputStore
 from actors.core.storage.result_copies import COPIES_LEVEL, OutputBytes, ReadOutputCopy
 from actors.core.store.level import level_of
 from actors.core.store.state import State
@@ -35,11 +35,11 @@ class Reads:
     """Reads for the doors of one node."""
 
     def __init__(
-        self, host: LoopHost, state: State, artifacts: ArtifactStore, peers: PeerReader
+        self, host: LoopHost, state: State, outputs: OutputStore, peers: PeerReader
     ) -> None:
         self._host = host
         self._state = state
-        self._artifacts = artifacts
+        self._outputs = outputs
         self._peers = peers
 
     async def log(
@@ -173,7 +173,7 @@ class Reads:
         samples: list[tuple[int, Load]] = await self._host.ask(addresses.LOAD_SERIES, ReadLoads())
         return samples
 
-    async def artifact(
+    async def output_file(
         self,
         job_id: str,
         task: int,
@@ -182,7 +182,7 @@ class Reads:
         node: str | None = None,
         digest: str | None = None,
     ) -> Path | AsyncGenerator[bytes, None]:
-        """Return the file of a job's artifact, or the pieces of one that another node has.
+        """Return a job's output file, or the pieces of one that another node has.
 
         There is one, `output`, at the node of the attempt that made it. With its `digest`, a
         voter's copy is read while that node is away. Raises NotFound, NodeUnreachable (also by the
@@ -193,12 +193,12 @@ class Reads:
             params = {"id": job_id, "name": name}
             pieces = self._peers.download(node, "get_artifact", params, (("task", str(task)),))
             return self._or_copy(pieces, copy)
-        path = self._artifacts.path(job_id, task) if name == "output" else None
+        path = self._outputs.path(job_id, task) if name == "output" else None
         if path is not None:
             return path
         if node is not None and self._peers.is_other(node):
-            return await self._copy(copy, NodeUnreachable.at(node, "its artifact"))
-        raise NotFound(f"job {job_id} has no artifact {name!r}")
+            return await self._copy(copy, NodeUnreachable.at(node, "its output file"))
+        raise NotFound(f"job {job_id} has no output file {name!r}")
 
     async def _or_copy(
         self, pieces: AsyncGenerator[bytes, None], copy: ReadOutputCopy

@@ -1,4 +1,4 @@
-"""Handlers for a job's attempts, output and artifacts, and for explaining its state."""
+"""Handlers for a job's attempts, output and output files, and for explaining its state."""
 
 from __future__ import annotations
 
@@ -25,9 +25,9 @@ from jobd.api.routing.route import JSON, Route
 from jobd.api.views.job_views import (
     ArtifactView,
     AttemptView,
-    artifacts_of,
     attempts_of,
     find_job,
+    output_files_of,
 )
 
 if TYPE_CHECKING:
@@ -48,7 +48,7 @@ class AttemptPage(Page[AttemptView], frozen=True):
 
 
 class ArtifactPage(Page[ArtifactView], frozen=True):
-    """A job's artifacts, sorted by task."""
+    """A job's output files, sorted by task."""
 
 
 async def list_attempts(call: Call[ListQuery, None]) -> Reply:
@@ -131,7 +131,7 @@ async def get_output(call: Call[TaskQuery, None]) -> Reply | File | Pieces:
     if output is None:
         raise NotFound(
             f"the output of task {task} of job {job_id} was rejected",
-            remedy="the rejected output is stored as the artifact `output`",
+            remedy="the rejected output is kept: see `jobctl job output-files JOB output`",
         )
     text = text_of_output(view, job_id, task, output)
     if text is None:
@@ -140,19 +140,22 @@ async def get_output(call: Call[TaskQuery, None]) -> Reply | File | Pieces:
 
 
 async def list_artifacts(call: Call[ReadQuery, None]) -> Reply:
-    """List a job's artifacts: outputs that were too large to store inline, or were invalid."""
+    """List a job's output files: outputs that were too large to store inline, or were invalid.
+
+    For the `artifacts` of its spec, see `GET /jobs/{id}/files`.
+    """
     view = await view_of(call.gateway, call.path("id"))
-    return Reply(ArtifactPage(artifacts_of(view, call.path("id")), None))
+    return Reply(ArtifactPage(output_files_of(view, call.path("id")), None))
 
 
 async def get_artifact(call: Call[TaskQuery, None]) -> File | Pieces:
-    """Return the contents of an artifact."""
+    """Return the contents of an output file."""
     job_id, name = call.path("id"), call.path("name")
     view = await view_of(call.gateway, job_id)
-    for found in artifacts_of(view, job_id):
+    for found in output_files_of(view, job_id):
         if (found.name, found.task) == (name, call.query.task):
             return await _file(call, view, found.size_bytes, "application/octet-stream", name)
-    raise NotFound(f"job {job_id} has no artifact {name!r}")
+    raise NotFound(f"job {job_id} has no output file {name!r}")
 
 
 async def _file(
@@ -201,7 +204,7 @@ ROUTES: Final = (
         "/jobs/{id}/artifacts",
         "read",
         list_artifacts,
-        "List a job's artifacts",
+        "List a job's output files",
         query=ReadQuery,
         returns=ArtifactPage,
         subject=own_job,
@@ -211,7 +214,7 @@ ROUTES: Final = (
         "/jobs/{id}/artifacts/{name}",
         "read",
         get_artifact,
-        "Download an artifact",
+        "Download an output file",
         query=TaskQuery,
         returns=bytes,
         produces="application/octet-stream",

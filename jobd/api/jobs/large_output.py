@@ -30,7 +30,7 @@ async def large_output(
     if lookup is None or not lookup.origin:
         progress = progress_of(view, job_id, task)
         node = node_of_attempt(view, job_id, task, progress.n) if progress is not None else None
-        return await gateway.reads.artifact(job_id, task, "output", node=node, digest=digest)
+        return await gateway.reads.output_file(job_id, task, "output", node=node, digest=digest)
     if digest and gateway.view.get(keys.content(digest)) is not None:
         return _in_one_piece(text_of(gateway.view, digest))
     try:

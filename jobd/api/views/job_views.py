@@ -237,8 +237,8 @@ def job_with_task(view: View, job_id: str, task: int) -> Job:
     return job
 
 
-def artifacts_of(view: View, job_id: str) -> list[ArtifactView]:
-    """Return the outputs of a job that became artifacts; of a failed one, what was refused."""
+def output_files_of(view: View, job_id: str) -> list[ArtifactView]:
+    """Return a job's outputs that are stored as files, because they were large or rejected."""
     found = []
     for key, entry in view.scan(keys.outputs_of(job_id)):
         output = entry.noun

@@ -34,7 +34,15 @@ from jobd.cli.jobs.job_create import batch, create
 from jobd.cli.jobs.job_exec import exec_, is_interactive
 from jobd.cli.jobs.job_files import download, files
 from jobd.cli.jobs.job_forward import forward
-from jobd.cli.jobs.job_results import artifacts, attempts, calls, events, logs, output, shown_output
+from jobd.cli.jobs.job_results import (
+    attempts,
+    calls,
+    events,
+    logs,
+    output,
+    output_files,
+    shown_output,
+)
 from jobd.cli.specs.job_spec import TYPES
 
 STATES: Final = click.Choice(
@@ -87,7 +95,6 @@ def job() -> None:
 
 
 for _command in (
-    artifacts,
     attempts,
     calls,
     batch,
@@ -99,6 +106,7 @@ for _command in (
     forward,
     logs,
     output,
+    output_files,
 ):
     job.add_command(_command)
 

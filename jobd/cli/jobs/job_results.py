@@ -1,4 +1,4 @@
-"""`jobctl job logs`, `output`, `artifacts`, `attempts` and `events`: show a job's results."""
+"""`jobctl job logs`, `output`, `output-files`, `attempts`, `calls` and `events`."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from jobd.cli.jobs.leaving import staying_with
 from jobd.cli.triggers.event import print_events, tail_events
 
 _SHOWN_BYTES: Final = 4_000
-_ARTIFACTS: Final[tuple[Column, ...]] = (
+_OUTPUT_FILES: Final[tuple[Column, ...]] = (
     ("NAME", lambda item: item["name"]),
     ("TASK", lambda item: str(item["task"])),
     ("BYTES", lambda item: str(item["size_bytes"])),
@@ -107,15 +107,15 @@ def output(session: Session, reference: str, task: int) -> None:
 @task_option
 @output_option
 @pass_session
-def artifacts(session: Session, reference: str, name: str | None, task: int, form: str) -> None:
+def output_files(session: Session, reference: str, name: str | None, task: int, form: str) -> None:
     """List a job's large or invalid outputs, or write the output NAME to stdout.
 
-    For the files that a job has left, use `jobctl job files` and `jobctl job download`.
+    For a job's artifacts, use `jobctl job files` and `jobctl job download`.
     """
     path = f"/jobs/{session.job_id(reference)}/artifacts"
     if name is None:
         body = session.client.get(path)
-        print_items(form, body, kind="artifact", columns=_ARTIFACTS, key="name")
+        print_items(form, body, kind="artifact", columns=_OUTPUT_FILES, key="name")
     else:
         write_bytes(session.client.request("GET", f"{path}/{name}", query={"task": task}).body)
 
@@ -187,8 +187,8 @@ def shown_output(client: Client, job: dict[str, Any]) -> str:
     if job["state"] != "succeeded" or job["tasks"] > 1:
         return ""
     path = f"/jobs/{job['id']}"
-    # An artifact is not downloaded only to be measured: it may be huge, or on a node that is down.
-    sizes = [artifact["size_bytes"] for artifact in client.get(f"{path}/artifacts")["items"]]
+    # A file is not downloaded only to be measured: it may be huge, or on a node that is down.
+    sizes = [file["size_bytes"] for file in client.get(f"{path}/artifacts")["items"]]
     if not sizes:
         try:
             data = client.request("GET", f"{path}/output").body

@@ -9,13 +9,13 @@ from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
-from actors.backends.artifacts import Artifacts
 from actors.backends.audit_log import copy_trail
 from actors.backends.chunk_store import DiskChunks
 from actors.backends.chunk_store.scrub import damaged_sets, scrub
 from actors.backends.disk import refusing
 from actors.backends.event_segments import EventSegments
 from actors.backends.job_log_archive import copy_archive
+from actors.backends.output_files import OutputFiles
 from actors.backends.segment_log import SegmentLog
 from actors.core.cluster.restore import leaped, starting_txns
 from actors.core.files.restore import lacking_sets, only_holder
@@ -80,14 +80,14 @@ def backups_of(
 
 @refusing("the copy of logs and artifacts")
 def _copy_files(data: Path, topics: TopicLog, chunks: DiskChunks, dest: Path) -> None:
-    """Copy what is beside the state: topics, file sets, job logs, artifacts, audit trail, keys.
+    """Copy what is beside the state: topics, file sets, job logs, outputs, audit trail, keys.
 
     After the state: what that names is here by then, and what it does not name yet does no harm.
     Raises ReadOnly, StorageFailed.
     """
     topics.checkpoint(dest / TOPICS)
     chunks.checkpoint(dest / FILES)
-    Artifacts(data / "artifacts").checkpoint(dest / "artifacts")
+    OutputFiles(data / "artifacts").checkpoint(dest / "artifacts")
     copy_archive(data / "joblogs", dest / "joblogs")
     copy_trail(data / "audit", dest / "audit")
     with suppress(FileNotFoundError):

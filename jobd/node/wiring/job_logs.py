@@ -6,9 +6,9 @@ from functools import partial
 from pathlib import Path
 
 from actors import addresses
-from actors.backends.artifacts import Artifacts
 from actors.backends.disk import disk_usage
 from actors.backends.job_logs import JobLogs
+from actors.backends.output_files import OutputFiles
 from actors.backends.result_copies import DiskInbox, DiskOutbox
 from actors.core.cluster.peers import Peers
 from actors.core.records.retention_policy import stored_policy
@@ -24,7 +24,7 @@ def start_job_logs(
     state: State,
     peers: Peers,
     data: Path,
-    outputs: Artifacts,
+    outputs: OutputFiles,
     config: Config,
 ) -> None:
     """Spawn the actor that owns the logs and outputs in `data`, and the one that sends them."""

@@ -16,11 +16,11 @@ from functools import partial
 from typing import Final
 
 from actors import addresses
-from actors.backends.artifacts import Artifacts
 from actors.backends.attempt_usage import usage_of
 from actors.backends.audit_log import AuditSegments
 from actors.backends.disk import disk_usage
 from actors.backends.module_check import check_module
+from actors.backends.output_files import OutputFiles
 from actors.cluster.certificates import Certificates
 from actors.cluster.detector import NodeReport
 from actors.cluster.peer_door import PeerDoor
@@ -179,7 +179,7 @@ class Node:
         self._audit_log = AuditSegments.open(directory.path / "audit")
         self.audit = NodeAudit(self.host, self.state, self._audit_log, clock=self.host.clock)
         self._tails, self._fetch = EventTails(), open_fetch(config)
-        self._artifacts = Artifacts(directory.path / "artifacts")
+        self._outputs = OutputFiles(directory.path / "artifacts")
         self._ports = supervisor_ports(self.host, directory, config.execution)
         self._probe = gpu_probe(self.host)
         self._chunks = open_chunks(directory.path, config.storage.files.max_percent)
@@ -241,7 +241,7 @@ class Node:
         parts = (self._disk, self._config, self._directory, self._group, self.links, callbacks)
         start_replica(actors, self.host, *parts)
         actors.spawn(addresses.WAKEUPS, lambda: Wakeups(state))
-        start_job_logs(actors, state, self.peers, data, self._artifacts, self._config)
+        start_job_logs(actors, state, self.peers, data, self._outputs, self._config)
         actors.spawn(addresses.PEER_DOOR, lambda: PeerDoor(self.gateway.past.forget))
         self._space.start(actors, self._config.execution.container.address, self._is_gone)
         self.host.entities(
@@ -470,7 +470,7 @@ class Node:
             self.state,
             clock=self.host.clock,
             new_id=self._new_id,
-            artifacts=self._artifacts,
+            outputs=self._outputs,
             peers=self.peers,
             failure_timeout_ms=self._config.cluster.failure_timeout_ms,
             vault=self._vault,

@@ -126,7 +126,7 @@ def test_a_refused_output_is_kept_to_be_seen(node: NodeProcess) -> None:
             node.call("GET", f"/jobs/{job_id}/output")
 
 
-def test_a_large_output_becomes_an_artifact(node: NodeProcess) -> None:
+def test_a_large_output_becomes_a_file(node: NodeProcess) -> None:
     count = 2 * limits.INLINE_OUTPUT_BYTES
     script = f"printf '\"' >$JOBD_OUTPUT; head -c {count} /dev/zero | tr '\\0' x >>$JOBD_OUTPUT;"
     job_id = node.submit(shell=script + "echo '\"' >>$JOBD_OUTPUT", output_schema={"minLength": 9})
@@ -142,7 +142,7 @@ def test_a_large_output_becomes_an_artifact(node: NodeProcess) -> None:
     assert get_bytes(node, f"/jobs/{job_id}/artifacts/output") == expected
     assert node.call("GET", f"/jobs/{job_id}/output") == "x" * count
     for name in ("other", "..%2foutput"):
-        with pytest.raises(Refused, match="has no artifact") as caught:
+        with pytest.raises(Refused, match="has no output file") as caught:
             node.call("GET", f"/jobs/{job_id}/artifacts/{name}")
         assert caught.value.status == 404
 

@@ -9,7 +9,7 @@ from typing import Any, Final, cast
 
 from actors.core.cluster.peers import Peers
 from actors.core.security.sealing import Vault
-from actors.core.storage.ports import ArtifactStore
+from actors.core.storage.ports import OutputStore
 from actors.core.store.state import State
 from actors.errors import Unauthenticated
 from actors.model.ids import make_id
@@ -59,7 +59,7 @@ class Door:
         *,
         clock: Clock,
         rng: random.Random,
-        artifacts: ArtifactStore,
+        outputs: OutputStore,
         failure_timeout_ms: int,
     ) -> None:
         own = cast(Any, _OwnNode(host, peers.node))
@@ -70,7 +70,7 @@ class Door:
             state,
             clock=clock,
             new_id=lambda: make_id(clock.now_ms(), rng.getrandbits(80)),
-            artifacts=artifacts,
+            outputs=outputs,
             peers=peers,
             failure_timeout_ms=failure_timeout_ms,
             vault=Vault(state, peers.node, cast(Any, None)),

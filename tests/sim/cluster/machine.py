@@ -54,7 +54,7 @@ from tests.sim.cluster.host import ClusterHost, at
 from tests.sim.cluster.shared_order import SharedOrder, SharedReplica
 from tests.sim.cluster.tempo_order import TempoOrder
 from tests.sim.node.history import SimHistory, SimHistoryPort
-from tests.sim.node.job_files import SimArtifacts, SimJobLogs
+from tests.sim.node.job_files import SimJobLogs, SimOutputs
 from tests.sim.node.receiver import SimReceiver
 from tests.sim.node.supervisor import SimPort, SimSupervisor
 
@@ -78,7 +78,7 @@ class Machine:
         self.spawned: Callable[[str, str], None] = lambda _, __: None
         self.supervisor = SimSupervisor(host, self.rng, self._spawned, self._forgotten)
         self.job_logs = SimJobLogs(self.supervisor.spool)
-        self.artifacts = SimArtifacts(self.supervisor.spool)
+        self.outputs = SimOutputs(self.supervisor.spool)
         self.history = SimHistory()
         self.incarnation = 0
         self.lives = 0
@@ -189,7 +189,7 @@ class Process:
         self._spawn(addresses.EVENT_BUS, lambda: self._bus)
         self._start_order()
         self._spawn(addresses.WAKEUPS, lambda: Wakeups(state))
-        self._spawn(addresses.RUN_LOG, lambda: RunLog(machine.job_logs, machine.artifacts))
+        self._spawn(addresses.RUN_LOG, lambda: RunLog(machine.job_logs, machine.outputs))
         self.host.entities(
             at(name, addresses.task_set("")),
             lambda address: TaskSet(state, keys.last(address), homes),
@@ -245,7 +245,7 @@ class Process:
             inspector,
             clock=self._clock,
             rng=machine.rng,
-            artifacts=machine.artifacts,
+            outputs=machine.outputs,
             failure_timeout_ms=TIMEOUT_MS,
         )
 

@@ -1,4 +1,4 @@
-"""Job logs and artifacts of a simulated machine: what the ports promise, over its spool.
+"""Job logs and output files of a simulated machine: what the ports promise, over its spool.
 
 They fail as the files do: nothing is archived of an attempt that the spool does not show as exited,
 and an output is taken only while it is there.
@@ -44,8 +44,8 @@ class SimJobLogs:
         return 0
 
 
-class SimArtifacts:
-    """An ArtifactStore; taking moves the content out of the spool."""
+class SimOutputs:
+    """An OutputStore; taking moves the content out of the spool."""
 
     def __init__(self, spool: Spool) -> None:
         self._spool = spool

@@ -53,7 +53,7 @@ from jobd.node.data.storage import Recovered, recover
 from tests.sim.node.disk import SimDisk
 from tests.sim.node.history import SimHistory, SimHistoryPort
 from tests.sim.node.image import SimImage
-from tests.sim.node.job_files import SimArtifacts, SimJobLogs
+from tests.sim.node.job_files import SimJobLogs, SimOutputs
 from tests.sim.node.loop import SimLoop
 from tests.sim.node.receiver import SimReceiver
 from tests.sim.node.supervisor import SimPort, SimSupervisor
@@ -115,7 +115,7 @@ class NodeSim:
             self.state,
             clock=self.host.clock,
             new_id=lambda: make_id(self.host.clock.now_ms(), machine.rng.getrandbits(80)),
-            artifacts=machine.artifacts,
+            outputs=machine.outputs,
             peers=self.peers,
             failure_timeout_ms=5_000,
             own=OwnNode(*[cast(Any, None)] * len(OwnNode._fields)),
@@ -152,7 +152,7 @@ class NodeSim:
             ),
         )
         self._spawn(addresses.WAKEUPS, lambda: Wakeups(state))
-        self._spawn(addresses.RUN_LOG, lambda: RunLog(machine.job_logs, machine.artifacts))
+        self._spawn(addresses.RUN_LOG, lambda: RunLog(machine.job_logs, machine.outputs))
         self.host.entities(
             addresses.task_set(""),
             lambda key: TaskSet(state, keys.last(key), homes),
@@ -306,7 +306,7 @@ class Machine:
             lambda attempt, ends: self.forgotten(attempt, ends),
         )
         self.job_logs = SimJobLogs(self.supervisor.spool)
-        self.artifacts = SimArtifacts(self.supervisor.spool)
+        self.outputs = SimOutputs(self.supervisor.spool)
         self.history = SimHistory()
         self.history_rng = random.Random(f"{seed}/history")
         self.receiver: SimReceiver | None = None  # with one, the node has triggers and hooks

@@ -7,10 +7,10 @@ import random
 import pytest
 
 from actors import addresses, limits
-from actors.backends.artifacts import Artifacts
 from actors.backends.job_logs import JobLogs
 from actors.backends.job_supervisor.log_chunks import LogChunks
 from actors.backends.job_supervisor.spool import directory_name
+from actors.backends.output_files import OutputFiles
 from actors.backends.result_copies import DiskInbox, DiskOutbox
 from actors.core.cluster.peers import Peers
 from actors.core.storage.ports import DiskUsage
@@ -41,7 +41,7 @@ class Disk:
         self.open()
 
     def open(self):
-        self.logs, self.outputs = JobLogs(self.data), Artifacts(self.data / "artifacts")
+        self.logs, self.outputs = JobLogs(self.data), OutputFiles(self.data / "artifacts")
         parts = self.data, self.logs.archived, self.outputs
         self.outbox = DiskOutbox(*parts)
         self.inbox = DiskInbox(*parts, lambda: DiskUsage(self.used_percent, 100))

@@ -12,10 +12,10 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from actors.backends.artifacts import Artifacts
 from actors.backends.job_logs import JobLogs
 from actors.backends.job_supervisor.log_writer import LogWriter
 from actors.backends.job_supervisor.spool import Spool
+from actors.backends.output_files import OutputFiles
 from actors.core.records.retention_policy import default_policy
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.errors import NotFound, ReadOnly
@@ -42,7 +42,7 @@ def no_room() -> Iterator[None]:
 def host(tmp_path: Path) -> Iterator[SimHost]:
     logs = JobLogs(tmp_path)
     host = SimHost(1)
-    host.spawn(lambda: RunLog(logs, Artifacts(tmp_path / "artifacts")), "/run_log")
+    host.spawn(lambda: RunLog(logs, OutputFiles(tmp_path / "artifacts")), "/run_log")
     yield host
     logs.close()
 
@@ -61,7 +61,7 @@ def answer(host: SimHost, message: object) -> Callable[[], Any]:
 
 
 def test_logs_and_outputs_follow_the_current_policy(tmp_path: Path) -> None:
-    logs, outputs, host = JobLogs(tmp_path), Artifacts(tmp_path / "artifacts"), SimHost(1)
+    logs, outputs, host = JobLogs(tmp_path), OutputFiles(tmp_path / "artifacts"), SimHost(1)
     policy = replace(default_policy(), artifacts_ms=3_600_000)
     host.spawn(lambda: RunLog(logs, outputs, keeping=Keeping(lambda: policy)), "/run_log")
     ended_attempt(tmp_path)

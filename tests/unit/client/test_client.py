@@ -184,7 +184,7 @@ def test_outputs_and_artifacts(door: Door, client: Client, tmp_path: Path) -> No
     file.write_bytes(content)
     large = Output(None, len(content), hashlib.sha256(content).hexdigest())
     door.do(door.node.commit, Txn((), ((inline, encode(large)),)))
-    door.node.artifacts[job.id, 0] = file
+    door.node.outputs[job.id, 0] = file
     assert client.output(job) == "x" * 3_000_000
     assert [a.size_bytes for a in client.artifacts(job)] == [len(content)]
     buffer = io.BytesIO()

@@ -130,7 +130,7 @@ class Api(LoopActor):
 
 
 class NoFiles:
-    """A node without artifacts."""
+    """A node without output files."""
 
     def path(self, job_id: str, task: int) -> Path | None:
         return None
@@ -247,14 +247,14 @@ def test_large_events_come_in_several_messages() -> None:
 def test_a_file_comes_in_pieces_from_the_node_that_has_it() -> None:
     async def scenario(host: LoopHost, reader: PeerReader) -> None:
         reads = Reads(host, State(), cast(Any, NoFiles()), reader)
-        pieces = await reads.artifact(JOB, 0, "output", node="n2")
+        pieces = await reads.output_file(JOB, 0, "output", node="n2")
         assert isinstance(pieces, AsyncGenerator)
         assert [piece async for piece in pieces] == [b"one ", b"two"]
         with pytest.raises(NotFound):
-            await reads.artifact(JOB, 0, "output", node="n1")
+            await reads.output_file(JOB, 0, "output", node="n1")
         gone = PeerReader(host, "n1", lambda: {"n1"})
         with pytest.raises(NodeUnreachable):
-            await Reads(host, State(), cast(Any, NoFiles()), gone).artifact(
+            await Reads(host, State(), cast(Any, NoFiles()), gone).output_file(
                 JOB, 0, "output", node="n2"
             )
 

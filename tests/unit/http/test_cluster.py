@@ -232,7 +232,7 @@ def test_an_artifact_of_another_node_comes_in_pieces(three: Facade, tmp_path: Pa
         moved(node, job_id, "n2")
         other = MemoryNode("n2", node.order, node.clock)
         other.replica.catch_up()
-        other.artifacts[job_id, 0] = file
+        other.outputs[job_id, 0] = file
         node.host.routes["n2"] = _Way(other)
         return other
 

@@ -238,7 +238,7 @@ def test_output_inline_and_as_an_artifact(served: Facade, tmp_path: Path) -> Non
     assert served.api("GET", f"/jobs/{job_id}/output").json == {"rows": 7}
     big = tmp_path / "big"
     big.write_bytes(b"[1]")
-    served.node.artifacts[job_id, 0] = big
+    served.node.outputs[job_id, 0] = big
     put = Txn((), ((keys.output(job_id, 0), encode(Output(None, 3, "ab" * 32))),))
     served.do(served.node.commit, put)
     (item,) = served.api("GET", f"/jobs/{job_id}/artifacts").json["items"]

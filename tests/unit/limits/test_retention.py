@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from actors import addresses, limits
-from actors.backends.artifacts import Artifacts
+from actors.backends.output_files import OutputFiles
 from actors.history.load_series import SAMPLE_S, ReadLoads, _Sample
 from actors.model.ids import make_id
 from tests.unit.memory.node import NOW_MS
@@ -42,11 +42,11 @@ def test_samples_of_the_load(node) -> None:
     assert samples[0][0] == NOW_MS + 3 * SAMPLE_S * 1000
 
 
-@pytest.mark.limits("ARTIFACT_KEEP_BYTES", "ARTIFACT_KEEP_S")
+@pytest.mark.limits("OUTPUT_KEEP_BYTES", "ARTIFACT_KEEP_S")
 def test_large_outputs(tmp_path) -> None:
-    artifacts, jobs = Artifacts(tmp_path), [make_id(NOW_MS, n) for n in range(3)]
+    outputs, jobs = OutputFiles(tmp_path), [make_id(NOW_MS, n) for n in range(3)]
     for n, job_id in enumerate(jobs):
-        artifacts.take(job_id, 0, b"x" * 10, NOW_MS + n * 1000)
+        outputs.take(job_id, 0, b"x" * 10, NOW_MS + n * 1000)
     for age_s, kept in ((60, jobs), (2 * limits.TERMINAL_KEEP_S, jobs[1:]), (10**6, [])):
-        artifacts.prune(NOW_MS + age_s * 1000, limits.ARTIFACT_KEEP_S, keep_bytes=25)
-        assert sorted(artifacts.jobs()) == kept
+        outputs.prune(NOW_MS + age_s * 1000, limits.ARTIFACT_KEEP_S, keep_bytes=25)
+        assert sorted(outputs.jobs()) == kept

@@ -1,4 +1,4 @@
-"""What a node has on its disk beside the store, kept in memory: job logs and artifacts."""
+"""What a node has on its disk beside the store, kept in memory: job logs and output files."""
 
 from __future__ import annotations
 
@@ -52,8 +52,8 @@ class MemoryJobLogs:
         return 0
 
 
-class MemoryArtifacts(dict[tuple[str, int], Path]):
-    """The part of an ArtifactStore that doors need: files by job and task."""
+class MemoryOutputs(dict[tuple[str, int], Path]):
+    """The part of an OutputStore that doors need: files by job and task."""
 
     def path(self, job_id: str, task: int) -> Path | None:
         return self.get((job_id, task))

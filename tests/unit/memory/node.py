@@ -65,7 +65,7 @@ from jobd.api.views.disk_views import DiskReport
 from jobd.api.views.node_views import NodeView
 from jobd.tunnel.tickets import Tickets
 from tests.unit.memory.audit import MemoryAudit
-from tests.unit.memory.files import MemoryArtifacts, MemoryJobLogs
+from tests.unit.memory.files import MemoryJobLogs, MemoryOutputs
 from tests.unit.memory.machine import MemoryMachine
 from tests.unit.memory.past import MemoryPast
 from tests.unit.memory.replica import Order, Replica
@@ -166,7 +166,7 @@ class MemoryNode:
         self.group = GroupStatus(role=role, epoch=order.epoch, index=7)
         self.ready = (True, "")
         self.logs = MemoryJobLogs()
-        self.artifacts = MemoryArtifacts()
+        self.outputs = MemoryOutputs()
         self.audit = MemoryAudit()
         self.past = MemoryPast()
         self.vault = Vault(self.state, "n1", lambda: order.box)  # one key for all nodes
@@ -193,7 +193,7 @@ class MemoryNode:
         host.spawn(lambda: LoadSeries(self._load), addresses.LOAD_SERIES)
         host.spawn(lambda: Evictor(self.state, self.peers), addresses.EVICTOR)
         host.spawn(lambda: Wakeups(self.state), addresses.WAKEUPS)
-        host.spawn(lambda: RunLog(self.logs, cast(Any, self.artifacts)), addresses.RUN_LOG)
+        host.spawn(lambda: RunLog(self.logs, cast(Any, self.outputs)), addresses.RUN_LOG)
 
     async def _check_module(self, name: str, code: dict[str, Any]) -> str:
         return "SyntaxError: bad" if code["code"] == "bad" else ""
@@ -204,7 +204,7 @@ class MemoryNode:
             self.state,
             clock=self.host.clock,
             new_id=self.new_id,
-            artifacts=cast(Any, self.artifacts),
+            outputs=cast(Any, self.outputs),
             peers=self.peers,
             failure_timeout_ms=TIMEOUT_MS,
             own=OwnNode(

@@ -9,9 +9,9 @@ import msgspec
 import pytest
 
 from actors import limits
-from actors.backends.artifacts import Artifacts
 from actors.backends.job_logs import JobLogs
 from actors.backends.job_supervisor.log_writer import LogWriter
+from actors.backends.output_files import OutputFiles
 from actors.core.history.history import Batch, Position
 from actors.core.history.history_port import Write
 from actors.core.supervisor.log_record import STDOUT
@@ -83,7 +83,7 @@ def host(tmp_path: Path) -> SimHost:
     (spool / "exit").write_bytes(msgspec.json.encode((1, end)))
     (tmp_path / "output").write_text("7")
     host = SimHost(1)
-    host.spawn(lambda: RunLog(JobLogs(tmp_path), Artifacts(tmp_path / "artifacts")), "/log")
+    host.spawn(lambda: RunLog(JobLogs(tmp_path), OutputFiles(tmp_path / "artifacts")), "/log")
     host.call("/log", Archive(ATTEMPT, str(tmp_path / "output")))
     (spool / "exit").unlink()
     for chunk in spool.glob("*.chunk"):
@@ -93,7 +93,7 @@ def host(tmp_path: Path) -> SimHost:
 
 
 def is_kept(host: SimHost, tmp_path: Path) -> bool:
-    output = Artifacts(tmp_path / "artifacts").path(JOB, 0)
+    output = OutputFiles(tmp_path / "artifacts").path(JOB, 0)
     try:
         page = host.call("/log", ReadLog(ATTEMPT, 0, 10))
     except NotFound:

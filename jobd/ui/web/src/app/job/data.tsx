@@ -16,9 +16,9 @@ export function Data({ job }: { job: JobDetail }) {
   const mayHaveOutput = job.state === "succeeded" || job.tasks > 1;
   const output = useApi("/jobs/{id}/output", { id, task }, { enabled: mayHaveOutput, live: false });
   const none = !mayHaveOutput || isNotFound(output.error);
-  // An output that the node has rejected is kept as an artifact.
+  // An output that the node has rejected is kept as a file.
   const rejected = useApi("/jobs/{id}/artifacts", { id }, { enabled: none }).data?.items.find(
-    (artifact) => none && artifact.task === Number(task ?? 0),
+    (file) => none && file.task === Number(task ?? 0),
   );
   const path = rejected
     ? url("/jobs/{id}/artifacts/{name}", { id, name: rejected.name, task })

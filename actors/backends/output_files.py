@@ -1,4 +1,4 @@
-"""Store outputs that are invalid or too large for a record as artifacts: one file per task."""
+"""Store outputs that are invalid or too large for a record: one file per task."""
 
 from __future__ import annotations
 
@@ -23,8 +23,8 @@ def sha256_of(path: Path) -> str:
         return hashlib.file_digest(file, "sha256").hexdigest()
 
 
-class Artifacts:
-    """The artifacts of one node, at `<data>/artifacts/<job>/<task>`.
+class OutputFiles:
+    """The output files of one node, at `<data>/artifacts/<job>/<task>`.
 
     Jobs share none, not even of the same content: what one job leaves goes with it alone. The
     copy of a worker's output is at `<job>/<task>.<digest>`.
@@ -33,7 +33,7 @@ class Artifacts:
     def __init__(self, root: Path) -> None:
         self._root = root
 
-    @refusing("the artifacts")
+    @refusing("the output files")
     def take(self, job_id: str, task: int, output: Path | bytes, now_ms: int) -> str:
         """Move an output in and return its sha256; a crash may come between this and its record."""
         dest = self._path(job_id, task)
@@ -83,13 +83,13 @@ class Artifacts:
         """Return the jobs that have outputs."""
         return {path.name for path in self._root.glob("*") if is_id(path.name)}
 
-    @refusing("the artifacts")
+    @refusing("the output files")
     def delete(self, job_id: str) -> None:
         """Forget the outputs of a job."""
         with suppress(FileNotFoundError):
             shutil.rmtree(self._path(job_id, 0).parent)
 
-    @refusing("the artifacts")
+    @refusing("the output files")
     def prune(self, now_ms: int, keep_s: int, keep_bytes: int) -> int:
         """Drop the oldest jobs' outputs past these limits; return of how many jobs."""
         found = sorted(self._sizes(), reverse=True)
@@ -110,7 +110,7 @@ class Artifacts:
                 size = sum(file.stat().st_size for file in folder.iterdir())
                 yield folder.stat().st_mtime_ns // 1_000_000, job_id, size
 
-    @refusing("can't copy the artifacts")
+    @refusing("can't copy the output files")
     def checkpoint(self, dest: Path) -> None:
         """Link every output into a directory: one that was taken is never written again."""
         for job_id in sorted(self.jobs()):
