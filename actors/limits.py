@@ -612,7 +612,7 @@ ARTIFACT_KEEP_S: Final = LOG_KEEP_S
 # none within TERMINAL_KEEP_S.
 OUTPUT_KEEP_BYTES: Final = LOG_KEEP_BYTES
 # Logs and outputs that a worker has yet to copy to a voter. Beyond that, the oldest are skipped.
-UNCOPIED_RESULTS: Final = 100_000
+UNCOPIED_ORIGINALS: Final = 100_000
 # How long a voter keeps an incomplete copy of a log or an output.
 PARTIAL_COPY_KEEP_S: Final = 24 * 3600
 

@@ -15,7 +15,7 @@ import msgspec
 
 from actors import addresses, limits
 from actors.core.storage.ports import EventPage, LogPage
-from actors.core.storage.result_copies import RESULT_COPY_TYPES, CopyPieces, ReadOutputCopy
+from actors.core.storage.voter_copies import VOTER_COPY_TYPES, CopyPieces, ReadOutputCopy
 from actors.errors import InvalidInput
 from actors.execution.run_log import ReadLog
 from actors.model.event import Event, Place
@@ -113,7 +113,7 @@ PEER_TYPES: Final = (
     ReadPeerEvents,
     ReadPeerLog,
     WatchPeerLog,
-    *RESULT_COPY_TYPES,
+    *VOTER_COPY_TYPES,
 )
 
 

@@ -15,7 +15,7 @@ from actors.core.job.launch import FiledOutput
 from actors.core.records.retention_policy import default_policy
 from actors.core.spec import read_output
 from actors.core.storage.ports import JobLogStore, OutputStore
-from actors.core.storage.result_copies import (
+from actors.core.storage.voter_copies import (
     CopyPieces,
     Inbox,
     Original,
@@ -86,7 +86,7 @@ class ReadOutbox(msgspec.Struct, frozen=True):
 
 
 class OutboxGrew(msgspec.Struct, frozen=True):
-    """To the result copier: there is something to send."""
+    """To the outbox sender: there is something to send."""
 
 
 class Copies(NamedTuple):
@@ -164,7 +164,7 @@ class RunLog(ThreadActor):
                 self._copies.outbox.add(Original(attempt, self.clock.now_ms(), output.digest))
         except JobdError as error:
             _log.warning("the results of %s get no copy on a voter: %s", attempt, error.message)
-        yield Tell(addresses.RESULT_COPIER, OutboxGrew())
+        yield Tell(addresses.OUTBOX_SENDER, OutboxGrew())
 
     @handles(ReadOutbox, CopyPieces, ReadOutputCopy)
     def copy(self, message: ReadOutbox | CopyPieces | ReadOutputCopy, context: Context) -> Effects:

@@ -25,11 +25,11 @@ from jobd.api.files import dataset_pushes, datasets, file_sets
 from jobd.api.history import sql
 from jobd.api.jobs import (
     calls,
+    job_details,
     job_files,
     job_folders,
     job_logs,
     job_plan,
-    job_results,
     job_summary,
     job_usage,
     jobs,
@@ -50,7 +50,7 @@ PREFIX: Final = "/api/v1"
 ROUTES: Final[tuple[Route, ...]] = (
     *jobs.ROUTES,
     *job_plan.ROUTES,
-    *job_results.ROUTES,
+    *job_details.ROUTES,
     *job_files.ROUTES,
     *job_folders.ROUTES,
     *job_logs.ROUTES,

@@ -15,7 +15,7 @@ _SECTIONS: Final = {
     "Run jobs": {
         "run": ("jobd.cli.jobs.job_create:run", "Run a command as a job and stream its output."),
         "ps": ("jobd.cli.jobs.job:list_", "List jobs, newest first. Short for `job list`."),
-        "logs": ("jobd.cli.jobs.job_results:logs", "Show a job's log. Short for `job logs`."),
+        "logs": ("jobd.cli.jobs.job_details:logs", "Show a job's log. Short for `job logs`."),
         "get": ("jobd.cli.jobs.job:get", "Show a job and its output. Short for `job get`."),
         "exec": (
             "jobd.cli.jobs.job_exec:exec_",

@@ -12,9 +12,9 @@ from actors.errors import InvalidInput
 from jobd.api.base.message import ApiReply
 from jobd.api.gateway import Until
 from jobd.api.jobs.calls import CallPage, CallView
+from jobd.api.jobs.job_details import ArtifactPage, AttemptPage
 from jobd.api.jobs.job_logs import LogLine, LogPageView
 from jobd.api.jobs.job_plan import Plan
-from jobd.api.jobs.job_results import ArtifactPage, AttemptPage
 from jobd.api.jobs.jobs import Accepted, BatchItem, BatchReply, JobPage
 from jobd.api.overview.why import JobStory
 from jobd.api.views.job_views import ArtifactView, AttemptView, JobDetail, JobView

@@ -1,4 +1,4 @@
-"""Decide whether an attempt's artifacts are collected, and what that means for its result.
+"""Decide whether an attempt's artifacts are collected, and what that means for its outcome.
 
 Rules:
 1. Artifacts are collected after every attempt that ran, whether it succeeded, failed or was

@@ -31,7 +31,7 @@ from actors.cluster.peer_door import (
 from actors.core.cluster.pool_lease import node_of
 from actors.core.history.event_search import EventSearch
 from actors.core.storage.ports import EventPage, LogPage
-from actors.core.storage.result_copies import OutputBytes, ReadOutputCopy
+from actors.core.storage.voter_copies import OutputBytes, ReadOutputCopy
 from actors.core.store.view import View
 from actors.errors import (
     ActorDied,

@@ -17,7 +17,7 @@ from msgspec.structs import replace
 from actors import addresses
 from actors.core.scheduling.load import Load
 from actors.core.storage.ports import EventPage, LogPage, OutputStore
-from actors.core.storage.result_copies import COPIES_LEVEL, OutputBytes, ReadOutputCopy
+from actors.core.storage.voter_copies import COPIES_LEVEL, OutputBytes, ReadOutputCopy
 from actors.core.store.level import level_of
 from actors.core.store.state import State
 from actors.errors import NodeUnreachable, NotFound

@@ -25,7 +25,7 @@ from jobd.api.base.reading import beside_loop
 from jobd.api.base.stamp import stamp
 from jobd.api.history.callers import own_job
 from jobd.api.history.past_jobs import view_of
-from jobd.api.jobs.job_results import TaskQuery
+from jobd.api.jobs.job_details import TaskQuery
 from jobd.api.routing.call import Call, Pieces, Reply
 from jobd.api.routing.cursor import make_cursor, page_of, read_cursor
 from jobd.api.routing.query import ListQuery, Number, Page, TaskIndex

@@ -27,8 +27,8 @@ from actors.model.job import TERMINAL, Summary
 from jobd.api.base.reading import beside_loop
 from jobd.api.base.stamp import stamp
 from jobd.api.history.past_jobs import view_of
+from jobd.api.jobs.job_details import TaskQuery
 from jobd.api.jobs.job_files import BYTES, TAR, ChunksBody, JobFilePage, file_page
-from jobd.api.jobs.job_results import TaskQuery
 from jobd.api.routing.call import Call, Pieces, Reply
 from jobd.api.routing.cursor import read_cursor
 from jobd.api.routing.query import ListQuery, Page, ReadQuery, TaskIndex

@@ -31,10 +31,7 @@ from jobd.cli.base.stdio import outlive_output
 from jobd.cli.base.watch import watch, watch_option
 from jobd.cli.jobs.follow import ENDED, exit_as, wait_for
 from jobd.cli.jobs.job_create import batch, create
-from jobd.cli.jobs.job_exec import exec_, is_interactive
-from jobd.cli.jobs.job_files import download, files
-from jobd.cli.jobs.job_forward import forward
-from jobd.cli.jobs.job_results import (
+from jobd.cli.jobs.job_details import (
     attempts,
     calls,
     events,
@@ -43,6 +40,9 @@ from jobd.cli.jobs.job_results import (
     output_files,
     shown_output,
 )
+from jobd.cli.jobs.job_exec import exec_, is_interactive
+from jobd.cli.jobs.job_files import download, files
+from jobd.cli.jobs.job_forward import forward
 from jobd.cli.specs.job_spec import TYPES
 
 STATES: Final = click.Choice(

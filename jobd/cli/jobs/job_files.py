@@ -17,8 +17,8 @@ from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
 from jobd.cli.base.options import cursor_option, limit_option
 from jobd.cli.base.output import Column, note, output_option, print_items
 from jobd.cli.base.session import Session, pass_session
+from jobd.cli.jobs.job_details import task_option
 from jobd.cli.jobs.job_folder import kept_sets, mention_folder, open_folder, uncollected_sets
-from jobd.cli.jobs.job_results import task_option
 from jobd.cli.jobs.leaving import staying_for_results
 from jobd.cli.specs.job_spec import with_slashes
 from jobd.files.sizes import files_text

@@ -9,11 +9,11 @@ from actors import addresses
 from actors.backends.disk import disk_usage
 from actors.backends.job_logs import JobLogs
 from actors.backends.output_files import OutputFiles
-from actors.backends.result_copies import DiskInbox, DiskOutbox
+from actors.backends.voter_copies import DiskInbox, DiskOutbox
 from actors.core.cluster.peers import Peers
 from actors.core.records.retention_policy import stored_policy
 from actors.core.store.state import State
-from actors.execution.result_copier import ResultCopier
+from actors.execution.outbox_sender import OutboxSender
 from actors.execution.run_log import Copies, Keeping, RunLog
 from jobd.config import Config
 from jobd.node.wiring.actors import PinnedActors
@@ -38,4 +38,4 @@ def start_job_logs(
         return RunLog(logs, outputs, Copies(outbox, inbox), keeping)
 
     actors.spawn(addresses.RUN_LOG, run_log)
-    actors.spawn(addresses.RESULT_COPIER, lambda: ResultCopier(state, peers))
+    actors.spawn(addresses.OUTBOX_SENDER, lambda: OutboxSender(state, peers))

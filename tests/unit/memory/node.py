@@ -29,7 +29,7 @@ from actors.core.scheduling.load import Load, load_of
 from actors.core.scheduling.pool_report import report_pools
 from actors.core.security.sealing import Vault
 from actors.core.storage.ports import EventPage
-from actors.core.storage.result_copies import ReadOutputCopy
+from actors.core.storage.voter_copies import ReadOutputCopy
 from actors.core.store.state import State
 from actors.core.store.txn import Committed, Txn
 from actors.core.supervisor.log_record import STDERR, STDOUT, LogRecord

@@ -12,7 +12,7 @@ from actors import limits
 from actors.backends.disk import refusing
 from actors.backends.job_log_archive import Archive, Part
 from actors.backends.output_files import OutputFiles, sha256_of
-from actors.core.storage.result_copies import (
+from actors.core.storage.voter_copies import (
     START,
     CopyPieces,
     Original,
@@ -50,21 +50,19 @@ class DiskOutbox:
         if self._connection is not None:
             self._connection.close()
 
-    @refusing("the results that wait for a voter")
+    @refusing("the logs and outputs that wait for a voter")
     def add(self, original: Original) -> None:
         """Queue an original. In a full queue, it displaces the oldest."""
         row = (original.attempt, original.ended_ms, original.digest)
         self._queue().execute("INSERT OR IGNORE INTO original VALUES (NULL, ?, ?, ?)", row)
         displaced = self._queue().execute(
             "DELETE FROM original WHERE number <= (SELECT max(number) FROM original) - ?",
-            (limits.UNCOPIED_RESULTS,),
+            (limits.UNCOPIED_ORIGINALS,),
         )
         if displaced.rowcount:
-            _log.warning(
-                "too many results are waiting to be copied to a voter; skipping the oldest"
-            )
+            _log.warning("too many logs and outputs are waiting for a voter; skipping the oldest")
 
-    @refusing("the results that wait for a voter")
+    @refusing("the logs and outputs that wait for a voter")
     def next_pieces(self, progress: Progress) -> CopyPieces | None:
         """Remove the originals that are copied or gone, and return the next pieces."""
         if not self._path.exists():
@@ -97,7 +95,7 @@ class DiskOutbox:
                     return
         except OSError as error:  # it must not hold up the others
             _log.warning(
-                "a result of %s can't be read, so it won't be copied to a voter: %s",
+                "the log or output of %s can't be read, so it won't be copied to a voter: %s",
                 original.attempt,
                 error,
             )
@@ -150,7 +148,7 @@ def _open(path: Path) -> sqlite3.Connection:
     except sqlite3.DatabaseError:
         pass
     connection.close()
-    _log.warning("%s is damaged, so the results that it lists won't be copied to a voter", path)
+    _log.warning("%s is damaged, so its logs and outputs won't be copied to a voter", path)
     for suffix in ("", "-wal", "-shm"):
         Path(f"{path}{suffix}").unlink(missing_ok=True)
     return _open(path)

@@ -15,7 +15,7 @@ from actors.backends.job_log_archive import Archive, Archived, Part
 from actors.backends.job_supervisor.spool import chunk_name, chunks_of, directory_name
 from actors.backends.output_files import OutputFiles, sha256_of
 from actors.core.storage.ports import DiskUsage
-from actors.core.storage.result_copies import (
+from actors.core.storage.voter_copies import (
     START,
     CopyPieces,
     Original,
@@ -44,7 +44,7 @@ class DiskInbox:
         self._usage = usage
         self._deleted: OrderedDict[str, None] = OrderedDict()
 
-    @refusing("the copies of results")
+    @refusing("the copies of logs and outputs")
     def receive(self, message: CopyPieces) -> PiecesCopied:
         """Add each piece that continues its copy, and return where the copies end."""
         if self._usage().excess_bytes:  # a copy would displace other logs
@@ -101,7 +101,7 @@ class DiskInbox:
         self._outputs.take_copy(job_id, task, original.digest, path, original.ended_ms)
         return True
 
-    @refusing("the copies of results")
+    @refusing("the copies of logs and outputs")
     def read_output(self, asked: ReadOutputCopy) -> OutputBytes:
         """Return bytes of the copy of an output. Raises NotFound."""
         path = self._outputs.copy_path(asked.job_id, asked.task, asked.digest)
@@ -109,7 +109,7 @@ class DiskInbox:
             raise NotFound(f"there is no copy of the output of job {asked.job_id}")
         return OutputBytes(Part(0, path).read(asked.offset, _READ_BYTES))
 
-    @refusing("the copies of results")
+    @refusing("the copies of logs and outputs")
     def forget(self, job_id: str) -> None:
         """Delete the partial copies of a deleted job, and ignore its further pieces."""
         self._deleted[job_id] = None
@@ -119,7 +119,7 @@ class DiskInbox:
             if directory.name.startswith(f"{job_id}."):
                 shutil.rmtree(directory)
 
-    @refusing("the copies of results")
+    @refusing("the copies of logs and outputs")
     def prune(self) -> None:
         """Delete the partial copies that have not grown for a long time."""
         before_s = time.time() - limits.PARTIAL_COPY_KEEP_S

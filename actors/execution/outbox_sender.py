@@ -4,7 +4,7 @@ It has one message under way at a time, and keeps nothing that must survive a re
 
     read the outbox -> send its next pieces to a voter -> read the outbox, with the voter's answer
 
-`actors/core/storage/result_copies.py` has the rules. Artifacts are file sets, which voters fetch.
+`actors/core/storage/voter_copies.py` has the rules. Artifacts are file sets, which voters fetch.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ import msgspec
 from actors import addresses, limits
 from actors.core.cluster.node_names import with_node_names
 from actors.core.cluster.peers import Peers
-from actors.core.storage.result_copies import COPIES_LEVEL, Original, Progress
+from actors.core.storage.voter_copies import COPIES_LEVEL, Original, Progress
 from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.execution.keep_awake import StayAwake
@@ -42,7 +42,7 @@ _log: Final = logging.getLogger(__name__)
 _AGAIN_S: Final = 2.0
 _SEND_S: Final = 30.0
 _TRIES: Final = 3  # with one voter, because the next has to start a partial copy again
-_PURPOSE: Final = "copying results"
+_PURPOSE: Final = "copying logs and outputs"
 
 
 class _Again(msgspec.Struct, frozen=True):
@@ -54,7 +54,7 @@ class _Sent(msgspec.Struct, frozen=True):
     originals: tuple[Original, ...]
 
 
-class ResultCopier(LoopActor):
+class OutboxSender(LoopActor):
     """One per node. It keeps the node awake until no voter has taken a piece for a long time."""
 
     mailbox_limit = 10_000
@@ -123,7 +123,7 @@ class ResultCopier(LoopActor):
         if self._failures == _TRIES:
             to = message.tag.voter if isinstance(message.tag, _Sent) else ""
             why = with_node_names(self._view, f"{to and f'node {to}: '}{message.error}")
-            _log.warning("job results can't be copied to a voter yet: %s", why)
+            _log.warning("logs and outputs can't be copied to a voter yet: %s", why)
         if self._failures % _TRIES == 0:
             self._turn += 1
         return [After(_AGAIN_S, _Again(), key="again")]

@@ -11,16 +11,16 @@ from actors.backends.job_logs import JobLogs
 from actors.backends.job_supervisor.log_chunks import LogChunks
 from actors.backends.job_supervisor.spool import directory_name
 from actors.backends.output_files import OutputFiles
-from actors.backends.result_copies import DiskInbox, DiskOutbox
+from actors.backends.voter_copies import DiskInbox, DiskOutbox
 from actors.core.cluster.peers import Peers
 from actors.core.storage.ports import DiskUsage
-from actors.core.storage.result_copies import Original, ReadOutputCopy
+from actors.core.storage.voter_copies import Original, ReadOutputCopy
 from actors.core.store.state import State
 from actors.core.store.txn import Txn
 from actors.core.supervisor.log_record import STDOUT
 from actors.errors import NotFound, ReadOnly
 from actors.execution.keep_awake import KeepAwake
-from actors.execution.result_copier import ResultCopier
+from actors.execution.outbox_sender import OutboxSender
 from actors.execution.run_log import Archive, Copies, Forget, RunLog
 from actors.model import keys
 from actors.model.codec import SCHEMA, encode
@@ -195,9 +195,9 @@ def test_an_abandoned_partial_copy_is_deleted(worker, voter):
     assert not voter.partial()
 
 
-@pytest.mark.limits("UNCOPIED_RESULTS")
+@pytest.mark.limits("UNCOPIED_ORIGINALS")
 def test_originals_that_are_gone_or_displaced_leave_the_outbox(worker, voter, monkeypatch):
-    monkeypatch.setattr(limits, "UNCOPIED_RESULTS", 2)
+    monkeypatch.setattr(limits, "UNCOPIED_ORIGINALS", 2)
     attempts = [keys.attempt(make_id(ENDED_MS, number), 0, 1) for number in range(3)]
     for attempt in attempts:
         worker.end(attempt, 1)
@@ -243,7 +243,7 @@ class Pc:
         peers._voters = ("n1", "n2", "n3")
         self.host.spawn(disk.run_log, addresses.RUN_LOG)
         self.host.spawn(lambda: KeepAwake(self, bool), addresses.KEEP_AWAKE)
-        self.host.spawn(lambda: ResultCopier(self.state, peers), addresses.RESULT_COPIER)
+        self.host.spawn(lambda: OutboxSender(self.state, peers), addresses.OUTBOX_SENDER)
 
     def set_level(self, level):
         self.state.apply(Txn((), ((keys.LEVEL, encode(Level(level))),)))

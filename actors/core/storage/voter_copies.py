@@ -80,7 +80,7 @@ class OutputBytes(msgspec.Struct, frozen=True):
     data: bytes
 
 
-RESULT_COPY_TYPES: Final = (CopyPieces, OutputBytes, PiecesCopied, ReadOutputCopy)
+VOTER_COPY_TYPES: Final = (CopyPieces, OutputBytes, PiecesCopied, ReadOutputCopy)
 
 Progress = Mapping[Original, Position | None]
 
