@@ -5,7 +5,6 @@ All functions raise InvalidInput.
 
 from __future__ import annotations
 
-import logging
 import re
 import subprocess
 import tomllib
@@ -17,9 +16,8 @@ from typing import Any, Final, NamedTuple
 from actors.errors import InvalidInput
 from actors.folders.uv_program import find_uv
 
-_log: Final = logging.getLogger("jobd.client")
 _EXPORT: Final = (
-    *("export", "--locked", "--no-hashes", "--no-python-downloads", "--color=never"),
+    *("export", "--locked", "--no-python-downloads", "--color=never"),
     "--prune=jobd-cluster",  # the node supplies it
 )
 _OPTION: Final = re.compile(r"(--[\w-]+|-\w)?[\s=]*(.*)")
@@ -33,6 +31,7 @@ class Packages(NamedTuple):
     folders: tuple[Path, ...] = ()
     indexes: tuple[str, ...] = ()  # each is a URL or NAME=URL; they are searched first
     default_indexes: tuple[str, ...] = ()
+    hashes: str = ""  # the requirements that have hashes, in the format of `requirements.txt`
 
 
 def refusal(message: str, *, remedy: str = "") -> InvalidInput:
@@ -107,10 +106,7 @@ def listed_packages(file: Path) -> Packages:
 
 def _lines(text: str, files: tuple[Path, ...]) -> Iterator[tuple[str, str]]:
     """Yield the option and the value of each line. `files` is the chain of includes."""
-    text, hashes = _HASH.subn("", text.replace("\\\n", " "))
-    if hashes:
-        _warn_of_hashes(files[-1])
-    for line in text.splitlines():
+    for line in text.replace("\\\n", " ").splitlines():
         option, value = _OPTION.findall(re.sub(r"(^|\s)#.*", "", line).strip())[0]
         if option in ("-r", "--requirement"):
             if (included := (files[-1].parent / value).resolve()) not in files:
@@ -119,14 +115,10 @@ def _lines(text: str, files: tuple[Path, ...]) -> Iterator[tuple[str, str]]:
             yield option, value
 
 
-@lru_cache(maxsize=16)
-def _warn_of_hashes(file: Path) -> None:
-    _log.warning("the job gets the versions in %s, but their hashes are not checked", file)
-
-
 def _packages(lines: Iterable[tuple[str, str]], file: Path) -> Packages:
-    requirements, folders, indexes, defaults = [], [], [], []
-    for option, value in lines:
+    requirements, folders, indexes, defaults, hashed = [], [], [], [], []
+    for option, line in lines:
+        value = _HASH.sub("", line)
         local = file.parent / value.partition(" ;")[0]
         if option in ("-i", "--index-url"):
             defaults.append(value)
@@ -134,6 +126,8 @@ def _packages(lines: Iterable[tuple[str, str]], file: Path) -> Packages:
             indexes.append(value)
         elif not option and not re.match(r"[./]|[\w+]+:", value):
             requirements.append(value)
+            if value != line:
+                hashed.append(line)
         elif option in ("", "-e", "--editable") and local.is_dir():
             folders.append(local.resolve())
         else:
@@ -141,7 +135,9 @@ def _packages(lines: Iterable[tuple[str, str]], file: Path) -> Packages:
                 f"a node can't install `{f'{option} {value}'.strip()}` from {file}",
                 remedy="Use a package from an index, `NAME @ URL`, or the folder of a project.",
             )
-    return Packages(tuple(requirements), tuple(folders), tuple(indexes), tuple(defaults[-1:]))
+    return Packages(
+        tuple(requirements), tuple(folders), tuple(indexes), tuple(defaults[-1:]), "\n".join(hashed)
+    )
 
 
 def _read(file: Path) -> str:

@@ -6,13 +6,16 @@ installs nothing, and the cache key covers both. All functions raise InvalidInpu
 
 from __future__ import annotations
 
+import hashlib
 import logging
 import re
+from collections.abc import Callable
 from functools import lru_cache
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any, Final
 
-from actors.core.python.variables import PROJECT
+from actors.core.python.variables import HASHES, PROJECT
 from actors.errors import InvalidInput
 from jobd.files.locked_packages import (
     Packages,
@@ -25,7 +28,8 @@ from jobd.files.locked_packages import (
 _log: Final = logging.getLogger("jobd.client")
 _PYPROJECT: Final = "pyproject.toml"
 _REQUIREMENTS: Final = "requirements.txt"
-_CHOSEN_INDEX: Final = frozenset(("UV_INDEX", "UV_DEFAULT_INDEX", "UV_FIND_LINKS"))
+_HASHES: Final = "the hashes of its packages"
+_CHOSEN_INDEX: Final = frozenset(("UV_INDEX", "UV_DEFAULT_INDEX", "UV_INDEX_URL", "UV_FIND_LINKS"))
 
 
 def nearest_project(file: Path) -> Path:
@@ -46,8 +50,10 @@ def code_folder(project: Path) -> Path:
     return src if any(src.rglob("*.py")) and not (src / "__init__.py").exists() else project
 
 
-def with_project(job: dict[str, Any], start: Path) -> dict[str, Any]:
-    """Return a job without its `project`, which is a path from `start`."""
+def with_project(
+    job: dict[str, Any], start: Path, send: Callable[[str, Path], str]
+) -> dict[str, Any]:
+    """Return a job without its `project`, a path from `start`. `send` gets a label and a folder."""
     if job.get("cwd") is not None:
         raise refusal(
             "`project` can't be combined with cwd, because JobD never writes into an existing "
@@ -65,6 +71,12 @@ def with_project(job: dict[str, Any], start: Path) -> dict[str, Any]:
     identity = f"{about.get('name', '')}=={about.get('version', '')}"
     keys = _keys_of(packages._replace(folders=(*packages.folders, folder)), job)
     keys["environment"][PROJECT] = identity
+    if hashes := packages.hashes.encode():  # they are too many for a spec
+        name = f".jobd-hashes-{hashlib.sha256(hashes).hexdigest()[:32]}.txt"
+        with TemporaryDirectory() as temporary:
+            Path(temporary, name).write_bytes(hashes)
+            keys["files"].append({"set": send(_HASHES, Path(temporary)), "source": _HASHES})
+        keys["environment"][HASHES] = name
     return with_defaults(job, keys | {"python": _python_of(folder, about)})
 
 

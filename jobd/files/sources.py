@@ -64,10 +64,16 @@ def has_local_paths(spec: Any) -> bool:
 def with_sets(spec: Any, start: Path, send: Callable[[Source], str]) -> Any:
     """Return a spec in which each local path is replaced by the digest that `send` returns for it.
 
-    Relative paths begin at `start`. Raises InvalidInput before anything is sent if one is missing.
+    Relative paths begin at `start`. Raises InvalidInput before any is sent if one is missing.
     """
+
+    def send_made(label: str, folder: Path) -> str:
+        return send(Source(label, folder, "", is_temporary=True))
+
     start = start.absolute()
-    spec = _map_jobs(spec, lambda job: with_project(job, start) if _has_project(job) else job)
+    spec = _map_jobs(
+        spec, lambda job: with_project(job, start, send_made) if _has_project(job) else job
+    )
     has_shared_files = isinstance(spec, dict) and bool(spec.get("files"))
     spec = _map_jobs(spec, lambda job: _with_module(job, start, has_shared_files))
     _map_sources(spec, lambda written, target: _locate(written, target, start))
@@ -82,11 +88,8 @@ def with_sets(spec: Any, start: Path, send: Callable[[Source], str]) -> Any:
             digests[key] = send(source)
         return {"set": digests[key], "source": written} | ({"target": folder} if folder else {})
 
-    def send_modules(module: str, folder: Path) -> str:
-        return send(Source(module, folder, "", is_temporary=True))
-
     spec = _map_jobs(spec, lambda job: _map_files(job, partial(replace, job.get("type") == "js")))
-    return _map_jobs(spec, lambda job: with_modules_sent(job, send_modules))
+    return _map_jobs(spec, lambda job: with_modules_sent(job, send_made))
 
 
 def _has_project(job: dict[str, Any]) -> bool:

@@ -10,7 +10,7 @@ from functools import cache, lru_cache
 from pathlib import Path
 from typing import Any, Final
 
-from actors.core.python.variables import OWN_PACKAGE, PROJECT
+from actors.core.python.variables import HASHES, OWN_PACKAGE, PROJECT
 from actors.errors import InvalidInput
 from jobd.files.project import code_folder, nearest_project, with_defaults
 from jobd.files.selection import select_modules
@@ -61,7 +61,7 @@ def _project_of_job(job_id: str) -> dict[str, Any]:
         "environment": {
             name: os.environ[name]
             for name in spec.get("environment", ())
-            if name in os.environ and name.startswith(("UV_", "SSL_CERT_", PROJECT))
+            if name in os.environ and name.startswith(("UV_", "SSL_CERT_", HASHES, PROJECT))
         },
     }
 

@@ -10,9 +10,11 @@ import sys
 from collections.abc import Mapping
 from typing import Final
 
+from actors.core.python.variables import HASHES
+
 READY: Final = "ready"  # the file that marks an environment as complete
 REASONS: Final = ("input", "output")  # with which a job may fail, besides `exit`
-_PASSED: Final = ("PATH", "HOME", "LANG", "SSL_CERT_FILE", "SSL_CERT_DIR")
+_PASSED: Final = ("PATH", "HOME", "LANG", "SSL_CERT_FILE", "SSL_CERT_DIR", HASHES)
 
 
 def hold_environment() -> None:
@@ -24,6 +26,11 @@ def hold_environment() -> None:
         fcntl.flock(mark, fcntl.LOCK_SH)
     except OSError:
         return  # JobD hasn't installed this interpreter, or the file system has no locks
+
+
+def installer_settings(variables: Mapping[str, str]) -> list[tuple[str, str]]:
+    """Return the variables that tell environments with the same packages apart."""
+    return sorted(item for item in variables.items() if item[0].startswith(("UV_", HASHES)))
 
 
 def installer_variables(environment: Mapping[str, str]) -> dict[str, str]:

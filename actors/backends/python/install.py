@@ -23,6 +23,7 @@ from typing import Final
 from actors.backends.python import READY
 from actors.backends.python.retention import remove, remove_unused
 from actors.backends.syncfs import sync_file_system
+from actors.core.python.variables import HASHES
 from actors.folders.uv_program import find_uv
 
 _OWN: Final = ("jobd", "actors")
@@ -61,6 +62,7 @@ def main(path: Path, python: str, requirements: list[str]) -> None:
 
 
 def _build(path: Path, python: str, requirements: list[str]) -> None:
+    hashes = Path(file).read_bytes() if (file := os.environ.get(HASHES)) else b""
     is_own = python == sys.executable
     _uv("venv", "--no-project", "--python", python if is_own else f"{python},>=3.11", str(path))
     if not is_own:  # the node's compiled packages don't fit another version of Python
@@ -68,7 +70,11 @@ def _build(path: Path, python: str, requirements: list[str]) -> None:
     overrides = path / "overrides.txt"
     overrides.write_text(_NEVER)
     os.chdir(path)  # uv splits the option at spaces
-    _uv("pip", "install", "--python", str(path), "--override", overrides.name, "--", *requirements)
+    options = ["--python", str(path), "--override", overrides.name]
+    if hashes:
+        (path / "hashes.txt").write_bytes(hashes)
+        options += ["--requirement", "hashes.txt"]
+    _uv("pip", "install", *options, "--", *requirements)
     (packages,) = path.glob("lib/*/site-packages")
     _add_own(packages)
     sync_file_system(path)  # or after a power loss, the mark could be there without the packages

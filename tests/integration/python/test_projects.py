@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import os
 import subprocess
 import sys
@@ -9,6 +10,7 @@ import sys
 import pytest
 
 from tests.integration.gpu.test_search import REACH
+from tests.integration.python.conftest import write_wheel
 
 pytestmark = pytest.mark.slow
 
@@ -122,6 +124,22 @@ for keys in {{}}, dict(dependencies=["greeting"], environment={index}), dict(fil
     assert done.stdout == "True\nFalse\nFalse\n", done.stderr
 
 
+def test_a_package_with_another_hash_is_not_installed(run, index, tmp_path):
+    write_wheel(tmp_path, "one", "")
+    right = hashlib.sha256(next(tmp_path.glob("*.whl")).read_bytes()).hexdigest()
+    main = f"""import jobd
+@jobd.job(project=True, environment={index | {"UV_FIND_LINKS": str(tmp_path)}})
+def name(): return __import__("one").__name__
+print(name.submit().result())"""
+
+    def run_with(digest):
+        pin = f"one[extra]==1.0 ; os_name != 'x' \\\n --hash=sha256:{digest}"
+        return run({"app/requirements.txt": pin, "app/main.py": main}, "app/main.py")
+
+    assert (done := run_with(right)).stdout == "one\n", done.stderr
+    assert "Hash mismatch" in run_with("0" * 64).stderr
+
+
 _SHOP = {
     "pyproject.toml": """
 [project]
@@ -206,7 +224,8 @@ def test_a_web_application_runs_its_locked_project_without_listing_anything(run,
     output({}, "-m", "jobd.cli", "job", "create", "-f", "job.yaml", "--follow")
     script = ["-m", "jobd.cli", "run", "-t", "python", "--project", ".", "scripts/report.py"]
     assert output({}, *script) == "0.8.10\n"
-    assert len(environments() - before) == 1
+    (ready,) = environments() - before
+    assert "--hash=sha256:" in ready.with_name("hashes.txt").read_text()
 
     stale = run({"pyproject.toml": _SHOP["pyproject.toml"].replace('"httpx", ', "")}, *script)
     assert "doesn't match pyproject.toml" in stale.stderr and "Run `uv lock`" in stale.stderr

@@ -284,3 +284,21 @@ def test_an_installation_is_outside_the_timeout_and_ends_when_its_job_is_cancell
             connection.settimeout(20)
             while connection.recv(4096):  # until uv is gone
                 pass
+
+
+def test_an_installation_survives_the_loss_of_the_files_of_its_first_job(node, index, tmp_path):
+    def submit(folder):
+        keys = {"dependencies": ["early"], "environment": index | {"JOBD_HASHES": "hashes"}}
+        return _submit(node, "import early", cwd=str(folder), **keys)
+
+    (tmp_path / "second").mkdir()
+    (tmp_path / "second/hashes").touch()
+    os.mkfifo(tmp_path / "hashes")
+    first = submit(tmp_path)
+    with (tmp_path / "hashes").open("w") as hashes:  # the installer is reading it
+        second = submit(tmp_path / "second")
+        until(lambda: "another attempt" in str(node.logs(second)))
+        node.call("POST", f"/jobs/{first}/cancel")
+        node.ended(first)
+        hashes.write("--damaged")
+    assert node.ended(second)["state"] == "succeeded"

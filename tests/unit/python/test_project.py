@@ -13,8 +13,13 @@ from actors.core.spec.job import job_from_mapping
 from actors.errors import InvalidInput
 from actors.folders.uv_program import find_uv
 from jobd.cli.specs.module_files import with_module_files
-from jobd.files.project import with_project
+from jobd.files import project
 from tests.integration.python.conftest import write_wheel
+
+
+def with_project(job, start):
+    """Replace a job's project. The text of its hashes stands in for the digest of their set."""
+    return project.with_project(job, start, lambda _, folder: next(folder.iterdir()).read_text())
 
 
 @pytest.fixture
@@ -59,7 +64,10 @@ def test_a_workspace_member_brings_its_siblings_but_neither_jobd_nor_tools(
     subprocess.run([find_uv(), "lock"], cwd=tmp_path, check=True)
     job = with_project({"project": "app", "environment": offline}, tmp_path)
     assert (job["dependencies"], job["python"]) == (["one==1.0", "two==1.0"], ">=3.11")
-    assert [each["source"] for each in job["files"]] == [f"{tmp_path}/lib/src", f"{tmp_path}/app"]
+    assert [each["source"] for each in job["files"][:2]] == [
+        f"{tmp_path}/lib/src",
+        f"{tmp_path}/app",
+    ]
     with pytest.raises(InvalidInput, match="wheels is local"):  # PyPI may have the same names
         with_project({"project": "app"}, tmp_path)
 
@@ -110,7 +118,7 @@ def test_a_job_gets_the_indexes_of_its_lock_file_in_a_known_order(
             web.shutdown()
 
 
-def test_requirements_are_read_with_their_includes_and_indexes(tmp_path, write, caplog):
+def test_requirements_are_read_with_their_includes_and_indexes(tmp_path, write):
     write(
         {
             "requirements.txt": "-r more/base.txt\n-e .\none==1 \\\n  --hash=sha256:00  # why\n",
@@ -121,8 +129,11 @@ def test_requirements_are_read_with_their_includes_and_indexes(tmp_path, write, 
     job = with_project({"project": ".", "dependencies": ["own"]}, tmp_path)
     assert (job["dependencies"], job["python"]) == (["two", "one==1", "own"], "3.12")
     assert job["environment"]["UV_INDEX"] == "https://example.com/a"
-    assert job["files"] == [{"source": str(tmp_path), "target": "."}]
-    assert "hashes are not checked" in caplog.text
+    code, hashes = job["files"]
+    assert code == {"source": str(tmp_path), "target": "."}
+    assert hashes["set"].split() == ["one==1", "--hash=sha256:00"]
+    own = with_project({"project": ".", "environment": {"UV_INDEX_URL": "mirror"}}, tmp_path)
+    assert "UV_INDEX" not in own["environment"]
 
 
 @pytest.mark.parametrize(

@@ -21,7 +21,8 @@ from typing import NamedTuple
 from actors.backends.job_supervisor.attempt import Attempt
 from actors.backends.job_supervisor.commands.spawn import Plan
 from actors.backends.job_supervisor.spool import PASSABLE
-from actors.backends.python import READY, installer_variables
+from actors.backends.python import READY, installer_settings, installer_variables
+from actors.core.python.variables import HASHES
 
 
 class Environment(NamedTuple):
@@ -63,11 +64,13 @@ def environment_of(attempt: Attempt, plan: Plan) -> Environment | None:
         return None
     variables = installer_variables(plan.environment)
     python, packages = sys.executable if is_own else wanted.versions, sorted(wanted.dependencies)
-    settings = sorted(item for item in variables.items() if item[0].startswith("UV_"))
+    settings = installer_settings(variables)
     identity = (sys.version, __file__, python, packages, settings)
     digest = hashlib.sha256(repr(identity).encode()).hexdigest()[:32]
     uid = plan.user.pw_uid if plan.user is not None else os.geteuid()
     path = Path(attempt.directory).parents[1] / f"environments/{uid}/{digest}"
+    if variables.get(HASHES):  # the installer has another working directory
+        variables[HASHES] = str(Path(plan.cwd, variables[HASHES]))
     return Environment(path, python, tuple(packages), variables)
 
 

@@ -42,6 +42,7 @@ _PACKAGES: Final = sysconfig.get_path("purelib")
 @dataclass
 class _Installation:
     helper: Helper
+    first: Waiting  # the installer reads the hashes from its files
     waiting: list[Waiting]
     deadline: float
     why_killed: str = ""
@@ -133,7 +134,9 @@ class Pythons(Forked):
                 wrote=partial(self._progress, environment.path),
             )
             deadline = time.monotonic() + PYTHON_INSTALL_S
-            self._installations[environment.path] = _Installation(helper, [waiting], deadline)
+            self._installations[environment.path] = _Installation(
+                helper, waiting, [waiting], deadline
+            )
 
     def _progress(self, path: Path, data: bytes) -> None:
         for waiting in self._installations[path].waiting:
@@ -141,11 +144,12 @@ class Pythons(Forked):
 
     def _installed(self, environment: Environment, code: int) -> None:
         installation = self._installations.pop(environment.path)
+        is_abandoned = installation.first not in installation.waiting
         for waiting in installation.waiting:
             if code == 0:
                 self._run(waiting, environment.interpreter)
-            elif installation.deadline == NEVER and not installation.why_killed:
-                self._prepare(waiting)  # it came after all others had been cancelled
+            elif is_abandoned and not installation.why_killed:
+                self._prepare(waiting)  # the cancellation may have caused the failure
             else:
                 last_line = installation.helper.last_output.rpartition("\n")[2]
                 why = last_line if code > 0 else f"the installation was killed by signal {-code}"

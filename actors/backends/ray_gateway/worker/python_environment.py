@@ -16,7 +16,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from actors.backends.python import READY, installer_variables
+from actors.backends.python import READY, installer_settings, installer_variables
 from actors.backends.ray_gateway.wire import Python
 from actors.backends.ray_gateway.worker import python_command
 
@@ -50,7 +50,7 @@ def environment_of(wanted: Python, job_variables: Mapping[str, str]) -> Environm
     python = sys.executable if is_own else wanted["versions"]
     packages = sorted(wanted["dependencies"])
     variables = installer_variables({**os.environ, **job_variables})
-    settings = sorted(item for item in variables.items() if item[0].startswith("UV_"))
+    settings = installer_settings(variables)
     digest = hashlib.sha256(repr((sys.version, python, packages, settings)).encode()).hexdigest()
     path = Path.home() / ".cache/jobd/environments" / digest[:32]
     installer = python_command(sys.executable, "actors.backends.python.install")
