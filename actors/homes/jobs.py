@@ -150,7 +150,7 @@ class JobHome(Home):
     def _look_at_line(self, hashed: str) -> None:
         """Admit the first job in a key's queue that no other key blocks."""
         now_ms = self.clock.now_ms()
-        for job_id in self._waiters.first(hashed, _LINE):
+        for job_id in self._waiters.candidates(hashed, _LINE):
             due_ms = job.due_at(self.view, keys.job(job_id))
             self._turns.set(keys.job(job_id), due_ms)
             if due_ms is not None and due_ms <= now_ms:
@@ -162,7 +162,7 @@ class JobHome(Home):
         in_line = {
             keys.job(job_id)
             for concurrency in (spec.noun.concurrency if spec is not None else ())
-            for job_id in self._waiters.first(hash_of(concurrency), _LINE)
+            for job_id in self._waiters.candidates(hash_of(concurrency), _LINE)
         }
         return any(
             self.undecided(other) or self._turns.is_due(other, now_ms) for other in in_line - {key}

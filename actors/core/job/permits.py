@@ -12,8 +12,8 @@ from __future__ import annotations
 
 import hashlib
 import zlib
-from collections.abc import Container, Iterator
-from typing import NamedTuple
+from collections.abc import Callable, Container, Iterable, Iterator
+from typing import NamedTuple, TypeVar
 
 from sortedcontainers import SortedList
 
@@ -21,6 +21,9 @@ from actors.core.store.view import View
 from actors.model import keys
 from actors.model.job import Job, Permit
 from actors.model.spec import Concurrency, JobSpec
+
+_Limits = tuple[Concurrency, ...]
+_Name = TypeVar("_Name")
 
 
 def key_hash(key: str) -> str:
@@ -99,7 +102,9 @@ class Waiters:
 
     def __init__(self) -> None:
         self._by_hash: dict[str, SortedList] = {}
-        self._of_job: dict[str, tuple[_Waiter, frozenset[str]]] = {}
+        self._by_limits: dict[_Limits, SortedList] = {}
+        self._leaders: dict[str, SortedList] = {}  # by hash: the first job of each set of limits
+        self._of_job: dict[str, tuple[_Waiter, _Limits]] = {}
 
     def __len__(self) -> int:
         return len(self._of_job)
@@ -108,23 +113,43 @@ class Waiters:
         """Add a waiting job under each of its keys; a job that is there already is placed again."""
         self.discard(job_id)
         waiter = _Waiter(-job.priority, job.submitted_ms, job_id)
-        hashes = frozenset(map(hash_of, spec.concurrency))
-        self._of_job[job_id] = (waiter, hashes)
-        for hashed in hashes:
-            self._by_hash.setdefault(hashed, SortedList()).add(waiter)
+        self._of_job[job_id] = (waiter, spec.concurrency)
+        self._change(_enter, waiter, spec.concurrency)
 
     def discard(self, job_id: str) -> None:
         """Take a job out, if it is there."""
-        found = self._of_job.pop(job_id, None)
-        if found is None:
-            return
-        waiter, hashes = found
-        for hashed in hashes:
-            waiting = self._by_hash[hashed]
-            waiting.remove(waiter)
-            if not waiting:
-                del self._by_hash[hashed]
+        if found := self._of_job.pop(job_id, None):
+            self._change(_leave, *found)
 
     def first(self, hashed: str, count: int) -> list[str]:
         """Return the next jobs of a key, given by its hash, best first."""
         return [waiter.job_id for waiter in self._by_hash.get(hashed, ())[:count]]
+
+    def candidates(self, hashed: str, count: int) -> list[str]:
+        """Return the next jobs of a key, and the first jobs of `count` different sets of limits.
+
+        So a backlog that waits for another key, however long, can't hide the jobs behind it.
+        """
+        leaders = [waiter.job_id for waiter in self._leaders.get(hashed, ())[:count]]
+        return list(dict.fromkeys(self.first(hashed, count) + leaders))
+
+    def _change(self, apply: Callable[..., None], waiter: _Waiter, limits: _Limits) -> None:
+        hashes = set(map(hash_of, limits))
+        if alike := self._by_limits.get(limits):
+            _leave(self._leaders, hashes, alike[0])
+        apply(self._by_hash, hashes, waiter)
+        apply(self._by_limits, [limits], waiter)
+        if alike := self._by_limits.get(limits):
+            _enter(self._leaders, hashes, alike[0])
+
+
+def _enter(queues: dict[_Name, SortedList], names: Iterable[_Name], waiter: _Waiter) -> None:
+    for name in names:
+        queues.setdefault(name, SortedList()).add(waiter)
+
+
+def _leave(queues: dict[_Name, SortedList], names: Iterable[_Name], waiter: _Waiter) -> None:
+    for name in names:
+        queues[name].remove(waiter)
+        if not queues[name]:
+            del queues[name]

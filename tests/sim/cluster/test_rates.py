@@ -70,3 +70,15 @@ def test_work_with_a_lower_maximum_does_not_hold_up_the_others():
     sim.running(concurrency=(Concurrency("api", 1, per_ms=RATE.per_ms),), tasks=4, priority=90)
     raised = sim.submit(concurrency=(RATE,), tasks=2 * (RATE.max - 1))
     assert sim.until_ended(raised, 15).state == "succeeded"
+
+
+def test_a_customer_at_a_daily_limit_does_not_hold_up_the_others():
+    sim = _cluster(1)
+    shared, daily = Concurrency("api", 1, per_ms=5000), Concurrency("ann", 1, per_ms=86_400_000)
+    sim.running(concurrency=(shared, daily))
+    for _ in range(20):
+        sim.submit(concurrency=(shared, daily))
+    others = [sim.submit(concurrency=(shared,)) for _ in range(2)]
+    assert {sim.job(job_id).state for job_id in others} == {"waiting"}
+    assert {sim.until_ended(job_id, 12).state for job_id in others} == {"succeeded"}
+    sim.monitor.derived()
