@@ -12,6 +12,7 @@ F5  An attempt in a pool is its holder's. Its end checks `at(pool/<name>)`, so a
     both the former holder's finish and the loss of that holder.
 F6  A server's job is never requeued, because nobody may be asking for the server any more.
 F7  A durable function that waits for a call is suspended instead (`calls.py`), unless it must stop.
+    If a signal kills its process, its job continues as after the loss of its node.
 """
 
 from __future__ import annotations
@@ -153,13 +154,14 @@ def after_attempt(work: Work, summary: Summary, *, now_ms: int, rand: float) -> 
     why: dict[str, Any] = {"reason": summary.reason, "detail": summary.detail, "last": last}
     if summary.outcome == "succeeded":
         return move(record, "succeed", "succeeded", now_ms=now_ms, **why)
-    if work.stopping and summary.outcome in ("cancelled", "lost", "preempted"):
+    is_lost = summary.outcome == "lost" or (spec.durable and summary.reason == "signal")
+    if work.stopping and (is_lost or summary.outcome in ("cancelled", "preempted")):
         return stopped(work, now_ms=now_ms, last=last)
     if summary.outcome == "preempted" and spec.server is not None:
         return move(record, "cancel", "cancelled", now_ms=now_ms, **why)
     if summary.outcome == "preempted":
         return move(record, "requeue", "pending", now_ms=now_ms, eligible_ms=now_ms, **why)
-    if summary.outcome == "lost" and spec.node_lost.then == "requeue":
+    if is_lost and spec.node_lost.then == "requeue":
         if record.requeues < limits.REQUEUES or spec.batch is not None:
             why |= {"requeues": record.requeues + 1, "eligible_ms": now_ms}
             return move(record, "requeue", "pending", now_ms=now_ms, **why)
