@@ -48,6 +48,12 @@ def record_call(
         )
     if number > 1 and view.get(keys.call(job_id, number - 1)) is None:
         raise Conflict(f"job {job_id} has not made call {number - 1} yet")
+    token = view.get(keys.token(work.job.principal))
+    if token is not None and token.noun.has_expired(call.wake_ms):
+        raise Conflict(
+            f"the token {token.noun.name}, which submitted this job, expires before the sleep ends",
+            remedy="submit durable functions with a token that outlasts them",
+        )
     key = keys.call(job_id, number)
     checks, ops = [absent(key), at(attempt_key, attempt.revision)], [put(key, call)]
     if work.job.requeues:

@@ -115,6 +115,16 @@ def test_only_the_running_attempt_makes_calls(node, parent) -> None:
         parent.call(1)
 
 
+def test_a_sleep_that_would_outlast_the_token_is_refused_at_once(node, parent) -> None:
+    week = {"name": "week", "scopes": ["read", "run"], "ttl": "7d"}
+    token = node.call("POST", "/tokens", week)["token"]
+    parent.id = node.call("POST", "/jobs", DURABLE, token=token)["id"]
+    parent.start()
+    with pytest.raises(Refused, match="expires before"):
+        parent.call(1, 30 * DAY_S * 1000)
+    assert parent.call(1, 6 * DAY_S * 1000)["state"] == "scheduled"
+
+
 def test_settings_that_cannot_be_replayed_are_refused(node, parent) -> None:
     unfit = {"tasks": 2, "checkpoint": {}, "concurrency": [{"key": "k", "max": 1}]}
     unfit |= {"idempotent": False, "function": None, "placement": {"pool": "p"}}
