@@ -9,6 +9,7 @@ from typing import Any, Final
 from actors.core.job import attempt_span, job_span
 from actors.core.store.state import State
 from actors.model import keys
+from actors.model.call import SUSPENDED
 from actors.model.event import Event
 from actors.model.job import TERMINAL, Job, Progress, Summary
 from actors.model.trace import SpanContext
@@ -17,7 +18,7 @@ from jobd.span import Span
 
 _log: Final = logging.getLogger("jobd.events")
 _NS: Final = 1_000_000  # of a millisecond
-_ENDS: Final = ("retrying", "completed", "failed", "cancelled", "expired")
+_ENDS: Final = ("retrying", SUSPENDED, "completed", "failed", "cancelled", "expired")
 
 
 class JobTraces:
@@ -73,6 +74,7 @@ def _attempt(job: SpanContext, key: str, index: int, summary: Summary) -> Span:
         "jobd.reason": summary.reason,
         "process.exit.code": summary.exit_code,
     }
+    is_healthy = summary.outcome == "succeeded" or summary.reason == SUSPENDED
     return Span(
         f"attempt {summary.n}",
         attempt_span(job, key),
@@ -80,7 +82,7 @@ def _attempt(job: SpanContext, key: str, index: int, summary: Summary) -> Span:
         summary.started_ms * _NS,
         summary.ended_ms * _NS,
         {name: value for name, value in attributes.items() if value is not None},
-        error="" if summary.outcome == "succeeded" else summary.reason,
+        error="" if is_healthy else summary.reason,
     )
 
 
