@@ -31,6 +31,7 @@ _SOURCES: Final = (
     "actors/core/security/__init__.py",
     "actors/core/security/redact.py",
     "actors/core/security/secret_forms.py",
+    "actors/core/spec/quantity.py",  # without its `__init__.py`, which needs msgspec
     "actors/folders/__init__.py",
     "actors/folders/removing.py",
     "actors/folders/uv_program.py",
@@ -40,6 +41,7 @@ _SOURCES: Final = (
     "jobd/functions/function.py",
     "jobd/functions/loaded.py",
     "jobd/functions/server.py",
+    "jobd/functions/sleep.py",
 )
 
 
