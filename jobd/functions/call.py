@@ -12,6 +12,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar, overload
 
 from actors.core.python.conversion import UNCHANGED
+from actors.core.python.durable import running
 from actors.errors import InvalidInput, JobdError, NotFound
 from actors.model.job import TERMINAL
 from jobd.client import Accepted, Client, JobDetail, LogLine
@@ -46,6 +47,11 @@ class Call(Generic[R]):
             job, client = client, job
         if (job := accepted or job) is None:
             raise TypeError("jobd.Call needs the id of a job")
+        if running.attempt is not None and isinstance(job, str):
+            raise TypeError(
+                "a durable function can't get a call by its id; keep the call that `submit` "
+                "returned, or wait for the job in a child"
+            )
         self._client = blocking_client(client)
         self._accepted: Accepted = Accepted(job, "") if isinstance(job, str) else job
         self._conversion = UNCHANGED

@@ -16,9 +16,10 @@ from typing import Any, Final, NoReturn, TypeVar
 
 from actors import limits
 from actors.core.python.durable import DurableAttempt, refuse
-from actors.errors import JobdError, TooLarge, Unauthenticated
+from actors.errors import Busy, JobdError, NodeUnreachable, TooLarge, Unauthenticated
 from actors.model.job import TERMINAL
 from jobd.api.jobs.calls import CallPage, CallView
+from jobd.client import Accepted
 from jobd.client.flow import Flow
 from jobd.client.json_value import json_of
 from jobd.client.operation import operation, read, reads_as, reads_items
@@ -80,7 +81,7 @@ class Calls:
     def certain(self, request: Callable[[], T]) -> T:
         """Return the response to a request, or fail the attempt. Raises only JobFailed."""
         try:
-            return patiently(request)
+            return patiently(request, final=(Busy, NodeUnreachable))  # it outlasts a full disk
         except JobFailed:
             raise
         except Unauthenticated:
@@ -132,7 +133,7 @@ class _Child(Call[Any]):
     """A call whose `result` suspends the durable function that made it."""
 
     def __init__(self, calls: Calls, definition: Definition, made: CallView) -> None:
-        super().__init__(made.job or "", definition.client)
+        super().__init__(Accepted(made.job or "", ""), definition.client)
         self._conversion = definition.signature.result
         self._calls, self._made = calls, made
 

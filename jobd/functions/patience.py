@@ -14,16 +14,21 @@ from jobd.client.retry import warn_of_absence
 
 T = TypeVar("T")
 _PAUSE_S: Final = 0.5
+_Errors = tuple[type[Unavailable], ...]
+_REFUSALS: Final[_Errors] = (Busy, NodeUnreachable, ReadOnly)
 
 
-def patiently(call: Callable[[], T], deadline: float = math.inf) -> T:
-    """Repeat a call, which must be safe to repeat, until `time.monotonic()` passes the deadline."""
+def patiently(call: Callable[[], T], deadline: float = math.inf, final: _Errors = _REFUSALS) -> T:
+    """Repeat a call, which must be safe to repeat, until `time.monotonic()` passes the deadline.
+
+    The `final` errors are raised at once.
+    """
     failures = itertools.count()
     while True:
         try:
             return call()
         except (ActorUnavailable, Unavailable) as error:
-            time.sleep(_pause_s(error, next(failures), deadline))
+            time.sleep(_pause_s(error, next(failures), deadline, final))
 
 
 async def patiently_async(call: Callable[[], Awaitable[T]], deadline: float) -> T:
@@ -33,13 +38,14 @@ async def patiently_async(call: Callable[[], Awaitable[T]], deadline: float) -> 
         try:
             return await call()
         except (ActorUnavailable, Unavailable) as error:
-            await asyncio.sleep(_pause_s(error, next(failures), deadline))
+            await asyncio.sleep(_pause_s(error, next(failures), deadline, _REFUSALS))
 
 
-def _pause_s(error: ActorUnavailable | Unavailable, earlier: int, deadline: float) -> float:
+def _pause_s(
+    error: ActorUnavailable | Unavailable, earlier: int, deadline: float, final: _Errors
+) -> float:
     """Return the pause before the next try. Raises the error if there will be none."""
-    has_responded = isinstance(error, Busy | NodeUnreachable | ReadOnly)
-    if has_responded or (left_s := deadline - time.monotonic()) <= 0:
+    if isinstance(error, final) or (left_s := deadline - time.monotonic()) <= 0:
         raise error
     if not earlier:
         warn_of_absence(error)
