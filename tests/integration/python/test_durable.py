@@ -25,6 +25,7 @@ def test_nested_functions_finish_and_submit_each_child_once(client):
     assert len(list(client.list_jobs(name="tree"))) == 3
     first = next(client.attempts(call))
     assert (first.outcome, first.reason) == ("preempted", "suspended")
+    assert "scratch" not in str(list(client.logs(call, attempt=1)))
 
 
 @pytest.mark.slow
@@ -61,7 +62,7 @@ def test_a_replay_that_takes_another_path_fails_once(client, how, message):
 @pytest.mark.slow
 def test_whatever_cannot_be_replayed_is_refused(client):
     messages = w.misuse.options(client=client).submit().result(60)
-    words = ("done()", "total_timeout", "map", "threads", "detached", "artifacts")
+    words = ("done()", "total_timeout", "map", "threads", "detached", "by its id", "artifacts")
     assert all(word in text for word, text in zip(words, messages, strict=True)), messages
     with pytest.raises(jobd.JobFailed, match="colour") as raised:
         w.invalid.options(client=client).submit().result(60)

@@ -15,7 +15,7 @@ from jobd.client import Client
 from jobd.dev.free_port import free_port
 from tests.bench.processes import tree
 from tests.integration.node_process import running, until
-from tests.integration.python.workflows import chain
+from tests.integration.python.workflows import STUBBORN, chain
 
 KILLS = int(os.environ.get("JOBD_KILLS", "4"))
 _LENGTH, _PARENTS = 10, 2
@@ -27,6 +27,8 @@ class _Campaign:
     def __init__(self, node, client, folder) -> None:
         self.node, self.folder = node, folder
         self.chain = chain.options(client=client)
+        if KILLS > 4:  # enough to hit a parent more than REQUEUES times between two calls
+            self.chain = self.chain.options(retry=STUBBORN)
         self.calls, self.open = [], []
         self.finished: dict[str, int] = {}  # the last attempt of each child, when it was first seen
         (folder / "steps").touch()

@@ -26,6 +26,7 @@ def now() -> datetime:
 
 @jobd.job(durable=True)
 def tree(depth: int) -> int:
+    Path("scratch").touch()
     calls = [tree.submit(depth - 1) if depth else echo.submit(1) for _ in range(2)]
     return sum(call.result() for call in calls)
 
@@ -74,6 +75,7 @@ def misuse():
         lambda: echo.map([1]),
         lambda: ThreadPoolExecutor().submit(echo.submit, 1).result(),
         lambda: echo.options(detached=True).submit(1),
+        lambda: echo.call(call.id),
         call.result,
     ):
         try:
@@ -97,7 +99,7 @@ def step(folder: str, key: str, value: int) -> int:
     return value + 1
 
 
-@jobd.job(durable=True, retry=STUBBORN)
+@jobd.job(durable=True)
 def chain(folder: str, length: int) -> int:
     Path(folder, f"parent-{os.getpid()}").touch()
     value = 0
