@@ -15,11 +15,11 @@ _TABLES: Final = {
     socket.AF_INET: Path("/proc/net/tcp"),
     socket.AF_INET6: Path("/proc/net/tcp6"),
 }
-_LOCAL, _REMOTE, _USER = 1, 2, 7  # columns
+_LOCAL, _REMOTE, _USER, _INODE = 1, 2, 7, 9  # columns
 
 
 def user_at(remote: tuple[str, int], local: tuple[str, int]) -> int | None:
-    """Return the user id of the socket at the remote end; None when it is none of this machine."""
+    """Return the user id of the remote socket, or None if it is closed or on another machine."""
     for family, table in _TABLES.items():
         try:
             there, here = _hex(family, remote), _hex(family, local)
@@ -29,7 +29,8 @@ def user_at(remote: tuple[str, int], local: tuple[str, int]) -> int | None:
         for line in lines:
             columns = line.split()
             if columns[_LOCAL] == there and columns[_REMOTE] == here:
-                return int(columns[_USER])
+                is_open = columns[_INODE] != "0"  # a closed socket looks like root's
+                return int(columns[_USER]) if is_open else None
     return None
 
 

@@ -17,11 +17,13 @@ from urllib.parse import unquote
 import msgspec
 
 from actors import limits
+from actors.backends.connection_user import user_at
 from actors.backends.socket_groups import user_of_socket
 from actors.core.python.call_lines import FAREWELL, OK, PROTOCOL, UPGRADED, CallProblem, Greeting
 
 _PIECE_BYTES: Final = 64 * 1024
 _PAUSE_S: Final = 0.01
+_NO_PEER: Final = ("0.0.0.0", 0)  # noqa: S104 - as the kernel lists a listener
 _NAMED: Final = msgspec.json.Decoder(dict[str, msgspec.Raw])
 
 
@@ -89,12 +91,18 @@ class Listener(socketserver.ThreadingTCPServer):
         self._callers: set[Caller] = set()
         self.is_draining = False
         self._address = own = self.socket.getsockname()
-        self._knows_users = user_of_socket(own, own) is not None  # some kernels lack sock_diag
+        has_sock_diag = user_of_socket(own, _NO_PEER) is not None
+        self._user_of = user_of_socket if has_sock_diag else user_at  # which is slower
+        if self._user_of(own, _NO_PEER) is None:
+            self.server_close()
+            raise OSError(
+                "the server can't keep out this machine's other users, because neither sock_diag "
+                "nor /proc/net/tcp shows who owns a socket; run it on another node"
+            )
 
     def verify_request(self, request: Any, client_address: Any) -> bool:
         """Keep out the machine's other users. A node runs as the job's user, or as root."""
-        user = user_of_socket(client_address, self._address)
-        return user in (0, os.geteuid()) or not self._knows_users
+        return self._user_of(client_address, self._address) in (0, os.geteuid())
 
     def admit(self, call: Call) -> None:
         """Let a call wait for its turn, or reject it."""
