@@ -21,10 +21,10 @@ import msgspec
 from actors.core.python.call_lines import FAREWELL, OK, UPGRADE, UPGRADED, CallProblem, Greeting
 from actors.errors import Busy, ConfigError, Conflict, JobdError, Unavailable
 from jobd.cli.base.client import HURRY_S, Client
-from jobd.cli.base.discovery import Given, discover
 from jobd.cli.base.failure import UNREACHABLE, Failure
 from jobd.cli.base.request_errors import Refused
 from jobd.cli.base.tunnels import open_tunnel
+from jobd.functions.destination import Destination
 from jobd.functions.failure import JobFailed, ServerUnavailable
 from jobd.tunnel import messages
 from jobd.tunnel.ends import End, until_first
@@ -74,7 +74,7 @@ class Channel:
     def __init__(self, name: str, variables: Variables, loop: asyncio.AbstractEventLoop) -> None:
         self.name = name
         self.greeting: Greeting | None = None
-        self._variables = dict(variables)
+        self._destination = Destination(dict(variables))
         self._loop = loop
         self._tunnel: _Tunnel | None = None
         self._tasks: set[asyncio.Task[None]] = set()
@@ -95,8 +95,15 @@ class Channel:
 
     def client(self) -> Client:
         """Return a client of the nodes as they are now. Raises Failure."""
-        others = {name: each for name, each in os.environ.items() if not name.startswith("JOBD_")}
-        return Client(lambda: discover(Given(), others | self._variables), timeout_s=HURRY_S)
+        return Client(self._destination.locate, timeout_s=HURRY_S)
+
+    def cluster(self) -> tuple[str, str]:
+        """Return the id and a URL of the cluster that gets the calls. Raises JobdError."""
+        try:
+            client = self.client()
+            return client.get("/cluster")["cluster"], client.url
+        except Failure as failure:
+            raise _error_of(failure) from None
 
     def may_recover(self) -> bool:
         """Ask whether an unavailable server may come back without a change to its definition."""

@@ -6,7 +6,8 @@ import inspect
 from contextlib import suppress
 from typing import Any, Final
 
-from actors.errors import AskTimeout, Conflict, NotFound
+from actors.errors import AskTimeout, ConfigError, Conflict, NotFound
+from jobd.functions.channel import Channel
 from jobd.functions.definition import Definition
 from jobd.functions.loaded import LoadedModule
 
@@ -16,7 +17,7 @@ _STOP_S: Final = 15  # its node may be asleep
 _FIXED: Final = ("trigger", "methods")
 
 
-def deploy(cls: type, loaded: LoadedModule, keys: dict[str, Any]) -> None:
+def deploy(cls: type, loaded: LoadedModule, keys: dict[str, Any], channel: Channel) -> None:
     """Define the server, and stop a job with older code. Raises TypeError and JobdError."""
     try:
         inspect.signature(cls).bind()
@@ -26,7 +27,14 @@ def deploy(cls: type, loaded: LoadedModule, keys: dict[str, Any]) -> None:
             "defaults, or pass them in `environment`"
         ) from None
     definition = Definition(cls, loaded, _nested(keys), None)
+    called, url = channel.cluster()
     client, name, before = definition.client, keys["name"], None
+    if client.cluster().cluster != called:
+        raise ConfigError(
+            f"{name} would be deployed to the node {client.status().name} and called at {url}, "
+            "which belong to different clusters",
+            remedy="Use `jobctl login`, or set JOBD_ADDRESS and JOBD_URL to the same cluster.",
+        )
     with suppress(NotFound):
         before = client.triggers.get(name).spec
     running = list(client.list_jobs(name=name, state="running"))

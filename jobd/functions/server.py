@@ -58,7 +58,7 @@ class Server:
         declared = _declared(cls)
         keys = declared.keys | keys
         handle = RemoteServer(keys["name"], cls)  # which checks the methods
-        deploy(cls, declared.loaded, keys)
+        deploy(cls, declared.loaded, keys, handle._channel())
         return cast("Self", handle)
 
 

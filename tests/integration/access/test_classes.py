@@ -1,0 +1,67 @@
+"""A laptop deploys and calls a warm class in the same cluster."""
+
+from __future__ import annotations
+
+import pytest
+
+import jobd
+from actors.errors import ConfigError
+from jobd.cli.base import discovery
+from jobd.functions.clients import _shared_client
+from tests.integration.access.conftest import invite_of, public_node
+from tests.integration.node_process import running
+from tests.integration.python.classes import Model
+from tests.integration.python.deploying import stop_jobs
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture(scope="module")
+def cloud(tmp_path_factory):
+    node = public_node(tmp_path_factory.mktemp("classes") / "cloud")
+    try:
+        yield node.start()
+        stop_jobs(node)
+    finally:
+        node.end()
+
+
+@pytest.fixture(autouse=True)
+def _new_program(cloud, monkeypatch):
+    monkeypatch.setattr(discovery, "DEFAULT_URL", cloud.url)
+    _shared_client.cache_clear()
+    yield
+    _shared_client.cache_clear()
+
+
+def test_calls_use_no_default_port():
+    with pytest.raises(jobd.ServerUnavailable, match="no node was found"):
+        jobd.get_server("nowhere").add(1)
+
+
+def test_calls_do_not_ignore_an_address(cloud, jobctl, monkeypatch):
+    assert jobctl("login", invite_of(cloud)).code == 0
+    monkeypatch.setenv("JOBD_ADDRESS", "elsewhere.invalid:7800")
+    with pytest.raises(ConfigError, match="JOBD_ADDRESS"):
+        jobd.get_server("elsewhere").add(1)
+
+
+def test_a_class_is_not_deployed_to_a_cluster_that_its_calls_would_miss(cloud, jobctl, tmp_path):
+    added = jobctl("--token", cloud.token, "context", "add", "plain", cloud.url, "--use")
+    assert added.code == 0, added.err
+    with running(tmp_path / "jobd-data") as local:
+        with pytest.raises(ConfigError, match="different clusters"):
+            Model.deploy(name="astray")
+        assert not local.call("GET", "/triggers")["items"]
+
+
+def test_a_handle_keeps_its_login_through_a_change_of_context_and_a_restart(cloud, jobctl):
+    assert jobctl("login", invite_of(cloud)).code == 0
+    model = Model.deploy(name="steady", idempotent=True)
+    results = model.who.map(range(30))
+    first = next(results)
+    assert jobctl("context", "use", "local").code == 0
+    cloud.kill()
+    cloud.start()
+    assert model.who() == first
+    assert list(results) == [first] * 29
