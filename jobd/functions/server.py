@@ -5,6 +5,7 @@ Like `function.py`, this module is imported by jobs, so it loads the others only
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Coroutine, Generator, Iterable
 from typing import (
     TYPE_CHECKING,
@@ -22,6 +23,7 @@ from typing import (
 )
 
 from actors.core.python.loading import loading
+from actors.core.python.variables import CALLER_PACKAGES
 from jobd.functions.function import Mappable, name_for
 from jobd.functions.loaded import LoadedModule
 
@@ -52,6 +54,7 @@ class Server:
         changed. Raises TypeError, and the errors of `Client.submit`.
         """
         loading.stop()
+        _add_caller_packages()
         from jobd.functions.deployment import deploy
         from jobd.functions.remote import RemoteServer
 
@@ -102,11 +105,20 @@ def get_server(wanted: str | type, /, name: str = "") -> Any:
 
     With only a name, arguments and results are plain JSON. With the class, they are converted.
     """
+    _add_caller_packages()
     from jobd.functions.remote import RemoteServer
 
     if isinstance(wanted, str):
         return RemoteServer(wanted)
     return RemoteServer(name or _declared(wanted).keys["name"], wanted)
+
+
+def _add_caller_packages() -> None:
+    """Let a job with its own environment use its node's HTTP client, unless it has its own."""
+    from pathlib import Path
+
+    if (folder := Path(sys.prefix, CALLER_PACKAGES)).is_dir() and str(folder) not in sys.path:
+        sys.path.append(str(folder))
 
 
 def _declared(cls: type) -> _Declared:

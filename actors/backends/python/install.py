@@ -17,13 +17,14 @@ import shutil
 import ssl
 import subprocess
 import sys
+from collections.abc import Iterable
 from pathlib import Path
 from typing import Final
 
 from actors.backends.python import READY
 from actors.backends.python.retention import remove, remove_unused
 from actors.backends.syncfs import sync_file_system
-from actors.core.python.variables import HASHES
+from actors.core.python.variables import CALLER_PACKAGES, HASHES
 from actors.folders.uv_program import find_uv
 
 _OWN: Final = ("jobd", "actors")
@@ -39,6 +40,12 @@ _CLIENT: Final = {
     "tzdata": "tzdata",
     "dulwich": "dulwich",
 }
+# The packages that calls to a warm class import. Other jobs don't see them, because many libraries
+# behave differently if they can import these.
+_CALLER: Final = (
+    *("aiohappyeyeballs", "aiohttp", "aiosignal", "attr", "click"),
+    *("frozenlist", "idna", "multidict", "propcache", "yarl"),
+)
 _NEVER: Final = "jobd; sys_platform == 'never'\njobd-cluster; sys_platform == 'never'\n"
 
 
@@ -77,17 +84,24 @@ def _build(path: Path, python: str, requirements: list[str]) -> None:
     _uv("pip", "install", *options, "--", *requirements)
     (packages,) = path.glob("lib/*/site-packages")
     _add_own(packages)
+    if is_own:
+        (path / CALLER_PACKAGES).mkdir()
+        _link(_CALLER, path / CALLER_PACKAGES)
     sync_file_system(path)  # or after a power loss, the mark could be there without the packages
     (path / READY).touch()
 
 
-def _add_own(packages: Path) -> None:
-    """Link JobD and the packages of its client into an environment, unless it has its own."""
-    for name in (*_OWN, *_CLIENT):
+def _link(names: Iterable[str], packages: Path) -> None:
+    for name in names:
         if (spec := importlib.util.find_spec(name)) and spec.origin:
             source = Path(spec.origin).parent if spec.parent else Path(spec.origin)
             if not (packages / source.name).exists():
                 (packages / source.name).symlink_to(source)
+
+
+def _add_own(packages: Path) -> None:
+    """Link JobD and the packages of its client into an environment, unless it has its own."""
+    _link((*_OWN, *_CLIENT), packages)
     version = importlib.metadata.version("jobd-cluster")
     (about := packages / f"jobd_cluster-{version}.dist-info").mkdir()
     (about / "METADATA").write_text(f"Name: jobd-cluster\nVersion: {version}\n")

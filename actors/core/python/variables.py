@@ -8,4 +8,5 @@ CONVERT: Final = "JOBD_CONVERT"  # a variable that is set for a job with `conver
 PROJECT: Final = "JOBD_PROJECT"  # a variable with NAME==VERSION, either of which may be empty
 HASHES: Final = "JOBD_HASHES"  # a variable with a file of hashed pins, named after its contents
 OWN_PACKAGE: Final = ".jobd-package"  # the folder for a package that the job may have already
+CALLER_PACKAGES: Final = "jobd-caller"  # an environment's folder with packages for `get_server`
 METHODS: Final = "JOBD_METHODS"  # a variable with the `methods` of a warm class, as JSON

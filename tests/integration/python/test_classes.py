@@ -150,8 +150,10 @@ def test_mistakes_in_a_definition_are_explained(node):
 
 
 @slow
-def test_a_job_calls_a_server():
+def test_a_job_calls_a_server(index):
     assert through_a_job.submit(4).result() == 5
+    in_own_environment = through_a_job.options(dependencies=["captures"], environment=index)
+    assert in_own_environment.submit(4).result() == 5
 
 
 @slow
