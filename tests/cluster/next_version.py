@@ -32,7 +32,7 @@ def agreed_version("""
     },
     "actors/model/codec.py": {
         f"\nSCHEMA: Final = {SCHEMA}": f"\nSCHEMA: Final = {SCHEMA + 1}",
-        "int]]] = {": "int]]] = {\n    Job: lambda job: SCHEMA if job.labels else 1,",
+        " Job: lambda job: ": " Job: lambda job: SCHEMA if job.labels else ",
     },
 }
 
