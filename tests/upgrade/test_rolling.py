@@ -56,6 +56,15 @@ SETTINGS = DEFAULTS | {
 }
 
 
+class PatientClients(Clients):
+    """Their jobs outwait a restart, because a node can leave while its claim is in flight."""
+
+    def spec(self, rng, *, idempotent):
+        spec = super().spec(rng, idempotent=idempotent)
+        spec["node_lost"]["wait"] = "2m"
+        return spec
+
+
 class Upgrade:
     """A cluster of a release, and the steps of the test."""
 
@@ -162,7 +171,7 @@ def test_a_cluster_keeps_working_and_loses_nothing(upgrade, tmp_path):
     step = {"type": "command", "cmd": "true"}
     first.call("PUT", "/pipelines/p", {"name": "p", "jobs": {"a": step}})
     trace, ledger = Trace(), tmp_path / "ledger"
-    clients = Clients(cluster, trace, ledger, pace=0.3).start()
+    clients = PatientClients(cluster, trace, ledger, pace=0.3).start()
     waiting = upgrade.start_jobs(first, waiting=True)
     held = supervisors(first)
 
