@@ -168,10 +168,12 @@ def dataset(report: Report, both: Machines, count: int, file_bytes: int) -> tupl
         with (inner / f"{i}.bin").open("wb") as file:
             file.writelines(os.urandom(min(_MIB, left)) for left in range(file_bytes, 0, -_MIB))
     os.sync()
+    _drop_from_page_cache(folder)
     began = time.perf_counter()
     both.rsync(f"{folder}/", f"{both.host}:{remote}", "--whole-file")
     os.sync()
     rsync_s = time.perf_counter() - began
+    _drop_from_page_cache(folder)
     Path(f"/proc/{both.node.pid}/clear_refs").write_text("5")  # forgets the peak of its memory
     before = _cpu_times(both)
     push_s, jobctl_mib = both.jobctl(folder, "dataset", "push", name, ".")
@@ -196,6 +198,13 @@ def dataset(report: Report, both: Machines, count: int, file_bytes: int) -> tupl
         report.add(f"{count:,} x {file_bytes // 1024:,} KiB: {label}", value, unit, at_most=most)
     # Nothing is deleted yet: after many deletions, ext4 creates files slowly for a while.
     return push_s, jobctl_mib, node_mib
+
+
+def _drop_from_page_cache(folder: Path) -> None:
+    """Make the next transfer read from the disk. Otherwise, only small datasets would be cached."""
+    for path in folder.glob("*/*"):
+        with path.open("rb") as file:
+            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
 def _cpu_times(both: Machines) -> tuple[float, float]:
