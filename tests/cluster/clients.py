@@ -38,6 +38,7 @@ class Clients:
         self._trace = trace
         self._ledger = ledger
         self._stopping = threading.Event()
+        cluster.cleanups.callback(self._stopping.set)  # a test that fails doesn't reach `stop`
         self._began = time.monotonic()
         self._seed = seed
         self._pace = pace

@@ -7,7 +7,7 @@ import signal
 import time
 import urllib.request
 from collections.abc import Iterable, Iterator, Mapping
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
@@ -127,6 +127,7 @@ class Cluster:
         environment: Mapping[str, str] | None = None,
         network: Network | None = None,
     ) -> None:
+        self.cleanups = ExitStack()
         self.network = network or Loopback(self._pids)
         self.nodes = [
             ClusterNode(f"n{number}", place, self.network.host(f"n{number}"), *args)
@@ -231,6 +232,7 @@ class Cluster:
 
     def end(self) -> None:
         """End every process and the network."""
+        self.cleanups.close()
         for node in self.nodes:
             if node.launched:
                 node.end()
