@@ -680,6 +680,8 @@ FILE_THREADS: Final = 16
 FILE_DOWNLOADS: Final = 12
 # Attempts whose artifacts one node uploads to S3 at once. Further uploads wait.
 FILE_UPLOADS: Final = 12
+# How long a transfer to or from S3 is retried without progress. Then its job fails.
+S3_OUTAGE_S: Final = 300.0
 # An upload checks the chunks that the node already has if its set is at most this large. Damage to
 # a larger set is found by the first job that reads it.
 FILE_REREAD_BYTES: Final = 16 * 1024 * 1024

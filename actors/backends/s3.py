@@ -7,11 +7,16 @@ off here: a request goes to the configured endpoint with the given credentials, 
 
 from __future__ import annotations
 
+import base64
+import hashlib
+import logging
 import os
+import ssl
 import threading
+import time
 from collections.abc import Callable, Generator, Iterable, Iterator
 from concurrent.futures import Future, wait
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from functools import cache, cached_property, partial
 from typing import Any, Final, TypeVar
 
@@ -20,14 +25,22 @@ from actors.core.text.object_url import ObjectUrl
 from actors.errors import InvalidInput
 from actors.model import extras
 
+_log = logging.getLogger(__name__)
+
 T = TypeVar("T")
 _PART_BYTES: Final = 8 * 1024 * 1024  # or more, if an object would have too many parts
 _PARTS: Final = 10_000  # the most that S3 allows
 _CONNECT_S: Final = 10
 _SILENT_S: Final = 60
-_TRIES: Final = 4
+_TRIES: Final = 4  # by botocore, within a few seconds
+_PAUSE_S: Final = 2.0  # between such rounds
+_TRANSIENT_STATUSES: Final = frozenset({408, 429, 500, 502, 503, 504})
 _ABORT_S: Final = 5.0
 _LOOK_S: Final = 0.1
+_TRUST_REMEDY: Final = (
+    "; if the server has a private CA, install its certificate on the node's machine, or set "
+    "SSL_CERT_FILE for the node"
+)
 
 
 class S3Objects:
@@ -50,6 +63,7 @@ class S3Objects:
         self._region = region
         self._access_key = access_key
         self._secret_key = secret_key
+        self._has_worked = False  # until then, a wrong endpoint is more likely than an outage
 
     def close(self) -> None:
         """Close the connections."""
@@ -63,30 +77,33 @@ class S3Objects:
 
     def paths(self, folder: ObjectUrl) -> Iterator[str]:
         """Yield the paths of the objects in a folder, without those that only mark a folder."""
+        query = {"Bucket": folder.bucket, "Prefix": folder.key}
         with self._explained(folder):
-            pages = self._client.get_paginator("list_objects_v2")
-            listing = iter(pages.paginate(Bucket=folder.bucket, Prefix=folder.key))
-            while page := self._awaited(partial(next, listing, None)):
+            while True:
+                page = self._request("list_objects_v2", **query)
                 for found in page.get("Contents", ()):
                     if not found["Key"].endswith("/"):
                         yield found["Key"].removeprefix(folder.key)
+                if not (token := page.get("NextContinuationToken")):
+                    return
+                if token == query.get("ContinuationToken"):
+                    raise self._failure(folder, f"{self._endpoint} repeats a page of the listing")
+                query["ContinuationToken"] = token
 
     def read(self, url: ObjectUrl) -> Generator[bytes, None, None]:
-        """Yield the bytes of an object."""
-        with self._explained(url):
-            body = self._request("get_object", Bucket=url.bucket, Key=url.key)["Body"]
-            try:
-                while piece := self._awaited(partial(body.read, limits.FILE_CHUNK_BYTES)):
-                    yield piece
-            finally:
-                wait([_beside(body.close)], _LOOK_S)  # it waits for a read that was left behind
+        """Yield the bytes of an object. A download that breaks continues where it stopped."""
+        with self._explained(url), closing(_Download(self._client, url)) as download:
+            self._retried(download.open)
+            while piece := self._retried(download.read):
+                yield piece
 
     def write(self, url: ObjectUrl, size_bytes: int, pieces: Iterable[bytes]) -> None:
         """Create or replace an object. A large object is sent in parts, one at a time."""
         target = {"Bucket": url.bucket, "Key": url.key}
+        self._has_worked = True  # the node checked the storage before the job started
         with self._explained(url):
             if size_bytes <= _PART_BYTES:
-                self._request("put_object", **target, Body=b"".join(pieces))
+                self._request("put_object", **target, **_with_md5(b"".join(pieces)))
                 return
             target["UploadId"] = self._request("create_multipart_upload", **target)["UploadId"]
             try:
@@ -100,12 +117,30 @@ class S3Objects:
     def _write_parts(self, target: dict[str, str], parts: Iterable[bytes]) -> None:
         sent = []
         for number, data in enumerate(parts, 1):
-            answer = self._request("upload_part", **target, PartNumber=number, Body=data)
+            answer = self._request("upload_part", **target, PartNumber=number, **_with_md5(data))
             sent.append({"PartNumber": number, "ETag": answer["ETag"]})
         self._request("complete_multipart_upload", **target, MultipartUpload={"Parts": sent})
 
     def _request(self, operation: str, **parameters: object) -> Any:
-        return self._awaited(partial(getattr(self._client, operation), **parameters))
+        return self._retried(partial(getattr(self._client, operation), **parameters))
+
+    def _retried(self, work: Callable[[], T]) -> T:
+        deadline = None
+        while True:
+            try:
+                result = self._awaited(work)
+            except Exception as error:
+                if not (self._has_worked and _is_transient(error)):
+                    raise
+                if deadline is None:
+                    deadline = time.monotonic() + limits.S3_OUTAGE_S
+                    _log.warning("retrying a transfer with %s", self._endpoint)
+                if time.monotonic() >= deadline:
+                    raise
+                self._awaited(partial(time.sleep, _PAUSE_S))
+            else:
+                self._has_worked = True
+                return result
 
     def _awaited(self, work: Callable[[], T]) -> T:
         self._check()
@@ -148,6 +183,8 @@ class S3Objects:
             aws_access_key_id=self._access_key,
             aws_secret_access_key=self._secret_key,
             config=config,
+            # botocore's default is certifi's bundle, which lacks the owner's own authority.
+            verify=os.environ.get("REQUESTS_CA_BUNDLE") or ssl.get_default_verify_paths().cafile,
         )
 
     def _check_destination(self, request: Any, **_: object) -> None:
@@ -158,6 +195,7 @@ class S3Objects:
     def _explained(self, url: ObjectUrl, harmless: str | None = None) -> Iterator[None]:
         try:
             from botocore.exceptions import BotoCoreError, ClientError
+            from urllib3.exceptions import HTTPError
         except ImportError:
             raise InvalidInput(f"this node lacks the S3 library; {extras.S3.remedy}") from None
         try:
@@ -167,13 +205,79 @@ class S3Objects:
             if (code := said.get("Code", "")) != harmless:
                 why = ": ".join(filter(None, (code, said.get("Message"))))
                 raise self._failure(url, f"{self._endpoint} responded with {why}") from None
-        except BotoCoreError as error:
-            raise self._failure(url, str(error)) from None
+        except (BotoCoreError, HTTPError) as error:
+            remedy = _TRUST_REMEDY if _is_untrusted(error) else ""
+            raise self._failure(url, f"{error}{remedy}") from None
 
     def _failure(self, url: ObjectUrl, why: str) -> InvalidInput:
         for secret in (self._secret_key, self._access_key):  # a server may quote the request
             why = why.replace(secret, "***")
         return InvalidInput(f"{url}: {why.rstrip('.')}")
+
+
+class _Download:
+    """The body of an object. After an error, the next read requests the rest."""
+
+    def __init__(self, client: Any, url: ObjectUrl) -> None:
+        self._get = partial(client.get_object, Bucket=url.bucket, Key=url.key)
+        self._url = url
+        self._body: Any = None
+        self._etag = ""
+        self._offset = 0
+        self._is_broken = False
+
+    def open(self) -> None:
+        response = self._get()
+        self._body, self._etag = response["Body"], response.get("ETag", "")
+
+    def read(self) -> bytes:
+        if self._is_broken:
+            self._resume()
+        self._is_broken = True
+        piece: bytes = self._body.read(limits.FILE_CHUNK_BYTES)
+        self._is_broken = False
+        self._offset += len(piece)
+        return piece
+
+    def _resume(self) -> None:
+        self._body.close()
+        # Comparing the tags here also protects against a server that would ignore If-Match.
+        response = self._get(Range=f"bytes={self._offset}-")
+        self._body = response["Body"]
+        if self._etag and response.get("ETag") != self._etag:
+            raise InvalidInput(f"{self._url} changed during the download; retry the job")
+        start = response.get("ContentRange", "bytes 0-")
+        if not (self._etag and start.startswith(f"bytes {self._offset}-")):
+            raise InvalidInput(
+                f"{self._url}: the download broke, and the server can't resume it; retry the job"
+            )
+
+    def close(self) -> None:
+        if self._body is not None:
+            wait([_beside(self._body.close)], _LOOK_S)  # it waits for a read that was left behind
+
+
+def _is_transient(error: Exception) -> bool:
+    from botocore import exceptions
+    from urllib3.exceptions import HTTPError
+
+    if isinstance(error, exceptions.ClientError):
+        return (
+            error.response["ResponseMetadata"]["HTTPStatusCode"] in _TRANSIENT_STATUSES
+            or error.response.get("Error", {}).get("Code") == "RequestTimeout"
+        )
+    breaks = exceptions.ConnectionError, exceptions.HTTPClientError, exceptions.IncompleteReadError
+    return isinstance(error, (*breaks, HTTPError)) and not _is_untrusted(error)
+
+
+def _is_untrusted(error: Exception) -> bool:
+    return "CERTIFICATE_VERIFY_FAILED" in str(error)
+
+
+def _with_md5(data: bytes) -> dict[str, object]:
+    """Return the parameters for a body. Buckets with Object Lock require the digest."""
+    digest = hashlib.md5(data, usedforsecurity=False).digest()
+    return {"Body": data, "ContentMD5": base64.b64encode(digest).decode()}
 
 
 @cache
