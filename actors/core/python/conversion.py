@@ -18,6 +18,7 @@ from msgspec import inspect as types
 
 from actors.core.python.difference import difference
 from actors.core.python.plain_json import NotJson, number_of, to_json
+from actors.core.python.set_order import with_sorted_sets
 
 _KEYS: Final = (types.AnyType, types.StrType, types.LiteralType)
 _SCALARS: Final = (*_KEYS, types.NoneType, types.BoolType, types.IntType, types.FloatType)
@@ -69,7 +70,8 @@ class _ByMsgspec(Conversion):
         return plain
 
     def _dump(self, value: Any, **options: bool) -> Any:
-        return msgspec.to_builtins(value, str_keys=True, enc_hook=number_of)
+        plain = msgspec.to_builtins(value, str_keys=True, enc_hook=number_of)
+        return with_sorted_sets(plain, value)
 
     def _load(self, text: str) -> Any:
         return msgspec.json.decode(text, type=self._annotation)
@@ -99,9 +101,10 @@ class _ByPydantic(_ByMsgspec):
 
     def _dump(self, value: Any, **options: bool) -> Any:
         valid = self._adapter.validate_python(value)
-        return self._adapter.dump_python(
+        plain = self._adapter.dump_python(
             valid, mode="json", round_trip=True, warnings=False, **options
         )
+        return with_sorted_sets(plain, valid)
 
     def _load(self, text: str) -> Any:
         return self._adapter.validate_json(text, **self._options)

@@ -13,7 +13,7 @@ from uuid import UUID
 from zoneinfo import ZoneInfo
 
 import pytest
-from pydantic import BaseModel, Field, HttpUrl, SecretStr
+from pydantic import BaseModel, Field, HttpUrl, RootModel, SecretStr
 
 import jobd
 from actors.core.job.cache_key import parts_of
@@ -142,3 +142,34 @@ def test_conversion_is_a_key_of_the_spec_and_of_the_cache():
     assert _schema_of_spec(spec) == 6  # an older node would pass plain JSON
     with pytest.raises(InvalidSpec, match="set `function`"):
         job_from_mapping({"name": "a", "type": "python", "code": "pass", "convert": True}, now_ms=0)
+
+
+@dataclass
+class Tags:
+    ids: set[int]
+
+
+class Post(BaseModel):
+    tags: list[Tags] = Field(alias="Tags")
+
+
+@pytest.mark.parametrize(
+    ("annotation", "make"),
+    [
+        (set[int], set),
+        (set[Size | int | None], lambda ids: {*ids, Size.SMALL, None}),
+        (set[frozenset[int]], lambda ids: {frozenset(ids), frozenset([1])}),
+        (dict[int, tuple[Tags]], lambda ids: {1: (Tags(set(ids)),)}),
+        (Post, lambda ids: Post(Tags=[Tags(set(ids))])),
+        (RootModel[set[int]], RootModel[set[int]]),
+    ],
+)
+def test_equal_sets_have_the_same_json_for_the_cache(annotation, make):
+    colliding = [0, 1024]  # so a set's order depends on which came first
+    encode = conversion_of(annotation).encode
+    assert encode(make(colliding), "x") == encode(make(colliding[::-1]), "x")
+
+
+def test_dicts_and_lists_keep_their_order():
+    value = {2: [3, 1], 1: []}
+    assert repr(_received(dict[int, list[int]], value)) == repr(value)
