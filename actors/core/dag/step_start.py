@@ -251,7 +251,9 @@ def _job(draft: Draft, name: str, mapping: dict[str, Any]) -> Step:
             run=draft.run_id,
             step=name,
         )
-    except (Busy, TooLarge) as error:
+    except Busy as error:
+        raise _Unstartable("busy", error.message) from None
+    except TooLarge as error:
         raise _Unstartable("input", error.message) from None
     except InvalidSpec as error:
         raise _Unstartable("files", _first_problems(error)) from None

@@ -71,7 +71,8 @@ def accept(
     for a step of a pipeline, and `parent` for a call of a durable function. Raises TooLarge for an
     input that is too large, and Busy if the store holds too many large inputs or permits.
     """
-    rates.require_room(view, spec)
+    if busy := rates.lack_of_permits(view, spec):
+        raise busy
     spec, held = keep_content(view, job_id, spec, is_step=bool(run or parent))
     job_key, due_ms = keys.job(job_id), first_due_ms(spec, now_ms)
     state = first_state(view, spec, due_ms, now_ms)

@@ -46,12 +46,13 @@ def next_start_ms(view: View, full: Concurrency) -> int | None:
     return sorted(expiries, key=lambda time_ms: (not time_ms, time_ms))[-full.max] or None
 
 
-def require_room(view: View, spec: JobSpec) -> None:
-    """Raise Busy if a new job has a rate limit, and the store holds too many permits."""
+def lack_of_permits(view: View, spec: JobSpec) -> Busy | None:
+    """Return the error for a new job with a rate limit, if the store holds too many permits."""
     if spec.batch or spec.server:
-        return  # their triggers have fixed keys, so `max` bounds their permits
+        return None  # their triggers have fixed keys, so `max` bounds their permits
     if spec.has_rate_limit and view.count(keys.PERMITS) >= limits.RATE_PERMITS:
-        raise Busy(
+        return Busy(
             f"rate limits are already counting {limits.RATE_PERMITS} starts (RATE_PERMITS)",
             remedy="Wait for their windows to pass. Use fewer distinct keys, or a shorter `per`.",
         )
+    return None

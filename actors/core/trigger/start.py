@@ -20,6 +20,7 @@ import msgspec
 from actors import limits
 from actors.core.dag import NotBegun, stop, trigger
 from actors.core.job import KeyUse, accept, cancel
+from actors.core.job.rates import lack_of_permits
 from actors.core.records.content import lack_of_space
 from actors.core.spec.json_schema import value_problems
 from actors.core.spec.problems import Problems, TooManyProblemsError
@@ -114,6 +115,8 @@ def shortage(view: View, target: Target) -> str:
     template = view.get(keys.template(target.name)) if target.kind == "job" else None
     if template is not None and (busy := _lack_of_room(view, template.noun)):
         return f"{busy.message}; {busy.remedy}"
+    if template is not None and (busy := lack_of_permits(view, template.noun)):
+        return f"{busy.message}. {busy.remedy}"
     if busy := lack_of_space(view):
         return f"{busy.message}, so a large event holds up all later events. {busy.remedy}"
     return ""

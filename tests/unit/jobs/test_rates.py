@@ -8,11 +8,14 @@ import pytest
 from actors.core import job
 from actors.core.scheduling.explain import explain
 from actors.core.spec import job_from_mapping, parse_job
+from actors.core.store.txn import Txn
+from actors.core.trigger.start import shortage
 from actors.errors import InvalidSpec
 from actors.model import keys
 from actors.model.codec import decode, encode
 from actors.model.job import Permit
 from actors.model.spec import Concurrency, NodeLost, Retry
+from actors.model.target import Target
 from jobd.api.jobs.written_job import written_job
 from tests.unit.jobs.given import NOW, Given
 from tests.unit.limits.reaching import reach
@@ -172,3 +175,16 @@ def test_the_number_of_permits_is_bounded(given):
     given.accept()
     with full.remedy("Wait for their windows"):
         given.due(next(given.state.scan(keys.PERMITS))[0])
+
+
+@pytest.mark.limits(RATE_PERMITS=0)
+def test_a_step_beyond_that_bound_does_not_blame_its_input():
+    world = World({"a": {"type": "command", "cmd": "true", "concurrency": WRITTEN}})
+    world.go_on()
+    assert (world.step("a").state, world.step("a").reason) == ("failed", "busy")
+
+
+@pytest.mark.limits(RATE_PERMITS=0)
+def test_a_trigger_shows_that_it_waits_for_that_bound(given):
+    given.commit(Txn((), ((keys.template("a"), encode(parsed(concurrency=WRITTEN))),)))
+    assert "RATE_PERMITS" in shortage(given.state, Target("job", "a"))
