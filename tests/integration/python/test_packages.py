@@ -148,3 +148,8 @@ def test_autoreload_updates_local_calls_and_jobs_together(node):
     '''
     seen = _call(node, code, IPYTHONDIR="ipython")
     assert seen == [[result] * 3 for result in ("1a", "2a", "2b", "3c", "3c")]
+
+
+def test_the_scalars_of_numpy_count_as_numbers(node):
+    code = "import numpy as np\ndef run(): return np.int64(1), np.float32(0.5), np.bool_(True)"
+    assert repr(_call(node, code)) == "[1, 0.5, True]"

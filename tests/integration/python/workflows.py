@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -33,6 +34,7 @@ def tree(depth: int) -> int:
 
 @jobd.job(durable=True, artifacts={"paths": ["report"]})
 def tour(trail: str):
+    assert not sys.flags.hash_randomization, "or a replay would see sets in another order"
     try:
         began = now.submit().result()
         try:

@@ -125,6 +125,21 @@ def test_a_sleep_that_would_outlast_the_token_is_refused_at_once(node, parent) -
     assert parent.call(1, 6 * DAY_S * 1000)["state"] == "scheduled"
 
 
+def test_only_total_timeout_counts_a_wait_and_a_retry_starts_afresh(node, parent) -> None:
+    parent.id = node.call("POST", "/jobs", DURABLE | {"timeout": "1m", "total_timeout": "9m"})["id"]
+    parent.start()
+    child = parent.call(1)["job"]
+    parent.suspend(1)
+    node.pass_time(300)
+    assert parent.get()["state"] == "waiting"
+    node.pass_time(300)
+    assert parent.get()["reason"] == "timeout"
+    assert parent.get("/calls")["items"][0]["state"] == "cancelled"
+    parent.id = node.call("POST", f"/jobs/{parent.id}/retry")["id"]
+    parent.start()
+    assert parent.call(1)["job"] != child
+
+
 def test_settings_that_cannot_be_replayed_are_refused(node, parent) -> None:
     unfit = {"tasks": 2, "checkpoint": {}, "concurrency": [{"key": "k", "max": 1}]}
     unfit |= {"idempotent": False, "function": None, "placement": {"pool": "p"}}
