@@ -6,6 +6,7 @@ from typing import Final
 
 import msgspec
 
+from actors import limits
 from actors.errors import ConfigError
 from jobd.config_sections.cluster import check_address
 from jobd.config_sections.http import is_reachable
@@ -17,11 +18,13 @@ KAFKA_SCHEMA: Final = 5  # the cluster schema version from which the listener se
 class KafkaSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """streams.kafka: `bind` serves Kafka's protocol unless it is empty.
 
-    `advertise` is the HOST:PORT at which clients reach the listener.
+    `advertise` is the HOST:PORT at which clients reach the listener. Unless
+    `auto_create_partitions` is 0, a topic is created on first use with that many partitions.
     """
 
     bind: str = ""
     advertise: str = ""
+    auto_create_partitions: int = 0
 
     @property
     def needs_tls(self) -> bool:
@@ -30,6 +33,11 @@ class KafkaSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
     def check(self, cluster_address: str) -> None:
         """Raise ConfigError for settings that can't work. The address is `cluster.advertise`."""
+        if not 0 <= self.auto_create_partitions <= limits.TOPIC_PARTITIONS:
+            raise ConfigError(
+                f"streams.kafka.auto_create_partitions is {self.auto_create_partitions}",
+                remedy=f"use 1 to {limits.TOPIC_PARTITIONS}, or 0 to create no topics on first use",
+            )
         if self.advertise:
             check_address("streams.kafka.advertise", self.advertise)
             if not self.bind:

@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Final
 
 from actors.core.store.view import View
-from actors.errors import Forbidden, NoQuorum, NotFound
+from actors.errors import Busy, Forbidden, JobdError, NoQuorum, NotFound, PreconditionFailed
 from actors.model import keys
 from actors.model.ids import TOPIC_RE
 from actors.model.topic import Topic
 from jobd.kafka.brokers import broker_id, chosen, is_up
-from jobd.kafka.session import Session
+from jobd.kafka.session import Session, code_of, explained
+from jobd.kafka.topic_admin import create_topic
 from jobd.kafka.wire.cluster import (
     Broker,
     FindCoordinatorRequest,
@@ -24,11 +27,17 @@ from jobd.kafka.wire.cluster import (
 from jobd.kafka.wire.codes import Code
 
 NO_TRANSACTIONS: Final = "JobD has no transactions; remove transactional.id from the client"
+_log: Final = logging.getLogger(__name__)
 _GROUP: Final = 0
+_CODES: Final[dict[type[JobdError], Code]] = {
+    Forbidden: Code.TOPIC_AUTHORIZATION_FAILED,
+    NotFound: Code.UNKNOWN_TOPIC_OR_PARTITION,
+    Busy: Code.UNKNOWN_TOPIC_OR_PARTITION,
+}
 
 
 async def metadata(session: Session, request: MetadataRequest) -> MetadataResponse:
-    """Describe the nodes and the topics. A missing topic is never created.
+    """Describe the nodes and the topics, and create missing topics if that is turned on.
 
     Raises NoQuorum at a node that is cut off, which closes the connection: the client must ask a
     node that knows the current owners.
@@ -36,6 +45,7 @@ async def metadata(session: Session, request: MetadataRequest) -> MetadataRespon
     if session.gateway.cluster.stale_ms:
         raise NoQuorum("this node has no contact with a majority of the voters")
     service, names = session.service, request.topics
+    may_create = bool(names and request.may_create and service.auto_create_partitions)
     if names is None or (not names and session.header.version == 0):
         listed = session.view.scan(keys.TOPICS) if session.principal.may("read") else ()
         names = [keys.last(key) for key, _ in listed]
@@ -45,25 +55,38 @@ async def metadata(session: Session, request: MetadataRequest) -> MetadataRespon
         cluster_id=service.cluster,
         controller=brokers[service.node].id,
         topics=[
-            await _topic(session, name, brokers)
+            await _topic(session, name, brokers, may_create=may_create)
             async for name in session.each(dict.fromkeys(names))
         ],
     )
 
 
-async def _topic(session: Session, name: str, brokers: Mapping[str, Broker]) -> TopicMetadata:
+async def _topic(
+    session: Session, name: str, brokers: Mapping[str, Broker], *, may_create: bool
+) -> TopicMetadata:
     if not TOPIC_RE.fullmatch(name):
         return TopicMetadata(name=name, error=Code.INVALID_TOPIC_EXCEPTION)
     try:
         if not session.principal.may("write"):  # a producer needs the partitions too
             session.require("read", "get_topic", f"/streams/{name}")
+        elif may_create and session.view.get(keys.topic(name)) is None:
+            await _create(session, name)
         topic = await session.topic(name)
-    except Forbidden:
-        return TopicMetadata(name=name, error=Code.TOPIC_AUTHORIZATION_FAILED)
-    except NotFound:
-        return TopicMetadata(name=name, error=Code.UNKNOWN_TOPIC_OR_PARTITION)
+    except JobdError as error:
+        return TopicMetadata(name=name, error=code_of(error, _CODES, Code.LEADER_NOT_AVAILABLE))
     partitions = [_partition(session.view, topic, n, brokers) for n in range(topic.partitions)]
     return TopicMetadata(name=name, partitions=partitions)
+
+
+async def _create(session: Session, name: str) -> None:
+    try:
+        with suppress(PreconditionFailed):  # another client was first
+            await create_topic(
+                session, name, {"partitions": session.service.auto_create_partitions}
+            )
+    except JobdError as error:  # the response has no room for the reason
+        _log.warning("can't create the topic %s on first use: %s", name, explained(error))
+        raise
 
 
 def _partition(

@@ -57,10 +57,19 @@ def explained(error: JobdError) -> str:
 class Service:
     """What all connections of a listener share. `url` is set once the port is known."""
 
-    def __init__(self, gateway: Gateway, clock: Clock, cluster: str, *, needs_token: bool) -> None:
+    def __init__(
+        self,
+        gateway: Gateway,
+        clock: Clock,
+        cluster: str,
+        *,
+        needs_token: bool,
+        auto_create_partitions: int = 0,
+    ) -> None:
         self.gateway = gateway
         self.clock = clock
         self.needs_token = needs_token
+        self.auto_create_partitions = auto_create_partitions
         self.node = gateway.status().node
         self.cluster = cluster
         self.url = ""

@@ -57,15 +57,19 @@ async def create_topics(session: Session, request: CreateTopicsRequest) -> Creat
 
 
 async def _create(session: Session, new: NewTopic, *, only_check: bool) -> None:
-    path = f"/streams/{new.name}"
-    session.require("write", "put_topic", path)
+    session.require("write", "put_topic", f"/streams/{new.name}")
     fields = _fields(new)
     await session.catch_up()
     if session.view.get(keys.topic(new.name)) is not None:
         raise Rejected(Code.TOPIC_ALREADY_EXISTS, f"the topic {new.name} already exists")
     if not only_check:
-        with session.change("put_topic", path):
-            await session.gateway.topics.put(new.name, fields, if_none_match=True)
+        await create_topic(session, new.name, fields)
+
+
+async def create_topic(session: Session, name: str, fields: dict[str, Any]) -> None:
+    """Create a topic for the client. Raises Forbidden, PreconditionFailed, Busy."""
+    with session.change("put_topic", f"/streams/{name}"):
+        await session.gateway.topics.put(name, fields, if_none_match=True)
 
 
 def _fields(new: NewTopic) -> dict[str, Any]:

@@ -36,7 +36,13 @@ async def open_kafka_port(
     kafka = config.streams.kafka
     assert (context is not None) == kafka.needs_tls, "plain text stays on loopback"
     needs_token = config.auth.enabled or kafka.needs_tls
-    service = Service(gateway, clock, cluster, needs_token=needs_token)
+    service = Service(
+        gateway,
+        clock,
+        cluster,
+        needs_token=needs_token,
+        auto_create_partitions=kafka.auto_create_partitions,
+    )
     listener = KafkaListener(service)
     host, _, port = kafka.bind.rpartition(":")
     try:

@@ -25,6 +25,7 @@ def test_the_advertised_address(section, url):
     ("section", "cause"),
     [
         (KafkaSection("9092"), "is not HOST:PORT"),
+        (KafkaSection(auto_create_partitions=257), "auto_create_partitions is 257"),
         (KafkaSection("0.0.0.0:9092"), "clients can't connect"),
         (KafkaSection("", "kafka.example.org:9092"), "streams.kafka.bind is not"),
     ],
