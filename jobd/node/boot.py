@@ -31,6 +31,7 @@ from actors.errors import (
     JobdError,
     Unavailable,
 )
+from actors.garbage import collect_daily, collect_frozen, share_arenas
 from actors.model import keys
 from actors.model.keys import attempt_parts
 from actors.runtime.hosts.clock import SystemClock
@@ -43,7 +44,6 @@ from jobd.http.app import build_app, build_metrics_app, serve, serve_tls
 from jobd.http.refusals import RefusalMetrics
 from jobd.node.admin_token import adopt_token, ensure_token
 from jobd.node.data.data_directory import NodeDirectory, new_node_id
-from jobd.node.garbage import collect_daily, free_stopped_node, share_arenas
 from jobd.node.open_files import allow_more
 from jobd.node.serving.another_address import with_remedy
 from jobd.node.serving.cluster_port import FLAG, endpoint, open_cluster_port
@@ -151,7 +151,7 @@ async def _main(config: Config, directory: NodeDirectory, options: Options) -> N
         config = await _serve(config, directory, machine, stopping, stop_jobs=options.stop_jobs)
         if signalled.is_set():
             return
-        loop.call_later(_RELEASED_S, free_stopped_node)
+        loop.call_later(_RELEASED_S, collect_frozen)
         stopping.clear()  # a snapshot has arrived: it goes on from that
 
 

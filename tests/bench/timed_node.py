@@ -50,5 +50,5 @@ def _announce(*arguments, announce=boot._announce):
 if __name__ == "__main__":
     Node.__init__, Node.start = _timed("recovery", Node.__init__), _start
     boot._announce = _announce
-    boot.free_stopped_node = _timed("collection", boot.free_stopped_node)
+    boot.collect_frozen = _timed("collection", boot.collect_frozen)
     main()

@@ -32,6 +32,7 @@ from actors.backends.job_supervisor.runner import MakeRunner, Runner
 from actors.backends.job_supervisor.supervisor import LINGER_S, Supervisor
 from actors.backends.process_title import set_title
 from actors.core.files.work_port import WORK_ROOT
+from actors.garbage import share_arenas
 
 _PR_SET_CHILD_SUBREAPER: Final = 36
 _PR_SET_NO_NEW_PRIVS: Final = 38
@@ -100,6 +101,7 @@ def serve(
         return
     _redirect(run / "jobs.err")
     _set_inherited()
+    share_arenas()
     set_title("jobd: job supervisor", "jobd: jobs")
     listener = bind(data)
     supervisor = Supervisor(data, listener, make_runner, linger_s, engine)

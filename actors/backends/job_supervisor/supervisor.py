@@ -48,6 +48,7 @@ from actors.core.supervisor.supervisor_protocol import (
     Start,
 )
 from actors.errors import InvalidInput
+from actors.garbage import COLLECT_EVERY_S, collect
 from actors.limits import ABANDONED_S, POOL_TEXT_CHARS
 
 LINGER_S: Final = 60.0  # without an attempt and without a node, it ends
@@ -113,6 +114,7 @@ class Supervisor:
         self._write_again_at = NEVER  # the journal, which has no room
         self._alone_since = time.monotonic()
         self._look_at = self._alone_since + _LOOK_S
+        self._collect_at = self._alone_since + COLLECT_EVERY_S
         self._end_at = NEVER  # of what runs without its data directory
         self._carry_out: dict[type, Callable[[Any], None]] = {
             registry.Register: self._register,
@@ -147,6 +149,9 @@ class Supervisor:
         if now >= self._look_at:
             self._look(now)
         self._tell()
+        if now >= self._collect_at:
+            self._collect_at = now + COLLECT_EVERY_S
+            collect()
 
     def _child_ended(self, wakeup: int) -> None:
         os.read(wakeup, 4096)

@@ -25,6 +25,7 @@ from actors.backends.history.sql import HistorySql
 from actors.backends.history.store import HistoryStore
 from actors.backends.process_title import set_title
 from actors.errors import ReadOnly
+from actors.garbage import collect_daily, share_arenas
 from actors.history.store import (
     MESSAGES,
     NODE,
@@ -58,6 +59,7 @@ def main() -> None:
     parser.add_argument("--log-format", default="pretty")
     options = parser.parse_args()
     _limit_stacks()
+    share_arenas()
     end_with(options.node)
     set_title("jobd: history", "jobd: history")
     configure(options.log_level, options.log_format)
@@ -94,7 +96,9 @@ def _end(reason: str) -> None:
 
 async def _serve(options: argparse.Namespace) -> None:
     ended = asyncio.Event()
-    asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, ended.set)
+    loop = asyncio.get_running_loop()
+    loop.add_signal_handler(signal.SIGTERM, ended.set)
+    collect_daily(loop)
     host = LoopHost(on_fatal=lambda reason, error: ended.set())
     file = HistoryFile(options.data / "history", partial(_end, "DuckDB has had a fatal error"))
     hung = partial(_end, "a query kept running after its timeout")

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-import asyncio
 import ctypes
 import gc
 import os
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
-_DAY_S: Final = 86_400.0
+if TYPE_CHECKING:
+    import asyncio  # job supervisors don't load it
+
+COLLECT_EVERY_S: Final = 86_400.0
 _LIBC: Final = ctypes.CDLL(None)
 _IS_GLIBC: Final = hasattr(_LIBC, "gnu_get_libc_version")
 _M_ARENA_MAX: Final = -8
@@ -25,18 +27,19 @@ def share_arenas() -> None:
 
 def collect_daily(loop: asyncio.AbstractEventLoop) -> None:
     """Collect once a day. Python's collector counts allocations, and a quiet node makes too few."""
-    loop.call_later(_DAY_S, _collect)
-    loop.call_later(_DAY_S, collect_daily, loop)
+    loop.call_later(COLLECT_EVERY_S, collect)
+    loop.call_later(COLLECT_EVERY_S, collect_daily, loop)
 
 
-def free_stopped_node() -> None:
-    """Collect the frozen objects too. They include the stopped node, with its whole state."""
+def collect_frozen() -> None:
+    """Collect the frozen objects too. With a node's state, this is too slow for a turn."""
     gc.unfreeze()
-    _collect()
+    collect()
     gc.freeze()
 
 
-def _collect() -> None:
+def collect() -> None:
+    """Free the garbage, and return its memory to the operating system."""
     gc.collect()
     # glibc keeps the free pages that lie between blocks in use.
     if _IS_GLIBC:
