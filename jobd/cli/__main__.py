@@ -18,7 +18,7 @@ from jobd.cli.base.output import note, note_problems
 from jobd.cli.base.request_errors import Refused
 from jobd.cli.base.session import Session
 from jobd.cli.base.stdio import exit_code_of, streams
-from jobd.cli.base.suggestions import suggest_context
+from jobd.cli.base.suggestions import suggest_options
 from jobd.cli.commands import Commands, Jobctl
 from jobd.cli.completion import COMPLETE_VARIABLE
 
@@ -64,7 +64,7 @@ def cli(
 
     On a machine that runs a node, jobctl finds the node's URL and token automatically.
     """
-    suggest_context(context)
+    suggest_options(url=url, data=data, context=context)  # a token is never printed
     ctx.obj = Session(Given(url, token, data, context))
 
 

@@ -13,7 +13,7 @@ from typing import Any, Final
 import click
 
 from jobd.cli.base.shown import marked, one_line, unmarked
-from jobd.cli.base.suggestions import with_context
+from jobd.cli.base.suggestions import with_options
 
 FORMATS: Final = ("table", "wide", "json", "yaml", "name")
 # As in `actors.core.spec.quantity`. Importing that would load the whole spec reader.
@@ -151,7 +151,7 @@ def write_bytes(data: bytes) -> None:
 
 def note(*lines: str) -> None:
     """Print a message on stderr. A line break within a line is escaped."""
-    click.echo("\n".join(one_line(with_context(line)) for line in lines), err=True)
+    click.echo("\n".join(one_line(with_options(line)) for line in lines), err=True)
 
 
 def state(item: dict[str, Any]) -> str:

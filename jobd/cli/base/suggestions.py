@@ -1,4 +1,4 @@
-"""Make the commands that jobctl suggests reach the cluster that `--context` has chosen."""
+"""Make the commands that jobctl suggests reach the cluster that its options have chosen."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ _COMMAND: Final = re.compile(r"(`|^ +)jobctl (?!-|context|dev|invite|login|store
 _options: Final[list[str]] = []
 
 
-def suggest_context(name: str | None) -> None:
-    """Set the context for this run of jobctl, including its threads and signal handlers."""
-    _options[:] = [f"--context {shlex.quote(name)} "] if name else []
+def suggest_options(**given: str | None) -> None:
+    """Set the options for this run of jobctl, including its threads and signal handlers."""
+    _options[:] = [f"--{name} {shlex.quote(value)} " for name, value in given.items() if value]
 
 
-def with_context(line: str) -> str:
-    """Add the option to the commands in a line of a message."""
+def with_options(line: str) -> str:
+    """Add the options to the commands in a line of a message."""
     return _COMMAND.sub(lambda found: "".join([found[0], *_options]), line)

@@ -14,7 +14,7 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
 from jobd.cli.base.output import note
 from jobd.cli.base.request_errors import Refused
-from jobd.cli.base.suggestions import with_context
+from jobd.cli.base.suggestions import with_options
 
 _FOLLOW: Final = {"broadcast": "broadcast get -w", "job": "job logs -f", "run": "runs graph -w"}
 
@@ -92,7 +92,7 @@ def advising_on_signal(advice: Sequence[str]) -> Iterator[None]:
     """Print these lines if Ctrl-C, a hangup or a program such as `timeout` ends jobctl."""
 
     def killed(signum: int, frame: object) -> None:
-        text = "".join(f"{with_context(line)}\n" for line in advice)
+        text = "".join(f"{with_options(line)}\n" for line in advice)
         with suppress(OSError):  # past the stream, which may be in the middle of a write
             os.write(sys.stderr.fileno(), text.encode())
         signal.signal(signum, signal.SIG_DFL)

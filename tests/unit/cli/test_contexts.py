@@ -19,7 +19,7 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.connections import other_urls
 from jobd.cli.base.discovery import Found
 from jobd.cli.base.request_errors import Refused, Unreachable
-from jobd.cli.base.suggestions import with_context
+from jobd.cli.base.suggestions import with_options
 from tests.unit.cli.conftest import Jobctl
 from tests.unit.http.facade import Facade, facade
 from tests.unit.http.test_cluster import populate
@@ -284,7 +284,13 @@ def test_suggested_commands_name_the_chosen_context(served: Facade, jobctl: Jobc
     jobctl("context", "add", "prod", served.url)
     missing = ("--token", served.token, "job", "get", "missing")
     assert "`jobctl --context prod job list" in jobctl("--context", "prod", *missing).err
-    assert with_context("  jobctl job files 1") == "  jobctl --context prod job files 1"
-    assert "--context" not in with_context("jobctl has no token; run `jobctl login`")
+    assert with_options("  jobctl job files 1") == "  jobctl --context prod job files 1"
+    assert "--context" not in with_options("jobctl has no token; run `jobctl login`")
     jobctl("context", "use", "prod")
     assert "`jobctl job list" in jobctl(*missing).err
+
+
+def test_suggested_commands_keep_the_url_and_data_but_no_token(served: Facade, jobctl: Jobctl):
+    given = ("--url", served.url, "--data", "my data", "--token", served.token)
+    suggested = f"`jobctl --url {served.url} --data 'my data' job list"
+    assert suggested in jobctl(*given, "job", "get", "missing").err
