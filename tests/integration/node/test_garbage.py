@@ -1,6 +1,11 @@
-"""A quiet node returns its garbage to the operating system."""
+"""A quiet node and its other processes return their garbage to the operating system."""
 
+import os
 import re
+import subprocess
+import sys
+
+import pytest
 
 from tests.integration.node_process import NodeProcess, until
 
@@ -38,3 +43,22 @@ def test_garbage_is_freed_every_day(tmp_path):
         assert min(map(int, re.findall(r"freed (\S+) MiB", node.log()))) > 30
     finally:
         node.end()
+
+
+_SHORT_DAY = """
+import os, pathlib
+from actors import garbage
+garbage.COLLECT_EVERY_S, garbage.collect = 0.01, lambda: os._exit(42)
+"""
+_PROCESSES = {
+    "history": "from jobd.node.wiring.history import main; main()",
+    "supervisor": "from actors.backends.job_supervisor.__main__ import serve\n"
+    "serve(pathlib.Path.cwd(), linger_s=0.5)",
+}
+
+
+@pytest.mark.parametrize("name", _PROCESSES)
+def test_the_other_processes_collect_every_day(tmp_path, name):
+    options = f"--run . --data . --node {os.getpid()} --number 1 --keep-days 1".split()
+    command = [sys.executable, "-c", _SHORT_DAY + _PROCESSES[name], *options]
+    assert subprocess.run(command, cwd=tmp_path, timeout=60, check=False).returncode == 42
