@@ -72,7 +72,7 @@ def test_an_outage_in_every_phase(node, start, tmp_path, fault):
         out, err = run.communicate(timeout=120)
     assert (run.returncode, out, marks) == (7, "1\n2\n3\n", []), err
     assert (tmp_path / "out").read_bytes() == data * 2
-    assert f"jobctl job download {job_named(node, fault)}" in err
+    assert f"{network.url} job download {job_named(node, fault)}" in err
     assert err.count("still trying") == err.count("connected again")
 
 
