@@ -17,13 +17,14 @@ from __future__ import annotations
 
 import logging
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
+from itertools import dropwhile
 from typing import ClassVar, Final
 
 import msgspec
 
 from actors import addresses
-from actors.core.history.history import Batch, NodeSample, Position
+from actors.core.history.history import Batch, Filling, NodeSample, Position
 from actors.core.history.history_port import (
     HistoryLost,
     HistoryPort,
@@ -38,7 +39,7 @@ from actors.core.store.state import State
 from actors.core.store.view import Change, Entry
 from actors.core.timing.ageing import Ageing
 from actors.model import keys
-from actors.model.event import LAST_K
+from actors.model.event import LAST_K, Event
 from actors.model.job import TERMINAL, Job
 from actors.model.keys import Key
 from actors.model.run import RUN_TERMINAL, Run
@@ -64,6 +65,7 @@ _log: Final = logging.getLogger(__name__)
 _KINDS: Final[tuple[Key[Job | Run], ...]] = (keys.JOBS, keys.RUNS)
 _FLUSH_S: Final = 1.0
 _FLUSH_JOBS: Final = 500
+_ROWS_PER_TURN: Final = 250
 _EVENTS: Final = 4_096  # more than a transaction can emit
 _NEVER: Final = 1 << 62  # above every revision
 _SAMPLE_S: Final = 60.0
@@ -95,6 +97,15 @@ class CatchUp(msgspec.Struct, frozen=True):
 
 class _Flush(msgspec.Struct, frozen=True):
     pass
+
+
+class _Fill(msgspec.Struct, frozen=True):
+    """Continue the batch that is being filled, from this position."""
+
+    filling: Filling
+    position: Position
+    events: Sequence[Event]
+    upto: int
 
 
 class _Sample(msgspec.Struct, frozen=True):
@@ -146,6 +157,7 @@ class History(StoreActor):
         self._scanned = 0  # what ended up to this revision, the last rescan has found
         self._dropped = 0  # what ended below this revision has been taken out of `_ended`
         self._stored: Position | None = None  # None: to be asked
+        self._filling: Filling | None = None
         self._batch: Batch | None = None
         self._busy = False  # an answer of the bus or of the port is under way
         self._armed = False
@@ -294,12 +306,25 @@ class History(StoreActor):
         upto = message.tag.revision
         if page.more:  # perhaps of the last revision, too
             upto = page.events[-1].revision
-        batch = next_batch(
-            self._state, self._stored, self._ended, page.events, upto, tuple(self._samples)
-        )
+        self._filling, self._sent = Filling(self._samples, _ROWS_PER_TURN), len(self._samples)
+        yield from self.fill(_Fill(self._filling, self._stored, page.events, upto), context)
+
+    @handles(_Fill)
+    def fill(self, message: _Fill, context: Context) -> Iterator[Effect]:
+        """Add one turn's rows to the batch, and send the batch once it is complete."""
+        filling, after, upto = message.filling, message.position, message.upto
+        if filling is not self._filling or self._stored is None:  # the process went meanwhile
+            return
+        ended = dropwhile(lambda each: each[0] < after.revision, self._ended)
+        events = list(dropwhile(lambda each: each.revision < after.revision, message.events))
+        batch = next_batch(self._state, after, ended, events, upto, filling)
+        if filling.is_paused:
+            yield After(0.0, _Fill(filling, batch.position, events, upto), key="fill")
+            return
+        self._filling = None
         if batch.items:
-            self._batch, self._sent = batch, len(self._samples)
-            self._port.send(Write(batch, self._ageing_ms))
+            self._batch = Batch(self._stored, batch.position, batch.items)
+            self._port.send(Write(self._batch, self._ageing_ms))
             return
         self._busy = False
         yield from self._tell_home(upto)
@@ -351,7 +376,7 @@ class History(StoreActor):
     @handles(Stored)
     def stored(self, message: Stored, context: Context) -> Iterator[Effect]:
         """Continue from the position of the history."""
-        batch, self._batch = self._batch, None
+        batch, self._batch, self._filling = self._batch, None, None
         if self._stored is None and message.position.revision > self.view.revision + 1:
             self._is_ahead = True
             yield from self._answer(_NEVER)

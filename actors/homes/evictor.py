@@ -29,7 +29,7 @@ from actors.runtime import After, Context, Effect, Effects, Reply, ReplyTo, Tell
 from actors.store.store_actor import StoreActor
 
 _log: Final = logging.getLogger(__name__)
-_READ_PER_TURN: Final = 256
+_READ_PER_TURN: Final = 128
 _EVICTED_PER_TXN: Final = 128
 _SHORTEST_PAUSE_S: Final = 1.0
 _ANSWER_S: Final = 3.0

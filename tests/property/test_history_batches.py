@@ -13,6 +13,7 @@ from actors import limits
 from actors.core.history.history import (
     EndedJob,
     EndedTask,
+    Filling,
     Happened,
     NodeSample,
     Position,
@@ -97,6 +98,22 @@ def test_all_goes_in_once_and_in_order(commits: list[Commit], rows: int, step: i
     assert told == sorted(told)
 
 
+@given(COMMITS, st.integers(1, 7))
+@settings(max_examples=50)
+def test_pauses_do_not_change_a_batch(commits: list[Commit], turn_rows: int) -> None:
+    state, ended, events = state_of(commits)
+    whole = next_batch(state, Position(), ended, events, 99)
+    filling, position = Filling(turn_rows=turn_rows), Position()
+    while position < whole.position:
+        before = len(filling.items)
+        behind = [e for e in events if e.revision >= position.revision]
+        left = [e for e in ended if e[0] >= position.revision]
+        position = next_batch(state, position, left, behind, 99, filling).position
+        assert len(filling.items) - before < turn_rows + 4  # a commit's events stay together
+        assert filling.is_paused == (position < whole.position)
+    assert filling.items == whole.items
+
+
 @given(COMMITS, st.data())
 @settings(max_examples=50)
 def test_a_job_that_was_deleted_meanwhile_hides_no_other(commits: list[Commit], data: Any) -> None:
@@ -121,7 +138,7 @@ def test_one_item_goes_however_large(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(limits, "HISTORY_BATCH_BYTES", 1)
     state, ended, events = state_of([([1], 2), ([1], 0)])
     sample = NodeSample(1, "n", 1, 1, 0, 0, 0.0, 0)
-    batch = next_batch(state, Position(), ended, events, 9, (sample,))
+    batch = next_batch(state, Position(), ended, events, 9, Filling([sample]))
     assert [identity(item)[0] for item in read_items(batch)] == ["sample", "job"]
     batch = next_batch(state, batch.position, ended, events, 9)
     assert [identity(item)[0] for item in read_items(batch)] == ["event", "event"]

@@ -18,7 +18,7 @@ from __future__ import annotations
 import heapq
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import groupby
-from operator import attrgetter, itemgetter
+from operator import itemgetter
 from typing import Any, Final
 
 import msgspec
@@ -120,7 +120,7 @@ def batch_of(
     ended: Iterable[tuple[int, str]],
     events: Iterable[Event],
     upto: int,
-    samples: Iterable[NodeSample] = (),
+    filling: Filling | None = None,
 ) -> Batch:
     """Return what follows a position, up to a revision (exclusive) or to the bounds of a batch.
 
@@ -128,20 +128,23 @@ def batch_of(
     on, in order and complete up to `upto`. A batch takes at least one item, however large.
     `items_of(revision, key, after)` gives the items of one, each with the position behind it.
     """
-    filling = _Filling(samples)
+    filling = filling or Filling()
+    filling.is_paused = False
     position = after
-    of_events = {r: list(group) for r, group in groupby(events, attrgetter("revision"))}
-    # `ended` may fill many batches, so it is read only as far as needed.
-    merged = heapq.merge(ended, ((r, "") for r in of_events), key=itemgetter(0))
+    # The inputs may fill many batches, so they are read only as far as needed.
+    merged: Iterable[tuple[int, str | Event]] = heapq.merge(
+        ended, ((event.revision, event) for event in events), key=itemgetter(0)
+    )
     for revision, group in groupby(merged, itemgetter(0)):
         if revision >= upto:
             break
-        for key in sorted((key for _, key in group if key), key=keys.last):
+        found = [each for _, each in group]
+        for key in sorted((each for each in found if isinstance(each, str)), key=keys.last):
             for behind, item in items_of(revision, key, after):
                 if not filling.add([item]):
                     return Batch(after, position, filling.items)
                 position = behind
-        if not filling.add([Happened(event) for event in of_events.get(revision, ())]):
+        if not filling.add([Happened(each) for each in found if isinstance(each, Event)]):
             return Batch(after, position, filling.items)
         position = Position(revision + 1)
     return Batch(after, max(after, Position(upto)), filling.items)
@@ -161,10 +164,15 @@ def watermark(recorded: Mapping[str, int], voters: Sequence[str]) -> int:
     return known[len(voters) // 2]
 
 
-class _Filling:
-    """A batch that is being filled, within its bounds."""
+class Filling:
+    """A batch that is being filled, within its bounds.
 
-    def __init__(self, samples: Iterable[NodeSample]) -> None:
+    With `turn_rows`, it pauses after that many rows, and the next `batch_of` continues it.
+    """
+
+    def __init__(self, samples: Iterable[NodeSample] = (), turn_rows: int = 0) -> None:
+        self.is_paused = False
+        self._turn_rows = self._pause_at = turn_rows
         self._raws: list[msgspec.Raw] = [_raw(sample) for sample in samples]
         self._rows = len(self._raws)
         self._bytes = 0
@@ -172,10 +180,15 @@ class _Filling:
 
     @property
     def items(self) -> tuple[msgspec.Raw, ...]:
+        """The encoded items."""
         return tuple(self._raws)
 
     def add(self, items: list[Any]) -> bool:
-        """Add items that belong together; False when they don't fit any more."""
+        """Add items that belong together; False when they don't fit, or at a pause."""
+        self.is_paused = 0 < self._pause_at <= self._rows
+        if self.is_paused:
+            self._pause_at = self._rows + self._turn_rows
+            return False
         raws = [_raw(item) for item in items]
         size, rows = sum(map(len, raws)), sum(map(_rows_of, items))
         full = (

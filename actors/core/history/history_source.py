@@ -17,8 +17,8 @@ from actors.core.history.history import (
     Batch,
     EndedJob,
     EndedTask,
+    Filling,
     Item,
-    NodeSample,
     Position,
     TaskTotals,
     batch_of,
@@ -37,10 +37,10 @@ def next_batch(
     ended: Iterable[tuple[int, str]],
     events: Iterable[Event],
     upto: int,
-    samples: Iterable[NodeSample] = (),
+    filling: Filling | None = None,
 ) -> Batch:
     """Return what follows a position in the state, as `batch_of` does."""
-    return batch_of(partial(_items, state), after, ended, events, upto, samples)
+    return batch_of(partial(_items, state), after, ended, events, upto, filling)
 
 
 def _items(
@@ -64,17 +64,18 @@ def _of_job(
     if entry is None or spec is None:  # deleted meanwhile
         return
     job = entry.noun
-    members: list[Task] = []
-    for name, member in state.scan(keys.tasks_of(job_id)) if job.tasks > 1 else ():
+    tasks = keys.tasks_of(job_id)
+    has_begun = Position(revision, job_id, 0) < after < Position(revision, job_id, WHOLE)
+    recorded = keys.task(job_id, after.task - 1) if has_begun else ""
+    for name, member in state.scan(tasks, recorded) if job.tasks > 1 else ():
         index = int(keys.last(name))
-        members.append(member.noun)
         behind = Position(revision, job_id, index + 1)
         if behind > after:
             output = _output(state, job_id, index)
             yield behind, EndedTask(job_id, index, member.noun, output)
     behind = Position(revision, job_id, WHOLE)
     if behind > after:
-        totals = _totals(members) if job.tasks > 1 else None
+        totals = _totals([each.noun for _, each in state.scan(tasks)]) if job.tasks > 1 else None
         output = _output(state, job_id, 0) if job.tasks == 1 else None
         kept = _without_secrets(spec.noun)
         content = joined(state, keys.content(kept.input_digest)) if kept.input_digest else b""
