@@ -17,6 +17,7 @@ from collections.abc import Callable, Coroutine, Sequence
 from functools import partial
 from pathlib import Path
 from typing import Any, Final, NamedTuple
+from weakref import WeakSet
 
 import msgspec
 
@@ -24,6 +25,7 @@ from actors.core.cluster.node_state import running_on
 from actors.core.cluster.pool_lease import heir, node_of
 from actors.core.security.invite_text import NodeInvite
 from actors.core.security.url_policy import parse_networks
+from actors.core.store.state import State
 from actors.errors import (
     ConfigError,
     Conflict,
@@ -69,7 +71,9 @@ _SWITCH_INTERVAL_S: Final = 0.0005
 _YOUNG_OBJECTS: Final = 10_000
 _YOUNG_ROUNDS: Final = 3  # then it looks at their survivors: fewer rounds, a shorter pause
 _STOP_JOBS_S: Final = 30.0
+_UNWIND_S: Final = 0.01  # for the cancelled tasks and closed sockets of a stopped node
 _RELEASED_S: Final = 150.0  # until then, the deadlines of its requests may refer to a stopped node
+_states: Final[WeakSet[State]] = WeakSet()  # of this process's nodes, until they are freed
 
 
 class Options(NamedTuple):
@@ -151,8 +155,8 @@ async def _main(config: Config, directory: NodeDirectory, options: Options) -> N
         config = await _serve(config, directory, machine, stopping, stop_jobs=options.stop_jobs)
         if signalled.is_set():
             return
-        loop.call_later(_RELEASED_S, collect_frozen)
         stopping.clear()  # a snapshot has arrived: it goes on from that
+        await asyncio.sleep(_UNWIND_S)
 
 
 async def _enter(config: Config, directory: NodeDirectory, options: Options) -> None:
@@ -240,6 +244,8 @@ async def _serve(
     link = None
     try:
         node.start()
+        _free_stopped_nodes()
+        _states.add(node.state)
         gc.freeze()  # nor is what it made looked through again and again
         gc.enable()
         link = _serve_cluster(config, node, directory)
@@ -274,7 +280,18 @@ async def _serve(
             _log.info("stopped; attempts that are still running: %d", left)
     if node.fatal.done():
         raise node.fatal.result()
+    if node.arrived.done():
+        node.host.release()
     return _at_ports(config, node.addresses)
+
+
+def _free_stopped_nodes() -> None:
+    """Free the earlier states. This takes long, so call it before the ports open."""
+    if _states:
+        collect_frozen()
+    if _states:
+        _log.info("the previous state is still in use, and will be freed in %g s", _RELEASED_S)
+        asyncio.get_running_loop().call_later(_RELEASED_S, collect_frozen)
 
 
 def _at_ports(config: Config, bound: dict[str, str]) -> Config:

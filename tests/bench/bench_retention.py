@@ -2,7 +2,7 @@
 
 A stopped node's state gets a little more than the budget. The node then starts, evicts the surplus,
 and runs jobs and serves lists until its controllers have made a reconcile pass. Finally, it
-restarts in place, and collects the stopped node 150 s later.
+restarts in place, and must free the stopped node before its ports open again.
 """
 
 from __future__ import annotations
@@ -24,7 +24,6 @@ from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.job import Task
-from jobd.node.boot import _RELEASED_S
 from tests.bench.processes import rss_mib
 from tests.bench.report import Report
 from tests.integration.node_process import NodeProcess, until
@@ -114,10 +113,14 @@ def _measure(report: Report, node: NodeProcess, what: str) -> None:
     report.add(f"{what}: start of the actors", _longest_ms("spawning", log), "ms", at_most=50)
     report.add(f"{what}: longest turn with open ports", _longest_ms("turn", log), "ms", at_most=50)
     report.add(f"{what}: jobs in the store", sum(node.call("GET", "/status")["jobs"].values()))
+    stopped = len(node.log())
     os.kill(node.pid, signal.SIGUSR2)
-    time.sleep(_RELEASED_S)
-    collection_ms = until(lambda: _longest_ms("collection", node.log()))
-    report.add(f"{what}: collection after a restart in place", collection_ms, "ms", at_most=50)
+    until(lambda: " serves http" in node.log()[stopped:] and node._ready())
+    _watch(node, 9)
+    log = node.log()[stopped:]
+    report.add(f"{what}: collection with closed ports", _longest_ms("collection", log), "ms")
+    report.add(f"{what}: postponed collections", log.count("still in use"), at_most=0)
+    report.add(f"{what}: longest turn after a restart", _longest_ms("turn", log), "ms", at_most=50)
 
 
 def main() -> None:

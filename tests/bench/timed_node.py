@@ -23,8 +23,9 @@ def _report(name: str, before_s: float) -> float:
     return now_s
 
 
-def _look(before_s: float) -> None:
-    asyncio.get_running_loop().call_later(0.001, _look, _report("turn", before_s))
+def _look(arrived: asyncio.Future, before_s: float) -> None:
+    if not arrived.done():
+        asyncio.get_running_loop().call_later(0.001, _look, arrived, _report("turn", before_s))
 
 
 def _timed(name: str, function):
@@ -42,9 +43,9 @@ def _start(node: Node, start=Node.start) -> None:
     _timed("spawning", start)(node)
 
 
-def _announce(*arguments, announce=boot._announce):
-    _look(time.thread_time())  # the ports are open now
-    return announce(*arguments)
+def _announce(config, directory, node, *addresses, announce=boot._announce):
+    _look(node.arrived, time.thread_time())  # the ports are open now
+    return announce(config, directory, node, *addresses)
 
 
 if __name__ == "__main__":

@@ -9,6 +9,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, Final, Protocol
 
+from actors.runtime.engine.cell import TimerHandle
+
 BUCKET_MS: Final = 50  # an ask expires at most this much after its deadline
 
 
@@ -23,10 +25,11 @@ class Deadlines:
 
     def __init__(
         self,
-        call_at: Callable[[int, Callable[[int], None], int], object],
+        call_at: Callable[[int, Callable[[int], None], int], TimerHandle],
         expire: Callable[[Any], None],
     ) -> None:
         self._buckets: dict[int, dict[Any, None]] = {}
+        self._timers: dict[int, TimerHandle] = {}
         self._call_at = call_at
         self._expire = expire
 
@@ -36,10 +39,17 @@ class Deadlines:
         bucket = self._buckets.get(number)
         if bucket is None:
             bucket = self._buckets[number] = {}
-            self._call_at(number * BUCKET_MS, self._run, number)
+            self._timers[number] = self._call_at(number * BUCKET_MS, self._run, number)
         bucket[waiting] = None
         waiting.bucket = bucket
 
+    def expire_all(self) -> None:
+        """Expire the pending requests now, and cancel the timers."""
+        for number, timer in list(self._timers.items()):
+            timer.cancel()
+            self._run(number)
+
     def _run(self, number: int) -> None:
+        del self._timers[number]
         for waiting in list(self._buckets.pop(number)):  # each leaves the bucket while it expires
             self._expire(waiting)

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from actors.runtime.engine.cell import AnyActor, Cell
+from actors.runtime.engine.cell import AnyActor, Cell, TimerHandle
 
 if TYPE_CHECKING:
     from actors.runtime.engine.engine import Engine
@@ -39,6 +39,7 @@ class Entities:
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
         self._kinds: dict[str, _Kind] = {}
+        self._sweeps: dict[str, TimerHandle] = {}
 
     def register(self, prefix: str, factory: Callable[[str], AnyActor], idle_s: float) -> None:
         """Register a kind of entity. Raises ValueError if the prefix is invalid or taken."""
@@ -74,9 +75,16 @@ class Entities:
         if kind is not None:
             kind.seen.pop(cell.address, None)
 
+    def cancel_sweeps(self) -> None:
+        """Cancel the timers, once every entity has ended."""
+        for timer in self._sweeps.values():
+            timer.cancel()
+
     def _sweep_later(self, prefix: str) -> None:
         pause_s = self._kinds[prefix].idle_s / _SWEEPS_PER_IDLE_TIME
-        self._engine.call_later(pause_s, self._sweep, prefix, None)
+        if prefix in self._sweeps:
+            self._sweeps[prefix].cancel()
+        self._sweeps[prefix] = self._engine.call_later(pause_s, self._sweep, prefix, None)
 
     def _sweep(self, prefix: str, left: list[str] | None) -> None:
         """Stop the idle entities among the next few of a kind, then let other work run."""

@@ -147,6 +147,11 @@ class LoopHost(Engine):
         await ended
         self.watchdog.stop()
 
+    def release(self) -> None:
+        """After the shutdown, end the timers through which the loop keeps this host in memory."""
+        self.deadlines.expire_all()
+        self.entity_kinds.cancel_sweeps()
+
     # -- what the engine needs
 
     def call_later(

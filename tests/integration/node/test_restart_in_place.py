@@ -1,5 +1,8 @@
 """A worker restarts in place after each long absence, so its earlier state must be freed."""
 
+import os
+import signal
+
 from tests.integration.node_process import NodeProcess, until
 
 # The first node acts as if a snapshot had arrived. The second skips ahead in small steps, so that
@@ -15,6 +18,7 @@ async def restart(config, directory, node, http, metrics):
         (await asyncio.to_thread(urllib.request.urlopen, url)).close()
     boot._announce = skip
     weakref.finalize(node, print, "the first node is freed", file=sys.stderr).atexit = False
+    node.host.call_later(100, id, node)
     node.arrived.set_result(None)
 
 async def skip(*arguments):
@@ -27,11 +31,24 @@ runpy.run_module("jobd", run_name="__main__")
 """
 
 
-def test_the_stopped_node_is_freed(tmp_path):
+def test_a_stopped_node_that_is_still_in_use_is_freed_later(tmp_path):
     node = NodeProcess(tmp_path / "data")
     node.program = ("-c", _PROGRAM)
     try:
         node.launch()
         until(lambda: "the first node is freed" in node.log())
+    finally:
+        node.end()
+
+
+def test_the_stopped_node_is_freed_before_the_ports_open(tmp_path):
+    node = NodeProcess(tmp_path / "data")
+    node.program = ("-m", "tests.bench.timed_node")
+    try:
+        node.start().ended(node.submit(cmd="true", tasks=2))
+        os.kill(node.pid, signal.SIGUSR2)
+        until(lambda: node.log().count(" serves http") == 2)
+        assert "collection of" in node.log()
+        assert "still in use" not in node.log()
     finally:
         node.end()
