@@ -470,3 +470,10 @@ def test_a_map_of_thousands_of_jobs_is_read_in_pages_and_folded(history: History
     assert history.records.first_jobs(FindFirstJobs(ListJobs(), (map_id,))) == {
         map_id: members[0].id
     }
+
+
+def test_the_changes_of_a_quiet_day_are_checkpointed(history: History) -> None:
+    history.write(ended(1), upto=2)
+    for now_ms, is_pending in ((TODAY_MS, True), (TODAY_MS + 1, True), (TODAY_MS + DAY_MS, False)):
+        history.store.retain(now_ms)
+        assert any(p.stat().st_size for p in history.file.directory.glob("*.wal")) == is_pending

@@ -35,6 +35,7 @@ class Days:
         self._file = file
         self._keep = timedelta(days=keep_days)
         self._parquet = parquet
+        self._today = date.max  # as of the last round
         self._adopt()
         self._clean()
 
@@ -46,6 +47,9 @@ class Days:
             for table in TABLES:
                 for day in self._hot_days(table, today - timedelta(days=_HOT_DAYS)):
                     self._export(table, day)
+        before, self._today = self._today, today
+        if before < today:
+            self._file.checkpoint()
         while self._is_too_large():
             oldest = self._oldest()
             if oldest is None or oldest >= today:

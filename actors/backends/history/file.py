@@ -119,6 +119,18 @@ class HistoryFile:
                 self.connection.rollback()
             raise
 
+    def checkpoint(self) -> None:
+        """Move new and deleted rows out of memory, unless a query is in the way.
+
+        DuckDB itself waits for 16 MiB of changes, which takes a quiet node months.
+        """
+        try:
+            with suppress(duckdb.TransactionException):
+                self.connection.execute("checkpoint")
+        except duckdb.FatalException:
+            self._on_broken()
+            raise
+
     def close(self) -> None:
         """Release the file."""
         self.connection.close()
