@@ -58,10 +58,11 @@ class Serving:
         try:
             produced = self._ids.repeated(header)
             if produced is None or (request.must_be_kept and produced.end <= self._copy.log.start):
+                self._ids.check_epoch(request.producer)
                 self._ids.check_order(header, request.after, is_strict=request.is_strict)
                 self._check_room()
                 base, end, _ = self._owner.append(request.batch)
-                self._ids.add(header, base, end)
+                self._ids.add(header, base, end, request.producer)
                 produced = Produced(base, end)
         except (Busy, Conflict, ReadOnly) as error:
             yield Fail(reply, error)

@@ -1,7 +1,10 @@
-"""Turn a batch from a Kafka producer into a batch that the log stores.
+"""Turn a batch from a Kafka producer into batches that the log stores.
 
 The log holds batches that are uncompressed or gzipped, so snappy, lz4 and zstd become gzip. Each
 codec unpacks into a buffer of fixed size, whatever the batch says about its own size.
+
+Kafka limits only the bytes that are sent. A batch that exceeds another limit of the log is stored
+in parts, and a retry of it is cut at the same records.
 """
 
 from __future__ import annotations
@@ -15,33 +18,70 @@ import cramjam
 
 from actors import limits
 from actors.core.topic import batch
-from actors.core.topic.intake import admitted
+from actors.core.topic.intake import with_cause
 from actors.errors import InvalidInput, TooLarge
 from actors.model.cause import Cause
 
 _CODEC: Final = 0b111  # of the attributes
+_OF_PRODUCER: Final = 0b110111  # the codec and the marks of transactions; a broker sets the rest
+_NO_TIMESTAMP: Final = -1
+_PART_RECORDS: Final = 2_000  # leaves room for a cause in each record
+_PART_BYTES: Final = 64 * 1024  # too few for TOPIC_BATCH_HEADERS
 _GZIP, _SNAPPY, _LZ4, _ZSTD = 1, 2, 3, 4
 _JAVA_SNAPPY: Final = b"\x82SNAPPY\x00"  # then two versions, then blocks behind their lengths
 _JAVA_SNAPPY_HEADER_BYTES: Final = 16
 _SNAPPY_BLOCKS: Final = 4_096  # Java's blocks hold 32 KiB
 
 
-def needs_repacking(sent: bytes) -> bool:
-    """Return whether a batch, which has at least a header, uses a codec that the log doesn't."""
-    return batch.preamble(sent).attributes & _CODEC in _UNPACKERS
+def is_packed(sent: bytes) -> bool:
+    """Return whether a batch, which has at least a header, is compressed with any codec."""
+    return bool(batch.preamble(sent).attributes & _CODEC)
 
 
-def storable(sent: bytes, cause: Cause | None) -> bytes:
-    """Return an intact batch as it is stored. Raises InvalidInput, TooLarge."""
-    fields = batch.preamble(sent)
+def storable(
+    sent: bytes, cause: Cause | None, now_ms: int, needs_keys: bool = False
+) -> list[bytes]:
+    """Return an intact batch as it is stored, usually in one part. Raises InvalidInput."""
+    whole = _converted(sent, now_ms)
+    try:
+        parts = [_checked(whole, cause)]
+    except InvalidInput:  # cutting also corrects the records' numbers, as Kafka does
+        parts = [_checked(part, cause) for part in _parts(whole)]
+    if needs_keys and any(each.key is None for part in parts for each in batch.decode(part)):
+        raise InvalidInput("the topic is compacted", remedy="give every record a key")
+    return parts
+
+
+def _converted(sent: bytes, now_ms: int) -> bytes:
+    """Return a batch in a codec of the log, and with timestamps."""
+    given, body = batch.preamble(sent), sent[batch.HEADER_BYTES :]
+    if given.producer_id >= 0 > given.sequence:
+        raise InvalidInput("the batch has a producer id, but no sequence number")
+    fields = given._replace(attributes=given.attributes & _OF_PRODUCER)
     if unpack := _UNPACKERS.get(fields.attributes & _CODEC):
-        body = gzip.compress(_unpacked(unpack, sent[batch.HEADER_BYTES :]), 1, mtime=0)
+        body = _gzipped(_unpacked(unpack, body))
         fields = fields._replace(attributes=fields.attributes & ~_CODEC | _GZIP)
-        sent = batch.assemble(fields, body)
-    if fields.max_timestamp_ms < 0:  # Sarama leaves it to the broker
-        newest = batch.check(sent, is_dated=False).max_timestamp_ms
-        sent = batch.assemble(fields._replace(max_timestamp_ms=newest), sent[batch.HEADER_BYTES :])
-    return admitted(sent, cause)
+    if fields.first_timestamp_ms == fields.max_timestamp_ms == _NO_TIMESTAMP:
+        fields = fields._replace(first_timestamp_ms=now_ms)
+    return sent if fields == given else batch.assemble(fields, body)
+
+
+def _checked(part: bytes, cause: Cause | None) -> bytes:
+    fields, newest = batch.preamble(part), batch.check(part, is_dated=False).max_timestamp_ms
+    if fields.max_timestamp_ms != newest:  # Sarama and kafka-go leave it to the broker
+        part = batch.assemble(fields._replace(max_timestamp_ms=newest), part[batch.HEADER_BYTES :])
+    return with_cause(part, cause)
+
+
+def _parts(whole: bytes) -> Iterator[bytes]:
+    for records in batch.cut(whole, _PART_RECORDS, _PART_BYTES):
+        fields = batch.preamble(whole)._replace(last_delta=len(records) - 1, records=len(records))
+        body = b"".join(records)
+        yield batch.assemble(fields, _gzipped(body) if batch.is_compressed(whole) else body)
+
+
+def _gzipped(body: bytes) -> bytes:
+    return gzip.compress(body, 1, mtime=0)
 
 
 def _unpacked(unpack: Callable[[bytes, Any], int], packed: bytes) -> bytes:

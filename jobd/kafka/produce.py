@@ -9,6 +9,8 @@ P3  A batch is sent on while its predecessor is unacknowledged, but only the own
     predecessor accepts it. Otherwise it waits for the predecessor's outcome.
 P4  After a failure that the client will retry, the connection appends nothing more and closes. The
     client then sends its batches again, in order.
+P5  The parts of a large batch are sent on together, and each is appended only after the part before
+    it. If another producer's records come between them, the client is told no offset.
 """
 
 from __future__ import annotations
@@ -20,10 +22,11 @@ from functools import partial
 from itertools import count
 from typing import Final, NamedTuple
 
-from actors import limits
+from msgspec.structs import replace
+
 from actors.core.job import within
 from actors.core.topic import batch
-from actors.core.topic.requests import Produce, Produced
+from actors.core.topic.requests import Produce, Produced, Producer
 from actors.errors import (
     Busy,
     Conflict,
@@ -31,6 +34,7 @@ from actors.errors import (
     InvalidInput,
     JobdError,
     NotFound,
+    PreconditionFailed,
     ReadOnly,
     TooLarge,
     Unavailable,
@@ -38,7 +42,7 @@ from actors.errors import (
 from actors.model.keys import attempt_parts
 from jobd.api.base.reading import beside_loop
 from jobd.api.streams.topic_records import is_light
-from jobd.kafka.batches import needs_repacking, storable
+from jobd.kafka.batches import is_packed, storable
 from jobd.kafka.session import Rejected, Session, code_of, explained
 from jobd.kafka.wire.codes import Code
 from jobd.kafka.wire.records import (
@@ -58,6 +62,7 @@ _CODES: Final[dict[type[JobdError], Code]] = {
     InvalidInput: Code.INVALID_RECORD,
     NotFound: Code.UNKNOWN_TOPIC_OR_PARTITION,
     Forbidden: Code.TOPIC_AUTHORIZATION_FAILED,
+    PreconditionFailed: Code.INVALID_PRODUCER_EPOCH,
     Conflict: Code.OUT_OF_ORDER_SEQUENCE_NUMBER,
     ReadOnly: Code.KAFKA_STORAGE_ERROR,
 }
@@ -120,38 +125,52 @@ class Producing:
             if request.acks not in (-1, 0, 1):
                 raise Rejected(Code.INVALID_REQUIRED_ACKS, "acks must be 0, 1 or all")
             partition = await self._session.partition(name, number)
-            checked = await self._checked(data)
+            parts = await self._checked(data, needs_keys=(await self._session.topic(name)).compact)
         except JobdError as error:
-            rejected = asyncio.get_running_loop().create_future()
-            rejected.set_result(self._failure(number, error))
-            return rejected
-        previous = self._latest.get(partition)
-        fields = batch.preamble(data)
+            return _settled(self._failure(number, error))
+        fields, outcomes = batch.preamble(data), {}  # by the number of records before the part
+        before = 0
+        for part in parts:
+            previous = self._latest.get(partition)
+            append = self._numbered(Produce(partition, part), fields, before, previous)
+            outcome = asyncio.ensure_future(self._outcome(name, number, append, previous))
+            header = batch.header(append.batch)
+            self._latest[partition] = _Append(header.id, outcome)
+            outcome.add_done_callback(partial(self._forget, partition))
+            outcomes[before] = outcome
+            before += header.count
+        # Parts can be much larger than the request, so a connection holds only one batch of them.
+        return outcomes[0] if len(parts) == 1 else _settled(await _combined(outcomes))
+
+    def _numbered(
+        self, request: Produce, fields: batch.Preamble, before: int, previous: _Append | None
+    ) -> Produce:
+        """Give an id and a predecessor to a part, which has so many records `before` it."""
         if fields.producer_id < 0:
-            producer, end = self._name, next(self._numbers)
+            producer, name, end = None, self._name, next(self._numbers)
             after = previous.id if previous else -1
         else:
-            producer = f"kafka {fields.producer_id} {fields.producer_epoch}"
-            end = (fields.sequence + fields.records) % _SEQUENCES
-            after = batch.id_of(f"{producer} {fields.sequence}") if fields.sequence else -1
-        known = batch.with_id(checked, f"{producer} {end}", producer.encode())
-        outcome = asyncio.ensure_future(
-            self._outcome(name, number, Produce(partition, known, after=after), previous)
-        )
-        self._latest[partition] = _Append(batch.header(known).id, outcome)
-        outcome.add_done_callback(partial(self._forget, partition))
-        return outcome
+            first = (fields.sequence + before) % _SEQUENCES
+            producer = Producer(fields.producer_id, fields.producer_epoch, first)
+            name = f"kafka {producer.id} {producer.epoch}"
+            end = (first + batch.header(request.batch).count) % _SEQUENCES
+            after = batch.id_of(f"{name} {first}")
+        known = batch.with_id(request.batch, f"{name} {end}", name.encode())
+        return replace(request, batch=known, after=after, is_strict=before > 0, producer=producer)
 
-    async def _checked(self, sent: bytes) -> bytes:
-        """Return a batch as it is stored. Raises InvalidInput, TooLarge, Busy."""
-        if len(sent) > limits.TOPIC_BATCH_BYTES or not batch.is_one(sent):
-            batch.check(sent)  # raises, and says what is wrong
-        attempt = self._session.principal.attempt
-        cause = within(self._session.view, attempt_parts(attempt)[0]) if attempt else None
-        if needs_repacking(sent) or not is_light(sent):
-            return await beside_loop(partial(storable, sent, cause))
+    async def _checked(self, sent: bytes, *, needs_keys: bool) -> list[bytes]:
+        """Return the parts in which a batch is stored. Raises InvalidInput, Rejected, Busy."""
+        session = self._session
+        batch.check_frame(sent)
+        if not batch.is_intact(sent):
+            raise Rejected(Code.CORRUPT_MESSAGE, "the batch fails its CRC-32C")
+        attempt = session.principal.attempt
+        cause = within(session.view, attempt_parts(attempt)[0]) if attempt else None
+        convert = partial(storable, sent, cause, session.service.clock(), needs_keys)
+        if is_packed(sent) or not is_light(sent):
+            return await beside_loop(convert)
         await asyncio.sleep(0)  # a request may have many batches
-        return storable(sent, cause)
+        return convert()
 
     def _forget(self, partition: str, outcome: object) -> None:
         latest = self._latest.get(partition)
@@ -164,6 +183,8 @@ class Producing:
         try:
             with self._session.change(_OPERATION, _subject(name), counted=True):
                 produced = await self._append(request, previous)
+                if produced.end - produced.base != batch.header(request.batch).count:
+                    raise Conflict("another batch of the producer ends at this sequence number")
         except JobdError as error:
             return self._failure(number, error)
         return ProducedPartition(partition=number, base=produced.base)
@@ -173,19 +194,32 @@ class Producing:
         if previous is not None:
             if previous.id == request.after and not self._has_failed:
                 with suppress(Conflict, Busy):
-                    return await topics.append(
-                        Produce(request.partition, request.batch, after=previous.id, is_strict=True)
-                    )
+                    return await topics.append(replace(request, is_strict=True))
             await asyncio.shield(previous.outcome)
         if self._has_failed:
             raise Unavailable("an earlier batch of this connection has failed")
         return await topics.append(request)
 
     def _failure(self, number: int, error: JobdError) -> ProducedPartition:
-        if error.retryable:
-            self._has_failed = self._session.is_closing = True
         code = code_of(error, _CODES, Code.NOT_LEADER_OR_FOLLOWER)
+        if error.retryable or code == Code.CORRUPT_MESSAGE:
+            self._has_failed = self._session.is_closing = True
         return ProducedPartition(partition=number, error=code, message=explained(error))
+
+
+def _settled(outcome: ProducedPartition) -> asyncio.Future[ProducedPartition]:
+    future = asyncio.get_running_loop().create_future()
+    future.set_result(outcome)
+    return future
+
+
+async def _combined(outcomes: dict[int, asyncio.Future[ProducedPartition]]) -> ProducedPartition:
+    """Return the outcome of a batch from those of its parts (P5)."""
+    parts = {before: await asyncio.shield(each) for before, each in outcomes.items()}
+    if failed := [each for each in parts.values() if each.error]:
+        return failed[0]
+    is_together = all(each.base == parts[0].base + before for before, each in parts.items())
+    return parts[0] if is_together else replace(parts[0], base=-1)
 
 
 def _subject(topic: str) -> str:

@@ -76,8 +76,9 @@ def _batch(rng: random.Random) -> None:
     valid = packed(records, rng.choice(list(CODECS)), max_timestamp_ms=rng.choice([-1, 1_002]))
     data = damaged(valid, rng).ljust(batch.HEADER_BYTES)
     sent = batch.assemble(batch.preamble(data), data[batch.HEADER_BYTES :])  # with a valid CRC
-    kept = storable(sent, None)
-    assert len(batch.decode(kept)) == batch.check(kept).count
+    kept = storable(sent, None, 0)
+    assert all(len(batch.decode(part)) == batch.check(part).count for part in kept)
+    assert sum(batch.header(part).count for part in kept) == batch.header(sent).count
 
 
 def fuzz(seed: int, executions: int) -> Counter[str]:

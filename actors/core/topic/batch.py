@@ -17,6 +17,7 @@ import hashlib
 import struct
 import zlib
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from functools import cache
 from itertools import repeat
 from typing import Final, NamedTuple
@@ -115,11 +116,6 @@ def is_intact(batches: bytes, at: int = 0) -> bool:
     if magic != _MAGIC or not at + HEADER_BYTES <= end <= len(batches):
         return False
     return bool(google_crc32c.value(batches[at + _FRAME.size : end]) == crc)
-
-
-def is_one(batch: bytes) -> bool:
-    """Return whether these bytes are exactly one intact batch."""
-    return is_intact(batch) and header(batch).size == len(batch)
 
 
 def preamble(batch: bytes) -> Preamble:
@@ -378,6 +374,25 @@ def check(batch: bytes, *, is_dated: bool = True) -> Header:
 
     Raises InvalidInput; TooLarge for more bytes, records or headers than a batch may have.
     """
+    found = check_frame(batch)
+    if not is_intact(batch):
+        raise InvalidInput("the batch fails its CRC-32C", remedy=_REMEDY)
+    attributes, _, first, *_ = _COVERED.unpack_from(batch, _FRAME.size)
+    _check_attributes(attributes)
+    if found.count > limits.TOPIC_BATCH_RECORDS:
+        raise _too_large("records", "TOPIC_BATCH_RECORDS")
+    with _reading(found):
+        stamps = _walk(_unpacked(batch[HEADER_BYTES:], attributes), found.count)
+        timestamps = [first + _signed(stamp) for stamp in stamps]
+        if not is_dated and max(timestamps) < 2**63:
+            found = found._replace(max_timestamp_ms=max(timestamps))
+        if min(timestamps) < 0 or max(timestamps) != found.max_timestamp_ms:
+            raise ValueError("a timestamp is negative, or the header's maximum timestamp is wrong")
+    return found
+
+
+def check_frame(batch: bytes) -> Header:
+    """Check only the format and the size of a batch. Raises InvalidInput, TooLarge."""
     if len(batch) > limits.TOPIC_BATCH_BYTES:
         raise _too_large("bytes", "TOPIC_BATCH_BYTES")
     if len(batch) < HEADER_BYTES or batch[_MAGIC_AT] != _MAGIC:
@@ -386,26 +401,49 @@ def check(batch: bytes, *, is_dated: bool = True) -> Header:
     if found.size != len(batch):
         message = f"the batch says that it has {found.size} bytes, but {len(batch)} were sent"
         raise InvalidInput(message, remedy=_REMEDY)
-    if not is_intact(batch):
-        raise InvalidInput("the batch fails its CRC-32C", remedy=_REMEDY)
-    attributes, _, first, *_ = _COVERED.unpack_from(batch, _FRAME.size)
-    _check_attributes(attributes)
-    if found.count > limits.TOPIC_BATCH_RECORDS:
-        raise _too_large("records", "TOPIC_BATCH_RECORDS")
+    return found
+
+
+def cut(batch: bytes, most_records: int, most_bytes: int) -> Iterator[list[bytes]]:
+    """Yield the encoded records of an intact batch in parts, each numbered from 0.
+
+    Only a part of one record exceeds `most_bytes`. The parts still need a `check`.
+
+    Raises InvalidInput, TooLarge.
+    """
+    found = header(batch)
+    _check_attributes(preamble(batch).attributes)
+    with _reading(found):
+        body = unpacked(batch)
+        part: list[bytes] = []
+        at = part_at = 0
+        for _ in range(found.count):
+            record, end = _read_bytes(body, at)
+            if record is None:
+                raise ValueError("a length is negative")
+            if part and (len(part) == most_records or end - part_at > most_bytes):
+                yield part
+                part, part_at = [], at
+            delta_at = _read(record, 1)[1]
+            record = record[:delta_at] + _varint(len(part)) + record[_read(record, delta_at)[1] :]
+            part.append(_varint(len(record)) + record)
+            at = end
+        if at != len(body):
+            raise ValueError(f"its {found.count} records do not end where it ends")
+        yield part
+
+
+@contextmanager
+def _reading(found: Header) -> Iterator[None]:
+    """Check a batch's number of records, and turn a failure to read them into InvalidInput."""
     try:
         if not 0 < found.count == found.end - found.base:
             raise ValueError(f"it has {found.count} records for {found.end - found.base} offsets")
-        stamps = _walk(_unpacked(batch[HEADER_BYTES:], attributes), found.count)
-        timestamps = [first + _signed(stamp) for stamp in stamps]
-        if not is_dated and max(timestamps) < 2**63:
-            found = found._replace(max_timestamp_ms=max(timestamps))
-        if min(timestamps) < 0 or max(timestamps) != found.max_timestamp_ms:
-            raise ValueError("a timestamp is negative, or the header's maximum timestamp is wrong")
+        yield
     except IndexError as error:
         raise InvalidInput("the batch ends inside a record", remedy=_REMEDY) from error
     except (ValueError, zlib.error) as error:
         raise InvalidInput(f"the batch is malformed: {error}", remedy=_REMEDY) from error
-    return found
 
 
 def _check_attributes(attributes: int) -> None:

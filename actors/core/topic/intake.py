@@ -61,6 +61,11 @@ def admitted(sent: bytes, cause: Cause | None) -> bytes:
     Raises InvalidInput, TooLarge.
     """
     batch.check(sent)
+    return with_cause(sent, cause)
+
+
+def with_cause(sent: bytes, cause: Cause | None) -> bytes:
+    """Return a checked batch with no reserved header other than this cause. Raises TooLarge."""
     if cause is None and _RESERVED not in batch.unpacked(sent):
         return sent
     records = [

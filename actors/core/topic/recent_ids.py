@@ -7,8 +7,8 @@ from collections.abc import Iterable
 
 from actors import limits
 from actors.core.topic.batch import Header
-from actors.core.topic.requests import Produced
-from actors.errors import Conflict, IdempotencyMismatch
+from actors.core.topic.requests import Produced, Producer
+from actors.errors import Conflict, IdempotencyMismatch, PreconditionFailed
 
 
 def ids_kept(partitions: int) -> int:
@@ -29,6 +29,8 @@ class RecentIds:
         self._batches = OrderedDict((each[0], each[1:]) for each in found)
         ends = [end for _, _, end in self._batches.values()] if is_compacted else []
         self._complete_from = max(ends, default=0)  # no batch is missing from this offset on
+        self._latest = {each[0]: each[1] for each in self._batches.values()}  # fingerprint: base
+        self._epochs: OrderedDict[int, int] = OrderedDict()  # by producer; the log lacks them
 
     def repeated(self, header: Header) -> Produced | None:
         """Return where an earlier batch with this id is. Raises IdempotencyMismatch."""
@@ -44,19 +46,38 @@ class RecentIds:
         return Produced(base, end, is_repeat=True)
 
     def check_order(self, header: Header, after: int, *, is_strict: bool) -> None:
-        """Raise Conflict if a batch has overtaken its predecessor, as `Produce` defines it."""
-        if after < 0 or after in self._batches:
+        """Raise Conflict unless a batch follows its predecessor, as `Produce` defines it."""
+        if after < 0:
             return
-        if is_strict or any(
-            fingerprint == header.fingerprint and base >= self._complete_from
-            for fingerprint, base, _ in self._batches.values()
-        ):
-            raise Conflict("the producer's previous batch has not been appended")
+        latest = self._latest.get(header.fingerprint, -1)
+        if previous := self._batches.get(after):
+            if self._complete_from <= previous[1] < latest:
+                raise Conflict("the batch overlaps a batch that the producer has sent before")
+        elif is_strict or latest >= self._complete_from:
+            raise Conflict("the batch doesn't begin where the producer's previous batch ends")
 
-    def add(self, header: Header, base: int, end: int) -> None:
-        """Remember a batch, and forget the oldest beyond the bound."""
+    def check_epoch(self, producer: Producer | None) -> None:
+        """Raise PreconditionFailed for an old epoch, and Conflict for a gap in a new epoch."""
+        if producer is None:
+            return
+        epoch = self._epochs.get(producer.id, producer.epoch)
+        if producer.epoch < epoch:
+            raise PreconditionFailed(f"the producer has moved on to epoch {epoch}", revision=epoch)
+        if producer.epoch > epoch and producer.sequence:
+            raise Conflict("a producer's new epoch must begin with the sequence number 0")
+
+    def add(self, header: Header, base: int, end: int, producer: Producer | None = None) -> None:
+        """Remember a batch and its producer, and forget the oldest beyond the bound."""
         if header.id >= 0:
             self._batches[header.id] = (header.fingerprint, base, end)
             self._batches.move_to_end(header.id)
+            self._latest[header.fingerprint] = base
             if len(self._batches) > self._kept:
-                self._batches.popitem(last=False)
+                fingerprint, oldest, _ = self._batches.popitem(last=False)[1]
+                if self._latest.get(fingerprint) == oldest:
+                    del self._latest[fingerprint]
+        if producer is not None:
+            self._epochs[producer.id] = producer.epoch
+            self._epochs.move_to_end(producer.id)
+            if len(self._epochs) > self._kept:
+                self._epochs.popitem(last=False)

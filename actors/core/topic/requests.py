@@ -12,6 +12,14 @@ from typing import ClassVar, Final
 import msgspec
 
 
+class Producer(msgspec.Struct, frozen=True):
+    """An idempotent Kafka producer, and the sequence number at which its batch begins."""
+
+    id: int
+    epoch: int
+    sequence: int
+
+
 class Produce(msgspec.Struct, frozen=True):
     """Append one batch, which the caller has checked and given an id (`batch.with_id`).
 
@@ -20,8 +28,11 @@ class Produce(msgspec.Struct, frozen=True):
     A repeat that `must_be_kept` is appended again if retention has removed the first batch.
 
     A batch can name the id of the batch that it comes `after`. It fails with Conflict if the
-    partition lacks that batch but remembers another with the same fingerprint. If the order
-    `is_strict`, it fails whenever the partition lacks that batch.
+    partition remembers a later batch with the same fingerprint, or lacks that batch but remembers
+    any with the same fingerprint. If the order `is_strict`, that batch must always be there.
+
+    It fails with PreconditionFailed if this owner has appended a later epoch of its `producer`, and
+    with Conflict if it begins a new epoch at a sequence number other than 0.
     """
 
     bulk: ClassVar[str] = "batch"
@@ -30,6 +41,7 @@ class Produce(msgspec.Struct, frozen=True):
     must_be_kept: bool = False
     after: int = -1
     is_strict: bool = False
+    producer: Producer | None = None
 
 
 class Produced(msgspec.Struct, frozen=True):

@@ -122,9 +122,10 @@ def test_pipelined_batches_keep_their_order(broker, wire, topic):
 def test_bad_batches_and_offsets_get_the_protocols_errors(broker, wire, topic):
     assert wire.produce("missing", batch_of(b"1")).error == Code.UNKNOWN_TOPIC_OR_PARTITION
     assert wire.produce(topic, batch_of(bytes(2**20))).error == Code.MESSAGE_TOO_LARGE
-    flipped = wire.produce(topic, batch_of(b"1")[:-1] + b"x")
-    assert (flipped.error, "CRC" in flipped.message) == (Code.INVALID_RECORD, True)
     assert {wire.fetch(topic, offset).error for offset in (-1, 1)} == {Code.OFFSET_OUT_OF_RANGE}
+    flipped = wire.produce(topic, batch_of(b"1")[:-1] + b"x")
+    assert (flipped.error, "CRC" in flipped.message) == (Code.CORRUPT_MESSAGE, True)
+    assert wire.frame() is None  # so that no batch overtakes the retry
     assert values(broker, topic) == []
 
 

@@ -6,7 +6,8 @@ import pytest
 
 from actors.core.topic.batch import Header
 from actors.core.topic.recent_ids import RecentIds
-from actors.errors import Conflict
+from actors.core.topic.requests import Producer
+from actors.errors import Conflict, PreconditionFailed
 
 KNOWN, FORGOTTEN = 7, 8  # the fingerprints of two producers
 LOG = [(1, KNOWN, 0, 10)]
@@ -36,3 +37,20 @@ def test_a_predecessor_that_compaction_may_have_removed_is_not_missed():
     ids.add(of(KNOWN), 20, 21)
     with pytest.raises(Conflict):
         ids.check_order(of(KNOWN, 5), after=4, is_strict=False)
+
+
+def test_a_new_owner_knows_the_latest_batch_of_a_producer():
+    ids = RecentIds(4, [*LOG, (2, KNOWN, 10, 20)])
+    ids.check_order(of(KNOWN), after=2, is_strict=False)
+    with pytest.raises(Conflict, match="overlaps"):
+        ids.check_order(of(KNOWN), after=1, is_strict=False)
+
+
+def test_only_the_latest_producers_are_remembered():
+    ids = RecentIds(1, [])
+    ids.add(of(FORGOTTEN, 1), 0, 1, Producer(FORGOTTEN, 1, 0))
+    ids.add(of(KNOWN, 2), 1, 2, Producer(KNOWN, 1, 0))
+    ids.check_order(of(FORGOTTEN), after=9, is_strict=False)
+    ids.check_epoch(Producer(FORGOTTEN, 0, 5))
+    with pytest.raises(PreconditionFailed):
+        ids.check_epoch(Producer(KNOWN, 0, 5))

@@ -82,7 +82,7 @@ def test_lengths_and_items_are_bounded_before_they_are_read():
 @pytest.mark.parametrize("codec", CODECS)
 def test_a_batch_keeps_its_records_and_gets_its_latest_timestamp(codec):
     records = [Record(n, 1_005 - n, b"k", b"v" * 100, (("h", None),)) for n in range(3)]
-    kept = storable(packed(records, codec, max_timestamp_ms=-1), None)
+    (kept,) = storable(packed(records, codec, max_timestamp_ms=-1), None, 0)
     assert (batch.decode(kept), batch.header(kept).max_timestamp_ms) == (records, 1_005)
 
 
@@ -90,7 +90,7 @@ def test_a_batch_keeps_its_records_and_gets_its_latest_timestamp(codec):
 def test_a_small_batch_that_unpacks_to_too_much_is_rejected(codec):
     sent = packed([Record(0, 0, None, bytes(2**19))] * 10, codec)
     with pytest.raises(TooLarge, match="TOPIC_UNPACKED_BYTES"):
-        storable(sent, None)
+        storable(sent, None, 0)
 
 
 def test_damaged_input_is_accepted_or_rejected():
