@@ -13,7 +13,7 @@ import argparse
 import statistics
 import sys
 import tempfile
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from pathlib import Path
 
@@ -33,7 +33,7 @@ _LEVEL_WITH_ETCD = ("JobD, actors of one", "JobD, client library")
 Put = Callable[[int], Load]
 
 
-def writes(report: Report, directory: Path, rounds: int) -> None:
+def writes(report: Report, directory: Path, rounds: int, counts: Sequence[int]) -> None:
     """Puts per second and their latencies, by the number of clients."""
     with ExitStack() as stack:
         places = [directory / f"n{number}" for number in range(1, 4)]
@@ -63,7 +63,7 @@ def writes(report: Report, directory: Path, rounds: int) -> None:
             pids["etcd"] = peer.pids
             ceiling = peer.get(64, _SECONDS)
             report.add("etcd, 64 clients: reads without consensus", ceiling.rate, "/s")
-        found = _rounds(puts, pids, rounds)
+        found = _rounds(puts, pids, rounds, counts)
         local = users.get(64, _SECONDS)
         report.add("JobD, client library, 64: reads without consensus", local.rate, "/s")
     _report(report, found)
@@ -74,12 +74,12 @@ def _pids(cluster: Cluster) -> list[int]:
 
 
 def _rounds(
-    puts: dict[str, Put], pids: dict[str, list[int]], rounds: int
+    puts: dict[str, Put], pids: dict[str, list[int]], rounds: int, counts: Sequence[int]
 ) -> dict[tuple[str, int], list[tuple[float, float, float, float, float]]]:
     """Return (rate, p50, p99 in ms, CPU of the nodes and of the client in ms a put) by round."""
     found: dict[tuple[str, int], list[tuple[float, float, float, float, float]]] = {}
     for _ in range(rounds):
-        for clients in _CLIENTS:
+        for clients in counts:
             for name, put in puts.items():
                 trees = [pid for root in pids[name] for pid in tree(root)]
                 before = cpu_s(trees)
@@ -104,11 +104,8 @@ def _report(
         report.add(f"{name}, {clients} clients", rate, "puts/s", **detail)
         told = f"p50 {p50:.2f} ms, p99 {p99:.2f} ms, CPU of a put: nodes {spent:.2f} ms"
         print(f"    {told}, client {client:.2f} ms")
-    if ("etcd", 64) not in medians:
-        return
-    for name in dict.fromkeys(name for name, _ in medians if name != "etcd"):
-        for clients in _CLIENTS:
-            mine, peer = medians[name, clients], medians["etcd", clients]
+    for (name, clients), mine in medians.items():
+        if name != "etcd" and (peer := medians.get(("etcd", clients))):
             goal = 1.0 if name in _LEVEL_WITH_ETCD and clients == 64 else None
             report.add(f"{name} / etcd, {clients}: rate", mine[0] / peer[0], "x", at_least=goal)
             at_most = 4.0 if name == "JobD, actors of one" and clients in (1, 64) else None
@@ -124,6 +121,7 @@ def main() -> None:
     )
     parser.add_argument("parts", nargs="*", metavar="PART", help=f"of {', '.join(PARTS)}")
     parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--clients", type=int, nargs="+", default=_CLIENTS, help="that write")
     parser.add_argument("--dir", help="where the data lies; its disk is what is measured")
     asked = parser.parse_args()
     parts = asked.parts or PARTS
@@ -133,7 +131,7 @@ def main() -> None:
         directory = Path(name)
         report = Report("consensus", directory)
         if "writes" in parts:
-            writes(report, directory / "writes", asked.rounds)
+            writes(report, directory / "writes", asked.rounds, asked.clients)
         if "jobs" in parts:
             jobs.measure(report, directory / "jobs", asked.rounds)
         if "failover" in parts:

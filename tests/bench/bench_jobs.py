@@ -145,12 +145,9 @@ def _report(report: Report, found: dict[str, Measured]) -> None:
     report.add(f"{_BARE}: CPU of a job", bare_s * 1e3, "ms")
     cpu_goals = {_NODE: 3, _WIDE: 3, _LIMITED: 6}
     for name, (_, spent_s) in list(found.items())[1:]:
+        report.add(f"{name}: CPU of a job", spent_s * 1e3, "ms")
         report.add(
-            f"{name}: CPU of a job / bare",
-            spent_s / bare_s,
-            "x",
-            at_most=cpu_goals.get(name),
-            cpu_ms=spent_s * 1e3,
+            f"{name}: CPU of a job / bare", spent_s / bare_s, "x", at_most=cpu_goals.get(name)
         )
 
 

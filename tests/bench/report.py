@@ -10,9 +10,25 @@ import subprocess
 import time
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 _ROOT = Path(__file__).parents[2]
+_KEPT = "kept in "
+
+
+class Figure(NamedTuple):
+    """A measured value."""
+
+    value: float
+    unit: str
+
+
+def figures_kept(line: str) -> dict[str, Figure]:
+    """If a line of a benchmark's output names a report's file, return its figures by name."""
+    if not line.startswith(_KEPT):
+        return {}
+    rows = json.loads((_ROOT / line.removeprefix(_KEPT).strip()).read_text())["rows"]
+    return {row["what"]: Figure(row["value"], row["unit"]) for row in rows}
 
 
 def percentile(values: Sequence[float], q: int) -> float:
@@ -74,5 +90,5 @@ class Report:
         path = directory / f"{self._name}-{time.strftime('%Y%m%d-%H%M%S')}.json"
         self._about["load_after"] = os.getloadavg()[0]
         path.write_text(json.dumps({**self._about, "rows": self._rows}, indent=2) + "\n")
-        print(f"kept in {path.relative_to(_ROOT)}")
+        print(f"{_KEPT}{path.relative_to(_ROOT)}")
         return path
