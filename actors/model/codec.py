@@ -102,7 +102,9 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     ),
     FileSet: lambda _: 5,
     Grant: lambda _: 4,
-    Group: lambda group: 5 if any(member.seat for member in group.members) else 4,
+    Group: lambda group: max(
+        [6 if each.seat.rejoin_ms else 5 for each in group.members if each.seat], default=4
+    ),
     Job: lambda job: 6 if job.parent or job.awaits else 1,
     JobResult: lambda _: 5,
     Invite: lambda invite: 6 if invite.only else 5,

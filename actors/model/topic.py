@@ -76,7 +76,8 @@ class Seat(msgspec.Struct, frozen=True, array_like=True):
     `round` is the generation that the client knows, and `told` was the member's generation at that
     time. `holds` lists the member's pairs of (partition, generation) that the client knows about.
     The client has seats in `topics` topics, and has also subscribed to the `missing` topics, which
-    did not exist.
+    did not exist. `rejoin_ms` is its rebalance timeout, or 0 for none, and `asked_ms` the time at
+    which it was asked to join again.
     """
 
     round: int
@@ -87,6 +88,8 @@ class Seat(msgspec.Struct, frozen=True, array_like=True):
     protocol: str = ""
     told: int = 0
     holds: tuple[tuple[int, int], ...] = ()
+    rejoin_ms: int = 0
+    asked_ms: int = 0
 
 
 class Member(msgspec.Struct, frozen=True, array_like=True):

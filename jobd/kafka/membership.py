@@ -17,8 +17,10 @@ from contextlib import suppress
 from typing import Final
 
 from actors import limits
+from actors.core.store.level import level_of
 from actors.core.topic.groups import groups_named
-from actors.core.topic.seats import Seated, seats_of
+from actors.core.topic.members import Reason
+from actors.core.topic.seats import Seated, is_overdue, seats_of
 from actors.errors import Conflict, Forbidden, InvalidInput, JobdError, NotFound
 from actors.model import keys
 from actors.model.ids import GROUP_RE, MEMBER_RE, TOPIC_RE
@@ -45,6 +47,7 @@ _UNSEATED: Final = 0  # the generation of a client none of whose topics exists
 _FIRST_WAIT_S: Final = 5.0  # longer than the interval of other members' heartbeats, by default
 _NAME_CHARS: Final = 64  # that are stored of a client's name and of its strategy
 _ASKS_FOR_ID: Final = 4  # from this version on, a new member first asks for its id
+_REJOIN_SCHEMA: Final = 6  # older nodes would drop a seat's rebalance timeout
 _CODES: Final[dict[type[JobdError], Code]] = {
     Forbidden: Code.GROUP_AUTHORIZATION_FAILED,
     NotFound: Code.UNKNOWN_MEMBER_ID,
@@ -82,7 +85,10 @@ async def join_group(session: Session, request: JoinGroupRequest) -> JoinGroupRe
         subscription = _subscription(request)
         if not (request.member or request.instance) and session.header.version >= _ASKS_FOR_ID:
             raise Rejected(Code.MEMBER_ID_REQUIRED)  # so a lost response leaves no member behind
+        await session.catch_up()
+        await session.gateway.groups.balance(request.group)  # members may have left
         is_new, generation = await _seat(session, request, id_, subscription)
+        await session.gateway.groups.balance(request.group)
         if is_new and await _wait_for_partitions(session, request, id_):
             _, generation = await _seat(session, request, id_, subscription)
     except JobdError as error:
@@ -107,24 +113,43 @@ def _subscription(request: JoinGroupRequest) -> Subscription:
         raise Rejected(Code.INVALID_SESSION_TIMEOUT)
     if request.protocol_type != "consumer" or not request.protocols:
         raise Rejected(Code.INCONSISTENT_GROUP_PROTOCOL)
-    data = request.protocols[0].subscription
-    subscription = Reader(data).message(Subscription, min(int.from_bytes(data[:2]), 1))
+    try:
+        subscription = _read(request.protocols[0].subscription)
+    except JobdError as error:
+        raise _invalid(request, f"its subscription is unreadable: {error.message}") from None
     if len(subscription.topics) > limits.KAFKA_SUBSCRIBED_TOPICS:
-        _log.warning(  # the response has no room for a message
-            "a Kafka client can't join the group %r: a member can subscribe to at most %d topics "
+        raise _invalid(
+            request,
+            f"a member can subscribe to at most {limits.KAFKA_SUBSCRIBED_TOPICS} topics "
             "(KAFKA_SUBSCRIBED_TOPICS); divide the topics among several groups",
-            request.group,
-            limits.KAFKA_SUBSCRIBED_TOPICS,
         )
-        raise Rejected(Code.INVALID_REQUEST)
     return subscription
+
+
+def _read(data: bytes) -> Subscription:
+    """Read a subscription. Some clients name a version whose further fields they don't write."""
+    if int.from_bytes(data[:2]) >= 1:
+        with suppress(InvalidInput):
+            return Reader(data).message(Subscription, 1)
+    return Reader(data).message(Subscription, 0)
+
+
+def _invalid(request: JoinGroupRequest, reason: str) -> Rejected:
+    """Log why a client can't join, because the response has no room for a message."""
+    _log.warning("a Kafka client can't join the group %r: %s", request.group, reason)
+    return Rejected(Code.INVALID_REQUEST)
+
+
+def _rejoin_ms(request: JoinGroupRequest) -> int:
+    """Return the rebalance timeout, for which version 0 uses the session timeout."""
+    timeout_ms = request.rebalance_timeout_ms
+    return timeout_ms if timeout_ms >= 0 else request.session_timeout_ms
 
 
 async def _seat(
     session: Session, request: JoinGroupRequest, id_: str, subscription: Subscription
 ) -> tuple[bool, int]:
     """Take the seats of the next round. Return whether the member is new, and the round."""
-    await session.catch_up()
     view, name = session.view, request.group
     wanted = sorted(filter(TOPIC_RE.fullmatch, set(subscription.topics)))
     topics = [topic for topic in wanted if view.get(keys.topic(topic)) is not None]
@@ -137,6 +162,7 @@ async def _seat(
         client=(session.header.client_id or "")[:_NAME_CHARS],
         host=session.remote,
         protocol=request.protocols[0].name[:_NAME_CHARS],
+        rejoin_ms=_rejoin_ms(request) if level_of(view) >= _REJOIN_SCHEMA else 0,
     )
     reading = {each.name: set(each.partitions) for each in subscription.owned}
 
@@ -167,9 +193,7 @@ async def _wait_for_partitions(session: Session, request: JoinGroupRequest, id_:
     Without the wait, a new member would start with nothing and have to join again.
     """
     gateway = session.gateway
-    patience_ms = request.session_timeout_ms
-    if request.rebalance_timeout_ms >= 0:
-        patience_ms = min(patience_ms, request.rebalance_timeout_ms)
+    patience_ms = min(request.session_timeout_ms, _rejoin_ms(request))
     with suppress(TimeoutError):
         async with asyncio.timeout(min(_FIRST_WAIT_S, patience_ms / 2000)):
             while waiting := [
@@ -185,7 +209,7 @@ async def _wait_for_partitions(session: Session, request: JoinGroupRequest, id_:
 async def sync_group(session: Session, request: SyncGroupRequest) -> SyncGroupResponse:
     """Return the partitions that the member was given when it joined."""
     try:
-        seats = await _renewed(session, request.group, request.member, request.generation)
+        seats = await renew(session, request.group, request.member, request.generation)
     except JobdError as error:
         return SyncGroupResponse(error=_code_of(error))
     return SyncGroupResponse(assignment=encoded_assignment(seats))
@@ -194,16 +218,26 @@ async def sync_group(session: Session, request: SyncGroupRequest) -> SyncGroupRe
 async def heartbeat(session: Session, request: HeartbeatRequest) -> MemberResponse:
     """Renew a member's leases, and ask it to join again if its partitions have changed."""
     try:
-        seats = await _renewed(session, request.group, request.member, request.generation)
+        seats = await renew(session, request.group, request.member, request.generation)
+        if _is_settled(session, seats):
+            return MemberResponse()
+        if is_overdue(seats, session.service.clock()):
+            await _leave(session, seats, "expired")
+            raise Rejected(Code.UNKNOWN_MEMBER_ID)
+        if seats:
+            await session.gateway.groups.ask_to_join(seats[0])
     except JobdError as error:
         return MemberResponse(error=_code_of(error))
-    is_settled = (
+    return MemberResponse(error=Code.REBALANCE_IN_PROGRESS)
+
+
+def _is_settled(session: Session, seats: list[Seated]) -> bool:
+    return (
         bool(seats)
         and len(seats) == seats[0].seat.topics
         and all(each.is_settled for each in seats)
         and not any(session.view.get(keys.topic(name)) for name in seats[0].seat.missing)
     )
-    return MemberResponse(error=Code.NONE if is_settled else Code.REBALANCE_IN_PROGRESS)
 
 
 async def current_seats(session: Session, name: str, id_: str, generation: int) -> list[Seated]:
@@ -219,7 +253,8 @@ async def current_seats(session: Session, name: str, id_: str, generation: int) 
     return seats
 
 
-async def _renewed(session: Session, name: str, id_: str, generation: int) -> list[Seated]:
+async def renew(session: Session, name: str, id_: str, generation: int) -> list[Seated]:
+    """Renew a member's leases, and return its seats."""
     session.require("write", "send_heartbeat", member_path("*", name, id_))
     seats = await current_seats(session, name, id_, generation)
     for found, member, _ in seats:  # the generation in which it joined releases no partition
@@ -238,13 +273,13 @@ async def leave_group(session: Session, request: LeaveGroupRequest) -> MemberRes
     return MemberResponse()
 
 
-async def _leave(session: Session, seats: list[Seated]) -> None:
+async def _leave(session: Session, seats: list[Seated], reason: Reason = "left") -> None:
     by_topic: Mapping[str, Seated] = {each.found.group.topic: each for each in seats}
 
     async def leave(topic: str) -> None:
         name, id_ = by_topic[topic].found.name, by_topic[topic].member.id
         with suppress(NotFound), session.change("leave_group", member_path(topic, name, id_)):
-            await session.gateway.groups.leave(topic, name, id_)
+            await session.gateway.groups.leave(topic, name, id_, reason)
 
     await _in_each(by_topic, leave)
 

@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Final
 
 from actors import limits
 from actors.core.store.view import View
 from actors.core.topic.groups import Found, groups_named
 from actors.core.topic.seats import Position
-from actors.errors import Conflict, Forbidden, InvalidInput, JobdError, NotFound
-from jobd.kafka.membership import check_group_name, current_seats, member_path
+from actors.errors import Conflict, Forbidden, JobdError, NotFound
+from jobd.kafka.membership import check_group_name, current_seats, member_path, renew
 from jobd.kafka.session import Session, code_of
 from jobd.kafka.wire.codes import Code
 from jobd.kafka.wire.groups import (
@@ -30,13 +31,15 @@ from jobd.kafka.wire.records import TopicPartitions
 _CODES: Final[dict[type[JobdError], Code]] = {
     Forbidden: Code.GROUP_AUTHORIZATION_FAILED,
     NotFound: Code.UNKNOWN_TOPIC_OR_PARTITION,
-    InvalidInput: Code.OFFSET_OUT_OF_RANGE,
     Conflict: Code.UNKNOWN_MEMBER_ID,
 }
 
 
 async def commit_offsets(session: Session, request: OffsetCommitRequest) -> OffsetCommitResponse:
     """Commit offsets, with one transaction for each topic."""
+    if request.generation >= 0 and session.principal.may("write"):
+        with suppress(JobdError):  # a commit counts as a heartbeat; each topic reports any error
+            await renew(session, request.group, request.member, request.generation)
     topics = []
     async for topic in session.each(request.topics):
         try:
@@ -63,7 +66,7 @@ async def _commit(
         seats = await current_seats(session, name, id_, generation)
         seated = next((each for each in seats if each.found.group.topic == topic.name), None)
         for number, error in errors.items():
-            if not (error or (seated and seated.may_commit(number))):
+            if seated and not error and not seated.may_commit(number):
                 errors[number] = Code.REBALANCE_IN_PROGRESS
     positions = {
         number: Position(each.offset, each.metadata or "")
@@ -81,8 +84,6 @@ async def _commit(
 def _check(wanted: CommitPartition, partitions: int) -> Code:
     if not 0 <= wanted.partition < partitions:
         return Code.UNKNOWN_TOPIC_OR_PARTITION
-    if wanted.offset < 0:
-        return Code.OFFSET_OUT_OF_RANGE
     if len((wanted.metadata or "").encode()) > limits.KAFKA_OFFSET_METADATA_BYTES:
         return Code.OFFSET_METADATA_TOO_LARGE
     return Code.NONE

@@ -7,25 +7,27 @@ M2  A member releases a partition with a heartbeat that names the generation in 
     to.
 M3  The generation since which a member has owned a partition fences its commits (`cursors.py`).
 M4  A heartbeat writes only to release partitions, or to move the lease to another node's session.
+M5  Few partitions move, unless a Kafka client asks for `range`. The assignment then depends only on
+    the members' ids, because such clients expect equal partitions of their topics to stay together.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Literal
 
 from msgspec.structs import replace
 
 from actors import limits
 from actors.core.store.txn import Txn
-from actors.core.topic.assignment import assign
+from actors.core.topic.assignment import assign, ranges
 from actors.core.topic.groups import Found
 from actors.errors import Conflict, NotFound
 from actors.model.codec import encode
 from actors.model.event import EventDraft
 from actors.model.topic import Group, Member
 
-Reason = Literal["joined", "left", "expired", "node_lost"]
+Reason = Literal["joined", "left", "expired", "node_lost", "balanced"]
 
 
 def find_member(found: Found, id_: str) -> Member:
@@ -110,15 +112,35 @@ def regranted(group: Group, partitions: Collection[int], now_ms: int) -> Group:
     return _next_generation(group, members, now_ms)
 
 
-def _rebalance(
-    found: Found, members: Sequence[Member], reason: Reason, ids: list[str], now_ms: int
-) -> tuple[Group, EventDraft]:
+def reassign(found: Found, elsewhere: Mapping[str, int], now_ms: int) -> Txn:
+    """Return the transaction that allows for the members' numbers of partitions in other topics."""
+    group, event = _rebalance(found, found.group.members, "balanced", [], now_ms, elsewhere)
+    return put(found, group, now_ms, event)
+
+
+def targets_of(
+    found: Found, members: Sequence[Member], elsewhere: Mapping[str, int]
+) -> dict[str, tuple[int, ...]]:
+    """Return the partitions that each of these members should have (M5)."""
+    if any(each.seat and each.seat.protocol == "range" for each in members):
+        return ranges(found.topic.partitions, [each.id for each in members])
     # A member keeps first what it reads already: the rest changes hands anyway.
     had = {each.id: list(dict.fromkeys([*each.reads, *each.target])) for each in members}
-    targets = assign(found.topic.partitions, had)
+    return assign(found.topic.partitions, had, elsewhere)
+
+
+def _rebalance(
+    found: Found,
+    members: Sequence[Member],
+    reason: Reason,
+    ids: list[str],
+    now_ms: int,
+    elsewhere: Mapping[str, int] | None = None,
+) -> tuple[Group, EventDraft]:
+    targets = targets_of(found, members, elsewhere or {})
+    moved = sum(len(set(targets[each.id]).difference(each.target)) for each in members)
     members = [replace(member, target=targets[member.id]) for member in members]
     group = _next_generation(found.group, members, now_ms)
-    moved = sum(len(set(target).difference(had[id_])) for id_, target in targets.items())
     told = found.event(
         "rebalanced", reason=reason, members=ids, generation=group.generation, moved=moved
     )

@@ -8,20 +8,23 @@ Rules of this file:
 S1  The client's generation is its seat's `round`, which each join raises in all its topics.
 S2  A join releases the partitions that the member has to give up, except those that the client is
     still reading. A cooperative client stops reading them once its assignment lacks them.
-S3  A partition that was granted anew while the client kept reading it is withheld for one round.
-    The client then starts again from the committed offset, so it can't undo a reset.
-S4  A member's commit is valid only for grants that its seat holds. A client without a seat may
-    commit while the group has no members. Both may move a cursor back.
+S3  A seat holds its old grant of a partition for as long as the client keeps reading. After a
+    reset, the partition is therefore withheld for one round, and read from the committed offset.
+S4  As in Kafka, a member commits for any partition in its current round. The exception is a
+    partition of which its seat holds an outdated grant, so a commit in progress can't undo a reset.
+    A client without a seat may commit while the group has no members. Both may move a cursor back.
+S5  A client that is asked to join again has the longest rebalance timeout of its group to do so.
+    Its seat records when it was asked, so every node counts from the same time.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from actors.core.store.txn import Op, Txn, at
+from actors.core.store.txn import Check, Op, Txn, at
 from actors.core.store.view import View
 from actors.core.topic import members
 from actors.core.topic.groups import Found, groups_named
@@ -29,6 +32,7 @@ from actors.errors import Conflict
 from actors.model.codec import encode
 from actors.model.topic import Cursor, Group, Member, Seat
 
+_NEVER: Final = 0  # the generation of a grant that a client assumes, but was not given
 _IN_USE_MS: Final = 24 * 3600 * 1000  # how often commits without a member note that a group is used
 
 
@@ -55,11 +59,11 @@ class Seated(NamedTuple):
     def may_commit(self, number: int) -> bool:
         """Return whether the client's commit for a partition is valid (S4)."""
         since = dict(self.seat.holds).get(number)
-        return (number, since) in self.member.owns
+        return since is None or (number, since) in self.member.owns
 
 
 class Position(NamedTuple):
-    """An offset to commit, and the client's note about it."""
+    """An offset to commit, and the client's note about it. A negative offset means none."""
 
     offset: int
     metadata: str = ""
@@ -101,10 +105,32 @@ def _told(
 ) -> Group:
     """Return the group once the member has its new lease, and a seat that holds its grants (S3)."""
     old = next(member for member in group.members if member.id == new.id)
-    holds = tuple([grant for grant in old.owns if grant[0] not in reading or grant in held])
+    grants = {number: _NEVER if number in reading else since for number, since in old.owns}
+    grants |= {number: since for number, since in held if number in reading}
+    holds = tuple(sorted(grants.items()))
     seat = replace(seat, told=old.generation, holds=holds)
     told = replace(old, node=new.node, session=new.session, timeout_ms=new.timeout_ms, seat=seat)
-    return replace(group, members=tuple([told if m is old else m for m in group.members]))
+    return _with(group, told)
+
+
+def _with(group: Group, new: Member) -> Group:
+    return replace(group, members=tuple([new if m.id == new.id else m for m in group.members]))
+
+
+def ask_to_join(found: Found, id_: str, round_: int, now_ms: int) -> Txn | None:
+    """Return the transaction that starts a client's rebalance timeout, if that is due (S5)."""
+    seated = seat_in(found, id_)
+    if not seated or seated.seat.round != round_ or not seated.seat.rejoin_ms:
+        return None
+    asked = replace(seated.member, seat=replace(seated.seat, asked_ms=now_ms))
+    return None if seated.seat.asked_ms else members.put(found, _with(found.group, asked), now_ms)
+
+
+def is_overdue(seats: Collection[Seated], now_ms: int) -> bool:
+    """Return whether the client with these seats has failed to join again in time (S5)."""
+    asked_ms = max([each.seat.asked_ms for each in seats], default=0)
+    timeouts = (m.seat.rejoin_ms for each in seats for m in each.found.group.members if m.seat)
+    return asked_ms > 0 and now_ms > asked_ms + max(timeouts)
 
 
 def commit(
@@ -114,20 +140,29 @@ def commit(
 
     A negative round means that the client has no seat. Raises Conflict if it is fenced (S4).
     """
-    group, seated = found.group, seat_in(found, id_)
-    if round_ < 0:
-        if group.members or group.kind == "jobs":
-            raise Conflict(f"the group {found.name} is in use, so only its members can commit")
-    elif not (seated and seated.seat.round == round_ and all(map(seated.may_commit, positions))):
-        raise Conflict(f"the member {id_[:64]} has lost a partition; nothing was committed")
-    checks = [found.unchanged]
+    group, checks = found.group, _fence(view, found, id_, round_, positions)
     ops: list[Op] = []
     for number, (offset, metadata) in positions.items():
         key, entry = found.cursor_key(number), found.cursor(view, number)
         cursor = entry.noun
+        new = Cursor(offset, now_ms, metadata=metadata) if offset >= 0 else Cursor(cursor.offset)
         if not cursor.updated_ms or (cursor.offset, cursor.metadata) != (offset, metadata):
             checks.append(at(key, entry.revision))
-            ops.append((key, encode(Cursor(offset, now_ms, metadata=metadata))))
+            ops.append((key, encode(new)))
     if round_ < 0 and now_ms > group.changed_ms + _IN_USE_MS:
         ops.append((found.key, encode(replace(group, changed_ms=now_ms))))
     return Txn(tuple(checks), tuple(ops), now_ms=now_ms) if ops else None
+
+
+def _fence(view: View, found: Found, id_: str, round_: int, numbers: Iterable[int]) -> list[Check]:
+    """Return the checks under which a commit is valid. Raises Conflict (S4)."""
+    if found.group.kind == "jobs" or (round_ < 0 and found.group.members):
+        raise Conflict(f"the group {found.name} is in use, so only its members can commit")
+    if round_ < 0:
+        return [found.unchanged]
+    if seated := seat_in(found, id_):
+        if seated.seat.round == round_ and all(map(seated.may_commit, numbers)):
+            return [found.unchanged]
+    elif (others := seats_of(view, found.name, id_)) and others[0].seat.round == round_:
+        return [found.unchanged, others[0].found.unchanged]
+    raise Conflict(f"the member {id_[:64]} has to join again; nothing was committed")

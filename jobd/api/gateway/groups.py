@@ -11,8 +11,15 @@ from weakref import WeakValueDictionary
 from actors import addresses
 from actors.core.consumer.consumer import trigger_of
 from actors.core.store.txn import Txn, absent, with_checks
-from actors.core.topic import cursors, members, seats
-from actors.core.topic.groups import Found, create_group, delete_group, find_group, group_at
+from actors.core.topic import balance, cursors, members, seats
+from actors.core.topic.groups import (
+    Found,
+    create_group,
+    delete_group,
+    find_group,
+    group_at,
+    groups_named,
+)
 from actors.core.topic.lag import cursors_of, describe, lags_of
 from actors.core.topic.requests import Describe, Described, Fetch, Fetched, Lag, Request
 from actors.core.topic.start import check_partition, check_start, offsets_of, questions
@@ -176,13 +183,15 @@ class Groups:
             with suppress(AskTimeout):
                 await self._host.ask(addresses.LEASES, heard, timeout_s=wait_s)
 
-    async def leave(self, topic_name: str, name: str, id_: str) -> None:
+    async def leave(
+        self, topic_name: str, name: str, id_: str, reason: members.Reason = "left"
+    ) -> None:
         """Remove a member; its partitions go to the others at once."""
 
         def decide() -> Txn:
             found = find_group(self._view, topic_name, name)
             members.find_member(found, id_)
-            return members.remove(found, [id_], "left", self._now_ms())
+            return members.remove(found, [id_], reason, self._now_ms())
 
         await self._change(topic_name, name, decide)
 
@@ -194,7 +203,16 @@ class Groups:
         def decide(found: Found) -> Txn | None:
             return cursors.commit(self._view, found, id_, generation, offsets, self._now_ms())
 
-        await self._commit(find_group(self._view, topic_name, name).topic, name, offsets, decide)
+        topic = find_group(self._view, topic_name, name).topic
+        bounds = await self._bounds(topic, offsets)
+        for number, answer in bounds.items():
+            if offsets[number] > answer.end:
+                raise InvalidInput(
+                    f"partition {number} ends at offset {answer.end}, so you can't commit "
+                    f"{offsets[number]}",
+                    remedy="commit the offset of the last processed record plus 1",
+                )
+        await self._commit(topic, name, bounds, decide)
 
     # -- Kafka's clients
 
@@ -217,18 +235,46 @@ class Groups:
 
         await self._change(topic_name, name, decide)
 
+    async def balance(self, name: str) -> None:
+        """Even out the partitions of a Kafka group over all its topics."""
+
+        async def reassign(planned: Found, elsewhere: Mapping[str, int]) -> None:
+            def decide() -> Txn | None:
+                found = group_at(self._view, planned.key)
+                return members.reassign(found, elsewhere, self._now_ms()) if found else None
+
+            await self._change(planned.group.topic, name, decide)
+
+        async with self._turns.setdefault(("*", name), asyncio.Lock()):
+            changes = []
+            for found, elsewhere in balance.plan(groups_named(self._view, name)):
+                if elsewhere is not None:
+                    changes.append((found, elsewhere))
+                await asyncio.sleep(0)
+            await asyncio.gather(*[reassign(*each) for each in changes])
+
+    async def ask_to_join(self, seated: seats.Seated) -> None:
+        """Start the time within which a Kafka client has to join again."""
+        found, member, seat = seated
+
+        def decide() -> Txn | None:
+            now = self._find_again(found.topic, found.name)
+            return seats.ask_to_join(now, member.id, seat.round, self._now_ms())
+
+        await self._change(found.group.topic, found.name, decide)
+
     async def commit_positions(
         self, topic_name: str, name: str, id_: str, round_: int, to: Mapping[int, seats.Position]
     ) -> None:
         """Commit a Kafka client's offsets. Raises Conflict when it is fenced, InvalidInput."""
-        if round_ < 0:
-            await self._ensure(topic_name, name, Start(), is_placed=False)
+        topic = find_topic(self._view, topic_name)
+        if round_ < 0 or self._view.get(keys.group(topic.id, name)) is None:
+            topic = await self._ensure(topic_name, name, Start(), is_placed=False)
 
         def decide(found: Found) -> Txn | None:
             return seats.commit(self._view, found, id_, round_, to, self._now_ms())
 
-        offsets = {number: position.offset for number, position in to.items()}
-        await self._commit(find_group(self._view, topic_name, name).topic, name, offsets, decide)
+        await self._commit(topic, name, await self._bounds(topic, to), decide)
 
     # -- what they share
 
@@ -251,18 +297,10 @@ class Groups:
         self,
         topic: Topic,
         name: str,
-        offsets: Mapping[int, int],
+        bounds: Mapping[int, Fetched],
         commit: Callable[[Found], Txn | None],
     ) -> None:
-        """Check that offsets are within their partitions, and write the commit."""
-        bounds = await self._bounds(topic, offsets)
-        for number, answer in bounds.items():
-            if offsets[number] > answer.end:
-                raise InvalidInput(
-                    f"partition {number} ends at offset {answer.end}, so you can't commit "
-                    f"{offsets[number]}",
-                    remedy="commit the offset of the last processed record plus 1",
-                )
+        """Write a commit for the partitions with these bounds."""
         starts = {number: answer.start for number, answer in bounds.items()}
 
         def expired() -> Txn | None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from contextlib import ExitStack
 
 import pytest
@@ -10,29 +11,33 @@ from jobd.kafka.wire import groups
 from jobd.kafka.wire.codec import Reader, encode
 from jobd.kafka.wire.codes import Code
 from jobd.kafka.wire.records import TopicPartitions
+from tests.integration.node_process import until
 
 
 class Member:
     """A consumer that takes each step when the test says so."""
 
-    def __init__(self, wire, group, topics, instance=None):
-        self._wire, self._topics, self._instance = wire, topics, instance
+    def __init__(
+        self, wire, group, topics, instance=None, strategy="any", rejoin_ms=0, lease_ms=300_000
+    ):
+        self._wire, self.topics, self._instance = wire, topics, instance
+        self._strategy, self._rejoin_ms, self._lease_ms = strategy, rejoin_ms, lease_ms
         self._who = {"group": group, "member": "", "generation": -1}
         self.reads = {}
 
     def join(self, *, cooperative=False):
         """Join and sync. A cooperative member keeps reading meanwhile. Return its partitions."""
         owned = [TopicPartitions(name=name, partitions=each) for name, each in self.reads.items()]
-        wish = groups.Subscription(version=1, topics=self._topics, owned=owned * cooperative)
+        wish = groups.Subscription(version=1, topics=self.topics, owned=owned * cooperative)
         joined = self._wire.call(
             groups.JoinGroupRequest(
                 group=self._who["group"],
                 member=self._who["member"],
                 instance=self._instance,
-                session_timeout_ms=300_000,
-                rebalance_timeout_ms=0,
+                session_timeout_ms=self._lease_ms,
+                rebalance_timeout_ms=self._rejoin_ms,
                 protocol_type="consumer",
-                protocols=[groups.GroupProtocol(name="any", subscription=encode(wish, 1))],
+                protocols=[groups.GroupProtocol(name=self._strategy, subscription=encode(wish, 1))],
             )
         )
         self._who |= {"member": joined.member, "generation": joined.generation}
@@ -46,6 +51,14 @@ class Member:
 
     def heartbeat(self):
         return self._wire.call(groups.HeartbeatRequest(**self._who)).error
+
+    def leave(self):
+        who = self._who
+        self._wire.call(groups.LeaveGroupRequest(group=who["group"], member=who["member"]))
+
+    def committed(self):
+        found = self._wire.call(groups.OffsetFetchRequest(group=self._who["group"], topics=None))
+        return {(t.name, p.partition): p.offset for t in found.topics for p in t.partitions}
 
     def commit(self, topic, partition, offset):
         offsets = [groups.CommitPartition(partition=partition, offset=offset, metadata=None)]
@@ -66,6 +79,17 @@ def offsets(broker, topic):
     return [each["offset"] for each in broker.group(topic, topic)["partitions"]]
 
 
+def settled(*members):
+    """Let members join until none is asked to, and return the partitions of each."""
+    for _ in range(10):
+        asked = [each for each in members if each.heartbeat()]
+        if not asked:
+            return [each.reads for each in members]
+        for each in asked:
+            each.join()
+    raise AssertionError("the group keeps rebalancing")
+
+
 @pytest.mark.parametrize("cooperative", [False, True])
 def test_a_partition_moves_only_after_its_reader_has_let_go(broker, topic, member, cooperative):
     old, new = member(), member()
@@ -80,7 +104,6 @@ def test_a_partition_moves_only_after_its_reader_has_let_go(broker, topic, membe
     assert old.join(cooperative=cooperative) == {topic: [0]}
     assert new.heartbeat() == Code.REBALANCE_IN_PROGRESS
     assert new.join() == {topic: [1]}
-    assert old.commit(topic, 1, 2) == Code.REBALANCE_IN_PROGRESS
     assert (old.heartbeat(), new.heartbeat(), offsets(broker, topic)) == (0, 0, [0, 1])
 
 
@@ -113,7 +136,6 @@ def test_only_the_current_member_commits_while_a_group_is_in_use(broker, topic, 
     broker.put(topic, 0, "a")
     assert before.commit(topic, 0, 1) == Code.ILLEGAL_GENERATION
     assert outsider.commit(topic, 0, 1) == Code.UNKNOWN_MEMBER_ID
-    assert after.commit(topic, 0, 2) == Code.OFFSET_OUT_OF_RANGE
     assert offsets(broker, topic) == [0, 0]
 
 
@@ -125,3 +147,100 @@ def test_jobds_own_consumers_share_the_group(broker, topic, member):
     assert (joined["partitions"], reader.join()) == ([], {topic: [0]})
     told = broker.node.call("POST", f"{path}/heartbeat", {"generation": joined["generation"]})
     assert [each["partition"] for each in told["partitions"]] == [1]
+
+
+def test_a_subscription_needs_only_the_fields_of_version_0(broker, topic):
+    def join(data):
+        request = groups.JoinGroupRequest(
+            group=topic,
+            member="",
+            session_timeout_ms=600_000,
+            protocol_type="consumer",
+            protocols=[groups.GroupProtocol(name="range", subscription=data)],
+        )
+        with broker.connect() as wire:
+            return wire.call(request, 1).error
+
+    assert join(encode(groups.Subscription(version=1, topics=[topic]), 0)) == Code.NONE
+    assert join(b"{}") == Code.INVALID_REQUEST
+    until(lambda: "its subscription is unreadable" in broker.node.log())
+
+
+def test_a_member_commits_for_any_partition(broker, topic, member):
+    first, second, other = member(), member(), broker.new_topic()
+    assert settled(first, second) == [{topic: [0]}, {topic: [1]}]
+    broker.put(topic, 1, "a", "b")
+    assert first.commit(topic, 1, 1) == first.commit(other, 0, 0) == Code.NONE
+    assert first.committed() == {(topic, 1): 1, (other, 0): 0}
+    second.leave()
+    assert first.commit(topic, 1, 2) == Code.NONE, "it hasn't yet heard that it owns the partition"
+    assert second.commit(other, 0, 0) == Code.UNKNOWN_MEMBER_ID
+
+
+def test_a_commit_may_lie_outside_the_partition(broker, topic, member):
+    tool = member()
+    broker.put(topic, 0, "a")
+    assert (tool.commit(topic, 0, 2**63 - 1), tool.committed()) == (0, {(topic, 0): 2**63 - 1})
+    assert broker.group(topic, topic)["lag_records"] == 0
+    assert (tool.commit(topic, 0, -1), tool.committed()) == (0, {})
+
+
+def test_a_reset_fences_a_partition_that_is_being_handed_over(broker, topic, member):
+    old, new = member(), member()
+    old.join()
+    new.join()
+    broker.put(topic, 1, "a")
+    broker.node.call("PUT", f"/streams/{topic}/groups/{topic}", {"start_from": {"1": 0}})
+    old.join(cooperative=True)
+    assert old.commit(topic, 1, 1) == old.heartbeat() == Code.REBALANCE_IN_PROGRESS
+
+
+def test_a_member_that_does_not_join_again_in_time_loses_all_its_topics(broker, topic, member):
+    other = broker.new_topic()
+    hung, new = member(other, rejoin_ms=50), member()
+    hung.join()
+    new.join()
+    assert hung.heartbeat() == Code.REBALANCE_IN_PROGRESS
+    until(lambda: hung.heartbeat() == Code.UNKNOWN_MEMBER_ID)
+    assert new.join() == {topic: [0, 1]}
+    assert not broker.group(other, topic)["members"]
+
+
+def test_the_longest_rebalance_timeout_of_a_group_applies(member):
+    patient, hasty = member(rejoin_ms=300_000), member(rejoin_ms=1)
+    patient.join()
+    hasty.join()
+    patient.join()
+    assert {hasty.heartbeat() for _ in range(50)} == {Code.REBALANCE_IN_PROGRESS}
+
+
+@pytest.mark.parametrize("strategy", ["roundrobin", "cooperative-sticky"])
+def test_partitions_are_balanced_over_all_topics(broker, member, strategy):
+    topics = [broker.new_topic() for _ in range(6)]
+    readers = [member(strategy=strategy) for _ in range(3)]
+    for count, reader in enumerate(readers, 1):
+        reader.topics = topics
+        before = settled(*readers[:count])
+        assert [len(each) for each in before] == [6 // count] * count
+    readers.pop().leave()
+    for had, has in zip(before, settled(*readers), strict=False):
+        assert len(has) == 3 and had.keys() < has.keys()
+
+
+def test_range_keeps_equal_partitions_together(broker, member):
+    a, b = broker.new_topic(partitions=4), broker.new_topic(partitions=4)
+    readers = [member(strategy="range") for _ in range(3)]
+    for reader, topics in zip(readers * 2, [[a], [a, b], [a, b], [a, b]], strict=False):
+        reader.topics = topics
+        reader.join()
+    shares = sorted((each[a], each[b]) for each in settled(*readers))
+    assert shares == [([0, 1], [0, 1]), ([2], [2]), ([3], [3])]
+
+
+@pytest.mark.slow
+def test_a_commit_counts_as_a_heartbeat(topic, member):
+    reader = member(lease_ms=4_000)
+    reader.join()
+    for _ in range(25):
+        time.sleep(0.2)
+        assert reader.commit(topic, 0, 0) == Code.NONE

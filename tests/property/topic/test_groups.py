@@ -249,7 +249,7 @@ def checks_nothing(real: Any) -> Any:
 
 
 def forgets_who_had_what(real: Any) -> Any:
-    return lambda partitions, had: real(partitions, dict.fromkeys(had, ()))
+    return lambda partitions, had, loads: real(partitions, dict.fromkeys(had, ()), loads)
 
 
 @pytest.mark.parametrize(
@@ -273,8 +273,8 @@ def test_a_planted_bug_is_caught(
 def test_few_partitions_move_when_several_members_come_or_go(
     partitions: int, before: int, after: int
 ) -> None:
-    had = assign(partitions, {str(i): () for i in range(before)})
-    has = assign(partitions, {str(i): had.get(str(i), ()) for i in range(after)})
+    had = assign(partitions, {str(i): () for i in range(before)}, {})
+    has = assign(partitions, {str(i): had.get(str(i), ()) for i in range(after)}, {})
     lost = {id_: set(had[id_]) - set(has[id_]) for id_ in had if id_ in has}
     gained = {id_: set(has[id_]) - set(had[id_]) for id_ in had if id_ in has}
     assert not any((gained if after > before else lost).values()), "none moves among who stays"
