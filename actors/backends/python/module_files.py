@@ -2,6 +2,7 @@
 
 `multiprocessing` and joblib pass `sys.path` to their workers, which import a function by the name
 of its module. A job that can't write these files, because it has another `user`, runs without them.
+The folders of a stub are a large part of a short job's cost, so they wait until they may be needed.
 """
 
 from __future__ import annotations
@@ -13,13 +14,26 @@ import sys
 import types
 from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from typing import Final
 
 _SCRIPT: Final = "_jobd_script"
+_SPAWNER: Final = "_posixsubprocess"  # `subprocess`, `multiprocessing` and joblib import it
 _STUB: Final = (
     "__import__('actors.backends.python.job_module', fromlist=['JobModule'])"
     ".JobModule(%r, %r).import_in_worker(__name__, %r)\n"
 )
+
+
+class _BeforeSpawning:
+    """An entry of `sys.meta_path` that finds nothing, but acts before a job can spawn workers."""
+
+    def __init__(self, action: Callable[[], None]) -> None:
+        self._action = action
+
+    def find_spec(self, fullname: str, path: object = None, target: object = None) -> None:
+        if fullname == _SPAWNER:
+            self._action()
 
 
 class ModuleFiles:
@@ -45,7 +59,13 @@ class ModuleFiles:
     def offer_module(self, module: types.ModuleType, path: str, source: str | None) -> None:
         """Let workers import a module as the job does, which is up to its first submission."""
         name = module.__name__.replace(".", "/") + "/__init__" * ("__path__" in module.__dict__)
-        self._write(self._attempt, f"modules/{name}.py", _STUB % (path, source, module.__file__))
+        stub = _STUB % (path, source, module.__file__)
+        write = partial(self._write, self._attempt, f"modules/{name}.py", stub)
+        has_source = (os.unlink, module.__file__) in self._made  # or this process needs the folders
+        if has_source and _SPAWNER not in sys.modules:
+            sys.meta_path.insert(0, _BeforeSpawning(write))
+        else:
+            write()
         sys.path.insert(0, self._folder)
 
     def offer_version(self, name: str, version: str) -> None:

@@ -127,6 +127,18 @@ def test_a_function_can_spawn_workers(node, tmp_path, module, method, has_cwd):
     assert list(tmp_path.iterdir()) == []
 
 
+@pytest.mark.parametrize(("first", "is_early"), [("os", False), ("subprocess", True)])
+def test_the_stub_for_workers_is_written_once_a_job_can_spawn_them(node, first, is_early):
+    code = f"""
+        import {first}, os, sys
+        def run():
+            before = os.path.exists(sys.path[0])
+            import subprocess
+            return before, os.listdir(sys.path[0])
+    """
+    assert _output(node, code, module="tasks.py") == [is_early, ["tasks.py"]]
+
+
 @pytest.mark.parametrize("code", ["{}", "def run(): {}"])
 def test_a_module_can_read_its_own_file(node, code):
     code = code.format("print(open(__file__).read())")
