@@ -10,14 +10,20 @@ import os
 import socket
 import sys
 from functools import partial
-from typing import Any, NoReturn
+from typing import Any, Final, NoReturn
 
 from actors.backends.fork_server.server import Run, serve
-from actors.backends.python import hold_environment, preloading
+from actors.backends.python import hold_environment
 from actors.backends.python.job_module import JobModule
 from actors.backends.python.preloading import needs_new_interpreter, renew
 from actors.backends.python.running import run
 from actors.core.python.preload import NONE, PRELOAD, trusted_packages
+
+# The modules that each attempt with a feature would otherwise load. Sockets use the codec.
+_IMPORTS: Final = {
+    "durable": "import actors.backends.python.durable, jobd.functions.durable, encodings.idna",
+    "convert": "import actors.backends.python.converting",
+}
 
 
 def _load(what: Any, preload: bool) -> Run:
@@ -27,9 +33,7 @@ def _load(what: Any, preload: bool) -> Run:
         return partial(_run_anew, what)
     module = JobModule(what["module"], what["code"])
     if preload:
-        module.preload(trusted)
-        if what.get("durable"):  # or each of its many attempts would load the client library
-            preloading.preload("import jobd.functions.durable", trusted)
+        module.preload(trusted, "\n".join(line for key, line in _IMPORTS.items() if what.get(key)))
 
     def run_forked(call: Any) -> NoReturn:
         if "preload" not in what and os.environ.get(PRELOAD) == NONE:

@@ -51,18 +51,19 @@ class JobModule:
         self._directory = ""
         self._root = ""  # the folder of its package, with a slash, unless that is the directory
 
-    def preload(self, trusted: Collection[str]) -> None:
+    def preload(self, trusted: Collection[str], own_imports: str) -> None:
         """Compile the module, and import the libraries that attempts can share.
 
+        `own_imports` are the import statements for the parts of JobD that each attempt needs.
         Errors in the source are left for each attempt to run into and report.
         """
-        if self._source is None:
-            return
-        try:
-            self._code = compile(self._source, self.path, "exec", dont_inherit=True)
-        except (SyntaxError, ValueError):
-            return
-        preload(self._source, trusted)
+        if self._source is not None:
+            try:
+                self._code = compile(self._source, self.path, "exec", dont_inherit=True)
+            except (SyntaxError, ValueError):
+                return
+            preload(self._source, trusted)
+        preload(own_imports, trusted)
         self._shared = len(sys.modules)
 
     def run_as_script(self) -> None:

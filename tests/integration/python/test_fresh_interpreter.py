@@ -139,6 +139,12 @@ def test_the_stub_for_workers_is_written_once_a_job_can_spawn_them(node, first, 
     assert _output(node, code, module="tasks.py") == [is_early, ["tasks.py"]]
 
 
+@pytest.mark.parametrize("convert", [False, True])
+def test_the_server_imports_msgspec_only_for_jobs_that_convert(node, convert):
+    code = "import os\ndef run(): return 'msgspec' in open(f'/proc/{os.getppid()}/maps').read()"
+    assert _output(node, code, convert=convert) is convert
+
+
 @pytest.mark.parametrize("code", ["{}", "def run(): {}"])
 def test_a_module_can_read_its_own_file(node, code):
     code = code.format("print(open(__file__).read())")
