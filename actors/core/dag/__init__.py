@@ -2,8 +2,7 @@
 
 `graph` finds the dependencies of each step, and `advance` reacts to steps that have finished.
 `trigger` and `rerun` start a run, `stop` cancels a run, and `gate` approves or rejects a step. Each
-file states its rules. `docs/internals/pipelines.md` collects them, together with the properties
-that the model checker proves.
+file states its rules. `docs/internals/pipelines.md` describes the records.
 """
 
 from actors.core.dag.advance import advance

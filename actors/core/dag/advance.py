@@ -21,10 +21,11 @@ I2  No step starts before its dependencies have finished.
 I3  Each step has the outcome that the oracle predicts.
 I4  A terminal record never changes.
 I5  After a stop, only the steps of `finally` start.
-I6  When a run has finished, so have all of its steps and jobs.
+I6  When a run has finished, so have all of its steps and jobs. The same holds for a map.
 I7  A run finishes if its jobs do.
-I8  At most `max` runs that share a concurrency limit are active.
+I8  At most `max` runs that share a concurrency limit are active, and every unit is released.
 I9  No transaction exceeds its bounds.
+I10 A step that consumes an output gets all of it, including the last items of a map.
 """
 
 from __future__ import annotations

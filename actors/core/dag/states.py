@@ -4,8 +4,6 @@ Rules of this file:
 S1  A record changes state only through `move_run` or `move_step`, which assert that the table has
     the transition.
 S2  No transition leaves a terminal state.
-
-`docs/internals/pipelines.md` shows these tables.
 """
 
 from __future__ import annotations
