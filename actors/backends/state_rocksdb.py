@@ -3,6 +3,9 @@
 A row maps `k<key>` to its revision, checksum and value. The key `m` holds the watermark. Each batch
 is one unsynced `WriteBatch`: after a power loss, RocksDB has a prefix of the batches and the log
 has the rest.
+
+RocksDB recovers its WAL only up to the first damaged record. If that discards flushed data, the
+state is older than the log's oldest record, and the node reports an error instead of serving it.
 """
 
 from __future__ import annotations

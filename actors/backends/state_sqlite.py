@@ -141,6 +141,7 @@ class SqliteStateStore(image.Engine):
     def flush(self) -> None:
         """Return when everything written survives a power loss: the WAL is synced and applied."""
         with _errors(self._path):
+            # TRUNCATE leaves no old frames that a flipped bit could bring back.
             busy, _, _ = self._connection.execute("PRAGMA wal_checkpoint(TRUNCATE)").fetchone()
         if busy:
             raise StorageFailed(f"{self._path}: another process blocks the checkpoint")
