@@ -175,6 +175,9 @@ DETAIL_BYTES: Final = 512
 ATTEMPT_SUMMARIES: Final = 8
 # How often a job is requeued after losing its node. A further loss counts as a failure.
 REQUEUES: Final = 3
+# How often in a row a job is handed over again after its pool has lost it before its start. A
+# further loss counts as the loss of a node.
+UNSTARTED_REQUEUES: Final = 7
 # How long a finished job or run is recent. After that, it stays in the store only within
 # KEPT_BYTES.
 TERMINAL_KEEP_S: Final = 3600

@@ -6,15 +6,19 @@ import asyncio
 import os
 import resource
 import sys
+import tempfile
+from pathlib import Path
 
 from actors.backends.ray_gateway import ROOT
 from actors.backends.ray_gateway.gateway import Gateway
 from actors.backends.ray_gateway.ray_cluster import RayCluster
+from actors.backends.ray_gateway.start_permits import StartPermits
 from actors.limits import RAY_SILENT_S
 
 
 async def _serve(cluster: RayCluster, port: int) -> None:
-    gateway = Gateway(cluster, ROOT)
+    permits = StartPermits(Path(tempfile.gettempdir(), f"jobd.waiting.{port}"))
+    gateway = Gateway(cluster, ROOT, permits)
     try:
         # The workers and the JobD nodes reach the head at different addresses.
         server = await asyncio.start_server(

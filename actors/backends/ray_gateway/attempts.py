@@ -10,7 +10,8 @@ from weakref import WeakValueDictionary
 
 from actors.backends.ray_gateway.cluster import Cluster, Resources, demand_of, why_waiting
 from actors.backends.ray_gateway.record import Archive, Record
-from actors.backends.ray_gateway.wire import Launch
+from actors.backends.ray_gateway.start_permits import StartPermits
+from actors.backends.ray_gateway.wire import Channel, Launch
 from actors.limits import POOL_SLOTS, RAY_SILENT_S
 
 _TASKS: Final = 3  # for one attempt, if Ray loses them before they have claimed it
@@ -24,15 +25,19 @@ _UNKNOWN: Final = (
     "the Ray pool doesn't know the attempt: "
     "its gateway has ended, or the attempt's node failed before handing it over"
 )
+_NOT_STARTED: Final = {"reason": "lost", "obstacle": "not_started"}
 
 
 class Attempts:
     """`changed` is called for each record that has something new for the holder."""
 
-    def __init__(self, cluster: Cluster, changed: Callable[[Record], None]) -> None:
+    def __init__(
+        self, cluster: Cluster, permits: StartPermits, changed: Callable[[Record], None]
+    ) -> None:
         self.records: dict[str, Record] = {}
         self.archives: WeakValueDictionary[str, Archive] = WeakValueDictionary()  # by digest
         self._cluster = cluster
+        self._permits = permits
         self._changed = changed
         self._settled_at = time.monotonic() + _SETTLE_S
         self._queued: dict[str, tuple[Record, Resources]] = {}  # in Ray, and not yet claimed
@@ -48,6 +53,7 @@ class Attempts:
             return record
         self.records[key] = record
         record.launch, record.input = launch, given
+        record.has_permit = launch is not None and self._permits.issue(key)
         if launch is not None and launch["files"]:
             record.archive = self.archives.setdefault(launch["files"], Archive())
         record.life = asyncio.create_task(
@@ -57,9 +63,23 @@ class Attempts:
         record.life.add_done_callback(self._lives.discard)
         return record
 
+    def claim(self, record: Record, keeper: Channel) -> tuple[Launch, bytes] | None:
+        """Return an attempt's launch and input, unless it has been claimed or given up."""
+        if record.has_permit and not self._take_permit(record):
+            record.abandon(**_NOT_STARTED, detail="its temporary file on the Ray head was removed")
+        return record.claim(keeper)
+
+    def _take_permit(self, record: Record) -> bool:
+        record.has_permit = False
+        return self._permits.take(record.key)
+
     def forget(self, key: str) -> None:
         """Remove an attempt, and kill it if it still runs."""
-        if (record := self.records.pop(key, None)) is not None and record.end is None:
+        if (record := self.records.pop(key, None)) is None:
+            return
+        if record.has_permit:
+            self._take_permit(record)
+        if record.end is None:
             record.abandon(reason="killed")
 
     def _changed_if_kept(self, record: Record) -> None:
@@ -67,6 +87,9 @@ class Attempts:
             self._changed(record)
 
     async def _lose(self, record: Record) -> None:
+        if self._permits.take(record.key):
+            record.finish(**_NOT_STARTED, detail="its gateway ended while it was waiting")
+            return
         await asyncio.sleep(self._settled_at - time.monotonic())
         record.finish(reason="lost", detail=_UNKNOWN)
 
@@ -83,7 +106,8 @@ class Attempts:
         finally:
             self._queued.pop(record.key, None)
         if record.end is None:
-            record.abandon(**end)
+            is_unstarted = not record.may_run and end["reason"] != "spawn"
+            record.abandon(**(end | _NOT_STARTED if is_unstarted else end))
 
     async def _files_error(self, record: Record) -> str:
         """Wait for an attempt's files, so that its task won't hold a GPU while they travel."""

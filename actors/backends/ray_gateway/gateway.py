@@ -21,6 +21,7 @@ from actors.backends.ray_gateway.attempts import Attempts
 from actors.backends.ray_gateway.cluster import Cluster
 from actors.backends.ray_gateway.record import Record
 from actors.backends.ray_gateway.reporter import Reporter
+from actors.backends.ray_gateway.start_permits import StartPermits
 from actors.backends.ray_gateway.storage import Blob
 from actors.backends.ray_gateway.wire import (
     PROTOCOL,
@@ -41,8 +42,8 @@ _LOOK_S: Final = 30.0  # between two lists of its attempts, and two checks wheth
 class Gateway:
     """`identity` is the folder with its certificate, its key and the digest of its password."""
 
-    def __init__(self, cluster: Cluster, identity: Path) -> None:
-        self.attempts = Attempts(cluster, self._changed)
+    def __init__(self, cluster: Cluster, identity: Path, permits: StartPermits) -> None:
+        self.attempts = Attempts(cluster, permits, self._changed)
         self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         self.tls.minimum_version = ssl.TLSVersion.TLSv1_3
         self.tls.num_tickets = 0
@@ -182,7 +183,9 @@ class Gateway:
     # -- keepers
 
     async def _serve_keeper(self, channel: Channel, record: Record, ticket: str) -> None:
-        if not hmac.compare_digest(ticket, record.ticket) or not (claimed := record.claim(channel)):
+        if not hmac.compare_digest(ticket, record.ticket):
+            return
+        if (claimed := self.attempts.claim(record, channel)) is None:
             return
         launch, given = claimed
         channel.post("launch", given, launch=launch)

@@ -32,6 +32,7 @@ class Record:
         self.key = key
         self.ticket = secrets.token_hex(16)  # with which its task claims it
         self.launch: Launch | None = None  # until it is claimed
+        self.has_permit = False  # a file on the head says that it hasn't been claimed
         self.input = b""
         self.archive: Archive | None = None
         self.waits_for = ""
@@ -45,6 +46,11 @@ class Record:
         self.output_bytes = 0
         self.life: asyncio.Task[None] | None = None  # waits for its Ray task
         self._changed = changed
+
+    @property
+    def may_run(self) -> bool:
+        """Whether a keeper has all that it needs to start the job."""
+        return self.keeper is not None and not self.is_receiving_files
 
     def wait_for(self, text: str) -> None:
         """Note what it waits for."""
@@ -92,10 +98,10 @@ class Record:
 
     def kill(self, reason: str, grace_s: float) -> None:
         """End it with a grace period, or at once if nothing of it runs yet."""
-        if self.keeper is None or self.is_receiving_files:
-            self.abandon(reason="killed", kill_reason=reason)
-        else:
+        if self.keeper is not None and self.may_run:
             self.keeper.post("kill", reason=reason, grace_s=grace_s)
+        else:
+            self.abandon(reason="killed", kill_reason=reason)
 
     def abandon(self, **end: object) -> None:
         """End it without a word from its keeper, which kills the job when its connection ends."""

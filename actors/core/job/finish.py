@@ -13,10 +13,13 @@ F5  An attempt in a pool is its holder's. Its end checks `at(pool/<name>)`, so a
 F6  A server's job is never requeued, because nobody may be asking for the server any more.
 F7  A durable function that waits for a call is suspended instead (`calls.py`), unless it must stop.
     If a signal kills its process, its job continues as after the loss of its node.
+F8  An attempt that its pool lost before its start counts neither as a failure nor as a requeue. The
+    job's summaries bound the number of such attempts in a row.
 """
 
 from __future__ import annotations
 
+from itertools import takewhile
 from typing import Any, Final
 
 import msgspec
@@ -36,6 +39,7 @@ from actors.core.records.content import Change, combined
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.txn import Check, Op, Txn, at
 from actors.core.store.view import View
+from actors.core.supervisor.supervisor_protocol import NOT_STARTED
 from actors.model import keys
 from actors.model.call import SUSPENDED
 from actors.model.event import EventDraft
@@ -47,6 +51,7 @@ _OUTCOMES = frozenset(row.target for row in ATTEMPT if row.source == "running")
 # How the reasons begin with which a node asks for the stop of a server. The detail follows.
 SERVER_IDLE: Final = "idle: "
 SERVER_NOT_READY: Final = "start_timeout: "
+_UNSTARTED_PAUSE_MS: Final = 1000  # it doubles, because a machine may reject work for a while
 
 
 class Ending(msgspec.Struct, frozen=True):
@@ -161,6 +166,17 @@ def after_attempt(work: Work, summary: Summary, *, now_ms: int, rand: float) -> 
         return move(record, "cancel", "cancelled", now_ms=now_ms, **why)
     if summary.outcome == "preempted":
         return move(record, "requeue", "pending", now_ms=now_ms, eligible_ms=now_ms, **why)
+    if is_lost and summary.reason == NOT_STARTED:
+        earlier = len(list(takewhile(lambda each: each.reason == NOT_STARTED, record.last[::-1])))
+        if earlier >= limits.UNSTARTED_REQUEUES:
+            why["detail"] += (
+                f"; it still hasn't started after {limits.UNSTARTED_REQUEUES} requeues "
+                "(UNSTARTED_REQUEUES), so check the pool's machines"
+            )
+        elif spec.server is None:
+            due_ms = now_ms + _UNSTARTED_PAUSE_MS * 2**earlier
+            return move(record, "retry", "scheduled", now_ms=now_ms, due_ms=due_ms, **why)
+        why["reason"] = LOST.reason
     if is_lost and spec.node_lost.then == "requeue":
         if record.requeues < limits.REQUEUES or spec.batch is not None:
             why |= {"requeues": record.requeues + 1, "eligible_ms": now_ms}
@@ -169,7 +185,7 @@ def after_attempt(work: Work, summary: Summary, *, now_ms: int, rand: float) -> 
             f"; after {limits.REQUEUES} requeues (REQUEUES), only `retry` starts the job again"
         )
     fails = record.fails + 1
-    if retry.may_retry(spec.retry, fails, summary.reason, summary.exit_code):
+    if retry.may_retry(spec.retry, fails, why["reason"], summary.exit_code):
         if work.stopping:
             return stopped(work, now_ms=now_ms, fails=fails, last=last)
         waited = summary.started_ms - record.last[-1].ended_ms if record.last else 0

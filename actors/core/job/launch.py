@@ -21,6 +21,7 @@ from actors.core.spec.job_types.job_type import LaunchContext
 from actors.core.spec.output import read_output
 from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import (
+    NOT_STARTED,
     NOT_STARTED_IN_TIME,
     ExitRecord,
     InPool,
@@ -268,7 +269,8 @@ def ending(exit_: ExitRecord, spec: JobSpec, filed: FiledOutput | None) -> Endin
         ran_ms=max(exit_.ended_ms - exit_.started_ms, 0) if spec.placement.pool else None,
     )
     if exit_.reason == "lost":
-        return replace(LOST, detail=exit_.detail)
+        reason = NOT_STARTED if exit_.obstacle == NOT_STARTED else LOST.reason
+        return replace(LOST, reason=reason, detail=exit_.detail)
     if exit_.kill_reason == NOT_STARTED_IN_TIME and spec.placement.pool is not None:
         detail = f"it did not start in pool {spec.placement.pool} in time"
         detail += f": {exit_.detail}" if exit_.detail not in ("", "killed") else ""

@@ -61,6 +61,7 @@ HeldState = Literal["registered", "running", "exited"]
 ExitReason = Literal["exit", "signal", "timeout", "idle_timeout", "oom", "killed", "spawn", "lost"]
 PoolProblem = Literal["", "unreachable", "credential", "fenced", "unusable"]
 NOT_STARTED_IN_TIME: Final = "schedule_timeout"  # the reason of the kill at `start_within_ms`
+NOT_STARTED: Final = "not_started"  # the obstacle of a lost attempt that is known not to have run
 
 
 class SecretValues(msgspec.Struct, frozen=True, array_like=True):

@@ -12,6 +12,7 @@ import os
 import sys
 
 from actors.backends.ray_gateway import ROOT, attempts, gateway, storage
+from actors.backends.ray_gateway.start_permits import StartPermits
 from actors.backends.ray_gateway.worker.task import Keeper
 
 
@@ -24,6 +25,8 @@ class Threads:
     async def run(self, key, ticket, demand):
         if "GPU" in demand:
             await asyncio.Event().wait()
+        if demand["CPU"] == 13:
+            return {"reason": "lost", "detail": "its Ray node was lost"}
         keeper = self.idle.pop() if self.idle else Keeper()
         detail = await asyncio.to_thread(keeper.run, "127.0.0.1", self.port, key, ticket)
         self.idle += [keeper] * (not keeper.has_ended)
@@ -37,7 +40,7 @@ async def main():
     attempts._SETTLE_S = storage.RAY_GATEWAY_FREE_BYTES = 0
     vars(gateway).update(json.loads(sys.argv[1]))
     cluster = Threads()
-    serving = gateway.Gateway(cluster, ROOT)
+    serving = gateway.Gateway(cluster, ROOT, StartPermits(ROOT.parent / "permits"))
     server = await asyncio.start_server(serving.serve, "127.0.0.1", 0, ssl=serving.tls)
     cluster.port = server.sockets[0].getsockname()[1]
     os.write(1, b"%d\n" % cluster.port)

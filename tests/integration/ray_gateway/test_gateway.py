@@ -23,7 +23,14 @@ from actors.backends.ray_gateway.wire import Channel, pinning
 from actors.core.files.listing import FileEntry
 from actors.core.files.work_port import ARCHIVE, ENTRIES
 from actors.core.python import groups
-from actors.core.supervisor.supervisor_protocol import InPool, Launch, Python, SecretValues, Work
+from actors.core.supervisor.supervisor_protocol import (
+    NOT_STARTED,
+    InPool,
+    Launch,
+    Python,
+    SecretValues,
+    Work,
+)
 from tests.integration.node_process import until
 from tests.integration.ray_gateway.conftest import Gateway, shell
 from tests.integration.supervisor.node import is_alive, wait_gone
@@ -212,7 +219,13 @@ def test_a_new_holder_gets_the_whole_attempt_and_fences_the_old_one(gateway, tmp
 
 @pytest.mark.parametrize("fields", [{"may_start": False}, {"instance": "an earlier gateway"}])
 def test_an_unknown_attempt_that_may_have_run_is_lost(holder, fields):
-    assert holder.end_of(holder.attach(shell("true"), **fields)).reason == "lost"
+    end = holder.end_of(holder.attach(shell("true"), **fields))
+    assert (end.reason, end.obstacle) == ("lost", "")
+
+
+def test_an_attempt_whose_tasks_never_claim_it_has_not_started(holder):
+    end = holder.end_of(holder.attach(shell("true", cpu_milli=13_000)))  # such tasks are lost
+    assert (end.reason, end.obstacle) == ("lost", NOT_STARTED)
 
 
 def test_a_waiting_attempt_keeps_the_reason_of_its_kill(holder):
@@ -240,6 +253,7 @@ def test_the_task_ends_the_job_of_a_dead_keeper(holder):
     daemon = int(holder.line_of(key))
     holder.pool.signal(key, signal.SIGUSR1)
     assert holder.end_of(key)[:2] == ("lost", "its keeper process on the Ray worker died")
+    assert holder.end_of(key).obstacle == ""
     assert not is_alive(daemon)
 
 
@@ -285,14 +299,20 @@ def test_malformed_connections_disturb_nobody(gateway, holder):
 
 
 @pytest.mark.slow
-def test_jobs_end_with_their_gateway(tmp_path):
+def test_jobs_end_with_their_gateway_and_its_successor_knows_which_never_ran(tmp_path):
     gateway = Gateway(tmp_path)
     try:
         holder = gateway.hold()
-        daemon = int(holder.line_of(holder.attach(shell(f"{DAEMON} wait"))))
+        waiting = holder.attach(shell("true", pool=InPool(gpus=1)))
+        daemon = int(holder.line_of(running := holder.attach(shell(f"{DAEMON} wait"))))
         gateway.process.kill()
         wait_gone(daemon)
         assert until(lambda: holder.problems)[0][0] == "unreachable"
+        gateway.end()
+        holder = (gateway := Gateway(tmp_path)).hold()
+        for key, obstacle in ((waiting, NOT_STARTED), (running, "")):
+            end = holder.end_of(holder.attach(shell("true"), key, may_start=False))
+            assert (end.reason, end.obstacle) == ("lost", obstacle)
     finally:
         gateway.end()
 

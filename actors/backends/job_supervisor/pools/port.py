@@ -39,6 +39,9 @@ class End(NamedTuple):
 
     `reason` is `killed` only if a `kill` reached the attempt before it ended by itself. A pool that
     keeps the reason of that kill returns it, because another supervisor may have sent it.
+
+    A `lost` attempt has the obstacle `not_started` only if its job has never run and never will.
+    Even a job that isn't idempotent then gets another attempt.
     """
 
     reason: ExitReason

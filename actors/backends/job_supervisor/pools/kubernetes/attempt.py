@@ -8,7 +8,7 @@ The task looks at the Pod and takes the next step, so any holder can continue at
     waiting                  report why, and copy the files in; delete it if it can never start
     running                  follow its log, and pass on a kill
     its job has ended        read the rest of the log, fetch output and artifacts, report the result
-    deleted, evicted, gone   the attempt is lost
+    deleted, evicted, gone   the attempt is lost; `witness.py` says whether its job never ran
 
 Invariants
 1. A Pod is created only by the handover that may start the attempt, and never after one was seen.
@@ -40,10 +40,12 @@ from actors.backends.job_supervisor.pools.kubernetes.manifest import (
 from actors.backends.job_supervisor.pools.kubernetes.pod import INIT, JOB, PODS, SIDECAR, Pod
 from actors.backends.job_supervisor.pools.kubernetes.pods import Pods
 from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
+from actors.backends.job_supervisor.pools.kubernetes.witness import Witness
 from actors.backends.job_supervisor.pools.port import End, Events, Handover
 from actors.backends.job_supervisor.work_files import entries_of
 from actors.core.files.listing import FileEntry
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
+from actors.core.supervisor.supervisor_protocol import NOT_STARTED
 from actors.errors import JobdError
 
 _SECRETS: Final = "/api/v1/namespaces/{}/secrets"
@@ -87,12 +89,19 @@ class PodAttempt:
         self._expire_at = NEVER  # then the kubelet has to stop the job
         self._ended_as: End | None = None  # if this task has ended the Pod
         self._seen: Pod | None = None
+        self._witness = Witness()
         self._waits_for = ""
         self._warnings_at = NEVER
         self._failing_since = NEVER
         self._has_complained = False
         self._log: PodLog | None = None
         self._following: asyncio.Task[None] | None = None
+
+    def see(self, pod: Pod, change: str) -> None:
+        """Note a version of its Pod. The task itself looks only at the latest version."""
+        self._seen = pod
+        self._witness.see(pod, change, self._cluster.api.now())
+        self.changed.set()
 
     def kill(self, reason: str, grace_s: float) -> None:
         """Have the attempt ended."""
@@ -340,4 +349,6 @@ class PodAttempt:
         if self._log is not None:
             with suppress(PoolError, RejectedError, TimeoutError):
                 await asyncio.wait_for(self._finish_log(), _LAST_LINES_S)
-        return self._ended_as or outcome.loss(pod or self._seen, is_gone=pod is None)
+        end = self._ended_as or outcome.loss(pod or self._seen, is_gone=pod is None)
+        is_unstarted = end.reason == "lost" and self._witness.never_ran
+        return end._replace(obstacle=NOT_STARTED) if is_unstarted else end

@@ -57,7 +57,9 @@ class Condition(Fields, frozen=True):
 
     type: str
     status: str = ""
+    reason: str = ""
     message: str = ""
+    last_transition_time: datetime | None = None
 
 
 class Phase(Fields, frozen=True):
@@ -82,6 +84,8 @@ class ContainerStatus(Fields, frozen=True):
 
     name: str = ""
     state: State = State()
+    last_state: State = State()
+    container_id: str = msgspec.field(name="containerID", default="")
     image: str = ""
     image_id: str = msgspec.field(name="imageID", default="")
 

@@ -47,9 +47,13 @@ class _EventList(Fields, frozen=True):
 
 
 class Pods:
-    """`changed` gets the key of each Pod that changes. Requests raise PoolError, RejectedError."""
+    """Requests raise PoolError and RejectedError.
 
-    def __init__(self, api: Api, holder: Holder, changed: Callable[[str], None]) -> None:
+    `changed` gets the last known version of each Pod that may have changed, and the type of the
+    watch's event. The type is empty after a listing, which may have skipped versions.
+    """
+
+    def __init__(self, api: Api, holder: Holder, changed: Callable[[Pod, str], None]) -> None:
         self.by_key: dict[str, Pod] = {}
         self._api = api
         self._holder = holder
@@ -69,8 +73,8 @@ class Pods:
             if not query["continue"]:
                 break
         before, self.by_key, self._version = self.by_key, found, page.metadata.resource_version
-        for key in before.keys() | found.keys():
-            self._changed(key)
+        for pod in (before | found).values():
+            self._changed(pod, "")
 
     async def watch(self) -> None:
         """Keep the copy current for a few seconds."""
@@ -96,7 +100,7 @@ class Pods:
                 self.by_key.pop(pod.key, None)
             else:
                 self.by_key[pod.key] = pod
-            self._changed(pod.key)
+            self._changed(pod, change.type)
 
     def _is_own(self, pod: Pod) -> bool:
         """A copy of a Pod, as `kubectl debug` makes one, has another name."""

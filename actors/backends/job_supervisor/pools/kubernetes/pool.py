@@ -18,7 +18,7 @@ from actors.backends.job_supervisor.pools.kubernetes.holding import Holding
 from actors.backends.job_supervisor.pools.kubernetes.log import LogConnections
 from actors.backends.job_supervisor.pools.kubernetes.manifest import Holder
 from actors.backends.job_supervisor.pools.kubernetes.outcome import is_overdue
-from actors.backends.job_supervisor.pools.kubernetes.pod import JOB
+from actors.backends.job_supervisor.pools.kubernetes.pod import JOB, Pod
 from actors.backends.job_supervisor.pools.kubernetes.pods import Pods
 from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
 from actors.backends.job_supervisor.pools.port import End, Events, Handover
@@ -166,9 +166,9 @@ class _Holder:
         self._cluster.usable.set()
         self._cluster.events.connected(version)
 
-    def _changed(self, key: str) -> None:
-        if key in self._attempts:
-            self._attempts[key][0].changed.set()
+    def _changed(self, pod: Pod, change: str) -> None:
+        if pod.key in self._attempts:
+            self._attempts[pod.key][0].see(pod, change)
 
     # -- requests
 
@@ -176,6 +176,8 @@ class _Holder:
         """Start the task of an attempt. It is kept until `forget`, so repetitions are ignored."""
         if handover.key not in self._attempts:
             attempt = PodAttempt(self._cluster, handover)
+            if (pod := self._cluster.pods.by_key.get(handover.key)) is not None:
+                attempt.see(pod, "")
             self._attempts[handover.key] = attempt, self._spawn(self._follow(handover.key, attempt))
 
     async def _follow(self, key: str, attempt: PodAttempt) -> None:
