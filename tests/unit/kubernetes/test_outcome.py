@@ -62,6 +62,9 @@ def test_the_exit_code_of_a_disturbed_pod_does_not_count(pod, detail):
         ("ErrImagePull", "no match for platform in manifest: not found", "processor"),
         ("InvalidImageName", "couldn't parse image name", "image"),
         ("ErrImagePull", "pull QPS exceeded", None),
+        ("ImagePullBackOff", 'Back-off pulling image "a:1"', None),
+        ("ImagePullBackOff", 'Back-off pulling image "a:1": "a:1": not found', "image"),
+        ("CreateContainerError", "open /run/crio/x: no such file or directory", None),
         ("CreateContainerConfigError", "failed to sync secret cache", None),
     ],
 )
@@ -86,3 +89,59 @@ def test_a_rejection_ends_an_attempt_only_if_waiting_cannot_help(status, message
     verdict = outcome.rejection(RejectedError(status, message))
     assert isinstance(verdict, str) != is_final
     assert message in (verdict.detail if is_final else verdict)
+
+
+@pytest.mark.parametrize(
+    ("job", "init", "reason"),
+    [
+        (exited(255, "Unknown"), exited(255, "Unknown"), "lost"),
+        (exited(143), exited(143), "lost"),
+        ({"waiting": {}}, exited(255, "Unknown"), "lost"),
+        ({"waiting": {}}, exited(1), "spawn"),
+    ],
+)
+def test_an_init_container_is_blamed_only_if_it_kept_the_job_from_starting(job, init, reason):
+    pod = pod_of(job, initContainerStatuses=[{"name": "mesh", "state": init}])
+    assert outcome.loss(pod).reason == reason
+
+
+@pytest.mark.parametrize(
+    ("message", "code"),
+    [
+        ('runc create failed: exec: "pyhton": executable file not found in $PATH', 127),
+        ('runc create failed: exec: "./a": stat ./a: no such file or directory', 127),
+        ('runc create failed: exec: "/a": permission denied', 126),
+        ("create failed: executable file `a` not found in $PATH: No such file or directory", 127),
+        ("create failed: open executable: Permission denied", 126),
+        ("the path `/a` exists but it is not executable: Operation not permitted", 126),
+    ],
+)
+def test_a_bad_program_ends_its_job_with_every_runtime(message, code):
+    in_cri_o = pod_of({"waiting": {"reason": "CreateContainerError", "message": message}})
+    in_containerd = pod_of({"terminated": {"reason": "StartError", "message": message}})
+    end = outcome.result(in_containerd, launch_of(""), "")
+    assert (end.reason, end.code) == ("exit", code) and outcome.obstacle(in_cri_o) == end
+
+
+@pytest.mark.parametrize(
+    ("message", "is_own_fault"),
+    [
+        ("Pod ephemeral local storage usage exceeds the total limit of containers 1Gi. ", True),
+        ('Container job exceeded its local ephemeral storage limit "1Gi". ', True),
+        ('Usage of EmptyDir volume "scratch" exceeds the limit "1Gi". ', True),
+        ("The node was low on resource: ephemeral-storage. ", False),
+    ],
+)
+def test_an_eviction_for_the_pods_own_storage_is_a_failure(message, is_own_fault):
+    end = outcome.loss(pod_of(exited(137), reason="Evicted", message=message))
+    assert (end.reason, end.obstacle) == (("spawn", "disk") if is_own_fault else ("lost", ""))
+
+
+@pytest.mark.parametrize(
+    ("message", "obstacle"), [("429 Too Many Requests", "registry"), ("b:1: not found", "")]
+)
+def test_a_registry_that_fails_for_the_sidecar_is_named(message, obstacle):
+    pulling = {"waiting": {"reason": "ErrImagePull", "message": message}}
+    end = outcome.obstacle(pod_of({}, pulling))
+    assert (end.obstacle, "try again" in end.detail) == (obstacle, bool(obstacle))
+    assert "`sidecar_image`" in end.detail

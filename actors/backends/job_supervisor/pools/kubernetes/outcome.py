@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import signal
 from typing import Final
 
@@ -16,7 +17,16 @@ _SIGNALLED: Final = 128
 _SIGNALS: Final = frozenset(signal.Signals)
 _PULL_FAILURES: Final = ("ErrImagePull", "ImagePullBackOff", "RegistryUnavailable")
 _BAD_NAMES: Final = ("InvalidImageName", "ErrImageNeverPull")
-_THROTTLED: Final = "pull QPS exceeded"  # by the kubelet itself, which tries again
+# The kubelet throttles its own pulls. Before Kubernetes 1.32, the pause between two pulls doesn't
+# name the error, so only the next pull shows whether the image is at fault.
+_NO_VERDICT: Final = re.compile(r'pull QPS exceeded|^Back-off pulling image "[^"]*"$')
+_BAD_PROGRAM: Final = re.compile(  # in the words of runc and of crun
+    r"((?<=exec: )|executable file .*not found|open executable"
+    r"|the path `.*` (exists but it is not executable|is not a regular file)).*"
+)
+_OWN_STORAGE: Final = re.compile(
+    "ephemeral local storage usage exceeds|local ephemeral storage limit|Usage of EmptyDir volume"
+)
 _UNKNOWN_ENDS: Final = ("ContainerStatusUnknown", "Unknown")
 _UNREPORTED_S: Final = 30.0  # after the grace period of a deletion, its node counts as lost
 
@@ -53,13 +63,9 @@ def obstacle(pod: Pod) -> End | None:
     """Return the end of an attempt whose job can't start, although the kubelet keeps trying."""
     for container in pod.status.containers:
         waiting = container.state.waiting or Phase()
-        is_bad_pull = waiting.reason in _PULL_FAILURES and _THROTTLED not in waiting.message
+        is_bad_pull = waiting.reason in _PULL_FAILURES and not _NO_VERDICT.search(waiting.message)
         if container.name in (INIT, SIDECAR) and (is_bad_pull or waiting.reason in _BAD_NAMES):
-            return End(
-                "spawn",
-                f"the sidecar's image can't be pulled: {waiting.message}; set the pool's "
-                "`sidecar_image` to a BusyBox image that the cluster can pull",
-            )
+            return _without_sidecar(waiting.message)
         if is_bad_pull:
             error = cannot(f"the image {container.image} can't be pulled", waiting.message)
             return End("spawn", str(error), obstacle=error.reason)
@@ -70,7 +76,24 @@ def obstacle(pod: Pod) -> End | None:
             return End("spawn", f"{waiting.message}; set `user` to a number other than 0")
         if waiting.reason == "CreateContainerError" and "no command specified" in waiting.message:
             return End("spawn", f"the image {container.image} has no command; set `command`")
+        if waiting.reason == "CreateContainerError" and _BAD_PROGRAM.search(waiting.message):
+            if container.name == JOB:
+                return _start_failure(waiting.message)
+            return _helper_failure(container.name, waiting.message)
     return None
+
+
+def _without_sidecar(message: str) -> End:
+    cause = "the sidecar's image can't be pulled"
+    remedy = "set the pool's `sidecar_image` to a BusyBox image that the cluster can pull"
+    if cannot(cause, message).reason != "registry":
+        return End("spawn", f"{cause}: {message}; {remedy}")
+    return End("spawn", f"{cause}: {message}; try again later, or {remedy}", obstacle="registry")
+
+
+def _helper_failure(name: str, why: str) -> End:
+    remedy = "check the pool's `sidecar_image` and `pod_template`"
+    return End("spawn", f"the container {name} has failed: {why}; {remedy}")
 
 
 def is_overdue(pod: Pod, now: float) -> bool:
@@ -83,16 +106,22 @@ def loss(pod: Pod | None, *, is_gone: bool = False) -> End:
     """Return the end of an attempt whose Pod Kubernetes or a person has ended."""
     if pod is None:
         return End("lost", "its Pod was deleted, or was never created")
+    if pod.status.reason == "Evicted" and _OWN_STORAGE.search(pod.status.message):
+        cause = f"Kubernetes has evicted its Pod: {pod.status.message.rstrip('. ')}"
+        remedy = "raise `ephemeral-storage` or the volume's size in the pool's `pod_template`"
+        return End("spawn", f"{cause}; {remedy}", obstacle="disk")
     disruption = pod.condition("DisruptionTarget", "True")
     if why := pod.status.message or (disruption and disruption.message) or pod.status.reason:
         return End("lost", f"Kubernetes has ended its Pod: {why}")
     if is_gone or pod.metadata.deletion_timestamp is not None:
         return End("lost", "its Pod was deleted outside JobD")
+    # Native sidecars are among the init containers, and they are killed after the job.
+    is_blocked = pod.container(JOB).state.waiting is not None
     for container in pod.status.init_container_statuses:
-        if (ended := container.state.terminated) and ended.exit_code:
+        ended = container.state.terminated
+        if is_blocked and ended and ended.exit_code and ended.reason not in _UNKNOWN_ENDS:
             why = ended.message.strip() or f"exit code {ended.exit_code}"
-            remedy = "check the pool's `sidecar_image` and `pod_template`"
-            return End("spawn", f"the container {container.name} has failed: {why}; {remedy}")
+            return _helper_failure(container.name, why)
     return End("lost", "its Pod's node was restarted, or its sidecar was killed")
 
 
@@ -136,9 +165,9 @@ def result(pod: Pod, launch: Launch, cause: str) -> End:
 
 def _start_failure(message: str) -> End:
     """A missing program gets the exit code that an init process gives it on a node."""
-    _, found, why = message.partition("exec: ")
-    if not found:
+    if (found := _BAD_PROGRAM.search(message)) is None:
         return End("spawn", f"the container can't be started: {message}")
-    code = 126 if "permission denied" in why else 127
+    why = found[0]
+    code = 126 if re.search("(?i)permission denied|not permitted", why) else 127
     detail = f"{why.removesuffix(': unknown')}; use a program that exists in the image"
     return End("exit", detail, code=code)
