@@ -107,10 +107,12 @@ class PoolLink(SupervisorLink):
         return any(self.waits_for(attempt) == "" for attempt in self._followers)
 
     def waits_for(self, attempt: str) -> str | None:
-        """Return what an attempt waits for in the pool, or None if it has started."""
+        """Return what an attempt waits for in the pool, or None if it runs or has ended."""
         held = self._held.get(attempt)
         if held is None:
             return ""
+        if held.state == "running":  # it waits again if the pool has lost it
+            return held.waiting or None
         return held.waiting if held.state == "registered" else None
 
     # -- holding the pool
@@ -244,6 +246,7 @@ class PoolLink(SupervisorLink):
     def started(self, message: Started, context: Context) -> Effects:
         """Note that an attempt runs, which makes room for another to wait."""
         super().started(message, context)
+        self._change(message.attempt, waiting="")
         return self._tell_started([message.attempt])
 
     @handles(Listing)

@@ -129,10 +129,19 @@ class TestFaults(scenarios.Faults):
         succeeded(node, job)
 
     def test_a_new_gateway_replaces_a_dead_one(self, node, ray):
+        running = node.run(f"echo ready; {scenarios.FOREVER}", resources={"cpu": 3})
+        node.await_line(running, b"ready")
+        waiting = node.run("true", resources={"cpu": 3})
+        until(lambda: "3 CPUs free" in node.why(waiting))
         (gateway,) = ray.processes("cmdline", b"-m\0actors.backends.ray_gateway")
         os.kill(gateway, signal.SIGKILL)
         until(node.problem)
-        succeeded(node, node.run("true"))
+        until(lambda: "its gateway has ended" in node.why(running), 120)
+        node.call("POST", f"/jobs/{running}/cancel", {})
+        succeeded(node, waiting)
+        assert {each["reason"] for each in node.attempts(waiting)} == {"not_started", "exit"}
+        starts = [each for each in node.starts() if each[0] in (running, waiting)]
+        assert starts == [(running, 1), (waiting, 2)]
 
     def test_the_script_starts_nothing_in_a_network_with_a_route(self, ray):
         route = ["192.0.2.0/24", "dev", "lo"]

@@ -134,6 +134,10 @@ class Attempt:
         inherited may have been running for long.
         """
         self._give_up_at = self._start_by
+        self.explain_wait(text)
+
+    def explain_wait(self, text: str) -> None:
+        """Tell users what it waits for in its pool, whether or not it has started."""
         self._waits_for = self.masked(text)[:POOL_TEXT_CHARS]
         self._listener.waiting(self, self._waits_for)
 

@@ -35,6 +35,7 @@ from actors.core.scheduling.pool_report import pool_reasons
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.spec.quantity import duration_text
 from actors.core.store.view import View
+from actors.core.supervisor.supervisor_protocol import NOT_STARTED
 from actors.model import keys
 from actors.model.job import TERMINAL, Progress
 from actors.model.spec import Concurrency, JobSpec, Retry
@@ -161,6 +162,9 @@ def _suspended(view: View, work: Work) -> dict[str, Any]:
 
 
 def _until(work: Work, due_ms: int) -> dict[str, Any]:
+    if work.record.reason == NOT_STARTED:
+        text = f"waiting to try again, because its pool didn't start it: {work.record.detail}"
+        return _reason("backoff", text, due_ms=due_ms)
     if work.record.fails:
         fails, reason = work.record.fails, work.record.reason
         text = f"waiting to retry after {fails} failure{'s' if fails > 1 else ''}"

@@ -348,7 +348,7 @@ class AttemptRegistry:
     def waits(self, attempt: str, text: str) -> list[Effect]:
         """Note that an attempt is waiting in its pool."""
         held = self._held[attempt]
-        if held.state != "registered" or held.waiting == text:
+        if held.state == "exited" or held.waiting == text:
             return []
         held.waiting = text
         return self._tell(Waiting(attempt, text))

@@ -281,7 +281,7 @@ class Held(msgspec.Struct, frozen=True, array_like=True):
     exit: ExitRecord | None = None
     log_seq: int = 0
     is_left: bool = False
-    waiting: str = ""  # what it waits for in its pool, until it runs
+    waiting: str = ""  # what it waits for in its pool
     container: RunningContainer | None = None  # as in `Started`
 
 
@@ -423,7 +423,7 @@ class Started(msgspec.Struct, frozen=True, array_like=True, tag=True):
 
 
 class Waiting(msgspec.Struct, frozen=True, array_like=True, tag=True):
-    """An attempt has not started yet, and `text` says what it waits for in its pool."""
+    """An attempt waits in its pool, to start or to be given up, and `text` says why."""
 
     attempt: str
     text: str

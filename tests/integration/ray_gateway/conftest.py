@@ -110,6 +110,8 @@ class Holder:
     def waiting(self, key, text):
         self.waits[key] = text
 
+    missing = waiting
+
     def started(self, key, ran_ms=0):
         self.waits.pop(key, None)
 

@@ -5,6 +5,7 @@ import pytest
 from actors import limits
 from actors.core import job
 from actors.core.job.launch import ending
+from actors.core.scheduling.explain import explain
 from actors.core.supervisor.supervisor_protocol import NOT_STARTED, ExitRecord
 from actors.model import keys
 from actors.model.spec import JobSpec, Retry
@@ -26,6 +27,7 @@ def test_it_is_repeated_after_growing_pauses_and_finally_counts_as_a_lost_node()
     for n in range(limits.UNSTARTED_REQUEUES):
         record = lose(given, given.claim(job_id))
         assert (record.fails, record.requeues, record.due_ms - given.now) == (0, 0, 1000 * 2**n)
+        assert "didn't start it" in str(explain(given.state, job_id, (), given.now)["reasons"])
         given.due(keys.job(job_id))
     assert lose(given, given.claim(job_id)).fails == 1
     given.due(keys.job(job_id))

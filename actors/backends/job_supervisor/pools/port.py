@@ -78,6 +78,9 @@ class Events(Protocol):
     def waiting(self, key: str, text: str) -> None:
         """An attempt has not started yet, and `text` says what it waits for."""
 
+    def missing(self, key: str, text: str) -> None:
+        """The pool has lost an attempt that may have run, and `text` says why its end is late."""
+
     def started(self, key: str, ran_ms: int = 0) -> None:
         """An attempt started this long ago."""
 

@@ -66,6 +66,10 @@ class Reports:
         """Report what an attempt waits for."""
         self._put(partial(self._target.waiting, key, text))
 
+    def missing(self, key: str, text: str) -> None:
+        """Report that an attempt is about to be given up."""
+        self._put(partial(self._target.missing, key, text))
+
     def started(self, key: str, ran_ms: int = 0) -> None:
         """Report that an attempt has started."""
         self._put(partial(self._target.started, key, ran_ms))

@@ -207,6 +207,11 @@ class Pools:
             if pooled.overdue is not None and pooled.stop is None:
                 self.terminate(pooled.attempt, *pooled.overdue)
 
+    def missing(self, key: str, text: str) -> None:
+        """Tell the node why a lost attempt hasn't ended yet."""
+        if (pooled := self._held.get(key)) is not None:
+            pooled.attempt.explain_wait(text)
+
     def started(self, key: str, ran_ms: int = 0) -> None:
         """Note that an attempt runs."""
         if (pooled := self._held.get(key)) is not None:

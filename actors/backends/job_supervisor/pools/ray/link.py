@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import os
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Collection, Coroutine
 from contextlib import AbstractContextManager
 from functools import partial
 from pathlib import Path
@@ -34,6 +34,10 @@ from actors.limits import OUTPUT_BYTES
 
 _TRANSFERS: Final = 8  # at once in each direction; further ones wait
 _UPLOAD_AGAIN_S: Final = 0.1
+_MISSING: Final = (
+    "its gateway has ended, or never received it; JobD gives the attempt up within a minute, "
+    "when none of its processes can be left"
+)
 
 # Opens a further connection to the same gateway, and sends its first message.
 Dial = Callable[..., Coroutine[Any, Any, Channel]]
@@ -41,11 +45,17 @@ _OpenFile = Callable[[], AbstractContextManager[BinaryIO]]
 
 
 class Link:
-    """Carries requests to the gateway, and its reports to `events`."""
+    """Carries requests to the gateway, and its reports to `events`.
 
-    def __init__(self, channel: Channel, instance: str, dial: Dial, events: Events) -> None:
+    `known` are the attempts that the gateway had when the connection was opened.
+    """
+
+    def __init__(
+        self, channel: Channel, instance: str, known: Collection[str], dial: Dial, events: Events
+    ) -> None:
         self.channel = channel
         self._instance = instance
+        self._known = frozenset(known)
         self._dial = dial
         self._events = events
         self._attached: dict[str, Handover] = {}  # until they are forgotten
@@ -68,6 +78,8 @@ class Link:
                 why = f"its files can't be read: {error.strerror}"
                 self._events.ended(key, End("spawn", why, obstacle="files"))
                 return
+        elif key not in self._known:
+            self._events.missing(key, _MISSING)
         self._attached[key] = handover
         self.channel.post("attach", given, key=key, position=handover.position, launch=launch)
 
