@@ -67,8 +67,14 @@ class TestJobs(scenarios.Jobs):
 
     def test_ray_grants_the_resources(self, node, ray):
         resources = {"gpu": 2, "cpu": 1.5, "memory": "64MiB"}
-        job = succeeded(node, node.run("echo $CUDA_VISIBLE_DEVICES", resources=resources))
+        job = succeeded(
+            node,
+            node.run("echo $CUDA_VISIBLE_DEVICES; echo $OMP_NUM_THREADS >&2", resources=resources),
+        )
         assert sorted(node.written(job).strip().split(b",")) == [b"0", b"1"]
+        assert node.written(job, "stderr") == b"2\n"
+        chosen = node.run("echo $OMP_NUM_THREADS", environment={"OMP_NUM_THREADS": "5"})
+        assert node.written(succeeded(node, chosen)) == b"5\n"
 
         def task():
             tasks = ray.api("/api/v0/tasks?detail=true")["data"]["result"]["result"]

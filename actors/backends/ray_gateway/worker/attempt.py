@@ -49,10 +49,18 @@ class _CannotStart(Exception):
 
 
 class Attempt:
-    """`home` is a new directory for its files, and `devices` are the variables for its GPUs."""
+    """`home` is a new directory for its files.
+
+    `devices` and `threads` are Ray's variables for its GPUs and CPUs. A job can override `threads`.
+    """
 
     def __init__(
-        self, channel: Channel, launch: Launch, home: Path, devices: dict[str, str]
+        self,
+        channel: Channel,
+        launch: Launch,
+        home: Path,
+        devices: dict[str, str],
+        threads: dict[str, str],
     ) -> None:
         self._channel = channel
         self._launch = launch
@@ -61,6 +69,7 @@ class Attempt:
         self._work = Path(launch["cwd"] or home / "work")
         self._environment = {
             **{name: os.environ[name] for name in _INHERITED if name in os.environ},
+            **threads,
             **launch["environment"],
             **devices,
             "JOBD_OUTPUT": str(self._output),

@@ -29,7 +29,7 @@ _PR_SET_NO_NEW_PRIVS: Final = 38
 
 async def _run(tls: ssl.SSLContext, request: bytes) -> str:
     """Run one attempt. Return why it was lost, or an empty text."""
-    host, port, key, ticket, home, devices = json.loads(request)
+    host, port, key, ticket, home, devices, threads = json.loads(request)
     try:
         channel = await connect(host, port, tls)
     except OSError as error:
@@ -41,7 +41,7 @@ async def _run(tls: ssl.SSLContext, request: bytes) -> str:
         channel.limit_unacknowledged_time()
         channel.post("claim", key=key, ticket=ticket)
         message, given = await channel.receive()
-        await Attempt(channel, message["launch"], Path(home), devices).run(given)
+        await Attempt(channel, message["launch"], Path(home), devices, threads).run(given)
     except OSError as error:
         return f"the connection between its Ray worker and the gateway broke ({error})"
     finally:

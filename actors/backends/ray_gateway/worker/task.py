@@ -44,13 +44,14 @@ class Keeper:
         assert requests is not None, "it is a pipe"
         assert answers is not None, "it is a pipe"
         home = f"{tempfile.gettempdir()}/jobd-{os.urandom(8).hex()}"
-        # Ray assigns GPUs through variables such as CUDA_VISIBLE_DEVICES.
+        # Ray sets variables such as CUDA_VISIBLE_DEVICES and OMP_NUM_THREADS for each task.
         devices = {name: value for name, value in os.environ.items() if "_VISIBLE_" in name}
+        threads = {name: value for name, value in os.environ.items() if "_NUM_THREADS" in name}
         answer = b""
         try:
             with suppress(BrokenPipeError):
                 requests.write(
-                    json.dumps([host, port, key, ticket, home, devices]).encode() + b"\n"
+                    json.dumps([host, port, key, ticket, home, devices, threads]).encode() + b"\n"
                 )
                 requests.flush()
                 answer = answers.readline()
