@@ -1,7 +1,8 @@
 """A client for the API server of one cluster, with bounds on its connections.
 
 Every method raises PoolError if the cluster can't be used, and RejectedError if the server rejects
-the one request. No request is repeated here, except once with a fresh credential after status 401.
+the one request. A request is repeated only if the server hasn't acted on it: once with a fresh
+credential after status 401, and a few times after status 429.
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Mapping
 from contextlib import asynccontextmanager, contextmanager, suppress
 from email.utils import parsedate_to_datetime
+from functools import partial
 from typing import Any, Final, NamedTuple, TypeVar
 
 import aiohttp
@@ -29,6 +31,8 @@ RESPONSE_S: Final = 40.0  # more than an admission webhook may take
 _CONNECT_S: Final = 10.0
 _REREAD_S: Final = 10.0  # between two readings of the kubeconfig file, at least
 _EXPIRY_MARGIN_S: Final = 30.0
+_THROTTLED_PAUSES: Final = 3
+_LONGEST_PAUSE_S: Final = 10.0  # all pauses together are shorter than `RESPONSE_S`
 _ERROR_BYTES: Final = 16 * 1024
 _FORBIDDEN: Final = re.compile(r'is forbidden: User ".*" cannot \w+ resource')
 _STDIN, _STDOUT, _STDERR, _STATUS = range(4)  # the channels of `exec`
@@ -179,7 +183,8 @@ class Api:
                 return response
             async with response:
                 text = await response.read()
-            raise RejectedError(response.status, _status_of(text).message)
+            retry_after = response.headers.get("Retry-After", "")
+            raise RejectedError(response.status, _status_of(text).message, retry_after)
 
         with self._translated():
             async with await self._authorized(path, send) as response:
@@ -196,8 +201,9 @@ class Api:
                 "server_hostname": access.server_name,
                 "proxy": access.proxy,
             }
+            url = access.server + path.replace("{}", access.namespace)
             try:
-                return await send(access.server + path.replace("{}", access.namespace), options)
+                return await _patiently(partial(send, url, options))
             except RejectedError as error:
                 if error.status == 403 and _FORBIDDEN.search(str(error)):
                     self.was_forbidden = True
@@ -249,6 +255,18 @@ class Api:
                 f"the API server {self.server} can't be reached ({why}); check that the cluster is "
                 "running, and that this node can connect to it",
             ) from None
+
+
+async def _patiently(send: Callable[[], Awaitable[_T]]) -> _T:
+    for _ in range(_THROTTLED_PAUSES):
+        try:
+            return await send()
+        except RejectedError as error:
+            if error.status != 429:
+                raise
+            asked_s = float(error.retry_after) if error.retry_after.isdecimal() else 1
+        await asyncio.sleep(min(asked_s, _LONGEST_PAUSE_S))
+    return await send()
 
 
 async def _converse(

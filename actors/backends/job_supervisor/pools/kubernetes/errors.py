@@ -16,6 +16,7 @@ class PoolError(Exception):
 class RejectedError(Exception):
     """The API server has responded to one request with an error. The text is the server's."""
 
-    def __init__(self, status: int, message: str) -> None:
+    def __init__(self, status: int, message: str, retry_after: str = "") -> None:
         super().__init__(" ".join(message.split()).rstrip(". ") or f"HTTP status {status}")
         self.status = status
+        self.retry_after = retry_after  # the HTTP header
