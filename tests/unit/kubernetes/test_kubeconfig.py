@@ -1,6 +1,7 @@
 """Kubeconfig files as people have them. Nothing here connects to a server."""
 
 import base64
+import json
 import sys
 
 import pytest
@@ -51,6 +52,20 @@ def test_a_list_of_files_is_merged_and_each_has_its_own_relative_paths(read, tmp
     assert (one.authorization, one.namespace) == ("Bearer one", "mine")
     with pytest.raises(PoolError, match="set the pool's `context` to one of: one, two"):
         read(":".join(paths))
+
+
+@pytest.mark.parametrize(
+    ("status", "expected"),
+    [
+        ({"token": "t", "expirationTimestamp": None}, ("Bearer t", "")),
+        ({"token": None, "clientCertificateData": "C", "clientKeyData": "K"}, ("", "C\nK")),
+    ],
+)
+def test_the_null_fields_of_a_plugin_count_as_absent(read, tmp_path, status, expected):
+    printed = {"apiVersion": "client.authentication.k8s.io/v1", "kind": "ExecCredential"}
+    user = plugin(f"echo '{json.dumps(printed | {'status': status})}'")
+    access = read(write(tmp_path / "config", user))
+    assert (access.authorization, access.certificate) == expected
 
 
 def test_no_token_is_sent_in_clear(read, tmp_path):

@@ -83,6 +83,7 @@ def _from_files(settings: KubernetesSettings, temporary: str) -> Access:
     errors = BufferingHandler(capacity=100)  # the library only logs the failure of a plugin
     errors.setLevel(logging.ERROR)
     logging.root.addHandler(errors)
+    _ignore_empty_fields_of_plugins()
     loader = KubeConfigLoader(merged, name, config_base_path=None, temp_file_path=temporary)  # type: ignore[no-untyped-call]
     loaded = SimpleNamespace(api_key={})
     loader.load_and_set(loaded)  # type: ignore[no-untyped-call]
@@ -95,6 +96,18 @@ def _from_files(settings: KubernetesSettings, temporary: str) -> Access:
     access = _access(loaded, settings.namespace or context.get("namespace") or "default")
     expiry = getattr(loader, "expiry", None)
     return msgspec.structs.replace(access, expires_at=expiry.timestamp()) if expiry else access
+
+
+def _ignore_empty_fields_of_plugins() -> None:
+    """Like kubectl, take a null or empty field for absent. The library takes it for a value."""
+    from kubernetes.config import exec_provider, kube_config
+
+    class Plugin(exec_provider.ExecProvider):
+        def run(self, previous_response: object = None) -> dict[str, Any]:
+            status = super().run(previous_response)  # type: ignore[no-untyped-call]
+            return {name: value for name, value in (status or {}).items() if value}
+
+    vars(kube_config)["ExecProvider"] = Plugin
 
 
 def _context_name(settings: KubernetesSettings, names: list[str]) -> str:
