@@ -3,8 +3,7 @@
 Run: scripts/bench actors [--rounds N] [--seconds S] [--without-ray]. Rounds of JobD and of Ray
 alternate, each figure is the median of its rounds: trust the ratios of one run. JobD's caller and
 callee are processes of their own, connected to a real node; CPU is that of all processes of either
-side, the node and Ray's daemons too. Ray lives in a virtual environment of its own under the user's
-cache directory, made at the first use.
+side, the node and Ray's daemons too. Ray runs in the network of scripts/ray, which needs root.
 """
 
 from __future__ import annotations
@@ -21,13 +20,14 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import NamedTuple
 
-from tests.bench.environments import interpreter
 from tests.bench.processes import cpu_s, tree
 from tests.bench.report import Report
 from tests.integration.node_process import running
 
 _ROOT = Path(__file__).parents[2]
-_PACKAGES = ("ray>=2.40",)
+_RAY = str(_ROOT / "scripts" / "ray")
+# These settings of the script would slow Ray down.
+_UNSET = ("RAY_AUTH_MODE", "RAY_enable_worker_prestart", "RAY_prestart_worker_first_driver")
 _GOALS = {
     "sync": 3,
     "pipelined": 20,
@@ -66,12 +66,12 @@ class Side(NamedTuple):
 
 @contextmanager
 def _process(
-    python: str, module: str, *args: str, token: str = ""
+    python: list[str], module: str, *args: str, token: str = ""
 ) -> Iterator[subprocess.Popen[str]]:
     """Run a module until it says that it is ready; it ends when its stdin does."""
     environment = {**os.environ, "PYTHONPATH": str(_ROOT), "JOBD_TOKEN": token}
     process = subprocess.Popen(
-        [python, "-m", module, *args],
+        [*python, "-m", module, *args],
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         text=True,
@@ -99,17 +99,24 @@ def jobd(directory: Path) -> Iterator[Side]:
         told = json.loads((node.data / "run" / "node.json").read_text())
         address = f"tcp://{told['cluster']}"
         start = "tests.bench.peer.actor_host"
-        host = stack.enter_context(_process(sys.executable, start, address, token=node.token))
+        host = stack.enter_context(_process([sys.executable], start, address, token=node.token))
         calls = "tests.bench.peer.actor_calls"
-        caller = _process(sys.executable, calls, "jobd", address, token=node.token)
+        caller = _process([sys.executable], calls, "jobd", address, token=node.token)
         yield Side("jobd", stack.enter_context(caller), (node.pid, host.pid))
 
 
 @contextmanager
 def ray() -> Iterator[Side]:
     """Run Ray and the caller, which starts it."""
-    with _process(interpreter("ray", _PACKAGES), "tests.bench.peer.actor_calls", "ray") as caller:
-        yield Side("ray", caller, ())
+    directory = tempfile.mkdtemp(prefix="ray", dir="/tmp")  # sockets need it short
+    variables = [*(f"--unset={name}" for name in _UNSET), f"PYTHONPATH={_ROOT}"]
+    python = [_RAY, "run", directory, "env", *variables, "python"]
+    subprocess.run([_RAY, "network", directory], check=True)
+    try:
+        with _process(python, "tests.bench.peer.actor_calls", "ray") as caller:
+            yield Side("ray", caller, ())
+    finally:
+        subprocess.run([_RAY, "stop", directory], check=True)
 
 
 def _calls(report: Report, sides: list[Side], rounds: int, seconds: float) -> None:
