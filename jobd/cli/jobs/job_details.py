@@ -116,6 +116,10 @@ def output_files(session: Session, reference: str, name: str | None, task: int, 
     if name is None:
         body = session.client.get(path)
         print_items(form, body, kind="artifact", columns=_OUTPUT_FILES, key="name")
+        if not body["items"] and form in ("table", "wide"):
+            note(
+                f"The job has no output files. `jobctl job files {reference}` lists its artifacts."
+            )
     else:
         write_bytes(session.client.request("GET", f"{path}/{name}", query={"task": task}).body)
 

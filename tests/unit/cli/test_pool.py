@@ -95,3 +95,8 @@ def test_a_relative_directory_does_not_pin_a_job_of_a_pool_to_this_node(jobctl):
 
 def test_an_unknown_pool_is_not_found(jobctl):
     assert "no pool 'small'" in jobctl("pool", "get", "small").err
+
+
+def test_an_empty_list_of_output_files_points_to_the_artifacts(jobctl):
+    jobctl("job", "create", "train", "--pool", "big", "--", "true")
+    assert "`jobctl job files train`" in jobctl("job", "artifacts", "train").err
