@@ -145,3 +145,8 @@ def test_a_registry_that_fails_for_the_sidecar_is_named(message, obstacle):
     end = outcome.obstacle(pod_of({}, pulling))
     assert (end.obstacle, "try again" in end.detail) == (obstacle, bool(obstacle))
     assert "`sidecar_image`" in end.detail
+
+
+def test_the_cause_of_an_eviction_arrives_only_with_the_final_phase():
+    assert outcome.awaits_cause(pod_of(exited(143), exited(143), phase="Running"))
+    assert not outcome.awaits_cause(pod_of(exited(143), exited(143), phase="Failed"))

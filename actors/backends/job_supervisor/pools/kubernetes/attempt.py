@@ -159,6 +159,8 @@ class PodAttempt:
             self._started(pod, since.started_at.timestamp())
         if outcome.has_result(pod):
             return await self._collect(pod)
+        if outcome.awaits_cause(pod) and self._stop is None:
+            return _LOOK_S
         if pod.is_over or job.terminated or outcome.is_overdue(pod, self._cluster.api.now()):
             return await self._lost(pod)
         if pod.metadata.deletion_timestamp is not None:

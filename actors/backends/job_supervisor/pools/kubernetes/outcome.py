@@ -102,6 +102,12 @@ def is_overdue(pod: Pod, now: float) -> bool:
     return deadline is not None and now > deadline.timestamp() + _UNREPORTED_S
 
 
+def awaits_cause(pod: Pod) -> bool:
+    """Return whether a kubelet has stopped a Pod, but has yet to report its phase and the cause."""
+    has_stopped = all(pod.container(name).state.terminated for name in (JOB, SIDECAR))
+    return has_stopped and not pod.is_over and pod.metadata.deletion_timestamp is None
+
+
 def loss(pod: Pod | None, *, is_gone: bool = False) -> End:
     """Return the end of an attempt whose Pod Kubernetes or a person has ended."""
     if pod is None:
