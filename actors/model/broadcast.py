@@ -80,3 +80,17 @@ class Broadcast(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     result_digest: str = ""  # of content
     reason: str = ""
     detail: str = ""
+
+
+MemberState = Literal["pending", "running", "ok", "failed", "missing"]
+
+
+class NodeCounts(msgspec.Struct, frozen=True):
+    """Counts of a broadcast's nodes. `needed` nodes must succeed. `pending` includes running."""
+
+    total: int
+    needed: int
+    ok: int
+    failed: int
+    missing: int
+    pending: int

@@ -96,3 +96,8 @@ class TriggerRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     def can_pause(self) -> bool:
         """Whether the trigger is of a kind that can be paused."""
         return self.stream is not None or self.serve is not None
+
+
+ServerState = Literal[
+    "stopped", "waiting", "starting", "ready", "stopping", "away", "failed", "paused"
+]

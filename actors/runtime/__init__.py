@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from actors.moved_modules import keep_old_paths
 from actors.runtime.engine.actor import Behaviour, Clock, Context, LoopActor, handles
-from actors.runtime.engine.cell import ActorRow
 from actors.runtime.engine.engine import Engine
 from actors.runtime.engine.future import LoopFuture
 from actors.runtime.engine.outlet import Outlet
@@ -18,6 +17,7 @@ from actors.runtime.engine.thread_actor import ThreadActor
 from actors.runtime.hosts.faults import Faults
 from actors.runtime.hosts.host import LoopHost
 from actors.runtime.hosts.sim_host import SimHost
+from actors.runtime.messages.actor_row import ActorRow
 from actors.runtime.messages.effects import (
     After,
     Ask,

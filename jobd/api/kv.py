@@ -14,8 +14,10 @@ from actors.model import keys
 from actors.model.ids import NAME_RE
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import make_cursor, page_of, read_cursor
-from jobd.api.routing.query import ChangeQuery, ListQuery, Page, ReadQuery
+from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.routing.route import JSON, Route
+from jobd.api.views.kv_views import KvItem, KvPage
+from jobd.api.views.page import Page
 
 BYTES: Final = "application/octet-stream"
 KEY_RE: Final = re.compile(r"[!-~]{1,256}")
@@ -27,18 +29,6 @@ class KvListQuery(ListQuery, frozen=True, forbid_unknown_fields=True, kw_only=Tr
     """Keys that begin with `prefix`."""
 
     prefix: str = ""
-
-
-class KvItem(msgspec.Struct, frozen=True):
-    """A key in a namespace."""
-
-    key: str
-    revision: int
-    size_bytes: int
-
-
-class KvPage(Page[KvItem], frozen=True):
-    """A page of keys, in sorted order."""
 
 
 class Namespace(msgspec.Struct, frozen=True):

@@ -11,38 +11,38 @@ types of their results are exported here for your annotations. Their errors are 
 
 from __future__ import annotations
 
-from actors.core.broadcast.members import NodeCounts
 from actors.core.history.history_port import QueryResult
 from actors.core.topic.batch import Record
 from actors.core.topic.json_form import Binary, RecordView
-from actors.runtime.engine.cell import ActorRow
-from jobd.api.access.invites import NewInvite
-from jobd.api.access.secrets import SecretPut, SecretView
-from jobd.api.access.tokens import Minted, TokenView
+from actors.model.broadcast import NodeCounts
+from actors.runtime.messages.actor_row import ActorRow
 from jobd.api.base.message import ApiReply
 from jobd.api.base.problem import Place, ProblemDetails
-from jobd.api.broadcasts.broadcast_views import BroadcastDetail, BroadcastView, NodeResult
-from jobd.api.cluster.client_keys import ClientKeyPut, ClientKeyView
-from jobd.api.cluster.gpus import ForeignProcess, GpuHolder, GpuPause, GpuView
-from jobd.api.cluster.join_tokens import JoinTokenView
-from jobd.api.cluster.retention import RetentionView
-from jobd.api.files.datasets import DatasetView
-from jobd.api.gateway.results import NodeStatus
-from jobd.api.jobs.calls import CallView
-from jobd.api.jobs.job_files import JobFileView, ResultView
-from jobd.api.jobs.job_folders import FolderView
-from jobd.api.jobs.job_logs import LogLine
-from jobd.api.jobs.job_plan import Plan
-from jobd.api.jobs.jobs import Accepted, BatchItem
-from jobd.api.jobs.pools import PoolDetail, PoolLargest, PoolProblem, PoolView, PoolWait
-from jobd.api.kv import KvItem
-from jobd.api.overview.causes import CauseLink
-from jobd.api.overview.why import AttemptOutcome, JobStory, RunStory, StepOutcome
-from jobd.api.pipelines.pipelines import GraphStep, PipelinePut, PipelineRead, RunBegun
-from jobd.api.schedules.schedule_preview import UpcomingFire
-from jobd.api.schedules.schedule_views import BackfillView, FireView, ScheduleDetail, ScheduleView
-from jobd.api.schedules.schedules import Backfilled, Fired
-from jobd.api.streams.group_views import (
+from jobd.api.views.access_views import (
+    ClientKeyPut,
+    ClientKeyView,
+    JoinTokenView,
+    Minted,
+    NewInvite,
+    SecretPut,
+    SecretView,
+    TokenView,
+)
+from jobd.api.views.broadcast_views import BroadcastDetail, BroadcastView, NodeResult
+from jobd.api.views.cluster_views import (
+    ClusterView,
+    ConsensusView,
+    Member,
+    QuorumView,
+    RetentionView,
+)
+from jobd.api.views.diagnosis_views import Diagnosis, Finding, NodeLogLine
+from jobd.api.views.disk_views import DiskItemView, DiskReport, DiskView
+from jobd.api.views.event_views import Emitted, EventView
+from jobd.api.views.file_views import DatasetView, FolderView, JobFileView, ResultView
+from jobd.api.views.fire_views import CronPreview, PreviewedFire, UpcomingFire
+from jobd.api.views.gpu_views import ForeignProcess, GpuHolder, GpuPause, GpuView
+from jobd.api.views.group_views import (
     CursorMove,
     CursorView,
     GroupDetail,
@@ -50,39 +50,60 @@ from jobd.api.streams.group_views import (
     GroupView,
     MemberView,
 )
-from jobd.api.streams.topic_records import Placed
-from jobd.api.streams.topics import PartitionView, TopicDetail, TopicSettings, TopicView
-from jobd.api.triggers.events import Emitted, EventView
-from jobd.api.triggers.hooks import DeliveryView, HookDetail, HookPut, HookView, Redelivered
-from jobd.api.triggers.triggers import (
+from jobd.api.views.hook_views import DeliveryView, HookDetail, HookPut, HookView, Redelivered
+from jobd.api.views.job_views import (
+    Accepted,
+    ArtifactView,
+    AttemptView,
+    BatchItem,
+    BatchView,
+    CallView,
+    CauseView,
+    JobDetail,
+    JobView,
+    Plan,
+)
+from jobd.api.views.kv_views import KvItem
+from jobd.api.views.log_views import LogLine
+from jobd.api.views.machine_views import NodeChange, NodeMachine
+from jobd.api.views.node_views import (
+    ActorView,
+    Condition,
+    DrainView,
+    LastChange,
+    NodeStatus,
+    NodeView,
+)
+from jobd.api.views.pool_views import PoolDetail, PoolLargest, PoolProblem, PoolView, PoolWait
+from jobd.api.views.run_views import (
+    GraphStep,
+    PipelineDetail,
+    PipelinePut,
+    PipelineRead,
+    PipelineView,
+    RunBegun,
+    RunDetail,
+    RunView,
+    StepView,
+    WaitingGate,
+)
+from jobd.api.views.schedule_views import (
+    Backfilled,
+    BackfillView,
+    Fired,
+    FireView,
+    ScheduleDetail,
+    ScheduleView,
+)
+from jobd.api.views.story_views import AttemptOutcome, CauseLink, JobStory, RunStory, StepOutcome
+from jobd.api.views.topic_views import PartitionView, Placed, TopicDetail, TopicSettings, TopicView
+from jobd.api.views.trigger_views import (
     SourceView,
     StreamView,
     TriggerDetail,
     TriggerPut,
     TriggerView,
     WebhookView,
-)
-from jobd.api.views.cluster_views import ClusterView, ConsensusView, Member, QuorumView
-from jobd.api.views.diagnosis_views import Diagnosis, Finding, NodeLogLine
-from jobd.api.views.disk_views import DiskItemView, DiskReport, DiskView
-from jobd.api.views.fire_views import CronPreview, PreviewedFire
-from jobd.api.views.job_views import (
-    ArtifactView,
-    AttemptView,
-    BatchView,
-    CauseView,
-    JobDetail,
-    JobView,
-)
-from jobd.api.views.machine_views import NodeChange, NodeMachine
-from jobd.api.views.node_views import ActorView, Condition, DrainView, LastChange, NodeView
-from jobd.api.views.run_views import (
-    PipelineDetail,
-    PipelineView,
-    RunDetail,
-    RunView,
-    StepView,
-    WaitingGate,
 )
 from jobd.client.async_client import AsyncClient
 from jobd.client.batches import Delivery

@@ -9,8 +9,7 @@ from typing import TYPE_CHECKING, Any, Final, Literal, Self, TypeVar, overload
 
 from actors.errors import JobdError
 from actors.runtime.transport.zmq_context import ZmqContext
-from jobd.api.jobs.jobs import Accepted
-from jobd.api.views.job_views import JobDetail
+from jobd.api.views.job_views import Accepted, JobDetail
 from jobd.client.api import Api
 from jobd.client.async_connection import AsyncConnection
 from jobd.client.flow import Flow, Items, Work

@@ -28,8 +28,7 @@ from actors import limits
 from actors.core.topic import batch
 from actors.core.topic.batch import Record
 from actors.errors import AskTimeout, Cancelled, InvalidInput, TooLarge
-from jobd.api.streams.topic_records import Placed, PlacedBatch
-from jobd.api.streams.topics import TopicSettings
+from jobd.api.views.topic_views import Placed, PlacedBatch, TopicSettings
 from jobd.client.flow import mint_key
 from jobd.client.json_value import json_of
 from jobd.client.operation import Operation, operation, reads_as

@@ -8,8 +8,7 @@ from typing import TypeVar
 import msgspec
 
 from actors.model.broadcast import BROADCAST_TERMINAL
-from jobd.api.broadcasts.broadcast_views import BroadcastDetail, BroadcastView
-from jobd.api.broadcasts.broadcasts import BroadcastPage
+from jobd.api.views.broadcast_views import BroadcastDetail, BroadcastPage, BroadcastView
 from jobd.client.flow import Flow, Items, mint_key, pages, until
 from jobd.client.jobs import JobLike, id_of
 from jobd.client.operation import Operation, Spec, operation, read, reads_as

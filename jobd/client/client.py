@@ -7,8 +7,7 @@ from collections.abc import Generator, Iterable
 from typing import TYPE_CHECKING, Any, Literal, Self, TypeVar, overload
 
 from actors.errors import JobdError
-from jobd.api.jobs.jobs import Accepted
-from jobd.api.views.job_views import JobDetail
+from jobd.api.views.job_views import Accepted, JobDetail
 from jobd.client.api import Api
 from jobd.client.flow import Flow, Items, Work
 from jobd.client.follow import Follow, items_of

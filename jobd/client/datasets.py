@@ -10,7 +10,7 @@ from typing import Any, Final, TypeVar
 
 import msgspec
 
-from jobd.api.files.datasets import DatasetPage, DatasetView
+from jobd.api.views.file_views import DatasetPage, DatasetView
 from jobd.client.flow import Call, Flow, Items, Work, pages
 from jobd.client.jobs import JobLike, id_of
 from jobd.client.json_value import json_of

@@ -17,7 +17,7 @@ from msgspec.structs import replace
 
 from actors.errors import AskTimeout, InvalidInput
 from actors.model.ids import make_id
-from jobd.api.routing.query import Page
+from jobd.api.views.page import Page
 from jobd.client.follow import Follow
 from jobd.client.operation import Operation, read, reads_as
 

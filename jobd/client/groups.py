@@ -8,7 +8,7 @@ from typing import TypeAlias, TypeVar
 
 import msgspec
 
-from jobd.api.streams.group_views import GroupDetail, GroupMoved, GroupPage, GroupView
+from jobd.api.views.group_views import GroupDetail, GroupMoved, GroupPage, GroupView
 from jobd.client.flow import Items, pages
 from jobd.client.operation import Operation, nothing, operation, read, reads_as
 from jobd.client.verb import Section, listing, verb

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TypeVar
 
-from jobd.api.triggers.hooks import (
+from jobd.api.views.hook_views import (
     DeliveryPage,
     DeliveryView,
     HookDetail,
@@ -13,17 +13,9 @@ from jobd.api.triggers.hooks import (
     HookView,
     Redelivered,
 )
-from jobd.api.triggers.triggers import TriggerDetail, TriggerPage, TriggerPut, TriggerView
+from jobd.api.views.trigger_views import TriggerDetail, TriggerPage, TriggerPut, TriggerView
 from jobd.client.flow import Flow, Items, pages
-from jobd.client.operation import (
-    Operation,
-    Spec,
-    condition,
-    nothing,
-    operation,
-    read,
-    reads_as,
-)
+from jobd.client.operation import Operation, Spec, condition, nothing, operation, read, reads_as
 from jobd.client.sent_files import sent_document
 from jobd.client.verb import Section, listing, verb
 

@@ -10,8 +10,15 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple, TypeVar
 
 from actors.errors import Forbidden, InvalidInput, NotFound
-from jobd.api.jobs.job_files import JobFilePage, JobFileView, ResultPage, ResultView
-from jobd.api.jobs.job_folders import FolderPage, FolderSetView, FolderView
+from jobd.api.views.file_views import (
+    FolderPage,
+    FolderSetView,
+    FolderView,
+    JobFilePage,
+    JobFileView,
+    ResultPage,
+    ResultView,
+)
 from jobd.client.flow import Call, Flow, Items, Work, pages
 from jobd.client.jobs import JobLike, id_of
 from jobd.client.json_value import json_of

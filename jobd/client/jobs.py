@@ -10,27 +10,29 @@ import msgspec
 
 from actors.errors import InvalidInput
 from jobd.api.base.message import ApiReply
-from jobd.api.gateway import Until
-from jobd.api.jobs.calls import CallPage, CallView
-from jobd.api.jobs.job_details import ArtifactPage, AttemptPage
-from jobd.api.jobs.job_logs import LogLine, LogPageView
-from jobd.api.jobs.job_plan import Plan
-from jobd.api.jobs.jobs import Accepted, BatchItem, BatchReply, JobPage
-from jobd.api.overview.why import JobStory
-from jobd.api.views.job_views import ArtifactView, AttemptView, JobDetail, JobView
+from jobd.api.views.job_views import (
+    Accepted,
+    ArtifactPage,
+    ArtifactView,
+    AttemptPage,
+    AttemptView,
+    BatchItem,
+    BatchReply,
+    CallPage,
+    CallView,
+    JobDetail,
+    JobPage,
+    JobView,
+    Plan,
+    Until,
+)
+from jobd.api.views.log_views import LogLine, LogPageView
+from jobd.api.views.story_views import JobStory
 from jobd.client.artifact import Destination, Writer
 from jobd.client.flow import Flow, Items, mint_key, pages, until
 from jobd.client.follow import Follow, Gap
 from jobd.client.json_value import json_of
-from jobd.client.operation import (
-    Operation,
-    Spec,
-    nothing,
-    operation,
-    read,
-    reads_as,
-    reads_items,
-)
+from jobd.client.operation import Operation, Spec, nothing, operation, read, reads_as, reads_items
 from jobd.client.sent_files import sent_document, sent_values
 from jobd.client.verb import Verbs, listing, verb
 

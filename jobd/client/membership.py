@@ -26,8 +26,8 @@ import msgspec
 
 from actors.errors import Conflict, Corrupt, JobdError, NotFound
 from jobd.api.base.message import ApiReply
-from jobd.api.streams.group_views import Assignment
-from jobd.api.streams.topic_records import NEXT, START
+from jobd.api.views.group_views import Assignment
+from jobd.api.views.topic_views import NEXT, START
 from jobd.client.groups import StartFrom
 from jobd.client.operation import Operation, as_it_is, nothing, operation, read, reads_as
 from jobd.client.prefetch import Chunk, Consumed, Held, Prefetch

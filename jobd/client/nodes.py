@@ -12,20 +12,23 @@ import msgspec
 from actors import limits
 from actors.core.history.history_port import QueryResult
 from actors.errors import InvalidInput
-from actors.runtime.engine.cell import ActorRow
+from actors.runtime.messages.actor_row import ActorRow
 from actors.runtime.messages.signals import Inspect, Ping
 from jobd.api.base.message import ApiReply
-from jobd.api.cluster.actor_tree import ActorPage
-from jobd.api.cluster.cluster import NodePage
-from jobd.api.cluster.gpus import GpuPage, GpuPause, GpuView
-from jobd.api.cluster.retention import RetentionBody, RetentionView
-from jobd.api.gateway import NodeStatus
-from jobd.api.triggers.events import Emitted, EventPageView, EventView
-from jobd.api.views.cluster_views import ClusterView
+from jobd.api.views.cluster_views import ClusterView, RetentionView
 from jobd.api.views.diagnosis_views import Diagnosis, NodeLog, NodeLogLine
 from jobd.api.views.disk_views import DiskReport
+from jobd.api.views.event_views import Emitted, EventPageView, EventView
+from jobd.api.views.gpu_views import GpuPage, GpuPause, GpuView
 from jobd.api.views.machine_views import BegunChange, NodeChange, NodeMachine
-from jobd.api.views.node_views import ActorView, DrainMode, NodeView
+from jobd.api.views.node_views import (
+    ActorPage,
+    ActorView,
+    DrainMode,
+    NodePage,
+    NodeStatus,
+    NodeView,
+)
 from jobd.client.flow import Flow, Items, mint_key, pages
 from jobd.client.follow import Follow, Gap
 from jobd.client.json_value import json_of
@@ -134,7 +137,9 @@ class NodeVerbs(Verbs[C]):
         budget: str | None = None,
     ) -> Operation[None]:
         """Change some ages, such as `30d`, or the budget, such as `128MiB`. It needs `admin`."""
-        body = msgspec.json.encode(RetentionBody(finished, logs, artifacts, budget))
+        body = json_of(
+            {"finished": finished, "logs": logs, "artifacts": artifacts, "budget": budget}
+        )
         return operation("set_retention", nothing, body=body)
 
     @verb

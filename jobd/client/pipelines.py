@@ -8,10 +8,18 @@ from typing import Any, TypeVar
 import msgspec
 
 from actors.model.run import RUN_TERMINAL
-from jobd.api.overview.why import RunStory
-from jobd.api.pipelines.pipelines import PipelinePage, PipelinePut, PipelineRead, RunBegun
-from jobd.api.pipelines.runs import RunPage
-from jobd.api.views.run_views import PipelineDetail, PipelineView, RunDetail, RunView
+from jobd.api.views.run_views import (
+    PipelineDetail,
+    PipelinePage,
+    PipelinePut,
+    PipelineRead,
+    PipelineView,
+    RunBegun,
+    RunDetail,
+    RunPage,
+    RunView,
+)
+from jobd.api.views.story_views import RunStory
 from jobd.client.flow import Flow, Items, mint_key, pages, until
 from jobd.client.jobs import JobLike, id_of
 from jobd.client.json_value import json_of

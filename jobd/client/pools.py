@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TypeVar
 
-from jobd.api.jobs.pools import PoolDetail, PoolPage, PoolView
+from jobd.api.views.pool_views import PoolDetail, PoolPage, PoolView
 from jobd.client.operation import Operation, read, reads_as, reads_items
 from jobd.client.verb import Section, verb
 

@@ -11,8 +11,7 @@ from typing import Any, Final, Generic, Literal, Self, TypeVar
 
 from actors import limits
 from actors.errors import InvalidInput
-from jobd.api.streams.topic_records import PlacedBatch
-from jobd.api.streams.topics import TopicSettings
+from jobd.api.views.topic_views import PlacedBatch, TopicSettings
 from jobd.client.async_client import AsyncClient
 from jobd.client.batches import Batch, Batches, Delivery, Headers, Key
 from jobd.client.client import Client

@@ -7,10 +7,14 @@ from typing import Any, TypeVar
 
 import msgspec
 
-from jobd.api.schedules.schedule_preview import Preview, Upcoming, UpcomingFire
-from jobd.api.schedules.schedule_views import ScheduleDetail, ScheduleView
-from jobd.api.schedules.schedules import Backfilled, Fired, SchedulePage
-from jobd.api.views.fire_views import PreviewedFire
+from jobd.api.views.fire_views import Preview, PreviewedFire, Upcoming, UpcomingFire
+from jobd.api.views.schedule_views import (
+    Backfilled,
+    Fired,
+    ScheduleDetail,
+    SchedulePage,
+    ScheduleView,
+)
 from jobd.client.flow import Flow, Items, mint_key, pages
 from jobd.client.json_value import json_of
 from jobd.client.operation import (

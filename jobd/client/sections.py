@@ -8,14 +8,23 @@ from typing import NamedTuple, TypeVar
 import msgspec
 
 from actors.errors import NotFound, PreconditionFailed
-from jobd.api.access.invites import NewInvite
-from jobd.api.access.secrets import SecretPage, SecretPut, SecretView
-from jobd.api.access.tokens import Minted, TokenPage, TokenView
 from jobd.api.base.message import ApiReply
-from jobd.api.cluster.client_keys import ClientKeyPage, ClientKeyPut, ClientKeyView
-from jobd.api.cluster.join_tokens import JoinTokenPage, JoinTokenView
-from jobd.api.kv import KvItem, KvPage
+from jobd.api.views.access_views import (
+    ClientKeyPage,
+    ClientKeyPut,
+    ClientKeyView,
+    JoinTokenPage,
+    JoinTokenView,
+    Minted,
+    NewInvite,
+    SecretPage,
+    SecretPut,
+    SecretView,
+    TokenPage,
+    TokenView,
+)
 from jobd.api.views.cluster_views import ClusterView
+from jobd.api.views.kv_views import KvItem, KvPage
 from jobd.client.flow import Flow, Items, mint_key, pages
 from jobd.client.operation import (
     Operation,

@@ -12,8 +12,18 @@ from actors.core.topic import batch
 from actors.core.topic.batch import Record
 from actors.core.topic.json_form import RecordView
 from jobd.api.base.message import ApiReply
-from jobd.api.streams.topic_records import END, FROM, NEXT, START, Placed, PlacedRecords
-from jobd.api.streams.topics import TopicDetail, TopicPage, TopicSettings, TopicView
+from jobd.api.views.topic_views import (
+    END,
+    FROM,
+    NEXT,
+    START,
+    Placed,
+    PlacedRecords,
+    TopicDetail,
+    TopicPage,
+    TopicSettings,
+    TopicView,
+)
 from jobd.client.flow import Items, mint_key, pages
 from jobd.client.follow import Follow, Gap
 from jobd.client.json_value import json_of

@@ -18,7 +18,7 @@ from actors import limits
 from actors.core.python.durable import DurableAttempt, refuse
 from actors.errors import Busy, JobdError, NodeUnreachable, TooLarge, Unauthenticated
 from actors.model.job import TERMINAL
-from jobd.api.jobs.calls import CallPage, CallView
+from jobd.api.views.job_views import CallPage, CallView
 from jobd.client import Accepted
 from jobd.client.flow import Flow
 from jobd.client.json_value import json_of

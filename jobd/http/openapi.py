@@ -14,6 +14,7 @@ from typing import Any, Final
 import msgspec
 
 from actors import limits
+from actors.core.spec.job_types import JOB_TYPES
 from actors.core.spec.stream import OFFSETS_SCHEMA
 from actors.model.ids import GROUP_RE, ID_RE, MEMBER_RE, MODULE_RE, NAME_RE, TOPIC_RE
 from jobd.api.base.problem import STATUS, ProblemDetails
@@ -177,6 +178,10 @@ def _schemas(table: list[tuple[str, Route]]) -> tuple[list[tuple[str, Any]], dic
     for struct in structs.values():
         if "description" in struct:  # before Python 3.13, docstrings keep their indentation
             struct["description"] = inspect.cleandoc(struct["description"])
+    for name in structs.keys() & {"JobView", "JobDetail"}:
+        # A later version may add job types, so generated clients must accept other names too.
+        known = {"anyOf": [{"enum": sorted(JOB_TYPES)}, {"type": "string"}]}
+        structs[name]["properties"]["type"] = known | structs[name]["properties"]["type"]
     refs = dict(zip(types, schemas, strict=True))
     written = [("PartitionOffsets", OFFSETS_SCHEMA)]
     for content in dict.fromkeys(route.content for _, route in table if route.content):

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from actors.errors import NotFound
-from actors.runtime.engine.cell import ActorRow
+from actors.runtime.messages.actor_row import ActorRow
 from jobd.api.views.node_views import ActorView
 from jobd.client import Client
 from jobd.client.operation import Operation

@@ -9,8 +9,8 @@ from typing import Any, Final
 
 from actors.errors import InvalidInput, NotFound
 from actors.model.ids import is_id
-from jobd.api.jobs.job_logs import LogLine
 from jobd.api.views.job_views import AttemptView, JobDetail, JobView
+from jobd.api.views.log_views import LogLine
 from jobd.client import Client
 from jobd.client.operation import Spec
 from jobd.repl.table import Table, fields

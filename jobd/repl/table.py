@@ -11,7 +11,7 @@ from typing import Any, Final, TypeVar
 
 import msgspec
 
-from jobd.api.triggers.events import EventView
+from jobd.api.views.event_views import EventView
 from jobd.api.views.job_views import AttemptView, JobView
 from jobd.api.views.node_views import ActorView, NodeView
 from jobd.cli.base import output

@@ -67,5 +67,5 @@ def test_a_strict_type_checker_sees_the_types_of_the_wheel(tmp_path: Path) -> No
     told = "def (namespace: str, key: str, value: bytes, *, if_match: int | None =) -> jobd.api.kv"
     assert f'program.py:12: note: Revealed type is "{told}.KvItem"' in seen
     assert '"typing.AsyncGenerator[jobd.api.kv.KvItem, None]"' in seen
-    assert "-> typing.Coroutine[Any, Any, jobd.api.views.job_views.JobDetail]" in seen
+    assert "-> typing.Coroutine[Any, Any, jobd.api.view_builders.jobs.JobDetail]" in seen
     assert "Found 3 errors" in seen

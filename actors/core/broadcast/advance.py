@@ -7,14 +7,14 @@ from collections.abc import Callable, Sequence
 from msgspec.structs import replace
 
 from actors.core.broadcast.draft import Draft, cancellations
-from actors.core.broadcast.members import NodeCounts, count, status
+from actors.core.broadcast.members import count, status
 from actors.core.broadcast.reducing import Queried, begin_reducing, finish_reducing
 from actors.core.broadcast.targets import Node, obstacle, with_joiners
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
 from actors.errors import Busy, InvalidInput, TooLarge
 from actors.model import keys
-from actors.model.broadcast import BROADCAST_TERMINAL, Broadcast, Policy
+from actors.model.broadcast import BROADCAST_TERMINAL, Broadcast, NodeCounts, Policy
 from actors.model.spec import NodeLost, Placement
 
 

@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from typing import Any, Final, Literal, NamedTuple
-
-import msgspec
+from typing import Any, Final, NamedTuple
 
 from actors import limits
 from actors.core.broadcast.targets import share
@@ -13,10 +11,8 @@ from actors.core.job.output import output_of, value_of_output
 from actors.core.store.view import View
 from actors.errors import InvalidInput, TooLarge
 from actors.model import keys
-from actors.model.broadcast import Broadcast, Member
+from actors.model.broadcast import Broadcast, Member, MemberState, NodeCounts
 from actors.model.job import TERMINAL
-
-MemberState = Literal["pending", "running", "ok", "failed", "missing"]
 
 _MISSING: Final = {
     "cancelled": "the broadcast was stopped",
@@ -41,17 +37,6 @@ class Status(NamedTuple):
     def is_open(self) -> bool:
         """Whether a result may still come."""
         return self.state in ("pending", "running")
-
-
-class NodeCounts(msgspec.Struct, frozen=True):
-    """Counts of a broadcast's nodes. `needed` nodes must succeed. `pending` includes running."""
-
-    total: int
-    needed: int
-    ok: int
-    failed: int
-    missing: int
-    pending: int
 
 
 def status(view: View, member: Member) -> Status:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final, Literal, NamedTuple
+from typing import Final, NamedTuple
 from zlib import crc32
 
 from actors.core.job import retry
@@ -12,11 +12,8 @@ from actors.errors import NotFound
 from actors.model import keys
 from actors.model.job import TERMINAL, Job
 from actors.model.spec import JobSpec
-from actors.model.trigger import ServerJob, ServeSource, TriggerRecord
+from actors.model.trigger import ServerJob, ServerState, ServeSource, TriggerRecord
 
-ServerState = Literal[
-    "stopped", "waiting", "starting", "ready", "stopping", "away", "failed", "paused"
-]
 # A job that ends for one of these reasons was interrupted, so another job may do better at once.
 _INTERRUPTIONS: Final = frozenset(("idle", "evicted", "drained", "expired", "node_lost"))
 

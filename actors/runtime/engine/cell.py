@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Hashable
-from typing import Final, Literal, NamedTuple, Protocol, TypeAlias
+from typing import Final, Literal, Protocol, TypeAlias
 
 from actors.runtime.engine.actor import LoopActor
 from actors.runtime.engine.mailbox import Mailbox
 from actors.runtime.engine.thread_actor import ThreadActor
+from actors.runtime.messages.actor_row import ActorRow, State
 
 AnyActor: TypeAlias = LoopActor | ThreadActor
 Restart = Literal["permanent", "transient", "temporary"]
-State = Literal["starting", "running", "stopping", "stopped"]
 _ERROR_CHARS: Final = 256  # of an error, as an actor's row shows it
 
 
@@ -28,21 +28,6 @@ class Closing(Protocol):
 
     def lose(self, error: BaseException) -> None:
         """End the stream with an error for its reader."""
-
-
-class ActorRow(NamedTuple):
-    """One row of `inspect()`."""
-
-    address: str
-    cls: str
-    mailbox: int
-    handled: int
-    restarts: int
-    state: State
-    incarnation: int
-    parent: str = ""  # the root's is ""
-    seconds: float = 0.0  # in its handlers, over all incarnations
-    last_error: str = ""  # of its last crash, or of the last failure that it isolated
 
 
 class Cell:

@@ -25,7 +25,7 @@ from actors import limits
 from actors.errors import ActorUnavailable, AskTimeout, DeadLetter, JobdError, MailboxFull
 from actors.runtime.engine.actor import Clock, UnknownMessage
 from actors.runtime.engine.asks import ActorAsk
-from actors.runtime.engine.cell import ActorRow, AnyActor, Cell, Restart, TimerHandle
+from actors.runtime.engine.cell import AnyActor, Cell, Restart, TimerHandle
 from actors.runtime.engine.dead_letters import DeadLetterRow, DeadLetters
 from actors.runtime.engine.deadlines import Deadlines
 from actors.runtime.engine.entities import Entities
@@ -37,6 +37,7 @@ from actors.runtime.engine.route import Route
 from actors.runtime.engine.stream import Stream
 from actors.runtime.engine.supervision import Supervision
 from actors.runtime.engine.thread_actor import ThreadActor
+from actors.runtime.messages.actor_row import ActorRow
 from actors.runtime.messages.address import node_of
 from actors.runtime.messages.effects import Effect, Effects, collect
 from actors.runtime.messages.trace import CURRENT

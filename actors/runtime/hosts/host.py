@@ -18,7 +18,7 @@ from typing import Any, Final, TypeVar
 
 from actors import limits
 from actors.runtime.engine.actor import Clock
-from actors.runtime.engine.cell import ActorRow, AnyActor, Cell, Restart, TimerHandle
+from actors.runtime.engine.cell import AnyActor, Cell, Restart, TimerHandle
 from actors.runtime.engine.engine import Engine, OnFatal
 from actors.runtime.engine.future import LoopFuture
 from actors.runtime.engine.ref import ActorRef
@@ -27,6 +27,7 @@ from actors.runtime.engine.thread_actor import ThreadActor
 from actors.runtime.hosts.clock import SystemClock
 from actors.runtime.hosts.handling import Handling
 from actors.runtime.hosts.watchdog import Watchdog
+from actors.runtime.messages.actor_row import ActorRow
 from actors.runtime.messages.effects import Effects
 
 _log: Final = logging.getLogger(__name__)

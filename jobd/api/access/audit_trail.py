@@ -13,8 +13,9 @@ from actors.errors import InvalidInput
 from jobd.api.base.stamp import Stamp, stamp
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import make_cursor, read_number
-from jobd.api.routing.query import ListQuery, Page, ReadQuery, Since, moment_or_ago
+from jobd.api.routing.query import ListQuery, ReadQuery, Since, moment_or_ago
 from jobd.api.routing.route import Route
+from jobd.api.views.page import Page
 
 _HEAD: Final = re.compile(r"([1-9][0-9]{0,15}):([0-9a-f]{64})")
 

@@ -15,8 +15,10 @@ from actors.model.ids import NAME_RE
 from jobd.api.access.permissions import Grants, Scopes, grant_warnings, permissions_of
 from jobd.api.base.stamp import Stamp, stamp
 from jobd.api.routing.call import Call, Reply, once
-from jobd.api.routing.query import ChangeQuery, NoQuery, Page, ReadQuery
+from jobd.api.routing.query import ChangeQuery, NoQuery, ReadQuery
 from jobd.api.routing.route import Route
+from jobd.api.views.access_views import NewInvite
+from jobd.api.views.page import Page
 
 if TYPE_CHECKING:
     from jobd.api.gateway.access import Invited
@@ -37,20 +39,6 @@ class InviteBody(NodeInviteBody, frozen=True, forbid_unknown_fields=True, kw_onl
     name: Annotated[str, Meta(extra_json_schema={"pattern": f"^{NAME_RE.pattern}$"})]
     scopes: Scopes = []
     only: Grants = []
-
-
-class NewInvite(msgspec.Struct, frozen=True, omit_defaults=True):
-    """A new invite. A replay contains only its id, so revoke that id and create another.
-
-    `install_line` is a shell command that installs this node's release on another machine and uses
-    the invite there. It is absent if pip installed this node, or if it has no public listener.
-    """
-
-    id: str
-    invite: str | None
-    expires_at: Stamp | None
-    warnings: list[str] = []
-    install_line: str | None = None
 
 
 class InviteView(msgspec.Struct, frozen=True, kw_only=True):

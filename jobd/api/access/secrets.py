@@ -4,44 +4,20 @@ from __future__ import annotations
 
 from typing import Final
 
-import msgspec
-
 from actors.core.security.sealing import exposed_generations
 from actors.core.store.view import Entry
 from actors.errors import InvalidInput
 from actors.model import keys
 from actors.model.ids import NAME_RE
 from actors.model.secret import Secret
-from jobd.api.base.stamp import Stamp, stamp
+from jobd.api.base.stamp import stamp
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
-from jobd.api.routing.query import ChangeQuery, ListQuery, Page
+from jobd.api.routing.query import ChangeQuery, ListQuery
 from jobd.api.routing.route import Route
+from jobd.api.views.access_views import SecretPage, SecretPut, SecretView
 
 BYTES: Final = "application/octet-stream"
-
-
-class SecretView(msgspec.Struct, frozen=True, kw_only=True):
-    """A secret, as it appears in a list. It reveals neither the value nor its length.
-
-    `exposed` means that a removed node had the key for it, so you should change the secret.
-    """
-
-    name: str
-    revision: int
-    updated_at: Stamp
-    exposed: bool = False
-
-
-class SecretPage(Page[SecretView], frozen=True):
-    """A page of secrets, sorted by name."""
-
-
-class SecretPut(msgspec.Struct, frozen=True):
-    """The name and revision of a secret that was created or updated."""
-
-    name: str
-    revision: int
 
 
 async def list_secrets(call: Call[ListQuery, None]) -> Reply:

@@ -13,10 +13,11 @@ from actors.errors import InvalidInput
 from actors.model import keys
 from actors.model.ids import NAME_RE
 from jobd.api.access.permissions import Grants, Scopes, grant_warnings, permissions_of
-from jobd.api.base.stamp import Stamp, stamp, stamp_or_none
+from jobd.api.base.stamp import stamp, stamp_or_none
 from jobd.api.routing.call import Call, Reply, once
-from jobd.api.routing.query import ChangeQuery, Page, ReadQuery
+from jobd.api.routing.query import ChangeQuery, ReadQuery
 from jobd.api.routing.route import Route
+from jobd.api.views.access_views import Minted, TokenPage, TokenView
 
 
 class TokenBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -31,42 +32,10 @@ class TokenBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     only: Grants = []
 
 
-class TokenView(msgspec.Struct, frozen=True, kw_only=True):
-    """A token without its secret. A narrow token has grants in `only` instead of `scopes`.
-
-    `created_by` has the ids of the tokens that it comes from, and ends with its direct creator.
-    """
-
-    id: str
-    name: str
-    scopes: tuple[str, ...]
-    created_at: Stamp
-    expires_at: Stamp | None
-    revision: int
-    only: tuple[str, ...] = ()
-    created_by: tuple[str, ...] = ()
-
-
 class RevokeQuery(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
     """`recursive` also revokes the tokens that the token has created, directly or indirectly."""
 
     recursive: bool = False
-
-
-class TokenPage(Page[TokenView], frozen=True):
-    """All tokens."""
-
-
-class Minted(msgspec.Struct, frozen=True, omit_defaults=True):
-    """A new API token. The token itself is included only in the first response, not in a replay.
-
-    If you lose the first response, revoke the token by its id and create another. `warnings`
-    lists granted names that don't exist, and templates that let a narrow token choose code.
-    """
-
-    id: str
-    token: str | None
-    warnings: list[str] = []
 
 
 async def list_tokens(call: Call[ReadQuery, None]) -> Reply:

@@ -1,74 +1,22 @@
-"""API response types for broadcasts."""
+"""Build the views of broadcasts."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import suppress
-from typing import Any
 
 import msgspec
 from msgspec.structs import asdict
 
 from actors import limits
 from actors.core.broadcast import members
-from actors.core.broadcast.members import MemberState, NodeCounts
 from actors.core.broadcast.strategies import BUILT_IN, Combined, combine
 from actors.core.records import content
 from actors.core.store.view import View
 from actors.errors import InvalidInput, TooLarge
-from actors.model.broadcast import BROADCAST_TERMINAL, Broadcast, BroadcastState, Strategy
-from jobd.api.base.stamp import Stamp, stamp
-
-
-class NodeResult(msgspec.Struct, frozen=True):
-    """One node's result in a broadcast. If `output_omitted`, get the output from its job."""
-
-    node: str
-    name: str
-    job: str | None
-    state: MemberState
-    reason: str
-    detail: str
-    output: Any = None
-    output_omitted: bool = False
-
-
-class BroadcastView(msgspec.Struct, frozen=True):
-    """A broadcast, as it appears in a list."""
-
-    group_id: str
-    name: str
-    type: str
-    state: BroadcastState
-    reason: str
-    detail: str
-    strategy: Strategy
-    counts: NodeCounts
-    created_at: Stamp
-    ended_at: Stamp | None
-
-    @property
-    def id(self) -> str:
-        """Its `group_id`."""
-        return self.group_id
-
-
-class BroadcastProgress(BroadcastView, frozen=True):
-    """Until it has succeeded, `partial_result` is a built-in strategy over the outputs so far."""
-
-    partial_result: Any
-
-
-class BroadcastDetail(BroadcastProgress, frozen=True):
-    """A broadcast and its nodes. `conflicts` lists the paths where `merge` found differences."""
-
-    result: Any
-    conflicts: list[str]
-    reducer_job: str | None
-    ok: list[NodeResult]
-    failed: list[NodeResult]
-    missing: list[NodeResult]
-    pending: list[NodeResult]
+from actors.model.broadcast import BROADCAST_TERMINAL, Broadcast
+from jobd.api.base.stamp import stamp
+from jobd.api.views.broadcast_views import BroadcastDetail, BroadcastView, NodeResult
 
 
 def broadcast_view(view: View, group_id: str, record: Broadcast) -> BroadcastView:

@@ -13,20 +13,19 @@ from actors.core.broadcast.members import status
 from actors.core.spec.broadcast import broadcast_schema, parse_broadcast
 from actors.model.broadcast import BROADCAST_TERMINAL, BroadcastState
 from jobd.api.base.reading import read_text
-from jobd.api.broadcasts.broadcast_views import (
-    BroadcastDetail,
-    BroadcastProgress,
-    BroadcastView,
-    NodeResult,
-    broadcast_detail,
-    broadcast_view,
-)
+from jobd.api.broadcasts.broadcast_views import broadcast_detail, broadcast_view
 from jobd.api.jobs.jobs import YAML, CancelBody
 from jobd.api.routing.call import HEARTBEAT_S, Call, Item, Items, Reply, Stream, once
 from jobd.api.routing.cursor import make_cursor, read_cursor
-from jobd.api.routing.query import ChangeQuery, ListQuery, Page, ReadQuery, Wait, wait_seconds
+from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery, Wait, wait_seconds
 from jobd.api.routing.route import JSON, SSE, Route
 from jobd.api.routing.submitter import submitter_of
+from jobd.api.views.broadcast_views import (
+    BroadcastDetail,
+    BroadcastPage,
+    BroadcastProgress,
+    NodeResult,
+)
 
 if TYPE_CHECKING:
     from jobd.api.gateway.gateway import Gateway
@@ -50,10 +49,6 @@ class BroadcastList(ListQuery, frozen=True, forbid_unknown_fields=True, kw_only=
     state: list[BroadcastState] = []
     name: str | None = None
     id_prefix: str = ""
-
-
-class BroadcastPage(Page[BroadcastView], frozen=True):
-    """A page of broadcasts, newest first."""
 
 
 async def start_broadcast(call: Call[BroadcastStart, bytes]) -> Reply:

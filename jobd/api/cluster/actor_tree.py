@@ -9,9 +9,9 @@ import msgspec
 from actors.errors import NotFound
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import make_cursor, read_cursor
-from jobd.api.routing.query import ListQuery, NodeId, Page, ReadQuery
+from jobd.api.routing.query import ListQuery, NodeId, ReadQuery
 from jobd.api.routing.route import Route
-from jobd.api.views.node_views import ActorView
+from jobd.api.views.node_views import ActorPage, ActorView
 
 
 class ActorQuery(ListQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -25,10 +25,6 @@ class ActorGet(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True)
     """`node` is the id of another node."""
 
     node: NodeId | None = None
-
-
-class ActorPage(Page[ActorView], frozen=True):
-    """A page of actors, sorted by address. Use `parent` to build the tree."""
 
 
 async def list_actors(call: Call[ActorQuery, None]) -> Reply:

@@ -10,10 +10,11 @@ from msgspec import Meta
 from actors.errors import InvalidInput
 from actors.model import keys
 from actors.model.ids import NAME_RE
-from jobd.api.base.stamp import Stamp, stamp
+from jobd.api.base.stamp import stamp
 from jobd.api.routing.call import Call, Reply
-from jobd.api.routing.query import ChangeQuery, Page, ReadQuery
+from jobd.api.routing.query import ChangeQuery, ReadQuery
 from jobd.api.routing.route import Route
+from jobd.api.views.access_views import ClientKeyPage, ClientKeyPut, ClientKeyView
 
 _KEY: Final = "^[0-9a-fA-F]{64}$"
 
@@ -22,26 +23,6 @@ class ClientKeyBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """A client's public key, as `jobd keys new --client FILE` prints it."""
 
     key: Annotated[str, Meta(pattern=_KEY)]
-
-
-class ClientKeyView(msgspec.Struct, frozen=True, kw_only=True):
-    """A client key that every node accepts."""
-
-    name: str
-    key: str
-    created_at: Stamp
-    revision: int
-
-
-class ClientKeyPage(Page[ClientKeyView], frozen=True):
-    """All accepted client keys, sorted by name."""
-
-
-class ClientKeyPut(msgspec.Struct, frozen=True):
-    """The name and revision of a client key that was created or updated."""
-
-    name: str
-    revision: int
 
 
 async def list_client_keys(call: Call[ReadQuery, None]) -> Reply:

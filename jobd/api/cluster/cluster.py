@@ -11,14 +11,10 @@ from actors import limits
 from actors.core.spec.quantity import DURATION_PATTERN, duration_ms
 from actors.errors import InvalidInput, NotFound
 from jobd.api.routing.call import Call, Reply
-from jobd.api.routing.query import ChangeQuery, Page, ReadQuery
+from jobd.api.routing.query import ChangeQuery, ReadQuery
 from jobd.api.routing.route import Route
 from jobd.api.views.cluster_views import ClusterView
-from jobd.api.views.node_views import DrainMode, NodeView
-
-
-class NodePage(Page[NodeView], frozen=True):
-    """The nodes of the cluster."""
+from jobd.api.views.node_views import DrainMode, NodePage, NodeView
 
 
 class DrainBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):

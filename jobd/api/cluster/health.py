@@ -6,10 +6,10 @@ from typing import Any, Final
 
 import msgspec
 
-from jobd.api.gateway import NodeStatus
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.query import NoQuery, ReadQuery
 from jobd.api.routing.route import Route
+from jobd.api.views.node_views import NodeStatus
 
 
 class Health(msgspec.Struct, frozen=True, omit_defaults=True):

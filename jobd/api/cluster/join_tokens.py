@@ -10,30 +10,17 @@ from msgspec import Meta
 from actors.core.spec.quantity import DURATION_PATTERN
 from actors.model import keys
 from jobd.api.access.invites import ttl_ms_of
-from jobd.api.access.tokens import Minted
-from jobd.api.base.stamp import Stamp, stamp
+from jobd.api.base.stamp import stamp
 from jobd.api.routing.call import Call, Reply, once
-from jobd.api.routing.query import ChangeQuery, Page, ReadQuery
+from jobd.api.routing.query import ChangeQuery, ReadQuery
 from jobd.api.routing.route import Route
+from jobd.api.views.access_views import JoinTokenPage, JoinTokenView, Minted
 
 
 class JoinTokenBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """A request for a join token. `ttl` is how long the token is valid, such as `10m`."""
 
     ttl: Annotated[str, Meta(extra_json_schema={"pattern": DURATION_PATTERN})] = "1h"
-
-
-class JoinTokenView(msgspec.Struct, frozen=True, kw_only=True):
-    """A join token without its secret. `created_by` lists the API tokens that it comes from."""
-
-    id: str
-    created_at: Stamp
-    expires_at: Stamp
-    created_by: tuple[str, ...] = ()
-
-
-class JoinTokenPage(Page[JoinTokenView], frozen=True):
-    """All unused join tokens."""
 
 
 async def list_join_tokens(call: Call[ReadQuery, None]) -> Reply:

@@ -21,23 +21,10 @@ from actors.errors import InvalidInput
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.query import ChangeQuery, ReadQuery
 from jobd.api.routing.route import Route
+from jobd.api.views.cluster_views import RetentionView
 
 _Age = Annotated[str, Meta(max_length=32, extra_json_schema={"pattern": DURATION_PATTERN})]
 _Size = Annotated[str, Meta(max_length=32, extra_json_schema={"pattern": SIZE_PATTERN})]
-
-
-class RetentionView(msgspec.Struct, frozen=True, kw_only=True):
-    """How long the cluster keeps finished jobs and runs, job logs, and artifacts.
-
-    Jobs and runs can be run again while they are kept. After their first hour they must fit in
-    `budget_bytes`, of which they now use `used_bytes`.
-    """
-
-    finished_ms: int
-    logs_ms: int
-    artifacts_ms: int
-    budget_bytes: int
-    used_bytes: int
 
 
 class RetentionBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):

@@ -15,33 +15,15 @@ from actors.errors import InvalidInput
 from actors.model import keys
 from actors.model.dataset import Dataset
 from actors.model.ids import ID_RE, NAME_RE
-from jobd.api.base.stamp import Stamp, stamp
+from jobd.api.base.stamp import stamp
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
-from jobd.api.routing.query import ChangeQuery, ListQuery, Page, ReadQuery
+from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.routing.route import Route
+from jobd.api.views.file_views import DatasetPage, DatasetView
 
 Digest = Annotated[str, msgspec.Meta(pattern="^[0-9a-f]{64}$", max_length=64)]
 Digests = Annotated[list[Digest], msgspec.Meta(min_length=1, max_length=limits.FILE_MISSING)]
-
-
-class DatasetView(msgspec.Struct, frozen=True, kw_only=True):
-    """A dataset. `set` is the digest of its contents, and `nodes` are the names of its holders.
-
-    It is `lost` if no node of the cluster has it any more. Push it again to repair it.
-    """
-
-    name: str
-    set: str
-    files: int
-    size_bytes: int
-    nodes: list[str]
-    lost: bool
-    updated_at: Stamp
-
-
-class DatasetPage(Page[DatasetView], frozen=True):
-    """A page of datasets, sorted by name."""
 
 
 class DatasetBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):

@@ -4,29 +4,25 @@ Records are read synchronously on the event loop, from the view of the applied s
 decided from that view, and returns its revision once it is durable.
 
 The package exports only result types. The services, and `gateway.Gateway` that bundles them, are
-part of the node and are not loaded by clients, so handlers import them only for type checking.
+part of the node, so handlers import them only for type checking.
 """
 
 from __future__ import annotations
 
 from jobd.api.gateway.results import (
     MintedToken,
-    NodeStatus,
     RequestKey,
     StagedBackup,
     Submitted,
     Taken,
-    Until,
     Written,
 )
 
 __all__ = [
     "MintedToken",
-    "NodeStatus",
     "RequestKey",
     "StagedBackup",
     "Submitted",
     "Taken",
-    "Until",
     "Written",
 ]

@@ -24,12 +24,7 @@ from actors.runtime.messages.trace import CURRENT
 from actors.store.wakeups import ANYTHING
 from jobd.api.base.audit import Audit
 from jobd.api.base.catch_up import StrangersBarrier
-from jobd.api.gateway import (
-    RequestKey,
-    StagedBackup,
-    Until,
-    Written,
-)
+from jobd.api.gateway import RequestKey, StagedBackup, Written
 from jobd.api.gateway.access import Access
 from jobd.api.gateway.actor_rows import ActorRows
 from jobd.api.gateway.broadcasts import Broadcasts
@@ -62,6 +57,7 @@ from jobd.api.gateway.tokens import Tokens
 from jobd.api.gateway.topics import Topics
 from jobd.api.gateway.webhooks import Webhooks
 from jobd.api.gateway.writer import Writer
+from jobd.api.views.job_views import Until
 
 
 class Gateway:

@@ -28,7 +28,7 @@ from jobd.api.gateway.eviction import evict_now
 from jobd.api.gateway.repeats import Repeats, check_body, check_room, is_recent_id, ttl_s_of
 from jobd.api.gateway.secrets import SpecCheck
 from jobd.api.gateway.writer import check_match
-from jobd.api.views.job_views import revision_of
+from jobd.api.view_builders.jobs import revision_of
 
 
 class _Identity(msgspec.Struct, frozen=True):

@@ -14,11 +14,11 @@ from actors.files.node_files import NodeFiles
 from actors.model.certificate import Authority
 from actors.model.spec import JobSpec
 from jobd.api.base.event_tail import EventTail
-from jobd.api.gateway import NodeStatus, StagedBackup
+from jobd.api.gateway import StagedBackup
 from jobd.api.views.cluster_views import ClusterView
 from jobd.api.views.diagnosis_views import Diagnosis, NodeLogLine
 from jobd.api.views.disk_views import DiskReport
-from jobd.api.views.node_views import NodeView
+from jobd.api.views.node_views import NodeStatus, NodeView
 from jobd.release.installed import Release
 from jobd.upgrade.changes import Machine
 

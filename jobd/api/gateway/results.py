@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from typing import Any, Literal, NamedTuple
+from typing import NamedTuple
 
 import msgspec
 
 from actors.core.webhook.sender import Manner
-
-Until = Literal["running", "terminal"]
+from jobd.api.views.node_views import NodeStatus  # noqa: F401 - its path in 0.1.0
 
 
 class Submitted(NamedTuple):
@@ -69,25 +68,3 @@ class StagedBackup(msgspec.Struct, frozen=True):
 
     path: str
     revision: int
-
-
-class NodeStatus(msgspec.Struct, frozen=True, kw_only=True):
-    """The status of a node."""
-
-    node: str
-    name: str
-    version: str
-    uptime_s: float
-    revision: int
-    slots_total: int
-    slots_free: int
-    jobs: dict[str, int]  # by state
-    storage: dict[str, Any]  # engine, keys, bytes
-    read_only: str | None = None  # why writes are refused
-    role: str = "solo"  # in consensus: solo, voter or learner
-    epoch: int = 1
-    nodes_alive: int = 1  # that are heard, this one included
-    isolated_ms: int = 0  # for how long it has heard no majority of the voters
-    zone_data: str = ""  # the release of the time zones that its schedules go by
-    zone_data_of_others: dict[str, str] = {}  # of nodes that have another one
-    damaged_partitions: tuple[str, ...] = ()  # as TOPIC/NUMBER; its copies with unrepaired damage

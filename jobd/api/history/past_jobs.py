@@ -18,7 +18,8 @@ from actors.model import keys
 from actors.model.ids import is_id
 from actors.model.job import TERMINAL, Job
 from jobd.api.history.merged_pages import Merged, merged_page
-from jobd.api.views.job_views import JobView, job_view
+from jobd.api.view_builders.jobs import job_view
+from jobd.api.views.job_views import JobView
 
 if TYPE_CHECKING:
     from jobd.api.gateway.gateway import Gateway

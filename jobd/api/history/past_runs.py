@@ -16,7 +16,8 @@ from actors.model import keys
 from actors.model.ids import is_id
 from actors.model.run import RUN_TERMINAL, Run, RunSummary
 from jobd.api.history.merged_pages import Merged, merged_page
-from jobd.api.views.run_views import RunView, ended_run_view, run_view
+from jobd.api.view_builders.runs import ended_run_view, run_view
+from jobd.api.views.run_views import RunView
 
 if TYPE_CHECKING:
     from jobd.api.gateway.gateway import Gateway

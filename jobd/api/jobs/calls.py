@@ -15,17 +15,18 @@ from actors.core.store.view import View
 from actors.errors import Forbidden, InvalidSpec, NotFound, Problem
 from actors.model import keys
 from actors.model.call import CallRecord
-from actors.model.job import TERMINAL, JobState
+from actors.model.job import TERMINAL
 from actors.model.spec import JobSpec
-from jobd.api.base.stamp import Stamp, stamp
+from jobd.api.base.stamp import stamp
 from jobd.api.history.past_jobs import view_of
 from jobd.api.jobs.jobs import EXAMPLE, read_spec
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import make_cursor, read_number
 from jobd.api.routing.principal import LOCAL
-from jobd.api.routing.query import ChangeQuery, ListQuery, Page, Wait, wait_seconds
+from jobd.api.routing.query import ChangeQuery, ListQuery, Wait, wait_seconds
 from jobd.api.routing.route import Route
-from jobd.api.views.job_views import find_job
+from jobd.api.view_builders.jobs import find_job
+from jobd.api.views.job_views import CallPage, CallView
 
 _Ordinal = Annotated[int, Meta(ge=1, lt=2**31)]
 
@@ -51,27 +52,6 @@ class CallList(ListQuery, frozen=True, forbid_unknown_fields=True, kw_only=True)
     first: _Ordinal = 1
     wait: Wait | None = None
     outputs: bool = False
-
-
-class CallView(msgspec.Struct, frozen=True, kw_only=True):
-    """A child `job` of a durable function, or a sleep until `wake_at`.
-
-    `state` is null once the child has moved to the history. `output_json` is the text of the
-    child's output, unless the child has several tasks or only its node has the output.
-    """
-
-    number: int
-    name: str
-    digest: str
-    state: JobState | None = None
-    job: str | None = None
-    wake_at: Stamp | None = None
-    output_bytes: int = 0
-    output_json: str | None = None
-
-
-class CallPage(Page[CallView], frozen=True):
-    """A page of calls, in the order in which they were made."""
 
 
 async def record_call(call: Call[ChangeQuery, CallBody]) -> Reply:

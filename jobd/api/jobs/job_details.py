@@ -20,15 +20,10 @@ from jobd.api.jobs.large_output import large_output
 from jobd.api.jobs.pools import waits_in
 from jobd.api.routing.call import Call, File, Pieces, Reply
 from jobd.api.routing.cursor import make_cursor, read_number
-from jobd.api.routing.query import ListQuery, Page, ReadQuery, TaskIndex
+from jobd.api.routing.query import ListQuery, ReadQuery, TaskIndex
 from jobd.api.routing.route import JSON, Route
-from jobd.api.views.job_views import (
-    ArtifactView,
-    AttemptView,
-    attempts_of,
-    find_job,
-    output_files_of,
-)
+from jobd.api.view_builders.jobs import attempts_of, find_job, output_files_of
+from jobd.api.views.job_views import ArtifactPage, AttemptPage, AttemptView
 
 if TYPE_CHECKING:
     from jobd.api.gateway.gateway import Gateway
@@ -41,14 +36,6 @@ class TaskQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True
     """Which task of a fan-out."""
 
     task: TaskIndex = 0
-
-
-class AttemptPage(Page[AttemptView], frozen=True):
-    """A page of attempts, sorted by task and attempt number."""
-
-
-class ArtifactPage(Page[ArtifactView], frozen=True):
-    """A job's output files, sorted by task."""
 
 
 async def list_attempts(call: Call[ListQuery, None]) -> Reply:

@@ -28,8 +28,9 @@ from jobd.api.history.past_jobs import view_of
 from jobd.api.jobs.job_details import TaskQuery
 from jobd.api.routing.call import Call, Pieces, Reply
 from jobd.api.routing.cursor import make_cursor, page_of, read_cursor
-from jobd.api.routing.query import ListQuery, Number, Page, TaskIndex
+from jobd.api.routing.query import ListQuery, Number, TaskIndex
 from jobd.api.routing.route import Route
+from jobd.api.views.file_views import JobFilePage, JobFileView, ResultPage, ResultView
 
 if TYPE_CHECKING:
     from jobd.api.gateway.gateway import Gateway
@@ -44,43 +45,6 @@ _TYPES: Final[dict[str, Literal["file", "folder", "link"]]] = {
 
 _Path = Annotated[str, msgspec.Meta(description="Only this file or folder.")]
 _Digest = Annotated[str, msgspec.Meta(pattern="^[0-9a-f]{64}$")]
-
-
-class ResultView(msgspec.Struct, frozen=True, kw_only=True):
-    """The artifacts of a job, or of one of its tasks, as a file set.
-
-    `unmatched` lists the patterns that matched no file. `skipped` lists the first files that can't
-    be part of a set, such as links that lead outside.
-    """
-
-    task: int
-    attempt: int
-    set: str
-    files: int
-    size_bytes: int
-    unmatched: tuple[str, ...]
-    skipped: tuple[str, ...]
-    node: str
-    created_at: str
-    expires_at: str
-
-
-class ResultPage(Page[ResultView], frozen=True):
-    """A page of a job's results, sorted by task."""
-
-
-class JobFileView(msgspec.Struct, frozen=True, kw_only=True):
-    """A file, folder or symbolic link among a job's artifacts. Only a link has a `target`."""
-
-    path: str
-    type: Literal["file", "folder", "link"]
-    size_bytes: int
-    executable: bool
-    target: str
-
-
-class JobFilePage(Page[JobFileView], frozen=True):
-    """A page of a job's files, sorted by path."""
 
 
 class FilesQuery(ListQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):

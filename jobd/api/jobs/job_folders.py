@@ -28,47 +28,17 @@ from jobd.api.base.reading import beside_loop
 from jobd.api.base.stamp import stamp
 from jobd.api.history.past_jobs import view_of
 from jobd.api.jobs.job_details import TaskQuery
-from jobd.api.jobs.job_files import BYTES, TAR, ChunksBody, JobFilePage, file_page
+from jobd.api.jobs.job_files import BYTES, TAR, ChunksBody, file_page
 from jobd.api.routing.call import Call, Pieces, Reply
 from jobd.api.routing.cursor import read_cursor
-from jobd.api.routing.query import ListQuery, Page, ReadQuery, TaskIndex
+from jobd.api.routing.query import ListQuery, ReadQuery, TaskIndex
 from jobd.api.routing.route import Route
-from jobd.api.views.job_views import find_job, job_with_task, node_of_attempt, progress_of
+from jobd.api.view_builders.jobs import find_job, job_with_task, node_of_attempt, progress_of
+from jobd.api.views.file_views import FolderPage, FolderSetView, FolderView, JobFilePage
 
 _Attempt = Annotated[int, msgspec.Meta(ge=0, lt=10_000)]
 _Path = Annotated[str, msgspec.Meta(max_length=limits.FILE_PATH_BYTES)]
 _Paths = Annotated[tuple[_Path, ...], msgspec.Meta(max_length=limits.ARTIFACT_PATTERNS)]
-
-
-class FolderView(msgspec.Struct, frozen=True, kw_only=True):
-    """The working directory that a node keeps of an attempt.
-
-    If the attempt `was_lost`, as in a restart of its machine, the files may be incomplete.
-    """
-
-    task: int
-    attempt: int
-    node: str
-    expires_at: str
-    was_lost: bool
-
-
-class FolderPage(Page[FolderView], frozen=True):
-    """A job's folders, sorted by task and attempt. `unreachable` names nodes that may have more."""
-
-    unreachable: list[str] = []
-
-
-class FolderSetView(msgspec.Struct, frozen=True, kw_only=True):
-    """Files of a kept folder as a file set. `set` is null while the node is still hashing them.
-
-    `skipped` lists the first files that can't be part of a set, such as links that lead outside.
-    """
-
-    attempt: int
-    set: str | None
-    read_bytes: int
-    skipped: tuple[str, ...]
 
 
 class FoldersQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):

@@ -33,7 +33,7 @@ from actors.core.supervisor.log_record import (
 from actors.errors import InvalidInput, NodeUnreachable, NotFound
 from actors.model import keys
 from actors.model.job import TERMINAL
-from jobd.api.base.stamp import Stamp, stamp
+from jobd.api.base.stamp import stamp
 from jobd.api.history.callers import own_job
 from jobd.api.history.past_jobs import view_of
 from jobd.api.jobs.hidden_specs import shown_to
@@ -42,7 +42,8 @@ from jobd.api.routing.call import HEARTBEAT_S, Call, Item, Items, Reply, Stream
 from jobd.api.routing.principal import Principal
 from jobd.api.routing.query import Number, PageSize, ReadQuery, Since, TaskIndex, moment_or_ago
 from jobd.api.routing.route import SSE, Route
-from jobd.api.views.job_views import job_view, job_with_task, node_of_attempt, progress_of
+from jobd.api.view_builders.jobs import job_view, job_with_task, node_of_attempt, progress_of
+from jobd.api.views.log_views import LogLine, LogPageView
 
 if TYPE_CHECKING:
     from jobd.api.gateway.gateway import Gateway
@@ -83,46 +84,6 @@ class StreamQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=Tr
     attempt: Number = 0
     since: Since | None = None
     stream: Literal["stdout", "stderr", "jobd"] | None = None
-
-
-class LogLine(msgspec.Struct, frozen=True, omit_defaults=True, kw_only=True):
-    """One or more whole log lines with their newlines, or part of one line if `partial` is true.
-
-    The content is in `text` if it is valid UTF-8, and in `base64` otherwise. Each line has a
-    sequence number, and `seq` is the number of the first. `truncated` is true if the job wrote more
-    than the log can keep.
-    """
-
-    seq: int
-    time: Stamp
-    stream: str
-    task: int
-    attempt: int
-    text: str | None = None
-    base64: bytes | None = None
-    partial: bool = False
-    truncated: bool = False
-
-    @property
-    def data(self) -> bytes:
-        """What the job wrote."""
-        return (self.base64 or b"") if self.text is None else self.text.encode()
-
-
-class LogPageView(msgspec.Struct, frozen=True):
-    """A page of an attempt's log.
-
-    Continue reading at `next_from`. `end` is true if no more lines will follow. `gaps` lists the
-    sequence numbers that were lost, as ranges [from, to). If you used `tail` or `before`, pass
-    `next_before` as `before` to get older lines. It is null at the start of the log.
-    """
-
-    items: list[LogLine]
-    next_from: int
-    end: bool
-    gaps: list[tuple[int, int]]
-    attempt: int = 0
-    next_before: int | None = None
 
 
 class Place(NamedTuple):

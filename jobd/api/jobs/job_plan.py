@@ -4,34 +4,16 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-import msgspec
-
 from actors.core.spec import job_schema
 from actors.model.spec import JobSpec
-from jobd.api.base.stamp import Stamp, stamp_or_none
+from jobd.api.base.stamp import stamp_or_none
 from jobd.api.jobs.jobs import EXAMPLE, YAML, read_spec
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.query import ReadQuery
 from jobd.api.routing.route import JSON, Route
-from jobd.api.views.fire_views import CronPreview, cron_preview
-from jobd.api.views.job_views import normal_form
-
-
-class Plan(msgspec.Struct, frozen=True):
-    """A normalized spec, and what would happen if it were submitted now.
-
-    `fits` is true if some node, or the job's pool, has room for an attempt. `due_at` is null for a
-    schedule that would never run. `reasons` and `nodes` are the same as in a job's explanation.
-    `cron` is null unless the spec has a cron trigger.
-    """
-
-    spec: dict[str, Any]
-    state: str
-    due_at: Stamp | None
-    fits: bool
-    reasons: list[dict[str, Any]]
-    nodes: list[dict[str, Any]]
-    cron: CronPreview | None = None
+from jobd.api.view_builders.fires import cron_preview
+from jobd.api.view_builders.jobs import normal_form
+from jobd.api.views.job_views import Plan
 
 
 async def plan_job(call: Call[ReadQuery, bytes]) -> Reply:

@@ -25,7 +25,7 @@ from jobd.api.jobs.job_filter import JobList, matching_jobs, past_filter
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.query import PageSize, moment_or_ago
 from jobd.api.routing.route import Route
-from jobd.api.views.job_views import node_of_job
+from jobd.api.view_builders.jobs import node_of_job
 
 _ALL_TIME_MS: Final = 1 << 53
 

@@ -13,7 +13,7 @@ from jobd.api.history.past_jobs import view_of
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.query import ReadQuery, TaskIndex
 from jobd.api.routing.route import Route
-from jobd.api.views.job_views import job_with_task, last_attempt_of
+from jobd.api.view_builders.jobs import job_with_task, last_attempt_of
 
 
 class UsageQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):

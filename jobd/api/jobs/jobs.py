@@ -18,17 +18,11 @@ from actors.core.history.list_order import Order
 from actors.core.records.source_text import with_source
 from actors.core.spec import job_schema, parse_job
 from actors.core.store.view import View
-from actors.errors import (
-    Forbidden,
-    IdempotencyMismatch,
-    InvalidSpec,
-    JobdError,
-    Problem,
-)
+from actors.errors import Forbidden, IdempotencyMismatch, InvalidSpec, JobdError, Problem
 from actors.model.spec import JobSpec
-from jobd.api.base.problem import Place, ProblemDetails, problem_of
+from jobd.api.base.problem import Place, problem_of
 from jobd.api.base.reading import read_text
-from jobd.api.gateway import Submitted, Until
+from jobd.api.gateway import Submitted
 from jobd.api.history.callers import own_job, own_steps
 from jobd.api.history.past_jobs import check_present, merged_jobs, view_of
 from jobd.api.jobs.fit import fit_warnings
@@ -39,10 +33,11 @@ from jobd.api.jobs.maps import Present, folded
 from jobd.api.jobs.pools import with_pool_waits
 from jobd.api.routing.call import Call, Reply, once
 from jobd.api.routing.cursor import make_cursor, read_cursor
-from jobd.api.routing.query import ChangeQuery, Page, ReadQuery, Wait, wait_seconds
+from jobd.api.routing.query import ChangeQuery, ReadQuery, Wait, wait_seconds
 from jobd.api.routing.route import JSON, Route
 from jobd.api.routing.submitter import submitter_of
-from jobd.api.views.job_views import JobDetail, JobView, detail_of, find_job
+from jobd.api.view_builders.jobs import detail_of, find_job
+from jobd.api.views.job_views import Accepted, BatchItem, BatchReply, JobDetail, JobPage, Until
 
 EXAMPLE: Final = {"name": "nightly", "type": "command", "shell": "echo done"}
 YAML: Final = ("application/yaml", "application/x-yaml", "text/yaml")
@@ -65,45 +60,6 @@ class BatchBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The specs of several jobs. If any spec is invalid, no job is accepted."""
 
     jobs: Annotated[list[dict[str, Any]], Meta(min_length=1, max_length=limits.LIST_ITEMS)]
-
-
-class Accepted(msgspec.Struct, frozen=True, omit_defaults=True):
-    """A job that was accepted and stored durably. Use the key to repeat the request safely.
-
-    If the spec created a schedule or a trigger instead of a job, `defined` is `schedule/<name>` or
-    `trigger/<name>`, and there is no `id`. `warnings` lists settings that are valid but probably
-    mistakes.
-    """
-
-    id: str
-    idempotency_key: str
-    defined: str = ""
-    warnings: list[Place] = []
-
-
-class BatchItem(msgspec.Struct, frozen=True, omit_defaults=True):
-    """The result for one job in a batch: either its id and any warnings, or a problem."""
-
-    id: str = ""
-    idempotency_key: str = ""
-    problem: ProblemDetails | None = None
-    warnings: list[Place] = []
-
-
-class BatchReply(msgspec.Struct, frozen=True):
-    """The results for a batch of jobs, in the same order as the request."""
-
-    items: list[BatchItem]
-
-
-class JobPage(Page[JobView], frozen=True, omit_defaults=True):
-    """A page of jobs, by default newest first.
-
-    `partial` is true if the history didn't respond in time. Finished jobs may then be missing from
-    this page, and follow on later pages.
-    """
-
-    partial: bool = False
 
 
 async def submit_job(call: Call[ChangeQuery, bytes]) -> Reply:

@@ -12,7 +12,7 @@ from actors.core.store.view import View
 from actors.errors import NotFound
 from actors.model import keys
 from jobd.api.history.past_jobs import view_of
-from jobd.api.views.job_views import node_of_attempt, progress_of
+from jobd.api.view_builders.jobs import node_of_attempt, progress_of
 
 if TYPE_CHECKING:
     from jobd.api.gateway.gateway import Gateway

@@ -15,8 +15,9 @@ from actors.model.module import Module
 from jobd.api.base.stamp import Stamp, stamp
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
-from jobd.api.routing.query import ChangeQuery, ListQuery, Page, ReadQuery
+from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.routing.route import Route
+from jobd.api.views.page import Page
 
 
 class ModuleView(msgspec.Struct, frozen=True, kw_only=True):

@@ -10,7 +10,7 @@ from actors.core.spec.quantity import UNIT_MS
 from actors.model.job_files import Artifacts
 from actors.model.spec import JobSpec, NodeLost, Trigger
 from jobd.api.base.stamp import stamp
-from jobd.api.views.job_views import normal_form
+from jobd.api.view_builders.jobs import normal_form
 
 _MOMENTS: Final = ("at", "anchor", "not_before", "not_after")
 _UNITS: Final = {

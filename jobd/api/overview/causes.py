@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Literal, NamedTuple, cast
+from typing import TYPE_CHECKING, NamedTuple, cast
 
-import msgspec
 from msgspec.structs import replace
 
 from actors import limits
@@ -16,55 +15,13 @@ from actors.model.event import parse_event_id
 from actors.model.ids import is_id
 from actors.model.job import Job
 from actors.model.run import Run
-from jobd.api.base.stamp import Stamp, stamp
+from jobd.api.base.stamp import stamp
 from jobd.api.history.past_jobs import events_of, view_of
 from jobd.api.history.past_runs import summary_of
+from jobd.api.views.story_views import CauseLink, LinkKind
 
 if TYPE_CHECKING:
     from jobd.api.gateway.gateway import Gateway
-
-
-LinkKind = Literal[
-    "request",
-    "schedule",
-    "backfill",
-    "webhook",
-    "event",
-    "retry",
-    "run",
-    "step",
-    "job",
-    "broadcast",
-]
-
-
-class CauseLink(msgspec.Struct, frozen=True, omit_defaults=True, kw_only=True):
-    """One link in a chain of causes.
-
-    `id` is `<name>@<scheduled time>` for a schedule, `<path>/<delivery>` for a webhook, and
-    `<run>/<step>` for a step. For a retry, it identifies the job or run that was repeated. `name`
-    is the name of a job, pipeline or step, or the type of an event. `by` is the token that made the
-    request or is responsible for it. `through` is the trigger or hook that handled an event, or the
-    server that got a request. `lost` is true if this link and all earlier links are no longer
-    stored.
-
-    For compatibility with older clients, stream records are reported as the kind `event` with a
-    `topic`. Their `id` is `<topic>/<partition>/<first>-<last>`.
-    """
-
-    kind: LinkKind
-    id: str = ""
-    name: str = ""
-    state: str = ""
-    reason: str = ""
-    detail: str = ""
-    subject: str = ""
-    through: str = ""
-    at: Stamp | None = None
-    by: str = ""
-    by_name: str = ""
-    lost: bool = False
-    topic: str = ""
 
 
 class _Found(NamedTuple):

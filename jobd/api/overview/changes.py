@@ -24,8 +24,10 @@ from jobd.api.routing.call import Call, Item, Items, Stream
 from jobd.api.routing.query import Number, TaskIndex
 from jobd.api.routing.route import SSE, Route
 from jobd.api.streams.topic_tail import TailQuery, tail_topic
-from jobd.api.views.job_views import JobView, job_view
-from jobd.api.views.run_views import RunView, run_view
+from jobd.api.view_builders.jobs import job_view
+from jobd.api.view_builders.runs import run_view
+from jobd.api.views.job_views import JobView
+from jobd.api.views.run_views import RunView
 
 TICK_S: Final = 1.0
 _COMMITS: Final = 1_000  # the latest so many are looked at in one tick

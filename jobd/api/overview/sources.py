@@ -21,7 +21,7 @@ from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.query import ReadQuery
 from jobd.api.routing.route import Route
 from jobd.api.schedules.schedule_preview import entry_of
-from jobd.api.views.run_views import find_pipeline, pipeline_detail
+from jobd.api.view_builders.runs import find_pipeline, pipeline_detail
 
 _NO_VALUES: Final = (
     "# The history doesn't keep the values of environment variables. Fill them in.\n"

@@ -16,12 +16,14 @@ from actors.model import keys
 from actors.model.job import Job
 from jobd.api.history.past_jobs import view_of
 from jobd.api.history.past_runs import summary_of
-from jobd.api.overview.causes import CauseLink, chain_of
+from jobd.api.overview.causes import chain_of
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.query import ReadQuery
 from jobd.api.routing.route import Route
-from jobd.api.views.job_views import AttemptView, attempts_of, find_job, last_attempt_of
-from jobd.api.views.run_views import StepView, run_detail
+from jobd.api.view_builders.jobs import attempts_of, find_job, last_attempt_of
+from jobd.api.view_builders.runs import run_detail
+from jobd.api.views.job_views import AttemptView
+from jobd.api.views.story_views import AttemptOutcome, JobStory, RunStory, StepOutcome
 
 if TYPE_CHECKING:
     from jobd.api.gateway.gateway import Gateway
@@ -31,41 +33,6 @@ SHOWN: Final = 20  # tasks of a fan-out, and steps of a run with a line of their
 LOOKED_AT: Final = 10  # lines at the end of a log: the last may be empty
 LINE_CHARS: Final = 500
 _GOOD: Final = ("succeeded", "running", "scheduled", "waiting", "pending")
-
-
-class AttemptOutcome(AttemptView, frozen=True, kw_only=True):
-    """An attempt and its last meaningful log line. `unread` says why the log is unavailable."""
-
-    last_line: str | None = None
-    unread: str = ""
-
-
-class StepOutcome(StepView, frozen=True, kw_only=True):
-    """A step. If its job failed, this includes the last log line of the job's last attempt."""
-
-    last_line: str | None = None
-    unread: str = ""
-
-
-class JobStory(msgspec.Struct, frozen=True, kw_only=True):
-    """The causes and attempts of a job. `chain` runs from the original cause to the job.
-
-    For a fan-out, `attempts` has the last attempt of some of the tasks, starting with those that
-    did not succeed. `left_out` counts the remaining tasks.
-    """
-
-    trace_id: str
-    chain: list[CauseLink]
-    attempts: list[AttemptOutcome]
-    left_out: int
-
-
-class RunStory(msgspec.Struct, frozen=True, kw_only=True):
-    """The causes and steps of a run. `chain` starts at the original cause and ends with the run."""
-
-    trace_id: str
-    chain: list[CauseLink]
-    steps: list[StepOutcome]
 
 
 async def why_job(call: Call[ReadQuery, None]) -> Reply:

@@ -8,17 +8,11 @@ import msgspec
 
 from actors.core import dag
 from actors.core.dag import narrow
-from actors.core.pipeline_spec import (
-    ReadPipeline,
-    parse_pipeline,
-    pipeline_schema,
-    written_form,
-)
+from actors.core.pipeline_spec import ReadPipeline, parse_pipeline, pipeline_schema, written_form
 from actors.core.records.names import check_known, unknown
 from actors.core.store.view import View
 from actors.errors import InvalidInput, InvalidSpec, NotFound, Problem
 from actors.model import keys
-from actors.model.run import StepKind
 from actors.model.token import granted
 from jobd.api.base.catch_up import catch_up_of_request
 from jobd.api.base.problem import Place
@@ -27,16 +21,18 @@ from jobd.api.jobs.jobs import YAML
 from jobd.api.routing.call import Call, Reply, once
 from jobd.api.routing.cursor import page_of
 from jobd.api.routing.grants import named
-from jobd.api.routing.query import ChangeQuery, ListQuery, Page, ReadQuery
+from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.routing.route import JSON, Route
 from jobd.api.routing.submitter import submitter_of
-from jobd.api.views.fire_views import CronPreview, cron_preview
+from jobd.api.view_builders.fires import cron_preview
+from jobd.api.view_builders.runs import find_pipeline, pipeline_detail, pipeline_view
 from jobd.api.views.run_views import (
+    GraphStep,
     PipelineDetail,
-    PipelineView,
-    find_pipeline,
-    pipeline_detail,
-    pipeline_view,
+    PipelinePage,
+    PipelinePut,
+    PipelineRead,
+    RunBegun,
 )
 
 EXAMPLE: Final = {
@@ -53,43 +49,6 @@ EXAMPLE: Final = {
 }
 
 
-class PipelinePut(msgspec.Struct, frozen=True, kw_only=True):
-    """A pipeline that was created or updated. An unchanged spec keeps its revision."""
-
-    name: str
-    revision: int
-    steps: int
-    warnings: list[Place]
-
-
-class GraphStep(msgspec.Struct, frozen=True):
-    """A step and the steps that it depends on. `is_final` is true for a `finally` step."""
-
-    name: str
-    kind: StepKind
-    needs: list[str]
-    is_final: bool
-
-
-class PipelineRead(msgspec.Struct, frozen=True, kw_only=True):
-    """A valid pipeline, with warnings about anything that could not be verified in advance.
-
-    `spec` is in the form that you would write. `differs` is true if it is not the same as the
-    stored pipeline of that name. `cron` is null unless the pipeline has a cron schedule.
-    """
-
-    spec: dict[str, Any]
-    steps: int
-    warnings: list[Place]
-    differs: bool
-    graph: list[GraphStep] = []
-    cron: CronPreview | None = None
-
-
-class PipelinePage(Page[PipelineView], frozen=True):
-    """A page of pipelines, sorted by name."""
-
-
 class TriggerBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The inputs for a run. Any that you omit get the pipeline's defaults.
 
@@ -98,17 +57,6 @@ class TriggerBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
     inputs: dict[str, Any] = {}
     no_cache: bool = False
-
-
-class RunBegun(msgspec.Struct, frozen=True, omit_defaults=True):
-    """A run that was started and stored durably. Use the key to repeat the request safely.
-
-    In a rerun, `lost_artifacts` lists the steps that run again because their artifacts are gone.
-    """
-
-    run_id: str
-    idempotency_key: str
-    lost_artifacts: list[str] = []
 
 
 async def put_pipeline(call: Call[ChangeQuery, bytes]) -> Reply:

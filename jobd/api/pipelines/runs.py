@@ -13,16 +13,17 @@ from actors.model.run import RUN_TERMINAL, RunState
 from jobd.api.history.callers import own_run
 from jobd.api.history.past_runs import check_present, summary_of
 from jobd.api.pipelines.graph_svg import draw
-from jobd.api.pipelines.pipelines import RunBegun
 from jobd.api.pipelines.run_deletion import delete_run
 from jobd.api.pipelines.run_list import RunList, page_of_runs
 from jobd.api.routing.call import Call, Reply, once
 from jobd.api.routing.cursor import make_cursor
-from jobd.api.routing.query import ChangeQuery, ListQuery, Page, ReadQuery, Wait, wait_seconds
+from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery, Wait, wait_seconds
 from jobd.api.routing.route import Route
 from jobd.api.routing.submitter import submitter_of
-from jobd.api.triggers.events import EventPageView, JobEventQuery, events_about
-from jobd.api.views.run_views import RunDetail, RunView, find_pipeline, run_detail
+from jobd.api.triggers.events import JobEventQuery, events_about
+from jobd.api.view_builders.runs import find_pipeline, run_detail
+from jobd.api.views.event_views import EventPageView
+from jobd.api.views.run_views import RunBegun, RunDetail, RunPage
 
 SVG: Final = "image/svg+xml"
 
@@ -31,16 +32,6 @@ class OwnRuns(ListQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
     """Which of a pipeline's runs."""
 
     state: list[RunState] = []
-
-
-class RunPage(Page[RunView], frozen=True, omit_defaults=True):
-    """A page of runs, by default newest first.
-
-    `partial` is true if the history didn't respond in time. Finished runs may then be missing from
-    this page, and follow on later pages.
-    """
-
-    partial: bool = False
 
 
 class RunGet(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):

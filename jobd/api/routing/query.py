@@ -9,23 +9,17 @@ from __future__ import annotations
 import re
 from collections.abc import Collection
 from functools import cache
-from typing import Annotated, Any, Final, Generic, Literal, TypeVar
+from typing import Annotated, Any, Final, Literal, TypeVar
 
 import msgspec
 from msgspec import Meta, inspect
 
 from actors import limits
-from actors.core.spec.quantity import (
-    DURATION_PATTERN,
-    MOMENT_PATTERN,
-    duration_ms,
-    moment_ms,
-)
+from actors.core.spec.quantity import DURATION_PATTERN, MOMENT_PATTERN, duration_ms, moment_ms
 from actors.core.text.choices import with_choices
 from actors.errors import InvalidInput
 from actors.model.ids import ID_RE
 
-_T = TypeVar("_T")
 _Q = TypeVar("_Q", bound=msgspec.Struct)
 # Patterns that only the documentation has: the handlers say better what is wrong.
 Since = Annotated[
@@ -73,13 +67,6 @@ class ListQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True
 
     cursor: str | None = None
     limit: PageSize = 50
-
-
-class Page(msgspec.Struct, Generic[_T], frozen=True):
-    """The response to a ListQuery. Each list has a subclass, which gives it its name in OpenAPI."""
-
-    items: list[_T]
-    next_cursor: str | None
 
 
 def parse_query(pairs: Collection[tuple[str, str]], into: type[_Q]) -> _Q:

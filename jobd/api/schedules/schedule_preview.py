@@ -7,7 +7,6 @@ import heapq
 from collections.abc import Iterator
 from typing import Annotated, Final
 
-import msgspec
 from msgspec import Meta
 
 from actors.core.recurrence.times import due_ms
@@ -20,11 +19,17 @@ from actors.errors import NotFound
 from actors.model import keys
 from actors.model.ids import NAME_RE
 from actors.model.schedule import Schedule
-from jobd.api.base.stamp import Stamp, stamp
+from jobd.api.base.stamp import stamp
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.query import ReadQuery, Since, moment_or_ago
 from jobd.api.routing.route import Route
-from jobd.api.views.fire_views import PreviewedFire, previewed
+from jobd.api.view_builders.fires import previewed
+from jobd.api.views.fire_views import (
+    Preview,
+    PreviewedFire,  # noqa: F401 - its path in 0.1.0
+    Upcoming,
+    UpcomingFire,
+)
 
 PREVIEWED: Final = 100
 UPCOMING: Final = 1_000
@@ -41,35 +46,12 @@ class UpcomingQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=
     until: Since | None = None
 
 
-class UpcomingFire(msgspec.Struct, frozen=True, kw_only=True):
-    """An upcoming scheduled run, or `count` runs up to `last`. A `count` of 0 means over 100."""
-
-    schedule: str
-    nominal: Stamp
-    due_at: Stamp
-    count: int = 1
-    last: Stamp | None = None
-
-
-class Upcoming(msgspec.Struct, frozen=True):
-    """The next runs across all schedules, sorted by their scheduled times."""
-
-    items: list[UpcomingFire]
-    more: bool = False
-
-
 class PreviewQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
     """`after`: from when on, now without it. `around_dst`: around the next two clock changes."""
 
     count: Annotated[int, Meta(ge=1, le=PREVIEWED)] = 10
     around_dst: bool = False
     after: Since | None = None
-
-
-class Preview(msgspec.Struct, frozen=True):
-    """The upcoming run times of one schedule."""
-
-    items: list[PreviewedFire]
 
 
 async def list_upcoming(call: Call[UpcomingQuery, None]) -> Reply:

@@ -22,11 +22,12 @@ from jobd.api.jobs.fit import fit_warnings
 from jobd.api.jobs.jobs import YAML, read_spec
 from jobd.api.routing.call import Call, Reply, once
 from jobd.api.routing.cursor import page_of
-from jobd.api.routing.query import ChangeQuery, ListQuery, Page, ReadQuery
+from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.routing.route import JSON, Route
 from jobd.api.routing.submitter import submitter_of
 from jobd.api.schedules.schedule_preview import entry_of
-from jobd.api.schedules.schedule_views import ScheduleDetail, ScheduleView, detail_of, view_of
+from jobd.api.schedules.schedule_views import detail_of, view_of
+from jobd.api.views.schedule_views import Backfilled, Fired, ScheduleDetail, SchedulePage
 
 EXAMPLE: Final = {
     "name": "nightly",
@@ -42,21 +43,10 @@ class ScheduleQuery(ListQuery, frozen=True, forbid_unknown_fields=True, kw_only=
     prefix: str = ""
 
 
-class SchedulePage(Page[ScheduleView], frozen=True):
-    """A page of schedules, sorted by name."""
-
-
 class FireBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The input for the job or run. If it is null, the input in the spec is used."""
 
     input: Any = None
-
-
-class Fired(msgspec.Struct, frozen=True):
-    """The job or run that was started manually."""
-
-    id: str
-    idempotency_key: str
 
 
 class BackfillBody(
@@ -70,13 +60,6 @@ class BackfillBody(
     from_: Stamp
     to: Stamp
     at_once: bool = False
-
-
-class Backfilled(msgspec.Struct, frozen=True):
-    """A backfill that has been started."""
-
-    id: str
-    idempotency_key: str
 
 
 async def list_schedules(call: Call[ScheduleQuery, None]) -> Reply:

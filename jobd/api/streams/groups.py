@@ -22,17 +22,9 @@ from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
 from jobd.api.routing.query import ChangeQuery, ListQuery, Number, ReadQuery, Wait, wait_seconds
 from jobd.api.routing.route import Route
-from jobd.api.streams.group_views import (
-    Assignment,
-    GroupDetail,
-    GroupMoved,
-    GroupPage,
-    Share,
-    group_detail,
-    group_moved,
-    group_view,
-)
+from jobd.api.streams.group_views import group_detail, group_moved, group_view
 from jobd.api.streams.topic_records import Partition
+from jobd.api.views.group_views import Assignment, GroupDetail, GroupMoved, GroupPage, Share
 
 _GROUPS: Final = "/streams/{topic}/groups"
 _GROUP: Final = _GROUPS + "/{group}"

@@ -36,13 +36,10 @@ from jobd.api.routing.query import (
 )
 from jobd.api.routing.route import Route, decode_body
 from jobd.api.routing.submitter import submitter_of
+from jobd.api.views.topic_views import END, FROM, NEXT, START, Placed, PlacedBatch, PlacedRecords
 
 T = TypeVar("T")
 
-FROM: Final = "X-JobD-From-Offset"
-NEXT: Final = "X-JobD-Next-Offset"
-START: Final = "X-JobD-Start-Offset"
-END: Final = "X-JobD-End-Offset"
 _ON_LOOP_BYTES: Final = 256 * 1024
 _ON_LOOP_RECORDS: Final = 2_000  # some five milliseconds
 
@@ -53,27 +50,6 @@ class RecordsBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """Records to produce."""
 
     records: Annotated[list[NewRecord], Meta(min_length=1, max_length=limits.TOPIC_BATCH_RECORDS)]
-
-
-class Placed(msgspec.Struct, frozen=True, gc=False):
-    """The partition and offset of a record."""
-
-    partition: int
-    offset: int
-
-
-class PlacedRecords(msgspec.Struct, frozen=True):
-    """Where each record was stored, in the same order as the request."""
-
-    items: list[Placed]
-
-
-class PlacedBatch(msgspec.Struct, frozen=True):
-    """Where a batch's records were stored: from `offset` up to but excluding `end`."""
-
-    partition: int
-    offset: int
-    end: int
 
 
 class BatchQuery(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):

@@ -18,11 +18,19 @@ from actors.errors import InvalidInput
 from actors.model import keys
 from actors.model.ids import TOPIC_RE
 from actors.model.topic import Grant, Topic
-from jobd.api.base.stamp import Stamp, stamp
+from jobd.api.base.stamp import stamp
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
-from jobd.api.routing.query import ChangeQuery, ListQuery, Page, ReadQuery
+from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.routing.route import Route
+from jobd.api.views.topic_views import (
+    DamageView,
+    PartitionView,
+    TopicDetail,
+    TopicPage,
+    TopicSettings,
+    TopicView,
+)
 
 UNLIMITED: Final = "unlimited"
 Retention = Annotated[str, Meta(extra_json_schema={"pattern": f"^{UNLIMITED}$|{DURATION_PATTERN}"})]
@@ -50,75 +58,6 @@ class TopicBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     retention_size: Size | None = None
     compact: bool | None = None
     allow_loops: bool | None = None
-
-
-class TopicSettings(msgspec.Struct, frozen=True, kw_only=True):
-    """A topic's settings. A null retention means unlimited.
-
-    `id` distinguishes the topic from any deleted topic that had the same name.
-    """
-
-    name: str
-    id: str
-    revision: int
-    created_at: Stamp
-    partition_count: int
-    retention_ms: int | None
-    retention_bytes: int | None
-    compact: bool
-    allow_loops: bool
-
-
-class TopicView(TopicSettings, frozen=True, kw_only=True):
-    """A topic and its size. The totals leave out partitions that are `unavailable`.
-
-    `lagging` counts the partitions with a replica that is not in sync, and `damaged` counts those
-    with damage that has not been repaired yet.
-    """
-
-    records: int
-    size_bytes: int
-    unavailable: int
-    lagging: int = 0
-    damaged: int = 0
-
-
-class TopicPage(Page[TopicView], frozen=True):
-    """A page of topics, sorted by name."""
-
-
-class DamageView(msgspec.Struct, frozen=True):
-    """The replica on `node` can't read the offsets from `start` up to, but not including, `end`."""
-
-    node: str
-    start: int
-    end: int
-
-
-class PartitionView(msgspec.Struct, frozen=True, kw_only=True):
-    """A partition, which holds the offsets from `start` up to but excluding `end`.
-
-    `copies` lists the nodes that have a replica. Nodes are given by id. While the partition is not
-    `available`, only `owner` and `copies` are known. `damaged` lists the damage that has been found
-    on disk and not repaired yet.
-    """
-
-    partition: int
-    owner: str
-    copies: tuple[str, ...]
-    available: bool
-    in_sync: tuple[str, ...] = ()
-    start: int | None = None
-    end: int | None = None
-    records: int | None = None
-    size_bytes: int | None = None
-    damaged: tuple[DamageView, ...] = ()
-
-
-class TopicDetail(TopicView, frozen=True, kw_only=True):
-    """A topic and its partitions."""
-
-    partitions: list[PartitionView]
 
 
 async def list_topics(call: Call[TopicQuery, None]) -> Reply:

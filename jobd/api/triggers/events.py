@@ -16,13 +16,14 @@ from actors.core.storage.ports import EventPage
 from actors.errors import InvalidInput
 from actors.model import keys
 from actors.model.event import Event, Where, event_id, is_where, parse_event_id
-from jobd.api.base.stamp import Stamp, stamp
+from jobd.api.base.stamp import stamp
 from jobd.api.history.past_jobs import events_of, view_of
 from jobd.api.routing.call import HEARTBEAT_S, Call, Item, Items, Reply, Stream, once
-from jobd.api.routing.query import Page, PageSize, ReadQuery
+from jobd.api.routing.query import PageSize, ReadQuery
 from jobd.api.routing.route import SSE, Route
 from jobd.api.routing.submitter import submitter_of
-from jobd.api.views.job_views import CauseView, cause_view
+from jobd.api.view_builders.jobs import cause_view
+from jobd.api.views.event_views import Emitted, EventPageView, EventView
 
 if TYPE_CHECKING:
     from jobd.api.gateway.gateway import Gateway
@@ -76,39 +77,12 @@ class FollowQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=Tr
     after: EventId | None = None
 
 
-class EventView(msgspec.Struct, frozen=True):
-    """An event. `id` has the form `<revision>-<k>` and gives its position among all events.
-
-    `cause` is set for custom events. System events have their cause in `data`.
-    """
-
-    id: str
-    type: str
-    time: Stamp
-    subject: str
-    data: dict[str, Any]
-    trace: str
-    cause: CauseView | None = None
-
-
-class EventPageView(Page[EventView], frozen=True):
-    """A page of events, oldest first. `gap` is true if some requested events are no longer kept."""
-
-    gap: bool
-
-
 class EventBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """A custom event. Types that start with `jobd:` are reserved."""
 
     type: EventType
     subject: Annotated[str, Meta(max_length=SUBJECT_CHARS)] = ""
     data: dict[str, Any] = {}
-
-
-class Emitted(msgspec.Struct, frozen=True):
-    """The id of an emitted event."""
-
-    id: str
 
 
 async def list_events(call: Call[EventQuery, None]) -> Reply:

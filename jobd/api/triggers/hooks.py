@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import re
-from typing import Any, Final, Literal
-
-import msgspec
+from typing import Any, Final
 
 from actors.core.spec.hook import hook_schema, parse_hook
 from actors.core.store.view import Entry, View
@@ -16,88 +14,28 @@ from actors.model import keys
 from actors.model.event import parse_event_id
 from actors.model.hook import Delivery, HookRecord
 from jobd.api.base.reading import read_text
-from jobd.api.base.stamp import Stamp, stamp, stamp_or_none
+from jobd.api.base.stamp import stamp, stamp_or_none
 from jobd.api.jobs.jobs import YAML
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
-from jobd.api.routing.query import ChangeQuery, ListQuery, Page, ReadQuery
+from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.routing.route import JSON, Route
-from jobd.api.triggers.triggers import SourceView, name_of, shown
+from jobd.api.triggers.triggers import name_of, shown
+from jobd.api.views.hook_views import (
+    DeliveryPage,
+    DeliveryView,
+    HookDetail,
+    HookPage,
+    HookPut,
+    HookView,
+    Redelivered,
+)
 
 EXAMPLE: Final = {
     "on": "jobd:job:failed",
     "webhook": {"url": "https://example.com/hooks", "secret": "pager"},
 }
 _ID: Final = re.compile(r"[0-9]{1,15}-[0-9]{1,5}")
-
-
-class HookView(msgspec.Struct, frozen=True, kw_only=True):
-    """A hook. `disabled` gives the reason if the hook is disabled, and is null otherwise.
-
-    `url` is null if the hook starts a job or a pipeline, or if its URL is a secret. `failure` says
-    why the latest delivery attempt failed, and is null if it succeeded. `waits` gives the reason
-    while the hook may hold events back.
-    """
-
-    name: str
-    event: SourceView
-    url: str | None
-    format: str | None
-    starts: str | None
-    disabled: str | None
-    pending: int
-    fires: int
-    refused: int
-    last: str | None
-    last_at: Stamp | None
-    created_at: Stamp
-    updated_at: Stamp
-    revision: int
-    failure: str | None = None
-    waits: str | None = None
-
-
-class HookDetail(HookView, frozen=True, kw_only=True):
-    """A hook, including its spec."""
-
-    spec: dict[str, Any]
-
-
-class HookPage(Page[HookView], frozen=True):
-    """A page of hooks, sorted by name."""
-
-
-class HookPut(msgspec.Struct, frozen=True):
-    """The name and revision of a hook that was created or updated."""
-
-    name: str
-    revision: int
-
-
-class DeliveryView(msgspec.Struct, frozen=True, kw_only=True):
-    """The delivery of one event. `id` is the event's id. The receiver sees `webhook_id`."""
-
-    id: str
-    webhook_id: str
-    event_type: str
-    state: Literal["pending", "delivered", "failed"]
-    attempts: int
-    status: int | None
-    detail: str
-    took_ms: int | None
-    created_at: Stamp
-    due_at: Stamp | None
-    last_at: Stamp | None
-
-
-class DeliveryPage(Page[DeliveryView], frozen=True):
-    """A page of deliveries, oldest first."""
-
-
-class Redelivered(msgspec.Struct, frozen=True):
-    """The id of a delivery that is being sent again."""
-
-    id: str
 
 
 async def list_hooks(call: Call[ListQuery, None]) -> Reply:

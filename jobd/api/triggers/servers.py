@@ -11,14 +11,7 @@ from typing import Any, Final
 import msgspec
 
 from actors.core.cluster.node_names import name_of as name_of_node
-from actors.core.server.status import (
-    Server,
-    ServerState,
-    find_server,
-    node_of,
-    server_named,
-    state_of,
-)
+from actors.core.server.status import Server, find_server, node_of, server_named, state_of
 from actors.core.server.waiting import ending_of
 from actors.core.store.view import View
 from actors.core.tunnel import ServerPort
@@ -28,32 +21,12 @@ from jobd.api.base.catch_up import catch_up_of_request
 from jobd.api.routing.call import Call, Proxied, Reply, Tunnel
 from jobd.api.routing.cursor import make_cursor, read_cursor
 from jobd.api.routing.grants import named
-from jobd.api.routing.query import ListQuery, NoQuery, Page, ReadQuery, SenderQuery
+from jobd.api.routing.query import ListQuery, NoQuery, ReadQuery, SenderQuery
 from jobd.api.routing.route import ANY_TYPE, PROXIED, WEBSOCKET, Route
+from jobd.api.views.page import Page
+from jobd.api.views.trigger_views import ServerView
 from jobd.tunnel.ends import End
 from jobd.tunnel.legs import serve
-
-
-class ServerView(msgspec.Struct, frozen=True, kw_only=True):
-    """A server's settings and state. `port` is null if each of its jobs gets a free port.
-
-    `type` is the type of its jobs, `job` is the latest of them, and `node` is the name of the node
-    on which that job runs. The state is `waiting` while the job waits for a node, `away` while the
-    job's node is away, and `failed` if the last start failed. Once the job has ended, `detail` says
-    why.
-    """
-
-    name: str
-    type: str
-    state: ServerState
-    job: str | None
-    node: str | None
-    detail: str | None
-    port: int | None
-    ready: str
-    idle_ms: int
-    wait_ms: int
-    start_timeout_ms: int
 
 
 class ServerPage(Page[ServerView], frozen=True):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Final, Literal
+from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
@@ -20,14 +20,23 @@ from actors.model.ids import NAME_RE
 from actors.model.spec import Trigger
 from actors.model.trigger import EventSource, StreamSource, TriggerRecord
 from jobd.api.base.reading import read_text
-from jobd.api.base.stamp import Stamp, stamp, stamp_or_none
+from jobd.api.base.stamp import stamp, stamp_or_none
 from jobd.api.jobs.jobs import YAML
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
-from jobd.api.routing.query import ChangeQuery, ListQuery, Page, ReadQuery
+from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.routing.route import JSON, Route
-from jobd.api.triggers.servers import ServerView, server_view
-from jobd.api.views.job_views import normal_form
+from jobd.api.triggers.servers import server_view
+from jobd.api.view_builders.jobs import normal_form
+from jobd.api.views.trigger_views import (
+    SourceView,
+    StreamView,
+    TriggerDetail,
+    TriggerPage,
+    TriggerPut,
+    TriggerView,
+    WebhookView,
+)
 
 if TYPE_CHECKING:
     from jobd.api.gateway.gateway import Gateway
@@ -37,98 +46,6 @@ EXAMPLE: Final = {
     "webhook": {"path": "github", "auth": {"scheme": "github", "secret": "github-webhook"}},
     "emit": "github:${headers.x-github-event}",
 }
-
-
-class SourceView(msgspec.Struct, frozen=True):
-    """The events that a trigger matches: any of the `types` (globs), narrowed by `filter`."""
-
-    types: list[str]
-    filter: dict[str, Any]
-
-
-class WebhookView(msgspec.Struct, frozen=True, kw_only=True):
-    """The settings of the endpoint POST /webhooks/{path}. `secrets` contains only their names."""
-
-    path: str
-    scheme: str
-    secrets: list[str]
-    wait_ms: int
-    filter: dict[str, Any]
-
-
-class StreamView(msgspec.Struct, frozen=True, kw_only=True):
-    """The topic that a stream trigger reads, and how it batches the records.
-
-    `waits` gives the reason if the trigger is not reading, such as a missing topic.
-    `paused_partitions` maps each paused `<topic>/<partition>` to the reason.
-    """
-
-    topic: str
-    group: str
-    batch_size: int
-    batch_timeout_ms: int
-    concurrency: int
-    on_failure: str
-    dead_letters: str
-    paused: bool
-    paused_partitions: dict[str, str]
-    waits: str | None
-
-
-class TriggerView(msgspec.Struct, frozen=True, kw_only=True):
-    """A trigger, as it appears in a list.
-
-    `after` is the last event that an event trigger is recorded to have examined. `refusal` says why
-    the trigger last rejected an event or a request. For compatibility with older clients, a trigger
-    with a `stream` is reported as the kind `event`, with the event type `topic/<name>`, and a
-    trigger with `serve` likewise, with the event type `server/<name>`. `waits` gives the reason
-    while an event trigger may hold events back, for lack of space for their data or their keys.
-    """
-
-    name: str
-    kind: Literal["event", "webhook"]
-    event: SourceView | None
-    webhook: WebhookView | None
-    starts: str | None
-    emits: str | None
-    fires: int
-    refused: int
-    refusal: str | None
-    refused_at: Stamp | None
-    last: str | None
-    last_at: Stamp | None
-    after: str | None
-    created_at: Stamp
-    updated_at: Stamp
-    revision: int
-    stream: StreamView | None = None
-    serve: ServerView | None = None
-    waits: str | None = None
-
-
-class TriggerDetail(TriggerView, frozen=True, kw_only=True):
-    """A trigger, including its spec.
-
-    For a trigger that starts jobs, `spec` is the job spec with its trigger. It is null for a
-    trigger that is defined in a pipeline's spec, and otherwise is the trigger as you wrote it.
-    `registered_by` is the JavaScript job that registered the trigger, if any. `finished` is true
-    once such a trigger has reached the limit that the job set.
-    """
-
-    spec: dict[str, Any] | None
-    registered_by: str | None = None
-    finished: bool = False
-
-
-class TriggerPage(Page[TriggerView], frozen=True):
-    """A page of triggers, sorted by name."""
-
-
-class TriggerPut(msgspec.Struct, frozen=True):
-    """The name and revision of a trigger that was created or updated."""
-
-    name: str
-    revision: int
 
 
 async def list_triggers(call: Call[ListQuery, None]) -> Reply:

@@ -1,1 +1,4 @@
-"""Jobs, runs, nodes and the cluster as the API returns them."""
+"""The types of the responses that the client library decodes.
+
+Every client loads these modules, so they import only the stored records, and no decisions.
+"""

@@ -85,3 +85,17 @@ class ClusterView(msgspec.Struct, frozen=True, kw_only=True):
     members: list[Member]
     warning: str
     revision: int
+
+
+class RetentionView(msgspec.Struct, frozen=True, kw_only=True):
+    """How long the cluster keeps finished jobs and runs, job logs, and artifacts.
+
+    Jobs and runs can be run again while they are kept. After their first hour they must fit in
+    `budget_bytes`, of which they now use `used_bytes`.
+    """
+
+    finished_ms: int
+    logs_ms: int
+    artifacts_ms: int
+    budget_bytes: int
+    used_bytes: int

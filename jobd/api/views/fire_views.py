@@ -1,19 +1,10 @@
-"""API response types for the future times of a schedule, whether or not it is saved."""
+"""The previews of a schedule's runs as the API returns them."""
 
 from __future__ import annotations
 
-import asyncio
-from collections.abc import Iterator
-from typing import Final
-
 import msgspec
 
-from actors.core.recurrence.cron import plain_cron
-from actors.core.schedule.preview import Ahead, ahead
-from actors.model.recurrence import Recurrence
-from jobd.api.base.stamp import Stamp, stamp
-
-_UPCOMING: Final = 5
+from jobd.api.base.stamp import Stamp
 
 
 class PreviewedFire(msgspec.Struct, frozen=True, kw_only=True):
@@ -35,24 +26,24 @@ class CronPreview(msgspec.Struct, frozen=True, kw_only=True):
     upcoming: list[PreviewedFire]
 
 
-async def cron_preview(recurrence: Recurrence | None, name: str, now_ms: int) -> CronPreview | None:
-    """Return when an unsaved schedule would run, or None if it has no cron expression."""
-    if recurrence is None or not recurrence.cron:
-        return None
-    count = min(_UPCOMING, recurrence.max_fires or _UPCOMING)
-    return CronPreview(
-        expressions=[plain_cron(text, name) for text in recurrence.cron],
-        timezone=recurrence.timezone,
-        upcoming=await previewed(ahead(recurrence, name, now_ms, count)),
-    )
+class UpcomingFire(msgspec.Struct, frozen=True, kw_only=True):
+    """An upcoming scheduled run, or `count` runs up to `last`. A `count` of 0 means over 100."""
+
+    schedule: str
+    nominal: Stamp
+    due_at: Stamp
+    count: int = 1
+    last: Stamp | None = None
 
 
-async def previewed(found: Iterator[Ahead]) -> list[PreviewedFire]:
-    """Return scheduled times as the API shows them."""
-    items: list[PreviewedFire] = []
-    for each in found:
-        items.append(
-            PreviewedFire(nominal=stamp(each.nominal_ms), local=each.local, note=each.note)
-        )
-        await asyncio.sleep(0)  # the next one may be years ahead, and take a while
-    return items
+class Upcoming(msgspec.Struct, frozen=True):
+    """The next runs across all schedules, sorted by their scheduled times."""
+
+    items: list[UpcomingFire]
+    more: bool = False
+
+
+class Preview(msgspec.Struct, frozen=True):
+    """The upcoming run times of one schedule."""
+
+    items: list[PreviewedFire]

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Any, Literal
 
 import msgspec
 
 from jobd.api.base.stamp import Stamp
+from jobd.api.views.page import Page
 
 DrainMode = Literal["finish", "requeue"]
 
@@ -102,3 +103,33 @@ class ActorView(msgspec.Struct, frozen=True, kw_only=True):
     handler_s: float
     restarts: int
     last_error: str | None
+
+
+class ActorPage(Page[ActorView], frozen=True):
+    """A page of actors, sorted by address. Use `parent` to build the tree."""
+
+
+class NodePage(Page[NodeView], frozen=True):
+    """The nodes of the cluster."""
+
+
+class NodeStatus(msgspec.Struct, frozen=True, kw_only=True):
+    """The status of a node."""
+
+    node: str
+    name: str
+    version: str
+    uptime_s: float
+    revision: int
+    slots_total: int
+    slots_free: int
+    jobs: dict[str, int]  # by state
+    storage: dict[str, Any]  # engine, keys, bytes
+    read_only: str | None = None  # why writes are refused
+    role: str = "solo"  # in consensus: solo, voter or learner
+    epoch: int = 1
+    nodes_alive: int = 1  # that are heard, this one included
+    isolated_ms: int = 0  # for how long it has heard no majority of the voters
+    zone_data: str = ""  # the release of the time zones that its schedules go by
+    zone_data_of_others: dict[str, str] = {}  # of nodes that have another one
+    damaged_partitions: tuple[str, ...] = ()  # as TOPIC/NUMBER; its copies with unrepaired damage

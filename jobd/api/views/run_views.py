@@ -1,31 +1,16 @@
-"""API response types for pipelines, runs and steps, built from their stored records."""
+"""Pipelines and their runs as the API returns them."""
 
 from __future__ import annotations
 
-from collections import Counter
-from itertools import islice
-from typing import Any, Final, Literal
+from typing import Any, Literal
 
 import msgspec
 
-from actors.core import dag
-from actors.core.pipeline_spec import written_form
-from actors.core.records.names import unknown
-from actors.core.store.view import Entry, View
-from actors.errors import NotFound
-from actors.model import keys
-from actors.model.pipeline import Pipeline
-from actors.model.run import (
-    RUN_TERMINAL,
-    STEP_TERMINAL,
-    Run,
-    RunState,
-    RunSummary,
-    Step,
-    StepKind,
-    StepSummary,
-)
-from jobd.api.base.stamp import Stamp, stamp, stamp_or_none
+from actors.model.run import RunState, StepKind
+from jobd.api.base.problem import Place
+from jobd.api.base.stamp import Stamp
+from jobd.api.views.fire_views import CronPreview
+from jobd.api.views.page import Page
 
 ShownState = Literal[
     "pending",
@@ -37,14 +22,6 @@ ShownState = Literal[
     "skipped",
     "omitted",
 ]
-_WAITS: Final = {
-    "pending": "its job is waiting for a node",
-    "waiting": "its job is waiting for a concurrency key or a child",
-    "scheduled": "its job is waiting for its next attempt",
-}
-_LISTED_GATES: Final = 3
-_VALUE_CHARS: Final = 48
-_TEXT_CHARS: Final = 240
 
 
 class PipelineView(msgspec.Struct, frozen=True, kw_only=True):
@@ -145,200 +122,59 @@ class RunDetail(RunView, frozen=True, kw_only=True):
     graph: list[StepView]
 
 
-def find_pipeline(view: View, name: str) -> Entry[Pipeline]:
-    """Return the entry of a pipeline. Raises NotFound."""
-    entry = view.get(keys.pipeline(name))
-    if entry is None:
-        raise NotFound(
-            unknown(view, "pipeline", name), remedy="`jobctl pipeline list` lists the pipelines."
-        )
-    return entry
+class PipelinePut(msgspec.Struct, frozen=True, kw_only=True):
+    """A pipeline that was created or updated. An unchanged spec keeps its revision."""
+
+    name: str
+    revision: int
+    steps: int
+    warnings: list[Place]
 
 
-def pipeline_view(name: str, entry: Entry[Pipeline]) -> PipelineView:
-    """Return a pipeline as it is listed."""
-    return PipelineView(**_pipeline(name, entry))
+class GraphStep(msgspec.Struct, frozen=True):
+    """A step and the steps that it depends on. `is_final` is true for a `finally` step."""
+
+    name: str
+    kind: StepKind
+    needs: list[str]
+    is_final: bool
 
 
-def pipeline_detail(view: View, name: str, entry: Entry[Pipeline]) -> PipelineDetail:
-    """Return a pipeline with its spec."""
-    plan = dag.plan_of(view, entry.noun.definition)
-    assert plan is not None, "a pipeline keeps its definition"
-    return PipelineDetail(**_pipeline(name, entry), spec=written_form(plan.spec))
+class PipelineRead(msgspec.Struct, frozen=True, kw_only=True):
+    """A valid pipeline, with warnings about anything that could not be verified in advance.
+
+    `spec` is in the form that you would write. `differs` is true if it is not the same as the
+    stored pipeline of that name. `cron` is null unless the pipeline has a cron schedule.
+    """
+
+    spec: dict[str, Any]
+    steps: int
+    warnings: list[Place]
+    differs: bool
+    graph: list[GraphStep] = []
+    cron: CronPreview | None = None
 
 
-def _pipeline(name: str, entry: Entry[Pipeline]) -> dict[str, Any]:
-    record = entry.noun
-    return {
-        "name": name,
-        "revision": entry.revision,
-        "steps": record.steps,
-        "labels": record.labels,
-        "definition": record.definition,
-        "created_at": stamp_or_none(record.created_ms),
-        "updated_at": stamp(record.updated_ms),
-        "updated_by": record.principal,
-        "warnings": list(record.warnings),
-    }
+class PipelinePage(Page[PipelineView], frozen=True):
+    """A page of pipelines, sorted by name."""
 
 
-def run_view(view: View, run_id: str, entry: Entry[Run]) -> RunView:
-    """Return a run as it is listed."""
-    steps = _states(view, run_id, entry.noun)
-    gates = _waiting_gates(view, run_id, entry.noun) if "waiting" in steps else []
-    return RunView(**_run(view, run_id, entry.noun, entry.revision, steps), gates=gates)
+class RunBegun(msgspec.Struct, frozen=True, omit_defaults=True):
+    """A run that was started and stored durably. Use the key to repeat the request safely.
+
+    In a rerun, `lost_artifacts` lists the steps that run again because their artifacts are gone.
+    """
+
+    run_id: str
+    idempotency_key: str
+    lost_artifacts: list[str] = []
 
 
-def ended_run_view(view: View, summary: RunSummary) -> RunView:
-    """Return a run of the history as it is listed."""
-    return RunView(**_run(view, summary.id, summary.run, summary.revision, _count(_graph(summary))))
+class RunPage(Page[RunView], frozen=True, omit_defaults=True):
+    """A page of runs, by default newest first.
 
+    `partial` is true if the history didn't respond in time. Finished runs may then be missing from
+    this page, and follow on later pages.
+    """
 
-def run_detail(view: View, summary: RunSummary) -> RunDetail:
-    """Return a run with its steps."""
-    run = summary.run
-    graph = [
-        _with_gate_details(view, run, step) if step.kind == "gate" else _with_wait(view, step)
-        for step in _graph(summary)
-    ]
-    return RunDetail(
-        **_run(view, summary.id, run, summary.revision, _count(graph)),
-        gates=_waiting_gates(view, summary.id, run),
-        inputs=run.inputs,
-        outputs=run.outputs,
-        definition=run.definition,
-        pipeline_revision=run.pipeline_revision,
-        graph=graph,
-    )
-
-
-def _waiting_gates(view: View, run_id: str, run: Run) -> list[WaitingGate]:
-    steps = view.scan(keys.steps_of(run_id))
-    names = (keys.step_parts(key)[1] for key, entry in steps if entry.noun.state == "waiting")
-    return [
-        WaitingGate(name, _shortened(_description(view, run, name), _TEXT_CHARS))
-        for name in islice(names, _LISTED_GATES)
-    ]
-
-
-def _description(view: View, run: Run, step: str) -> str:
-    plan = dag.plan_of(view, run.definition)
-    gate = plan.graph.nodes[step].spec.gate if plan is not None else None
-    return gate.description if gate is not None else ""
-
-
-def _inputs_summary(view: View, run: Run) -> str:
-    """Return the inputs on one line. Defaults and long values come last, and may be cut off."""
-    if run.inputs_digest:
-        return "(large inputs)"
-    plan = dag.plan_of(view, run.definition) if run.inputs else None
-    known = (plan.spec.inputs or {}).get("properties", {}) if plan is not None else {}
-
-    def is_default(name: str) -> bool:
-        schema = known.get(name)
-        return isinstance(schema, dict) and schema.get("default") == run.inputs[name]
-
-    texts = {
-        name: value if isinstance(value, str) else msgspec.json.encode(value).decode()
-        for name, value in islice(run.inputs.items(), _TEXT_CHARS)
-    }
-    names = sorted(texts, key=lambda name: (is_default(name), len(texts[name]) > _VALUE_CHARS))
-    line = " ".join(f"{name}={_shortened(texts[name], _VALUE_CHARS)}" for name in names)
-    return line if len(line) <= _TEXT_CHARS else f"{line[: _TEXT_CHARS - 1]}…"
-
-
-def _shortened(text: str, most: int) -> str:
-    """Return a text on one line, without its middle if it is too long. Paths differ at the end."""
-    if len(text) > most:
-        text = f"{text[: most // 2]}…{text[1 - most // 2 :]}"
-    return " ".join(text.split())
-
-
-def _with_gate_details(view: View, run: Run, step: StepView) -> StepView:
-    token = view.get(keys.token(step.answered_by)) if step.answered_by else None
-    return msgspec.structs.replace(
-        step,
-        description=_description(view, run, step.name),
-        answered_by_name=token.noun.name if token is not None else "",
-    )
-
-
-def _with_wait(view: View, step: StepView) -> StepView:
-    """Return a step whose detail says so if the step is running but its job is not."""
-    job = view.get(keys.job(step.job)) if step.job and step.state == "running" else None
-    wait = _WAITS.get(job.noun.state) if job is not None else None
-    return msgspec.structs.replace(step, detail=wait) if wait else step
-
-
-def _graph(summary: RunSummary) -> list[StepView]:
-    return [_step(summary.run, step) for step in summary.steps]
-
-
-def _count(graph: list[StepView]) -> dict[str, int]:
-    return dict(Counter([step.state for step in graph]))
-
-
-def _states(view: View, run_id: str, run: Run) -> dict[str, int]:
-    states: Counter[str] = Counter()
-    for key, entry in view.scan(keys.steps_of(run_id)):
-        if keys.step_parts(key)[2] is None:
-            states[entry.noun.state] += 1
-    plan = dag.plan_of(view, run.definition)
-    left = len(plan.graph.nodes) - states.total() if plan is not None else 0
-    if left:
-        states[_not_there(run)] += left
-    return dict(states)
-
-
-def _not_there(run: Run) -> ShownState:
-    return "cancelled" if run.state in RUN_TERMINAL else "pending"
-
-
-def _run(view: View, run_id: str, run: Run, revision: int, steps: dict[str, int]) -> dict[str, Any]:
-    cause = run.cause
-    return {
-        "id": run_id,
-        "pipeline": run.pipeline,
-        "state": run.state,
-        "reason": run.reason,
-        "detail": run.detail,
-        "created_at": stamp(run.created_ms),
-        "started_at": stamp_or_none(run.started_ms),
-        "finished_at": stamp(run.since_ms) if run.state in RUN_TERMINAL else None,
-        "stop_requested": run.stop_ms > 0,
-        "steps": steps,
-        "labels": run.labels,
-        "parent_run": run.parent_run or None,
-        "rerun_from": run.rerun_from or None,
-        "of_run": run.of_run or None,
-        "of_step": run.of_step or None,
-        "cause": None if cause is None else {"kind": cause.kind, "id": cause.id},
-        "revision": revision,
-        "archived": view.get(keys.run(run_id)) is None,
-        "caller": run.caller or None,
-        "inputs_summary": _inputs_summary(view, run),
-    }
-
-
-def _step(run: Run, told: StepSummary) -> StepView:
-    step = told.step or Step(state="running", since_ms=0)
-    ended = told.step is not None and step.state in STEP_TERMINAL
-    bad = step.state in ("failed", "cancelled")
-    return StepView(
-        name=told.name,
-        state=step.state if told.step is not None else _not_there(run),
-        kind=told.kind,
-        needs=list(told.needs),
-        is_final=told.is_final,
-        reason=step.reason,
-        detail=step.detail,
-        job=step.job or None,
-        run=step.run or None,
-        started_at=stamp_or_none(step.started_ms),
-        finished_at=stamp(step.since_ms) if ended else None,
-        due_at=stamp_or_none(step.due_ms),
-        items={"total": step.members, **told.items} if step.members >= 0 else None,
-        continued=ended and bad and told.may_fail,
-        reused=step.reused or None,
-        answered_by=step.by or None,
-    )
+    partial: bool = False

@@ -10,8 +10,7 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
-from jobd.api.jobs.jobs import JobPage
-from jobd.api.views.job_views import JobView
+from jobd.api.views.job_views import JobPage, JobView
 
 _KNOWN_TYPES: Final = ("command", "container", "js")
 

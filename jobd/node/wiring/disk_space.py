@@ -28,7 +28,8 @@ from actors.execution.run_log import MakeRoom
 from actors.model import keys
 from actors.model.spec import JobSpec
 from actors.runtime import LoopHost
-from jobd.api.views.disk_views import DiskReport, disk_report
+from jobd.api.view_builders.disks import disk_report
+from jobd.api.views.disk_views import DiskReport
 from jobd.atomic_file import write_atomically
 from jobd.node.data.data_directory import RESERVE, NodeDirectory
 from jobd.node.wiring.actors import PinnedActors

@@ -22,9 +22,8 @@ from actors.execution.scheduler import Scheduler
 from actors.model.spec import JobSpec
 from actors.runtime import Clock
 from jobd import __version__
-from jobd.api.gateway import NodeStatus
 from jobd.api.gateway.node_view import condition_details, node_view
-from jobd.api.views.node_views import NodeView
+from jobd.api.views.node_views import NodeStatus, NodeView
 from jobd.config import Config
 from jobd.node.data.data_directory import NodeDirectory
 from jobd.node.wiring.actors import PinnedActors

@@ -14,8 +14,8 @@ from contextlib import aclosing
 import pytest
 
 from actors.errors import ActorUnavailable, Unauthenticated
-from jobd.api.jobs.job_logs import LogLine
-from jobd.api.triggers.events import EventView
+from jobd.api.views.event_views import EventView
+from jobd.api.views.log_views import LogLine
 from jobd.client import AsyncClient, Client
 from tests.integration.client.conftest import Start, cluster_of
 from tests.integration.node_process import NodeProcess

@@ -29,7 +29,7 @@ from actors.errors import (
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.job import Output
-from jobd.api.jobs.job_logs import LogLine
+from jobd.api.views.log_views import LogLine
 from jobd.client import AsyncClient, Client, Gap
 from jobd.client.async_connection import AsyncConnection
 from jobd.client.connection import Connection

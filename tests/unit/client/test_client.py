@@ -34,7 +34,7 @@ from actors.model import keys
 from actors.model.codec import encode
 from actors.model.ids import is_id
 from actors.model.job import Output
-from jobd.api.jobs.job_logs import LogLine
+from jobd.api.views.log_views import LogLine
 from jobd.client import Client, Gap
 from tests.integration.node_process import until
 from tests.unit.client.door import Door

@@ -15,7 +15,7 @@ from actors.core.store.state import State
 from actors.errors import AskTimeout, Busy, Conflict
 from actors.execution.disk_cleaner import DiskCleaner
 from actors.runtime.hosts.clock import SystemClock
-from jobd.api.views.disk_views import disk_report
+from jobd.api.view_builders.disks import disk_report
 from jobd.node.data.data_directory import NodeDirectory
 from jobd.node.wiring.disk_space import DiskSpace
 

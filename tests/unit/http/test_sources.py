@@ -20,7 +20,7 @@ from actors.model.pipeline import Pipeline
 from actors.model.spec import JobSpec
 from jobd.api.jobs.written_job import written_job
 from jobd.api.pipelines.pipelines import EXAMPLE
-from jobd.api.views.job_views import normal_form
+from jobd.api.view_builders.jobs import normal_form
 from tests.unit.http.facade import Answer, Facade
 from tests.unit.http.test_jobs import submit
 from tests.unit.memory.node import NOW_MS

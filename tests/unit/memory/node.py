@@ -56,13 +56,13 @@ from actors.store.replica_messages import ExtendTxn, SubmitTxn
 from actors.store.wakeups import Grown, Wakeups
 from jobd.api.base.event_tail import EventTails
 from jobd.api.base.message import ApiReply, ApiRequest
-from jobd.api.gateway import NodeStatus, StagedBackup
+from jobd.api.gateway import StagedBackup
 from jobd.api.gateway.gateway import Gateway
 from jobd.api.gateway.node_view import node_view
 from jobd.api.gateway.own_node import OwnNode
 from jobd.api.views.diagnosis_views import Diagnosis
 from jobd.api.views.disk_views import DiskReport
-from jobd.api.views.node_views import NodeView
+from jobd.api.views.node_views import NodeStatus, NodeView
 from jobd.tunnel.tickets import Tickets
 from tests.unit.memory.audit import MemoryAudit
 from tests.unit.memory.files import MemoryJobLogs, MemoryOutputs

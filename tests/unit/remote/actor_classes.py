@@ -7,7 +7,7 @@ import time
 from typing import cast
 
 import actors
-from actors.runtime.engine.cell import ActorRow
+from actors.runtime.messages.actor_row import ActorRow
 from actors.runtime.remote.process import Process
 from tests.unit.remote import plain
 

@@ -1,0 +1,1 @@
+"""Build the views that several groups of routes return."""

@@ -1,0 +1,35 @@
+"""Build the views of the contents of a node's disks."""
+
+from __future__ import annotations
+
+from actors import limits
+from actors.core.storage.disk_users import DiskItem, Disks
+from jobd.api.base.stamp import stamp_or_none
+from jobd.api.views.disk_views import DiskItemView, DiskReport, DiskView
+
+
+def disk_report(disks: Disks, items: list[DiskItem], problems: list[str]) -> DiskReport:
+    """Return the report on some items."""
+    largest = sorted(items, key=lambda e: (-e.size_bytes, e.kind, e.name))[: limits.DISK_ITEMS]
+    return DiskReport(
+        [
+            DiskView(
+                name,
+                disk.total,
+                disk.free_bytes,
+                disk.low_bytes,
+                disk.floor_bytes,
+                disk.lacks_inodes,
+            )
+            for name, disk in (("data", disks.data), ("engine", disks.engine))
+            if disk is not None
+        ],
+        [_item_view(item) for item in largest],
+        len(items) - len(largest),
+        problems,
+    )
+
+
+def _item_view(item: DiskItem) -> DiskItemView:
+    used_at, user = stamp_or_none(item.used_ms), item.kept_for or None
+    return DiskItemView(item.kind, item.name, item.size_bytes, used_at, item.is_spare, user)

@@ -1,0 +1,301 @@
+"""Build the views of jobs, attempts and outputs from their stored records."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from typing import Any
+
+import msgspec
+
+from actors.core.cluster.pool_lease import node_of
+from actors.core.history.past_job import PastJob
+from actors.core.job import whole
+from actors.core.job.finish import adoption_note
+from actors.core.spec.job_types import JOB_TYPES
+from actors.core.spec.job_types.job_type import SUMMARY_CHARS
+from actors.core.store.view import Entry, View
+from actors.core.supervisor.published_port import addresses_of
+from actors.errors import NotFound
+from actors.model import keys
+from actors.model.cause import Cause
+from actors.model.ids import is_id
+from actors.model.job import TERMINAL, Attempt, Job, JobState, Progress, Summary
+from actors.model.job_files import Artifacts
+from actors.model.spec import JobSpec
+from actors.model.topic import Batch
+from jobd.api.base.stamp import stamp, stamp_or_none
+from jobd.api.views.job_views import (
+    ArtifactView,
+    AttemptView,
+    BatchView,
+    CauseView,
+    JobDetail,
+    JobView,
+)
+
+
+def job_view(view: View, job_id: str, entry: Entry[Job]) -> JobView:
+    """Return how a job looks in a list."""
+    return JobView(**_fields(view, job_id, entry))
+
+
+def detail_of(view: View, job_id: str, entry: Entry[Job]) -> JobDetail:
+    """Return how a job looks by itself."""
+    job = entry.noun
+    spec = view.get(keys.spec(job_id))
+    members = view.scan(keys.tasks_of(job_id)) if job.tasks > 1 else ()
+    states = [task.noun.state for _, task in members]
+    shown = _fields(view, job_id, entry) | {"revision": revision_of(view, job_id, entry)}
+    ports = spec.noun.backend.get("ports", ()) if spec is not None else ()
+    node = view.get(keys.node(shown["node"])) if ports and job.state == "running" else None
+    return JobDetail(
+        **shown,
+        spec=normal_form(whole(view, spec.noun)) if spec is not None else {},
+        task_states=dict(Counter(states)),
+        failed_task=_failed_task(states) if job.state in ("failed", "expired") else None,
+        addresses=addresses_of(ports, node.noun) if node is not None else [],
+    )
+
+
+def _failed_task(states: list[JobState]) -> int | None:
+    """Return the index of the task that explains a failure, given the states of all tasks."""
+    if "failed" in states:
+        return states.index("failed")
+    return next((index for index, state in enumerate(states) if state != "succeeded"), None)
+
+
+def revision_of(view: View, job_id: str, entry: Entry[Job]) -> int:
+    """Return the revision of a job as it is shown: of its record and, of a fan-out, its tasks."""
+    members = view.scan(keys.tasks_of(job_id)) if entry.noun.tasks > 1 else ()
+    return max([entry.revision, *(task.revision for _, task in members)])
+
+
+def progress_of(view: View, job_id: str, task: int) -> Progress | None:
+    """Return the record that carries a task's attempts: the task's own, or the job's without one.
+
+    None while there is none: the job is gone, or it has no such task, or has not made it yet.
+    """
+    entry = view.get(keys.job(job_id))
+    if entry is not None and (entry.noun.tasks > 1 or task != 0):
+        member = view.get(keys.task(job_id, task))
+        return member.noun if member is not None else None
+    return entry.noun if entry is not None else None
+
+
+def node_of_attempt(view: View, job_id: str, task: int, n: int) -> str | None:
+    """Return the node where an attempt ran or runs, None when that is not known any more."""
+    entry = view.get(keys.attempt(job_id, task, n))
+    if entry is not None:
+        return node_of(view, entry.noun)
+    progress = progress_of(view, job_id, task)
+    ended = progress.last if progress is not None else ()
+    return next((summary.node for summary in ended if summary.n == n), None)
+
+
+def attempts_of(view: View, job_id: str, job: Job, after: int) -> Iterator[AttemptView]:
+    """Yield the attempts of the tasks from index `after` on, as far as they are kept."""
+    running: dict[int, list[tuple[int, Entry[Attempt]]]] = {}
+    for key, entry in view.scan(keys.attempts_of(job_id)):
+        _, task, n = keys.attempt_parts(key)
+        running.setdefault(task, []).append((n, entry))
+    for task, progress in _progresses(view, job_id, job, after):
+        for summary in progress.last:
+            yield _ended(task, summary)
+        for n, entry in running.get(task, ()):
+            yield _open(view, task, n, entry)
+
+
+def last_attempt_of(view: View, job_id: str, task: int) -> AttemptView | None:
+    """Return the last attempt of a task, None where there is none."""
+    progress = progress_of(view, job_id, task)
+    if progress is None:
+        return None
+    entry = view.get(keys.attempt(job_id, task, progress.n))
+    if entry is not None:
+        return _open(view, task, progress.n, entry)
+    return _ended(task, progress.last[-1]) if progress.last else None
+
+
+def find_job(view: View, job_id: str) -> Entry[Job]:
+    """Return the entry of a job. Raises NotFound."""
+    entry = view.get(keys.job(job_id)) if is_id(job_id) else None
+    if entry is None:
+        raise NotFound(f"there is no job {job_id!r}", remedy="`jobctl job list` lists the jobs.")
+    return entry
+
+
+def job_with_task(view: View, job_id: str, task: int) -> Job:
+    """Return a job that has this task. Raises NotFound."""
+    job = find_job(view, job_id).noun
+    if task >= job.tasks:
+        raise NotFound(f"job {job_id} has no task {task}: it has {job.tasks}, numbered from 0")
+    return job
+
+
+def output_files_of(view: View, job_id: str) -> list[ArtifactView]:
+    """Return a job's outputs that are stored as files, because they were large or rejected."""
+    found = []
+    for key, entry in view.scan(keys.outputs_of(job_id)):
+        output = entry.noun
+        if output.digest is not None:
+            found.append(
+                ArtifactView(
+                    name="output",
+                    task=int(keys.last(key)),
+                    size_bytes=output.size_bytes,
+                    digest=output.digest,
+                )
+            )
+    return found
+
+
+def _progresses(view: View, job_id: str, job: Job, after: int) -> Iterator[tuple[int, Progress]]:
+    if job.tasks == 1:
+        yield 0, job
+        return
+    before = keys.task(job_id, after - 1) if after else ""
+    for key, entry in view.scan(keys.tasks_of(job_id), before):
+        task = entry.noun
+        yield int(keys.last(key)), task
+
+
+def _fields(view: View, job_id: str, entry: Entry[Job]) -> dict[str, Any]:
+    job = entry.noun
+    last = job.last[-1] if job.last else None
+    ended, spec = job.state in TERMINAL, view.get(keys.spec(job_id))
+    return {
+        "id": job_id,
+        "name": job.name,
+        "type": job.type,
+        "state": job.state,
+        "reason": job.reason,
+        "detail": job.detail,
+        "priority": job.priority,
+        "labels": job.labels,
+        "tasks": job.tasks,
+        "attempt": job.n,
+        "submitted_at": stamp(job.submitted_ms),
+        "since": stamp(job.since_ms),
+        "started_at": stamp_or_none(job.started_ms),
+        "finished_at": stamp(job.since_ms) if ended else None,
+        "due_at": stamp_or_none(job.due_ms) if job.state == "scheduled" else None,
+        "node": node_of_job(view, job_id, job),
+        "exit_code": last.exit_code if last is not None and ended else None,
+        "signal": last.signal if last is not None and ended else None,
+        "cancel_requested": job.cancel_ms > 0,
+        "archived": isinstance(view, PastJob),
+        "retry_of": job.retry_of,
+        "cause": cause_view(job.cause),
+        "run": job.run or None,
+        "step": job.step or None,
+        "broadcast": job.cause.id if job.cause and job.cause.kind == "broadcast" else None,
+        "batch": _batch_view(spec.noun.batch) if spec is not None and spec.noun.batch else None,
+        "revision": entry.revision,
+        "command": _command(spec.noun) if spec is not None else "",
+        "pool": spec.noun.placement.pool if spec is not None else None,
+    }
+
+
+def cause_view(cause: Cause | None) -> CauseView | None:
+    """Return how a cause looks outside.
+
+    Released clients refuse a whole list for one unknown kind, so a broadcast and a batch have
+    fields of their own.
+    """
+    if cause is None or cause.kind in ("broadcast", "stream"):
+        return None
+    return CauseView(kind=cause.kind, id=cause.id, depth=cause.depth)
+
+
+def _batch_view(batch: Batch) -> BatchView:
+    """Return how the records of a job look outside."""
+    return BatchView(
+        topic=batch.topic,
+        group=batch.group,
+        partition=batch.partition,
+        offset=batch.offset,
+        end=batch.end,
+    )
+
+
+def _command(spec: JobSpec) -> str:
+    """Return the start of what a job runs, on one line."""
+    job_type = JOB_TYPES[spec.type]
+    line = job_type.summary(spec, job_type.keys_of(spec))
+    return " ".join(line.split(maxsplit=SUMMARY_CHARS))[:SUMMARY_CHARS]
+
+
+def node_of_job(view: View, job_id: str, job: Job) -> str | None:
+    """Return the node of the attempt that runs, or of the last that did; a fan-out has many."""
+    if job.tasks > 1:
+        return None
+    if job.state == "running":
+        entry = view.get(keys.attempt(job_id, 0, job.n))
+        if entry is not None:
+            return node_of(view, entry.noun)
+    return job.last[-1].node if job.last else None
+
+
+def _ended(task: int, summary: Summary) -> AttemptView:
+    return AttemptView(
+        task=task,
+        attempt=summary.n,
+        outcome=summary.outcome,
+        reason=summary.reason,
+        detail=summary.detail,
+        node=summary.node,
+        started_at=stamp(summary.started_ms),
+        ended_at=stamp(summary.ended_ms),
+        exit_code=summary.exit_code,
+        signal=summary.signal,
+        cpu_ms=summary.cpu_ms,
+        max_rss_bytes=summary.max_rss_bytes,
+        fence=None,
+    )
+
+
+def _open(view: View, task: int, n: int, entry: Entry[Attempt]) -> AttemptView:
+    attempt = entry.noun
+    return AttemptView(
+        task=task,
+        attempt=n,
+        outcome="running",
+        reason="",
+        detail=adoption_note(view, attempt),
+        node=node_of(view, attempt),
+        started_at=stamp(attempt.started_ms),
+        ended_at=None,
+        exit_code=None,
+        signal=None,
+        cpu_ms=0,
+        max_rss_bytes=0,
+        fence=entry.revision,
+    )
+
+
+def normal_form(struct: msgspec.Struct) -> dict[str, Any]:
+    """Return a noun as an object of the fields that were set; it is stored as an array."""
+    shown = {}
+    for field in msgspec.structs.fields(struct):
+        value = getattr(struct, field.name)
+        made = field.default_factory is not msgspec.NODEFAULT
+        if value != (field.default_factory() if made else field.default):
+            # What may be anything is JSON, and perhaps large.
+            shown[field.name] = value if field.type is Any else _plain(value)
+    if isinstance(struct, JobSpec):
+        shown.pop("source", None)  # it has a route of its own
+        shown.pop("cache_lookup", None)  # the explanation of the job shows it
+    elif isinstance(struct, Artifacts) and shown.pop("keeps_a_week", False):
+        shown["keep_ms"] = struct.keep_ms
+    return shown
+
+
+def _plain(value: Any) -> Any:
+    if isinstance(value, msgspec.Struct):
+        return normal_form(value)
+    if isinstance(value, dict):
+        return {name: _plain(item) for name, item in value.items()}
+    if isinstance(value, tuple | list):
+        return [_plain(item) for item in value]
+    return value

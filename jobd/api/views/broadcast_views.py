@@ -1,0 +1,66 @@
+"""Broadcasts as the API returns them."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import msgspec
+
+from actors.model.broadcast import BroadcastState, MemberState, NodeCounts, Strategy
+from jobd.api.base.stamp import Stamp
+from jobd.api.views.page import Page
+
+
+class NodeResult(msgspec.Struct, frozen=True):
+    """One node's result in a broadcast. If `output_omitted`, get the output from its job."""
+
+    node: str
+    name: str
+    job: str | None
+    state: MemberState
+    reason: str
+    detail: str
+    output: Any = None
+    output_omitted: bool = False
+
+
+class BroadcastView(msgspec.Struct, frozen=True):
+    """A broadcast, as it appears in a list."""
+
+    group_id: str
+    name: str
+    type: str
+    state: BroadcastState
+    reason: str
+    detail: str
+    strategy: Strategy
+    counts: NodeCounts
+    created_at: Stamp
+    ended_at: Stamp | None
+
+    @property
+    def id(self) -> str:
+        """Its `group_id`."""
+        return self.group_id
+
+
+class BroadcastProgress(BroadcastView, frozen=True):
+    """Until it has succeeded, `partial_result` is a built-in strategy over the outputs so far."""
+
+    partial_result: Any
+
+
+class BroadcastDetail(BroadcastProgress, frozen=True):
+    """A broadcast and its nodes. `conflicts` lists the paths where `merge` found differences."""
+
+    result: Any
+    conflicts: list[str]
+    reducer_job: str | None
+    ok: list[NodeResult]
+    failed: list[NodeResult]
+    missing: list[NodeResult]
+    pending: list[NodeResult]
+
+
+class BroadcastPage(Page[BroadcastView], frozen=True):
+    """A page of broadcasts, newest first."""

@@ -1,0 +1,19 @@
+"""The entries of the key-value store as the API returns them."""
+
+from __future__ import annotations
+
+import msgspec
+
+from jobd.api.views.page import Page
+
+
+class KvItem(msgspec.Struct, frozen=True):
+    """A key in a namespace."""
+
+    key: str
+    revision: int
+    size_bytes: int
+
+
+class KvPage(Page[KvItem], frozen=True):
+    """A page of keys, in sorted order."""
