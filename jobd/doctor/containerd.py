@@ -7,6 +7,7 @@ from contextlib import closing
 from typing import Final
 
 from actors.backends.cri.client import Cri, CriError
+from actors.backends.cri.dns import container_dns
 from actors.backends.cri.engine_setup import KUBELET, Obstacle, has_kubelet, setup_of
 from jobd.api.views.diagnosis_views import Finding
 from jobd.doctor.subject import ok, problem, warning
@@ -44,6 +45,12 @@ def _faults(client: Cri, *, has_gpus: bool) -> Iterator[Finding]:
             _CHECK,
             "containerd's CNI configuration has no `portmap`, so jobs can't publish `ports`",
             "Add the plugin `portmap` with the capability `portMappings` to that configuration.",
+        )
+    if container_dns() is None:
+        yield warning(
+            _CHECK,
+            "containers can reach none of this machine's DNS servers, so they can't resolve names",
+            "Add a `nameserver` that isn't a loopback address to /etc/resolv.conf.",
         )
     if setup.pause_image and client.image(setup.pause_image).image is None:
         yield warning(

@@ -138,6 +138,14 @@ class SandboxName(Message, frozen=True):
     namespace: Annotated[str, 3] = ""
 
 
+class Dns(Message, frozen=True):
+    """The contents of a sandbox's resolv.conf."""
+
+    servers: Annotated[tuple[str, ...], 1] = ()
+    searches: Annotated[tuple[str, ...], 2] = ()
+    options: Annotated[tuple[str, ...], 3] = ()
+
+
 class PortMapping(Message, frozen=True):
     """A published port. `protocol` is an index of `PROTOCOLS`."""
 
@@ -167,6 +175,7 @@ class SandboxConfig(Message, frozen=True):
     name: Annotated[SandboxName, 1] = SandboxName()
     hostname: Annotated[str, 2] = ""
     log_directory: Annotated[str, 3] = ""
+    dns: Annotated[Dns | None, 4] = None
     ports: Annotated[tuple[PortMapping, ...], 5] = ()
     labels: Annotated[dict[str, str], 6] = {}
     linux: Annotated[LinuxSandbox | None, 8] = None

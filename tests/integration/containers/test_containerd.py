@@ -4,7 +4,10 @@ from __future__ import annotations
 
 import signal
 import socket
+import subprocess
+import sys
 from collections.abc import Iterator
+from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
@@ -15,11 +18,12 @@ from actors.model import keys
 from jobd import config
 from jobd.doctor.containers import containers
 from jobd.doctor.subject import Subject
-from tests.integration.containers.engines import Containerd, running_engine
+from tests.integration.containers import dns_server
+from tests.integration.containers.engines import SCRIPT, Containerd, running_engine
 from tests.integration.containers.test_containers import ended, lines, submit
 from tests.integration.containers.test_recovery import is_gone, kill_supervisor, running_job
 from tests.integration.job_files.conftest import artifacts, succeeded, upload
-from tests.integration.node_process import until
+from tests.integration.node_process import NodeProcess, until
 from tests.integration.tunnels.shells import piped
 
 pytestmark = pytest.mark.slow
@@ -37,6 +41,15 @@ def engine() -> Iterator[Containerd]:
 def nothing_is_left(engine, node):
     yield
     until(lambda: not engine.things() and not list(node.data.glob("containers/mounts/*")))
+
+
+@pytest.fixture(autouse=True)
+def resolv_conf(tmp_path, monkeypatch):
+    """The file that the doctor reads instead of this machine's own."""
+    file = tmp_path / "resolv.conf"
+    file.write_text("nameserver 192.0.2.1")
+    monkeypatch.setattr("actors.backends.cri.dns._FILES", [file])
+    return file
 
 
 def doctor(engine: Containerd) -> str:
@@ -130,6 +143,33 @@ def test_settings_that_cri_lacks_are_refused_by_name(node):
 def test_a_port_that_a_program_of_the_machine_has_is_not_taken_over(node):
     with socket.create_server(("127.0.0.1", 0)) as server:
         assert ended(node, "true", ports=[f"{server.getsockname()[1]}:80"])["reason"] == "port"
+
+
+def test_a_job_resolves_names_on_a_machine_with_systemd_resolved(engine, tmp_path):
+    server, inside = "172.31.251.53", [SCRIPT, "inside", engine.directory]
+    (tmp_path / "stub").write_text("nameserver 127.0.0.53\n")
+    upstream = engine.directory / "run/systemd/resolve/resolv.conf"
+    upstream.parent.mkdir(parents=True)
+    upstream.write_text(f"nameserver {server}\nsearch home.test a b c d e f\noptions ndots:2\n")
+    subprocess.run([*inside, "ip", "address", "add", server, "dev", "lo"], check=True)
+    subprocess.run([*inside, "mount", "--bind", tmp_path / "stub", "/etc/resolv.conf"], check=True)
+    node = NodeProcess(tmp_path / "data")
+    node.prefix = ("nsenter", "--mount", "--target", str(engine.pid))
+    node.environment |= engine.environment
+    with ExitStack() as stack:
+        stack.callback(subprocess.run, [*inside, "umount", "/etc/resolv.conf"])
+        dnsd = [*inside, sys.executable, dns_server.__file__, server, "172.31.251.7"]
+        stack.callback(stack.enter_context(subprocess.Popen(dnsd)).kill)
+        stack.callback(node.end)
+        job = ended(node.start(), "cat /etc/resolv.conf; nslookup -type=a nas.home.test 2>&1")
+        until(lambda: not engine.things())
+        expected = {"Address: 172.31.251.7", *upstream.read_text().splitlines()}
+        assert expected <= set(lines(node, job)), lines(node, job)
+
+
+def test_the_doctor_warns_if_all_dns_servers_are_on_loopback(engine, resolv_conf):
+    resolv_conf.write_text("nameserver 127.0.0.1")
+    assert "warning: containers can reach none of this machine's DNS" in doctor(engine)
 
 
 def test_shells_are_rejected(node, jobctl):

@@ -14,6 +14,7 @@ from msgspec.structs import replace
 
 from actors.backends.cri import messages as cri
 from actors.backends.cri.client import Cri, info_of
+from actors.backends.cri.dns import container_dns
 from actors.backends.cri.engine_setup import KUBELET, Setup, has_kubelet, setup_of
 from actors.backends.job_supervisor.containers.cri.directories import MEMORY, Directories, share
 from actors.backends.job_supervisor.containers.cri.files import file_mounts, own_mount
@@ -155,6 +156,7 @@ def _run_sandbox(
             name=cri.SandboxName(name_of(key), os.urandom(6).hex(), "jobd"),
             labels=site.labels(key) | {PORTS_LABEL: " ".join(ports)},
             log_directory=str(site.directories.of(key).memory),
+            dns=container_dns(),
         )
         return site.client.run_sandbox(config), config
 

@@ -89,6 +89,7 @@ def sandbox_config(
     name: cri.SandboxName,
     labels: dict[str, str],
     log_directory: str,
+    dns: cri.Dns | None,
 ) -> cri.SandboxConfig:
     """Return the settings of a job's sandbox."""
     has_own_network = container.network != "host"
@@ -96,6 +97,7 @@ def sandbox_config(
         name=name,
         hostname=name.uid if has_own_network else "",
         log_directory=log_directory,
+        dns=dns if has_own_network else None,
         ports=port_mappings(container.ports),
         labels=labels,
         linux=cri.LinuxSandbox(
