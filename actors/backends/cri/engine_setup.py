@@ -33,6 +33,7 @@ class Setup(NamedTuple):
     maps_ports: bool = True
     has_cdi: bool = False
     has_systemd_cgroups: bool = False
+    cdi_folders: tuple[str, ...] = ()
 
 
 def setup_of(status: cri.Status) -> Setup:
@@ -40,12 +41,15 @@ def setup_of(status: cri.Status) -> Setup:
     info = status.info
     runtime = info_of(info, "config", "containerd", "defaultRuntimeName")
     options = info_of(info, "config", "containerd", "runtimes", runtime, "options") or {}
+    cdi_switch = info_of(info, "config", "enableCDI")  # containerd plans to drop it, with CDI on
+    cdi_folders = info_of(info, "config", "cdiSpecDirs")
     return Setup(
         network_fault=_network_fault(status),
         pause_image=info_of(info, "config", "sandboxImage") or "",
         maps_ports='"portMappings":true' in info.get("cniconfig", '"portMappings":true'),
-        has_cdi=bool(info_of(info, "config", "enableCDI")),
+        has_cdi=cdi_folders is not None if cdi_switch is None else bool(cdi_switch),
         has_systemd_cgroups=bool(options.get("SystemdCgroup")),
+        cdi_folders=tuple(cdi_folders or ()),
     )
 
 

@@ -166,6 +166,14 @@ def test_a_setting_that_cri_lacks_is_named(launch, container, name):
     assert name in refused
 
 
+@pytest.mark.parametrize(
+    ("told", "has_cdi"),
+    [({}, False), ({"cdiSpecDirs": [], "enableCDI": False}, False), ({"cdiSpecDirs": []}, True)],
+)
+def test_cdi_is_on_in_an_engine_that_has_it_without_a_switch(told, has_cdi):
+    assert setup_of(cri.Status(info={"config": json.dumps(told)})).has_cdi == has_cdi
+
+
 def test_the_setup_is_read_from_as_much_as_an_engine_tells():
     runtimes = {"defaultRuntimeName": "r", "runtimes": {"r": {"options": {"SystemdCgroup": True}}}}
     told = {"config": json.dumps({"containerd": runtimes, "enableCDI": True}), "cniconfig": "{}"}
