@@ -67,9 +67,9 @@ async def find_engine(addresses: Iterable[str]) -> str | None:
     return None
 
 
-def describe_engine(path: str) -> dict[str, Any]:
+def describe_engine(path: str, target: str = "/info") -> dict[str, Any]:
     """Return how the engine at a socket describes itself. Blocks; raises OSError."""
-    described = call_engine(path, "GET", "/info", _ANSWER_S)
+    described = call_engine(path, "GET", target, _ANSWER_S)
     if not isinstance(described, dict):
         raise OSError(_NOT_DOCKER)
     return described

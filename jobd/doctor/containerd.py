@@ -11,6 +11,7 @@ from actors.backends.cri.dns import container_dns
 from actors.backends.cri.engine_setup import KUBELET, Obstacle, has_kubelet, setup_of
 from jobd.api.views.diagnosis_views import Finding
 from jobd.doctor.subject import ok, problem, warning
+from jobd.doctor.toolkit import cdi_file
 
 _CHECK: Final = "containers"
 _ANSWER_S: Final = 5.0
@@ -66,6 +67,8 @@ def _faults(client: Cri, *, has_gpus: bool) -> Iterator[Finding]:
             "Use containerd 1.7 or later with `enable_cdi = true`, and run "
             "`nvidia-ctk cdi generate`.",
         )
+    elif has_gpus and (found := cdi_file(setup.cdi_folders)).status != "ok":
+        yield found
 
 
 def _problem(obstacle: Obstacle) -> Finding:

@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 import os
-import shutil
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
 
 from actors.backends.container_engine import (
     PODMAN_SOCKET,
@@ -21,6 +19,7 @@ from actors.model.extras import CRI
 from jobd.api.views.diagnosis_views import Finding
 from jobd.doctor.host import engine_disk
 from jobd.doctor.subject import Subject, group_name, ok, problem, warning
+from jobd.doctor.toolkit import toolkit
 
 
 def containers(subject: Subject) -> Iterator[Finding]:
@@ -49,7 +48,7 @@ def containers(subject: Subject) -> Iterator[Finding]:
         else:
             yield ok("containers", f"engine {engine.get('ServerVersion', '')} responds at {path}")
             if has_driver(subject.environment):
-                yield _toolkit(subject, engine)
+                yield toolkit(subject, engine, describe_engine(path, "/version"))
             yield from engine_disk(subject, address)
             return
     yield from failures or [_missing(named)]
@@ -110,19 +109,3 @@ def _denied(subject: Subject, path: str) -> Finding:
     elif gid == 0:
         remedy = f"Give the socket a group other than root, and add {subject.user} to that group."
     return problem("containers", f"{subject.user} may not use the engine at {path}", remedy)
-
-
-def _toolkit(subject: Subject, engine: dict[str, Any]) -> Finding:
-    """Look for any of the three ways in which an engine can give a GPU to a container."""
-    devices = [str(device.get("ID")) for device in engine.get("DiscoveredDevices") or ()]
-    if (
-        any(device.startswith("nvidia.com/gpu") for device in devices)
-        or "nvidia" in (engine.get("Runtimes") or ())
-        or shutil.which("nvidia-container-runtime-hook", path=subject.environment.get("PATH"))
-    ):
-        return ok("toolkit", "the NVIDIA Container Toolkit is installed")
-    return warning(
-        "toolkit",
-        "the NVIDIA Container Toolkit is missing, so containers can't use the GPUs",
-        "Install it, run `sudo nvidia-ctk runtime configure --runtime=docker`, and restart Docker.",
-    )

@@ -66,10 +66,10 @@ def engine_that_says(path, response):
             self.wfile.write(response)
 
     with socketserver.UnixStreamServer(str(path), Handler) as server:
-        thread = threading.Thread(target=server.handle_request)
+        thread = threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True)
         thread.start()
         yield {"DOCKER_HOST": f"unix://{path}"}
-        thread.join()
+        server.shutdown()
 
 
 def description(**fields):
@@ -236,6 +236,26 @@ def test_an_engine_beside_a_gpu_needs_the_toolkit(subject, tmp_path, engine, sta
         responds, toolkit = containers.containers(with_driver)
     assert "engine 27.1 responds" in responds.message
     assert (toolkit.check, toolkit.status) == ("toolkit", status)
+
+
+@pytest.mark.parametrize(
+    ("version", "kind", "expected"),
+    [
+        ("5.3.2", "nvidia.com/gpu", "Upgrade Podman to version 5.4"),
+        ("5.4.0", "amd.com/gpu", "nvidia-ctk cdi generate"),
+        ("5.4.0", "nvidia.com/gpu", "ok: "),
+    ],
+)
+def test_podman_needs_the_cdi_file(subject, tmp_path, monkeypatch, version, kind, expected):
+    monkeypatch.setattr("jobd.doctor.toolkit._CDI_FOLDERS", (tmp_path / "missing", tmp_path))
+    (tmp_path / "libnvidia-ml.so.1").touch()
+    (tmp_path / "nvidia-container-runtime-hook").touch(0o755)
+    (tmp_path / "gpus.yaml").write_text(f"kind: {kind}")
+    podman = description(Version=version, Components=[{"Name": "Podman Engine"}])
+    with engine_that_says(tmp_path / "s", podman) as environment:
+        with_driver = subject(environment={"LD_LIBRARY_PATH": str(tmp_path), **environment})
+        _, *toolkit = containers.containers(with_driver)
+    assert expected in only(toolkit)
 
 
 def test_a_gpu_without_a_driver_is_noticed(subject, tmp_path, monkeypatch):

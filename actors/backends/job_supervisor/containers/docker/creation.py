@@ -30,6 +30,7 @@ from actors.backends.job_supervisor.containers.engine import (
 from actors.backends.job_supervisor.containers.problems import CannotStartError
 from actors.backends.job_supervisor.containers.volumes import first_directory
 from actors.backends.job_supervisor.containers.work import start_directory
+from actors.backends.podman_version import GPUS_SINCE
 from actors.backends.wsl import is_wsl
 from actors.core.supervisor.container_rules import Injection
 from actors.core.supervisor.cuda import cuda_variables
@@ -83,7 +84,7 @@ def _omit_unspecified(bindings: dict[str, list[dict[str, str]]]) -> None:
 def _gpus(client: APIClient, traits: Traits, key: str, launch: Launch, way: Injection) -> Gpus:
     if not launch.gpus:
         return NO_GPUS
-    if traits.is_podman_before(5, 4):  # it would run the container without them
+    if traits.is_podman_before(*GPUS_SINCE):
         raise CannotStartError(
             "this node's Podman ignores requests for GPUs; upgrade it to version 5.4 or later, or "
             "use Docker"

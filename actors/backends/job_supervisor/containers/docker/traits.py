@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import re
 from typing import NamedTuple
 
 from docker.api.client import APIClient
 from docker.errors import NotFound
 
 from actors.backends.job_supervisor.containers.environment import HOST_GATEWAY
+from actors.backends.podman_version import podman_version
 
 
 class Traits(NamedTuple):
@@ -26,10 +26,8 @@ class Traits(NamedTuple):
 def traits_of(client: APIClient) -> Traits:
     """Ask an engine for its traits. Raises as its client does."""
     version, info = client.version(), client.info()
-    is_podman = any(part["Name"] == "Podman Engine" for part in version.get("Components") or ())
-    numbers = re.findall(r"\d+", version["Version"])[:2] if is_podman else ()
     return Traits(
-        podman=tuple(map(int, numbers)),
+        podman=podman_version(version),
         has_live_restore=bool(info.get("LiveRestoreEnabled")),
         has_selinux=any("name=selinux" in each for each in info.get("SecurityOptions") or ()),
     )
