@@ -16,6 +16,7 @@ from typing import Any, NamedTuple
 from actors.core.files.links import Links
 from actors.core.python.variables import OWN_PACKAGE
 from actors.errors import InvalidInput
+from actors.folders.first_line import has_windows_line_ending
 from actors.folders.packing import Packed, pack, walk
 from actors.folders.script_modules import read_modules
 from jobd.files.digest_cache import DigestFile
@@ -234,4 +235,11 @@ def prepare(source: Source, progress: Progress | None = None) -> Prepared:
         selection.left_out.setdefault("not a regular file", []).append(skipped.path)
     if dangling := Links(packed.entries).dangling():
         selection.warnings.append(f"the targets of these links aren't sent: {some_of(dangling)}")
+    executable = {entry.path for entry in packed.entries if entry.is_executable}
+    programs = (each for each in selection.found if each.path in executable)
+    if scripts := [each.path for each in programs if has_windows_line_ending(Path(each.source))]:
+        selection.warnings.append(
+            "Linux can't execute scripts with Windows line endings (CR LF), so save these with LF: "
+            + some_of(scripts)
+        )
     return Prepared(source, packed, selection.left_out, selection.warnings)

@@ -32,6 +32,7 @@ def programs(tmp_path_factory: pytest.TempPathFactory) -> Path:
         ("plain", b"echo no\n", 0o755),
         ("binary", b"\x7fELF\x00\x01garbage", 0o755),
         ("lost", b"#!/no/such/interpreter\n", 0o755),
+        ("windows", b"#!/bin/sh\r\n", 0o755),
         ("locked", b"#!/bin/sh\n", 0o644),
         ("misled", b"#!/etc/passwd -e\n", 0o755),
         ("empty", b"", 0o755),
@@ -51,6 +52,10 @@ def programs(tmp_path_factory: pytest.TempPathFactory) -> Path:
         (
             "lost", "No such file or directory",
             "the program, or the interpreter in its first line, does not exist: fix the path",
+        ),
+        (
+            "windows", "No such file or directory",
+            "it has Windows line endings (CR LF): save it with LF",
         ),
         (
             "locked", "Permission denied",

@@ -167,3 +167,11 @@ def test_a_damaged_cache_is_only_slower(top):
     (cache,) = (top.parent / "cache/jobd/digests").iterdir()
     cache.write_bytes(b"\xc1junk")
     assert prepare(Source(".", top, "")).packed.summary == before
+
+
+def test_scripts_with_windows_line_endings_get_a_warning(top, monkeypatch):
+    monkeypatch.setattr(packing, "_IS_WINDOWS", True)
+    write(top, {"a.sh": "#!/usr/bin/env bash\r\n", "b.sh": "#!/bin/sh\n\r\n", "c.txt": "c\r\n"})
+    (warning,) = prepare(Source(".", top, "")).warnings
+    assert "CR LF" in warning
+    assert warning.endswith(": a.sh")

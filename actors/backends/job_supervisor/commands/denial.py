@@ -8,9 +8,8 @@ from __future__ import annotations
 
 import os
 from pathlib import Path
-from typing import Final
 
-_FIRST_LINE_BYTES: Final = 256  # the kernel reads no more
+from actors.folders.first_line import interpreter_line
 
 
 def explain_denial(program: str) -> str:
@@ -43,10 +42,6 @@ def _closed_folder(path: Path) -> Path | None:
 
 
 def _interpreter_of(script: Path) -> str | None:
-    """Return the program after a script's `#!`. Raises OSError."""
-    if not script.is_file():  # opening a pipe would block
-        return None
-    with script.open("rb") as file:
-        line = file.readline(_FIRST_LINE_BYTES)
-    words = line[2:].replace(b"\0", b" ").split() if line.startswith(b"#!") else []
+    """Return the program after a script's `#!`."""
+    words = interpreter_line(script).replace(b"\0", b" ").split()
     return os.fsdecode(words[0]) if words else None

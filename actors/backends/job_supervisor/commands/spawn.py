@@ -23,12 +23,14 @@ import signal
 import termios
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
+from pathlib import Path
 from typing import Final, NamedTuple, NoReturn
 
 from actors.backends.job_supervisor.commands.denial import explain_denial
 from actors.backends.job_supervisor.commands.posix_spawn import DEFAULTED, spawn_session
 from actors.backends.job_supervisor.commands.process_tree import ATTEMPT_VARIABLE, marking
 from actors.core.supervisor.supervisor_protocol import Command
+from actors.folders.first_line import has_windows_line_ending
 
 _WORDS: Final = "give its arguments in `args`, or the whole line as `shell`"
 
@@ -162,10 +164,8 @@ def _posix_spawn(plan: Plan, fds: tuple[int, int, int]) -> int:
         program = find_program(plan.command.argv[0], plan.environment["PATH"])
         try:
             pid = spawn_session(program, plan.command.argv, plan.environment, fds)
-        except PermissionError as error:
-            raise _denied(program, error, plan) from error
         except (OSError, ValueError) as error:
-            raise SpawnError(explain("exec", error, plan)) from error
+            raise _not_executed(program, error, plan) from error
     for _, kind, value in limits:
         resource.prlimit(pid, kind, (value, value))
     return pid
@@ -236,9 +236,9 @@ def _become(plan: Plan, fds: tuple[int, int, int], report: int) -> NoReturn:
         step = "exec"
         try:
             os.execve(program, plan.command.argv, plan.environment)  # noqa: S606
-        except PermissionError as error:
+        except (PermissionError, FileNotFoundError) as error:
             step = "program"  # only this process can look with the rights of the job's user
-            raise _denied(program, error, plan) from error
+            raise _not_executed(program, error, plan) from error
     except BaseException as error:
         number, cause = 0, str(error)
         if isinstance(error, OSError):
@@ -273,9 +273,14 @@ def _join(procs: str) -> None:
     os.write(os.open(procs, os.O_WRONLY | os.O_CLOEXEC), b"0")
 
 
-def _denied(program: str, error: PermissionError, plan: Plan) -> SpawnError:
-    name = plan.command.argv[0]
-    return SpawnError(f"{name!r} can't be executed ({error.strerror}); {explain_denial(program)}")
+def _not_executed(program: str, error: Exception, plan: Plan) -> SpawnError:
+    if isinstance(error, PermissionError):
+        remedy = explain_denial(program)
+    elif isinstance(error, FileNotFoundError) and has_windows_line_ending(Path(program)):
+        remedy = "it has Windows line endings (CR LF): save it with LF"
+    else:
+        return SpawnError(explain("exec", error, plan))
+    return SpawnError(f"{plan.command.argv[0]!r} can't be executed ({error.strerror}); {remedy}")
 
 
 def explain(step: str, error: Exception, plan: Plan) -> str:
