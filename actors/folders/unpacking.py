@@ -15,12 +15,13 @@ import errno
 import os
 import re
 import stat
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable, Sequence
 from operator import attrgetter
 from pathlib import Path
 from typing import Final
 
 from actors import limits
+from actors.core.files.links import Links
 from actors.core.files.listing import FileEntry, Read, check_entries, digest_of
 from actors.errors import Conflict, Corrupt, InvalidInput, JobdError, ReadOnly
 from actors.folders.packing import Progress, is_folder
@@ -33,12 +34,18 @@ _NOT_ON_WINDOWS: Final = re.compile(
     r"|(^|/)(con|prn|aux|nul|conin\$|conout\$|com[0-9¹²³]|lpt[0-9¹²³]) *(\.|/|$)",
     re.IGNORECASE,
 )
+# Python reports a missing privilege on Windows as EINVAL. The others come from FAT, SMB and FUSE.
+_NO_LINKS: Final = (errno.EINVAL, errno.EPERM, errno.EOPNOTSUPP, errno.ENOTSUP, errno.ENOSYS)
 _CONTINUE_FLAGS: Final = os.O_WRONLY | getattr(os, "O_NOFOLLOW", 0) | getattr(os, "O_BINARY", 0)
 CREATE_FLAGS: Final = os.O_WRONLY | os.O_CREAT | os.O_EXCL | getattr(os, "O_BINARY", 0)
 
 
 class ChangedMeanwhile(Conflict):
     """A local file was written while its replacement was being downloaded (U5)."""
+
+
+class _LinksUnsupportedError(OSError):
+    """This user or file system can't create symbolic links."""
 
 
 def unpack(
@@ -49,6 +56,7 @@ def unpack(
     overwrite: bool = False,
     progress: Progress | None = None,
     present: Present | None = None,
+    skip_link: Callable[[str], None] | None = None,
 ) -> None:
     """Write entries into a directory, which is created if it is missing.
 
@@ -58,6 +66,8 @@ def unpack(
 
     With `present`, which has looked at all entries, `read` is called only for the missing chunks,
     and a large file that is cut short stays under a partial name for the next call to continue.
+
+    If links can't be created in the directory, `skip_link` gets their paths in place of an error.
     """
     ordered = sorted(entries, key=attrgetter("path"))
     check_entries(ordered)
@@ -66,14 +76,27 @@ def unpack(
     place = directory
     try:
         directory.mkdir(parents=True, exist_ok=True)
-        writer = _Writer(directory, read, overwrite, progress, present)
+        writer = _Writer(directory, read, overwrite, progress, present, _folder_links(ordered))
         for entry in ordered:
             if progress is not None:
                 progress(0)  # so that the caller can cancel among empty files
             place = directory / entry.path
-            writer.write(entry)
+            try:
+                writer.write(entry)
+            except _LinksUnsupportedError:
+                if skip_link is None:
+                    raise
+                skip_link(entry.path)
     except OSError as error:
         raise write_error(place, error) from error
+
+
+def _folder_links(entries: Sequence[FileEntry]) -> set[str]:
+    """Return the links that lead to folders. Windows has a separate kind of link for them."""
+    if not (links := [entry.path for entry in entries if entry.kind == "link"]):
+        return set()
+    tree, no_folders = Links(entries), {None, *(e.path for e in entries if e.kind == "file")}
+    return {path for path in links if tree.resolve(path) not in no_folders}
 
 
 def check_windows_names(entries: Iterable[FileEntry]) -> None:
@@ -113,8 +136,10 @@ class _Writer:
         overwrite: bool,
         progress: Progress | None,
         present: Present | None,
+        folder_links: set[str],
     ) -> None:
         self._top = top
+        self._folder_links = folder_links
         self._present = present or Present(top)
         self._has_looked = present is not None
         self._read = read
@@ -146,7 +171,7 @@ class _Writer:
             partial = self._present.partial_of(entry.path)
         try:
             if entry.kind == "link":
-                partial.symlink_to(entry.target)
+                self._link(partial, entry)
             else:
                 self._fill(partial, entry)
             self._check_unchanged(entry.path)
@@ -165,6 +190,14 @@ class _Writer:
                 f"{self._top / path} changed during the download, so it was not replaced",
                 remedy="Try again when nothing is writing to it, or use another folder.",
             )
+
+    def _link(self, partial: Path, entry: FileEntry) -> None:
+        try:
+            partial.symlink_to(entry.target, entry.path in self._folder_links)
+        except OSError as error:
+            if error.errno in _NO_LINKS:
+                raise _LinksUnsupportedError(error.errno, error.strerror) from error
+            raise
 
     def _fill(self, partial: Path, entry: FileEntry) -> None:
         started = self._present.started.get(entry.path)

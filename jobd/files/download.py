@@ -75,11 +75,12 @@ class Download:
             )
 
     def write(self, progress: Progress | None = None) -> Downloaded:
-        """Write the files. Raises Conflict, Corrupt, InvalidInput, and ReadOnly for a full disk."""
+        """Write the files, which may add to `warnings`. Raises as `unpack` does."""
         entries, present = self._entries, self._present
         missing = [piece for entry in entries for piece in present.missing_pieces(entry)]
         total = sum(size_bytes for _, size_bytes in missing)
         chunks = fetch_chunks(self._read_chunks, missing)
+        skipped: list[str] = []
         unpack(
             entries,
             present.directory,
@@ -87,9 +88,15 @@ class Download:
             overwrite=True,
             progress=counting(progress, "receiving", total),
             present=present,
+            skip_link=skipped.append,
         )
+        if skipped:
+            self.warnings.append(
+                f"left out symbolic links that can't be created here: {some_of(skipped)}. They "
+                "need a file system that has links, and Developer Mode on Windows"
+            )
         return Downloaded(
-            files=sum(entry.kind != "directory" for entry in entries),
+            files=sum(entry.kind != "directory" for entry in entries) - len(skipped),
             size_bytes=sum(entry.size_bytes for entry in entries),
             received_bytes=total,
             unmatched=self._unmatched,

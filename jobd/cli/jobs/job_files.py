@@ -250,16 +250,23 @@ def _write(planned: Download, plan_again: Callable[[], Download], tries: int) ->
     from actors.folders.unpacking import ChangedMeanwhile
     from jobd.cli.base.transfers import transferring
 
+    def warn() -> None:
+        for warning in planned.warnings:
+            note(f"jobctl: warning: {warning}")
+        planned.warnings.clear()
+
     with transferring("files") as progress:
         while True:
-            for warning in planned.warnings:
-                note(f"jobctl: warning: {warning}")
+            warn()
             try:
-                return planned.write(progress)
+                done = planned.write(progress)
+                break
             except ChangedMeanwhile:
                 if not (tries := tries - 1):
                     raise
             planned = plan_again()
+    warn()
+    return done
 
 
 def _artifacts(client: Client, job_id: str, task: int | None) -> list[dict[str, Any]]:

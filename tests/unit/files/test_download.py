@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import errno
+import os
 import random
 
 import pytest
 
 from actors import limits
 from actors.core.files.bundle import bundle
-from actors.errors import Conflict, Corrupt
+from actors.errors import Conflict, Corrupt, ReadOnly
 from actors.folders.packing import pack, walk
+from jobd.cli.jobs.job_files import _write
 from jobd.files.download import Download
 
 MIB = limits.FILE_CHUNK_BYTES
@@ -147,3 +150,46 @@ def test_other_chunks_than_those_requested_are_refused(holder, to):
     root = holder.packed.summary.digest
     with pytest.raises(Corrupt):
         Download(lambda _: holder.chunks([root]), root, to)
+
+
+def fail_links(monkeypatch, number):
+    def fail(*_):
+        raise OSError(number, os.strerror(number))
+
+    monkeypatch.setattr(os, "symlink", fail)
+
+
+@pytest.mark.parametrize("number", [errno.EINVAL, errno.EPERM], ids=["Windows", "FAT"])
+def test_links_that_cannot_be_created_are_left_out_and_named(
+    holder, to, monkeypatch, capsys, number
+):
+    fail_links(monkeypatch, number)
+    download = Download(holder.chunks, holder.packed.summary.digest, to)
+    assert _write(download, None, 1).files == len(FILES)
+    assert contents(to) == FILES
+    (warning,) = capsys.readouterr().err.splitlines()
+    assert "model/latest" in warning
+    monkeypatch.undo()
+    assert holder.download(to).received_bytes == 0
+    assert (to / "model/latest").is_symlink()
+
+
+def test_a_link_is_not_left_out_for_a_full_disk(holder, to, monkeypatch):
+    fail_links(monkeypatch, errno.ENOSPC)
+    with pytest.raises(ReadOnly):
+        holder.download(to)
+
+
+def test_windows_is_told_which_links_lead_to_folders(tmp_path, to, monkeypatch):
+    (tmp_path / "node").mkdir()
+    (tmp_path / "node/best").symlink_to("model")
+    (tmp_path / "node/alias").symlink_to("best")
+    holder, told, symlink = Holder(tmp_path / "node"), {}, os.symlink
+
+    def record(target, link, is_folder):
+        told[target] = is_folder
+        symlink(target, link)
+
+    monkeypatch.setattr(os, "symlink", record)
+    holder.download(to)
+    assert told == {"best": True, "model": True, "weights": False}
