@@ -11,7 +11,6 @@ import base64
 import hashlib
 import logging
 import os
-import ssl
 import threading
 import time
 from collections.abc import Callable, Generator, Iterable, Iterator
@@ -21,6 +20,7 @@ from functools import cache, cached_property, partial
 from typing import Any, Final, TypeVar
 
 from actors import limits
+from actors.core.files.transient import TRANSIENT_STATUSES
 from actors.core.text.object_url import ObjectUrl
 from actors.errors import InvalidInput
 from actors.model import extras
@@ -34,7 +34,6 @@ _CONNECT_S: Final = 10
 _SILENT_S: Final = 60
 _TRIES: Final = 4  # by botocore, within a few seconds
 _PAUSE_S: Final = 2.0  # between such rounds
-_TRANSIENT_STATUSES: Final = frozenset({408, 429, 500, 502, 503, 504})
 _ABORT_S: Final = 5.0
 _LOOK_S: Final = 0.1
 _TRUST_REMEDY: Final = (
@@ -119,7 +118,21 @@ class S3Objects:
         for number, data in enumerate(parts, 1):
             answer = self._request("upload_part", **target, PartNumber=number, **_with_md5(data))
             sent.append({"PartNumber": number, "ETag": answer["ETag"]})
-        self._request("complete_multipart_upload", **target, MultipartUpload={"Parts": sent})
+        try:
+            self._request("complete_multipart_upload", **target, MultipartUpload={"Parts": sent})
+        except self._client.exceptions.NoSuchUpload:  # an earlier try may have completed it
+            if not self._consists_of(target, [part["ETag"] for part in sent]):
+                raise
+
+    def _consists_of(self, target: dict[str, str], tags: list[str]) -> bool:
+        """Return whether an object's tag shows that it was made of the parts with these tags."""
+        try:
+            digests = b"".join(bytes.fromhex(tag.strip('"')) for tag in tags)
+            head = self._request("head_object", Bucket=target["Bucket"], Key=target["Key"])
+        except (ValueError, self._client.exceptions.ClientError):
+            return False
+        expected = f"{hashlib.md5(digests, usedforsecurity=False).hexdigest()}-{len(tags)}"
+        return str(head.get("ETag")).strip('"') == expected
 
     def _request(self, operation: str, **parameters: object) -> Any:
         return self._retried(partial(getattr(self._client, operation), **parameters))
@@ -176,16 +189,20 @@ class S3Objects:
             request_checksum_calculation="when_required",
             response_checksum_validation="when_required",
         )
-        return session.create_client(
+        client = session.create_client(
             "s3",
             region_name=self._region,
             endpoint_url=self._endpoint,
             aws_access_key_id=self._access_key,
             aws_secret_access_key=self._secret_key,
             config=config,
-            # botocore's default is certifi's bundle, which lacks the owner's own authority.
-            verify=os.environ.get("REQUESTS_CA_BUNDLE") or ssl.get_default_verify_paths().cafile,
         )
+        if self._endpoint.startswith("https:"):
+            # botocore's bundle lacks the owner's own authority. Its option `verify` would replace
+            # that bundle, and takes no folder, which is all that some builds of Python know.
+            pools = client._endpoint.http_session._manager
+            pools.connection_pool_kw["ssl_context"].load_default_certs()
+        return client
 
     def _check_destination(self, request: Any, **_: object) -> None:
         if not request.url.startswith(f"{self._endpoint}/"):
@@ -240,12 +257,20 @@ class _Download:
         return piece
 
     def _resume(self) -> None:
+        from botocore.exceptions import ClientError
+
         self._body.close()
-        # Comparing the tags here also protects against a server that would ignore If-Match.
-        response = self._get(Range=f"bytes={self._offset}-")
+        changed = InvalidInput(f"{self._url} changed during the download; retry the job")
+        try:
+            response = self._get(Range=f"bytes={self._offset}-")
+        except ClientError as error:
+            if error.response["ResponseMetadata"]["HTTPStatusCode"] == 416:  # it is shorter now
+                raise changed from None
+            raise
         self._body = response["Body"]
+        # Comparing the tags here also protects against a server that would ignore If-Match.
         if self._etag and response.get("ETag") != self._etag:
-            raise InvalidInput(f"{self._url} changed during the download; retry the job")
+            raise changed
         start = response.get("ContentRange", "bytes 0-")
         if not (self._etag and start.startswith(f"bytes {self._offset}-")):
             raise InvalidInput(
@@ -263,7 +288,7 @@ def _is_transient(error: Exception) -> bool:
 
     if isinstance(error, exceptions.ClientError):
         return (
-            error.response["ResponseMetadata"]["HTTPStatusCode"] in _TRANSIENT_STATUSES
+            error.response["ResponseMetadata"]["HTTPStatusCode"] in TRANSIENT_STATUSES
             or error.response.get("Error", {}).get("Code") == "RequestTimeout"
         )
     breaks = exceptions.ConnectionError, exceptions.HTTPClientError, exceptions.IncompleteReadError

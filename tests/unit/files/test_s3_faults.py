@@ -6,7 +6,7 @@ import random
 import ssl
 import subprocess
 import threading
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, nullcontext
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
 import pytest
@@ -50,7 +50,7 @@ def storage(*responses, tls=None, check=lambda: None):
             self.end_headers()
             self.wfile.write(body)
 
-        do_GET = do_POST = do_PUT = respond  # noqa: N815
+        do_DELETE = do_GET = do_HEAD = do_POST = do_PUT = respond  # noqa: N815
 
         def log_message(self, *_):
             pass
@@ -77,6 +77,20 @@ def test_an_upload_repeats_only_the_part_that_met_an_outage(monkeypatch):
     with storage(DOWN, xml(UploadId=7), OK, DOWN, DOWN, OK, xml()) as (objects, requests):
         objects.write(URL, 6, [b"one", b"two"])
     assert [each.body for each in requests if each.command == "PUT"] == [b"one", *[b"two"] * 3]
+
+
+@pytest.mark.parametrize("stored", ["ours", "older", "none"])
+def test_an_upload_succeeds_if_only_its_confirmation_was_lost(monkeypatch, stored):
+    monkeypatch.setattr(s3, "_PART_BYTES", 3)
+    part = 200, b"", {"ETag": f'"{"ab" * 16}"'}
+    whole = hashlib.md5(b"\xab" * 32, usedforsecurity=False).hexdigest()
+    forgotten = 404, b"<Error><Code>NoSuchUpload</Code></Error>", {}
+    head = {"ours": (200, b"", {"ETag": f'"{whole}-2"'}), "older": OK, "none": (404, b"", {})}
+    with (
+        storage(xml(UploadId=7), part, part, DOWN, forgotten, head[stored], OK) as (objects, _),
+        nullcontext() if stored == "ours" else pytest.raises(InvalidInput, match="NoSuchUpload"),
+    ):
+        objects.write(URL, 6, [b"one", b"two"])
 
 
 def test_every_body_has_the_digest_that_object_lock_requires(monkeypatch):
@@ -123,6 +137,7 @@ def test_a_broken_download_continues_where_it_stopped():
     ("response", "said"),
     [
         ((206, DATA[CUT:], REST | {"ETag": "2"}), "changed during the download"),
+        ((416, b"", {}), "changed during the download"),
         ((200, DATA[:9], {"ETag": "1"}), "can't resume"),
     ],
 )
@@ -138,18 +153,26 @@ def test_a_listing_continues_after_an_outage():
     assert "continuation-token=next" in requests[-1].path
 
 
-@pytest.mark.parametrize("variable", ["SSL_CERT_FILE", "REQUESTS_CA_BUNDLE"])
+@pytest.mark.parametrize(
+    "variable", ["SSL_CERT_FILE", "SSL_CERT_DIR", "REQUESTS_CA_BUNDLE", "botocore"]
+)
 def test_a_private_authority_works_once_the_machine_trusts_it(monkeypatch, tmp_path, variable):
     command = (
-        "openssl req -x509 -newkey ed25519 -nodes -keyout key -out certificate"
+        "openssl req -x509 -newkey ed25519 -nodes -keyout key -out ca.pem"
         " -subj /CN=home -addext subjectAltName=IP:127.0.0.1"
     )
     subprocess.run(command.split(), cwd=tmp_path, check=True)
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    tls.load_cert_chain(tmp_path / "certificate", tmp_path / "key")
+    tls.load_cert_chain(tmp_path / "ca.pem", tmp_path / "key")
     monkeypatch.delenv("REQUESTS_CA_BUNDLE", raising=False)
     with storage(tls=tls) as (objects, _), pytest.raises(InvalidInput, match="SSL_CERT_FILE"):
         objects.write(URL, 1, [b"x"])
-    monkeypatch.setenv(variable, str(tmp_path / "certificate"))
+    if variable == "botocore":  # its own bundle still counts
+        monkeypatch.setattr("botocore.httpsession.where", lambda: str(tmp_path / "ca.pem"))
+    elif variable == "SSL_CERT_DIR":
+        subprocess.run(["openssl", "rehash", tmp_path], check=True)
+        monkeypatch.setenv(variable, str(tmp_path))
+    else:
+        monkeypatch.setenv(variable, str(tmp_path / "ca.pem"))
     with storage((200, b"data", {}), tls=tls) as (objects, _):
         assert list(objects.read(URL)) == [b"data"]
