@@ -24,6 +24,10 @@ class Allowed(NamedTuple):
     key: str
 
 
+class ExchangeFailed(InvalidInput):
+    """A request failed because of the network or the server, so it may work later."""
+
+
 class _Judged(AbstractResolver):
     """Resolves names and refuses those of which one address is refused."""
 
@@ -99,5 +103,5 @@ def cause(error: Exception) -> InvalidInput:
         inner = inner.__cause__ or inner.__context__
     if type(error) is aiohttp.ClientConnectorError and error.errno:
         why = os.strerror(error.errno).lower()
-        return InvalidInput(f"cannot connect to {error.host}:{error.port}: {why}")
-    return InvalidInput(f"{type(error).__name__}: {error}")
+        return ExchangeFailed(f"cannot connect to {error.host}:{error.port}: {why}")
+    return ExchangeFailed(f"{type(error).__name__}: {error}")
