@@ -14,7 +14,6 @@ import sys
 import types
 from collections.abc import Callable
 from contextlib import suppress
-from functools import partial
 from typing import Final
 
 _SCRIPT: Final = "_jobd_script"
@@ -43,6 +42,7 @@ class ModuleFiles:
         self._attempt = os.environ["JOBD_OUTPUT"].rpartition("/")[0]
         self._folder = f"{self._attempt}/modules"
         self._made: list[tuple[Callable[[str], None], str]] = []
+        self._stubs: dict[str, str] = {}  # by path, until they are written
         atexit.register(self._remove, os.getpid())
 
     def write_source(self, directory: str, path: str, source: str) -> None:
@@ -59,14 +59,18 @@ class ModuleFiles:
     def offer_module(self, module: types.ModuleType, path: str, source: str | None) -> None:
         """Let workers import a module as the job does, which is up to its first submission."""
         name = module.__name__.replace(".", "/") + "/__init__" * ("__path__" in module.__dict__)
-        stub = _STUB % (path, source, module.__file__)
-        write = partial(self._write, self._attempt, f"modules/{name}.py", stub)
+        self._stubs[f"modules/{name}.py"] = _STUB % (path, source, module.__file__)
         has_source = (os.unlink, module.__file__) in self._made  # or this process needs the folders
         if has_source and _SPAWNER not in sys.modules:
-            sys.meta_path.insert(0, _BeforeSpawning(write))
+            sys.meta_path.insert(0, _BeforeSpawning(self.write_stub))
         else:
-            write()
+            self.write_stub()
         sys.path.insert(0, self._folder)
+
+    def write_stub(self) -> None:
+        """Write the stub of an offered module, unless that has been done."""
+        if self._stubs:
+            self._write(self._attempt, *self._stubs.popitem())
 
     def offer_version(self, name: str, version: str) -> None:
         """Let `importlib.metadata` find a project that was sent instead of installed."""

@@ -139,6 +139,17 @@ def test_the_stub_for_workers_is_written_once_a_job_can_spawn_them(node, first, 
     assert _output(node, code, module="tasks.py") == [is_early, ["tasks.py"]]
 
 
+def test_a_second_import_of_a_job_s_module_also_ends_at_its_first_submission(node):
+    code = """
+        import importlib, sys, jobd
+        @jobd.job
+        def run(): return importlib.reload(sys.modules[__name__]).__name__
+        run.spec()
+        raise SystemExit("the import went on")
+    """
+    assert _output(node, code, module="shop/tasks.py") == "shop.tasks"
+
+
 @pytest.mark.parametrize("convert", [False, True])
 def test_the_server_imports_msgspec_only_for_jobs_that_convert(node, convert):
     code = "import os\ndef run(): return 'msgspec' in open(f'/proc/{os.getppid()}/maps').read()"
