@@ -8,15 +8,19 @@ C4  The token is checked before each request, each response, and each item of a 
     so revoking it ends the connection.
 C5  The protocol has no response for a request that is malformed or unknown. Like Kafka, the node
     closes the connection, and logs the reason.
+C6  A message with many items is decoded or encoded in a thread.
 """
 
 from __future__ import annotations
 
 import asyncio
 import logging
+import math
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from typing import Any, Final, NamedTuple
+from functools import partial
+from typing import Any, Final, NamedTuple, TypeVar
 
 from actors import limits
 from actors.core.store.level import level_of
@@ -36,6 +40,10 @@ _SIZE_BYTES: Final = 4
 _PIPELINE_BYTES: Final = limits.PARTITION_PENDING_BYTES // 2
 _THROTTLE_S: Final = 0.01
 _TLS_RECORD: Final = b"\x16\x03"
+_ON_LOOP_ITEMS: Final = 1_000
+_thread: Final = ThreadPoolExecutor(1, "kafka")  # a connection waits for two messages at most
+
+T = TypeVar("T")
 
 
 class _Due(NamedTuple):
@@ -134,15 +142,15 @@ class Connection:
             session.check_token()
             while session.service.requests.take(session.principal.token_id) is None:
                 await asyncio.sleep(_THROTTLE_S)
-        version, response = await self._handle(Reader(frame))
+        version, response = await self._handle(frame)
         await self._due.put(_Due(session.header.correlation_id, version, response, taken))
         if isinstance(response, Message):
             await self._due.join()  # a client that doesn't read holds one large response at most
 
-    async def _handle(self, reader: Reader) -> tuple[int, Message | asyncio.Future[Any]]:
+    async def _handle(self, frame: bytes) -> tuple[int, Message | asyncio.Future[Any]]:
         """Return a request's response, and the version in which to send it."""
         session = self._session
-        header = session.header = reader.message(RequestHeader, 0)
+        header = session.header = Reader(frame).message(RequestHeader, 0)
         api = APIS.get(header.key)
         if api is None or not api.versions.first <= header.version <= api.versions.last:
             if header.key == API_VERSIONS:  # the client then asks again, in a version of the list
@@ -159,7 +167,7 @@ class Connection:
                 "some nodes may run a version that can't serve Kafka clients",
                 remedy="upgrade every node",
             )
-        request = reader.message(api.request, header.version)
+        request = await _coded(partial(_request, frame, api.request))
         with CatchUp(session.principal.credentials):
             return header.version, await self._handlers[api.request](request)
 
@@ -172,9 +180,11 @@ class Connection:
             response = due.response if isinstance(due.response, Message) else await due.response
             self._give_back(due.size_bytes)
             if response is not None:
+                body = await _coded(partial(encode, response, due.version))
                 if session.is_logged_in:
                     session.check_token()
-                await self._send(due.correlation_id, encode(response, due.version))
+                await self._send(due.correlation_id, body)
+                del body  # an idle connection must not hold it
             self._due.task_done()
             if session.is_closing and self._due.empty():
                 return
@@ -191,6 +201,18 @@ class Connection:
         self._taken_bytes -= size_bytes
         self._pipeline.give_back(size_bytes)
         self._session.service.pending.give_back(size_bytes)
+
+
+def _request(frame: bytes, kind: type[Message], most_items: float) -> Message:
+    reader = Reader(frame, most_items)
+    return reader.message(kind, reader.message(RequestHeader, 0).version)
+
+
+async def _coded(code: Callable[[float], T]) -> T:
+    """Decode or encode a message, with a function that takes the most items to allow (C6)."""
+    with suppress(TooLarge):
+        return code(_ON_LOOP_ITEMS)
+    return await asyncio.get_running_loop().run_in_executor(_thread, code, math.inf)
 
 
 def _size(prefix: bytes, most_bytes: int) -> int:

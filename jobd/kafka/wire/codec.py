@@ -3,6 +3,9 @@
 Numbers are big endian. A string follows its length in 16 bits, and bytes and arrays follow theirs
 in 32 bits. The length -1 means null. A field that a version lacks keeps its default.
 
+In a *flexible* message, a length is a varint that is greater by one. Its header and each of its
+structs end with tagged fields, which JobD skips and never writes.
+
 Rules of this file:
 W1  A length is checked against the remaining bytes before anything is allocated.
 W2  All arrays of a message share a budget of `KAFKA_REQUEST_ITEMS`, which bounds the decoding time.
@@ -10,8 +13,10 @@ W2  All arrays of a message share a budget of `KAFKA_REQUEST_ITEMS`, which bound
 
 from __future__ import annotations
 
+import io
+import math
 import struct
-from collections.abc import Callable
+from collections.abc import Callable, Sized
 from functools import cache, partial
 from types import UnionType
 from typing import Annotated, Any, Final, NamedTuple, TypeVar, get_args, get_origin, get_type_hints
@@ -23,6 +28,8 @@ from actors.errors import InvalidInput, TooLarge
 
 _INT16: Final = struct.Struct(">h")
 _INT32: Final = struct.Struct(">i")
+_BYTE: Final = struct.Struct(">B")
+_NO_TAGS: Final = b"\0"
 
 Int8 = Annotated[int, struct.Struct(">b")]
 Int16 = Annotated[int, _INT16]
@@ -41,19 +48,27 @@ class Message(msgspec.Struct, frozen=True):
     """A message or a part of one, with its fields in their order on the wire."""
 
 
+class Flexible(Message, frozen=True):
+    """A message or a part of one that is flexible in all its versions."""
+
+
 M = TypeVar("M", bound=Message)
 
 
 class Reader:
     """A position in a frame. Its methods raise InvalidInput, or TooLarge for too many items."""
 
-    def __init__(self, frame: bytes) -> None:
+    def __init__(self, frame: bytes, most_items: float = math.inf) -> None:
         self._frame = frame
         self._at = 0
-        self._items_left = limits.KAFKA_REQUEST_ITEMS
+        self._items_left = min(most_items, limits.KAFKA_REQUEST_ITEMS)
+        self._is_flexible = False
 
     def message(self, kind: type[M], version: int) -> M:
         """Read a message. Like Kafka, it leaves alone any bytes that follow."""
+        self._is_flexible = issubclass(kind, Flexible)
+        if self._is_flexible:
+            self.skip_tags()  # of the header
         message: M = _form(kind, version).read(self)
         return message
 
@@ -68,8 +83,23 @@ class Reader:
         number: int = form.unpack(self._take(form.size))[0]
         return number
 
+    def _varint(self) -> int:
+        number = 0
+        for shift in range(0, 35, 7):
+            byte = self.number(_BYTE)
+            number |= (byte & 127) << shift
+            if byte < 128:
+                return number
+        raise InvalidInput(f"the number before byte {self._at} is too long")
+
+    def skip_tags(self) -> None:
+        """Step over tagged fields."""
+        for _ in self._items(self._varint()):
+            self._varint()
+            self._take(self._varint())
+
     def _length(self, form: struct.Struct, nullable: bool) -> int | None:
-        length = self.number(form)
+        length = self._varint() - 1 if self._is_flexible else self.number(form)
         if length == -1 and nullable:
             return None
         if not 0 <= length <= len(self._frame) - self._at:
@@ -92,28 +122,53 @@ class Reader:
     def array(self, item: Callable[[Reader], Any], nullable: bool) -> list[Any] | None:
         """Read an array."""
         count = self._length(_INT32, nullable)
-        if count is None:
-            return None
+        return None if count is None else [item(self) for _ in self._items(count)]
+
+    def _items(self, count: int) -> range:
         self._items_left -= count
         if self._items_left < 0:
             raise TooLarge(
                 f"the request has over {limits.KAFKA_REQUEST_ITEMS} items (KAFKA_REQUEST_ITEMS)"
             )
-        return [item(self) for _ in range(count)]
+        return range(count)
 
 
-def encode(message: Message, version: int) -> bytes:
-    """Return the bytes of a message in a version."""
-    parts: list[bytes] = []
-    _form(type(message), version).write(message, parts)
-    return b"".join(parts)
+class _Writer:
+    """The bytes of a message so far."""
+
+    def __init__(self, most_items: float, is_flexible: bool) -> None:
+        self.buffer = io.BytesIO()
+        self.put = self.buffer.write
+        self.items_left = most_items
+        self._is_flexible = is_flexible
+        if is_flexible:
+            self.put(_NO_TAGS)  # of the header
+
+    def length(self, form: struct.Struct, value: Sized | None) -> None:
+        """Write the length of a value."""
+        length = -1 if value is None else len(value)
+        if not self._is_flexible:
+            self.put(form.pack(length))
+            return
+        rest = length + 1
+        while rest > 127:
+            self.put(_BYTE.pack(rest & 127 | 128))
+            rest >>= 7
+        self.put(_BYTE.pack(rest))
+
+
+def encode(message: Message, version: int, most_items: float = math.inf) -> bytes:
+    """Return the bytes of a message in a version. Raises TooLarge for too many items."""
+    writer = _Writer(most_items, isinstance(message, Flexible))
+    _form(type(message), version).write(message, writer)
+    return writer.buffer.getvalue()
 
 
 class _Form(NamedTuple):
     """How the values of one type are read and written."""
 
     read: Callable[[Reader], Any]
-    write: Callable[[Any, list[bytes]], None]
+    write: Callable[[Any, _Writer], object]
 
 
 @cache
@@ -140,7 +195,7 @@ def _form(kind: Any, version: int) -> _Form:
 
 def _number_form(form: struct.Struct) -> _Form:
     return _Form(
-        partial(Reader.number, form=form), lambda value, parts: parts.append(form.pack(value))
+        partial(Reader.number, form=form), lambda value, writer: writer.put(form.pack(value))
     )
 
 
@@ -152,12 +207,19 @@ def _message_form(kind: type[Message], version: int) -> _Form:
         if _is_in(hints[name], version)
     ]
 
-    def read(reader: Reader) -> Message:
-        return kind(**{name: form.read(reader) for name, form in fields})
+    has_tags = issubclass(kind, Flexible)
 
-    def write(message: Message, parts: list[bytes]) -> None:
+    def read(reader: Reader) -> Message:
+        message = kind(**{name: form.read(reader) for name, form in fields})
+        if has_tags:
+            reader.skip_tags()
+        return message
+
+    def write(message: Message, writer: _Writer) -> None:
         for name, form in fields:
-            form.write(getattr(message, name), parts)
+            form.write(getattr(message, name), writer)
+        if has_tags:
+            writer.put(_NO_TAGS)
 
     return _Form(read, write)
 
@@ -167,16 +229,19 @@ def _is_in(hint: Any, version: int) -> bool:
     return all(mark.first <= version <= mark.last for mark in marks)
 
 
-def _write_text(text: str | None, parts: list[bytes]) -> None:
-    data = (text or "").encode()
-    parts += (_INT16.pack(-1 if text is None else len(data)), data)
+def _write_text(text: str | None, writer: _Writer) -> None:
+    _write_data(None if text is None else text.encode(), writer, _INT16)
 
 
-def _write_data(data: bytes | None, parts: list[bytes]) -> None:
-    parts += (_INT32.pack(-1 if data is None else len(data)), data or b"")
+def _write_data(data: bytes | None, writer: _Writer, length: struct.Struct = _INT32) -> None:
+    writer.length(length, data)
+    writer.put(data or b"")
 
 
-def _write_array(item: _Form, items: list[Any] | None, parts: list[bytes]) -> None:
-    parts.append(_INT32.pack(-1 if items is None else len(items)))
+def _write_array(item: _Form, items: list[Any] | None, writer: _Writer) -> None:
+    writer.length(_INT32, items)
+    writer.items_left -= len(items or ())
+    if writer.items_left < 0:
+        raise TooLarge("the message has too many items")
     for each in items or ():
-        item.write(each, parts)
+        item.write(each, writer)

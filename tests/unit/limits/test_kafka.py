@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import threading
+from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 
@@ -15,7 +17,7 @@ from jobd.config_sections.kafka import KAFKA_SCHEMA
 from jobd.kafka import produce
 from jobd.kafka.listener import KafkaListener
 from jobd.kafka.session import Service
-from jobd.kafka.wire import admin, cluster, groups, records
+from jobd.kafka.wire import admin, cluster, codec, groups, records
 from jobd.kafka.wire.codes import Code
 from tests.integration.kafka.broker import Wire, batch_of, produce_request
 from tests.integration.kafka.test_groups import Member
@@ -137,6 +139,18 @@ def test_a_request_with_many_items_lets_other_work_go_on(connect, monkeypatch) -
         before = sum(turns)
         assert is_served(wire, request)
         assert max(turns) < 100 < sum(turns) - before, type(request)
+
+
+def test_long_messages_are_decoded_and_encoded_beside_the_loop(node, connect, monkeypatch) -> None:
+    def counted(real):
+        return lambda *arguments: lengths.update([threading.get_ident()]) or real(*arguments)
+
+    wire, lengths = connect(), Counter[int]()
+    monkeypatch.setattr(codec.Reader, "_length", counted(codec.Reader._length))
+    monkeypatch.setattr(codec._Writer, "length", counted(codec._Writer.length))
+    resources = [admin.Resource(type=2, name="t", keys=None)] * 1_200
+    assert len(wire.call(admin.DescribeConfigsRequest(resources=resources)).resources) == 1_200
+    assert 0 < lengths[node.do(threading.get_ident)] < 1_200
 
 
 def test_a_request_with_many_batches_ends_with_its_token(node, connect, monkeypatch) -> None:
