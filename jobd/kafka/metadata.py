@@ -17,6 +17,9 @@ from jobd.kafka.session import Session, code_of, explained
 from jobd.kafka.topic_admin import create_topic
 from jobd.kafka.wire.cluster import (
     Broker,
+    DescribeClusterRequest,
+    DescribeClusterResponse,
+    DescribedBroker,
     FindCoordinatorRequest,
     FindCoordinatorResponse,
     MetadataRequest,
@@ -29,6 +32,7 @@ from jobd.kafka.wire.codes import Code
 NO_TRANSACTIONS: Final = "JobD has no transactions; remove transactional.id from the client"
 _log: Final = logging.getLogger(__name__)
 _GROUP: Final = 0
+_BROKERS: Final = 1
 _CODES: Final[dict[type[JobdError], Code]] = {
     Forbidden: Code.TOPIC_AUTHORIZATION_FAILED,
     NotFound: Code.UNKNOWN_TOPIC_OR_PARTITION,
@@ -37,19 +41,13 @@ _CODES: Final[dict[type[JobdError], Code]] = {
 
 
 async def metadata(session: Session, request: MetadataRequest) -> MetadataResponse:
-    """Describe the nodes and the topics, and create missing topics if that is turned on.
-
-    Raises NoQuorum at a node that is cut off, which closes the connection: the client must ask a
-    node that knows the current owners.
-    """
-    if session.gateway.cluster.stale_ms:
-        raise NoQuorum("this node has no contact with a majority of the voters")
+    """Describe the nodes and the topics, and create missing topics if that is turned on."""
+    brokers = _brokers(session)
     service, names = session.service, request.topics
     may_create = bool(names and request.may_create and service.auto_create_partitions)
     if names is None or (not names and session.header.version == 0):
         listed = session.view.scan(keys.TOPICS) if session.principal.may("read") else ()
         names = [keys.last(key) for key, _ in listed]
-    brokers = service.brokers()
     return MetadataResponse(
         brokers=list(brokers.values()),
         cluster_id=service.cluster,
@@ -59,6 +57,17 @@ async def metadata(session: Session, request: MetadataRequest) -> MetadataRespon
             async for name in session.each(dict.fromkeys(names))
         ],
     )
+
+
+def _brokers(session: Session) -> dict[str, Broker]:
+    """Return the nodes that the client can use.
+
+    Raises NoQuorum at a node that is cut off, which closes the connection: the client must ask a
+    node that knows the current owners.
+    """
+    if session.gateway.cluster.stale_ms:
+        raise NoQuorum("this node has no contact with a majority of the voters")
+    return session.service.brokers()
 
 
 async def _topic(
@@ -104,6 +113,21 @@ def _partition(
         replicas=[broker_id(node) for node in grant.copies],
         in_sync=[broker_id(node) for node in up],
         offline=[broker_id(node) for node in grant.copies if node not in up],
+    )
+
+
+async def describe_cluster(
+    session: Session, request: DescribeClusterRequest
+) -> DescribeClusterResponse:
+    """Describe the nodes, as `metadata` does."""
+    if request.type != _BROKERS:
+        message = "JobD has no separate controllers; use bootstrap.servers"
+        return DescribeClusterResponse(error=Code.UNSUPPORTED_ENDPOINT_TYPE, message=message)
+    brokers = _brokers(session)
+    return DescribeClusterResponse(
+        cluster_id=session.service.cluster,
+        controller=brokers[session.service.node].id,
+        brokers=[DescribedBroker(id=b.id, host=b.host, port=b.port) for b in brokers.values()],
     )
 
 

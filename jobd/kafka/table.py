@@ -10,7 +10,7 @@ from typing import Any, Final, NamedTuple
 from jobd.kafka import group_admin, membership, offsets, topic_admin
 from jobd.kafka.fetch import Fetching, list_offsets
 from jobd.kafka.login import Login
-from jobd.kafka.metadata import find_coordinator, metadata
+from jobd.kafka.metadata import describe_cluster, find_coordinator, metadata
 from jobd.kafka.produce import Producing, init_producer_id
 from jobd.kafka.session import Session
 from jobd.kafka.wire import admin, cluster, groups, records
@@ -50,8 +50,11 @@ APIS: Final = {
     20: Api(admin.DeleteTopicsRequest, Versions(0, 3)),
     22: Api(records.InitProducerIdRequest, Versions(0, 1)),
     32: Api(admin.DescribeConfigsRequest, Versions(1, 2)),
+    33: Api(admin.AlterConfigsRequest, Versions(0, 1)),
     36: Api(cluster.SaslAuthenticateRequest, Versions(0, 1), needs_login=False),
     42: Api(admin.DeleteGroupsRequest, Versions(0, 1)),
+    44: Api(admin.IncrementalAlterConfigsRequest, Versions(0, 0)),
+    60: Api(cluster.DescribeClusterRequest, Versions(0, 2)),
 }
 RANGES: Final = [
     cluster.ApiRange(key=key, first=api.versions.first, last=api.versions.last)
@@ -66,6 +69,7 @@ def handlers_of(session: Session, login: Login) -> Mapping[type[Message], Handle
         cluster.SaslHandshakeRequest: login.handshake,
         cluster.SaslAuthenticateRequest: login.authenticate,
         cluster.MetadataRequest: partial(metadata, session),
+        cluster.DescribeClusterRequest: partial(describe_cluster, session),
         cluster.FindCoordinatorRequest: partial(find_coordinator, session),
         records.InitProducerIdRequest: init_producer_id,
         records.ProduceRequest: Producing(session).produce,
@@ -80,6 +84,8 @@ def handlers_of(session: Session, login: Login) -> Mapping[type[Message], Handle
         admin.CreateTopicsRequest: partial(topic_admin.create_topics, session),
         admin.DeleteTopicsRequest: partial(topic_admin.delete_topics, session),
         admin.DescribeConfigsRequest: partial(topic_admin.describe_configs, session),
+        admin.AlterConfigsRequest: partial(topic_admin.alter_configs, session),
+        admin.IncrementalAlterConfigsRequest: partial(topic_admin.alter_configs, session),
         admin.ListGroupsRequest: partial(group_admin.list_groups, session),
         admin.DescribeGroupsRequest: partial(group_admin.describe_groups, session),
         admin.DeleteGroupsRequest: partial(group_admin.delete_groups, session),

@@ -1,17 +1,21 @@
-"""Create, describe and delete topics for Kafka's admin tools."""
+"""Create, describe, change and delete topics for Kafka's admin tools."""
 
 from __future__ import annotations
 
-import re
+from collections import Counter
+from contextlib import suppress
 from typing import Any, Final
 
 from actors import limits
 from actors.errors import Busy, Forbidden, JobdError, NotFound, PreconditionFailed
 from actors.model import keys
 from actors.model.ids import TOPIC_RE
-from actors.model.topic import Topic
 from jobd.kafka.session import Rejected, Session, code_of, explained
+from jobd.kafka.topic_settings import FIXED, POLICY, fields_of, policies_of, settings_of
 from jobd.kafka.wire.admin import (
+    AlterConfigsRequest,
+    AlterConfigsResponse,
+    AlteredResource,
     CreatedTopic,
     CreateTopicsRequest,
     CreateTopicsResponse,
@@ -22,18 +26,22 @@ from jobd.kafka.wire.admin import (
     DescribeConfigsResponse,
     DescribedResource,
     DescribedSetting,
+    IncrementalAlterConfigsRequest,
     NewTopic,
     Resource,
-    Setting,
+    ResourceChanges,
+    ResourceSettings,
 )
 from jobd.kafka.wire.codes import Code
 
 _TOPIC: Final = 2  # the type of a resource
 _DEFAULT: Final = -1
-_RETENTIONS: Final = {  # the field of a topic, and its largest value
-    "retention.ms": ("retention_ms", limits.DURATION_MS),
-    "retention.bytes": ("retention_bytes", 2**53 - 1),
-}
+_SET, _DELETE, _APPEND, _SUBTRACT = range(4)
+_BY_DEFAULT: Final = 5  # the source of a setting
+_FIXED: Final = [
+    DescribedSetting(name=name, value=value, is_read_only=True, source=_BY_DEFAULT)
+    for name, value in FIXED.items()
+]
 _CODES: Final[dict[type[JobdError], Code]] = {
     Forbidden: Code.TOPIC_AUTHORIZATION_FAILED,
     NotFound: Code.UNKNOWN_TOPIC_OR_PARTITION,
@@ -45,8 +53,11 @@ _CODES: Final[dict[type[JobdError], Code]] = {
 async def create_topics(session: Session, request: CreateTopicsRequest) -> CreateTopicsResponse:
     """Create topics, or only check that they could be created."""
     results = []
-    async for new in session.each(request.topics):
+    mentions = Counter(new.name for new in request.topics)
+    async for new in session.each({new.name: new for new in request.topics}.values()):
         try:
+            if mentions[new.name] > 1:
+                raise Rejected(Code.INVALID_REQUEST, "the request names the topic more than once")
             await _create(session, new, only_check=request.validate_only)
         except JobdError as error:
             failed = CreatedTopic(name=new.name, error=_code_of(error), message=explained(error))
@@ -58,7 +69,7 @@ async def create_topics(session: Session, request: CreateTopicsRequest) -> Creat
 
 async def _create(session: Session, new: NewTopic, *, only_check: bool) -> None:
     session.require("write", "put_topic", f"/streams/{new.name}")
-    fields = _fields(new)
+    fields = _fields(new, session.service.auto_create_partitions or 1)
     await session.catch_up()
     if session.view.get(keys.topic(new.name)) is not None:
         raise Rejected(Code.TOPIC_ALREADY_EXISTS, f"the topic {new.name} already exists")
@@ -72,7 +83,7 @@ async def create_topic(session: Session, name: str, fields: dict[str, Any]) -> N
         await session.gateway.topics.put(name, fields, if_none_match=True)
 
 
-def _fields(new: NewTopic) -> dict[str, Any]:
+def _fields(new: NewTopic, default_partitions: int) -> dict[str, Any]:
     """Return the fields of the topic that a client asks for. Raises Rejected."""
     if not TOPIC_RE.fullmatch(new.name):
         message = f"the name of a topic must match {TOPIC_RE.pattern}"
@@ -88,34 +99,8 @@ def _fields(new: NewTopic) -> dict[str, Any]:
     if not (new.replicas == _DEFAULT or 1 <= new.replicas <= limits.TOPIC_COPIES):
         message = f"a partition has a replica on each of up to {limits.TOPIC_COPIES} voters"
         raise Rejected(Code.INVALID_REPLICATION_FACTOR, message)
-    fields: dict[str, Any] = {"partitions": max(new.partitions, 1)}
-    for setting in new.settings:
-        fields |= _field(setting)
-    policies = [each.value or "" for each in new.settings if each.name == "cleanup.policy"]
-    if policies and "delete" not in policies[-1]:  # Kafka applies no retention then
-        fields |= {"retention_ms": 0, "retention_bytes": 0}
-    elif policies:
-        fields.setdefault("retention_ms", Topic("", 1, 0).retention_ms)
-    return fields
-
-
-def _field(setting: Setting) -> dict[str, Any]:
-    name, value = setting.name, setting.value or ""
-    if name == "cleanup.policy":
-        policies = set(value.replace(" ", "").split(","))
-        if policies <= {"compact", "delete"}:
-            return {"compact": "compact" in policies}
-    elif name in _RETENTIONS:
-        field, most = _RETENTIONS[name]
-        if re.fullmatch(r"-1|[1-9][0-9]{0,18}", value) and int(value) <= most:
-            return {field: max(int(value), 0)}
-    else:
-        raise Rejected(
-            Code.INVALID_CONFIG,
-            f"JobD's topics have no setting {name[:80]!r}",
-            remedy="use only cleanup.policy, retention.ms and retention.bytes",
-        )
-    raise Rejected(Code.INVALID_CONFIG, f"{value[:80]!r} is not a valid value for {name}")
+    partitions = default_partitions if new.partitions == _DEFAULT else new.partitions
+    return {"partitions": partitions} | fields_of({each.name: each.value for each in new.settings})
 
 
 async def delete_topics(session: Session, request: DeleteTopicsRequest) -> DeleteTopicsResponse:
@@ -151,16 +136,65 @@ async def _describe(session: Session, resource: Resource) -> DescribedResource:
     except JobdError as error:
         code = _code_of(error)
         return DescribedResource(type=kind, name=name, error=code, message=explained(error))
-    expires = topic.retention_ms or topic.retention_bytes
-    compaction = "compact,delete" if expires else "compact"
-    values = {"cleanup.policy": compaction if topic.compact else "delete"}
-    values |= {key: str(getattr(topic, field) or -1) for key, (field, _) in _RETENTIONS.items()}
-    settings = [
-        DescribedSetting(name=key, value=value, is_read_only=True)
-        for key, value in values.items()
-        if not resource.keys or key in resource.keys
-    ]
+    own = [DescribedSetting(name=key, value=value) for key, value in settings_of(topic).items()]
+    settings = [each for each in own + _FIXED if not resource.keys or each.name in resource.keys]
     return DescribedResource(type=kind, name=name, settings=settings)
+
+
+async def alter_configs(
+    session: Session, request: AlterConfigsRequest | IncrementalAlterConfigsRequest
+) -> AlterConfigsResponse:
+    """Change the settings of topics, or only check that they could be changed."""
+    resources: list[ResourceSettings | ResourceChanges] = [*request.resources]
+    results = []
+    async for each in session.each(resources):
+        code, message = Code.NONE, None
+        try:
+            await _alter(session, each, only_check=request.validate_only)
+        except JobdError as error:
+            code, message = _code_of(error), explained(error)
+        results.append(AlteredResource(error=code, message=message, type=each.type, name=each.name))
+    return AlterConfigsResponse(resources=results)
+
+
+async def _alter(
+    session: Session, resource: ResourceSettings | ResourceChanges, *, only_check: bool
+) -> None:
+    name, path = resource.name, f"/streams/{resource.name}"
+    if resource.type != _TOPIC:
+        raise Rejected(Code.INVALID_REQUEST, "only topics have settings that you can change")
+    session.require("write", "put_topic", path)
+    await session.catch_up()
+    while entry := session.view.get(keys.topic(name)):
+        fields = fields_of(_altered(settings_of(entry.noun), resource))
+        with suppress(PreconditionFailed):  # the topic has just changed
+            if not only_check:
+                with session.change("put_topic", path):
+                    await session.gateway.topics.put(name, fields, if_match=entry.revision)
+            return
+    raise NotFound(f"there is no topic {name[:80]!r}")
+
+
+def _altered(
+    current: dict[str, str], resource: ResourceSettings | ResourceChanges
+) -> dict[str, str | None]:
+    """Return the settings that a topic is to have. Raises Rejected."""
+    if len({each.name for each in resource.settings}) < len(resource.settings):
+        raise Rejected(Code.INVALID_REQUEST, "the request names a setting more than once")
+    if isinstance(resource, ResourceSettings):
+        return {each.name: each.value for each in resource.settings}
+    settings: dict[str, str | None] = dict(current)
+    for each in resource.settings:
+        if each.operation == _SET:
+            settings[each.name] = each.value
+        elif each.operation == _DELETE:
+            settings.pop(each.name, None)
+        elif each.operation in (_APPEND, _SUBTRACT) and each.name == POLICY:
+            old, named = policies_of(current[POLICY]), policies_of(each.value)
+            settings[POLICY] = ",".join(old | named if each.operation == _APPEND else old - named)
+        else:
+            raise Rejected(Code.INVALID_CONFIG, f"you can only set or delete {each.name[:80]!r}")
+    return settings
 
 
 def _code_of(error: JobdError) -> Code:

@@ -126,6 +126,60 @@ class DescribeConfigsResponse(Message, frozen=True, kw_only=True):
     resources: list[DescribedResource]
 
 
+class ResourceSettings(Message, frozen=True, kw_only=True):
+    """All settings of a resource. Those that are left out return to their defaults."""
+
+    type: Int8
+    name: str
+    settings: list[Setting]
+
+
+class AlterConfigsRequest(Message, frozen=True, kw_only=True):
+    """Replaces the settings of resources."""
+
+    resources: list[ResourceSettings]
+    validate_only: bool = False
+
+
+class SettingChange(Message, frozen=True, kw_only=True):
+    """Sets (0) or deletes (1) a setting, or adds to (2) or removes from (3) a list."""
+
+    name: str
+    operation: Int8
+    value: str | None
+
+
+class ResourceChanges(Message, frozen=True, kw_only=True):
+    """Changes to some settings of a resource."""
+
+    type: Int8
+    name: str
+    settings: list[SettingChange]
+
+
+class IncrementalAlterConfigsRequest(Message, frozen=True, kw_only=True):
+    """Changes some settings of resources, and keeps the others."""
+
+    resources: list[ResourceChanges]
+    validate_only: bool = False
+
+
+class AlteredResource(Message, frozen=True, kw_only=True):
+    """The result of changing a resource."""
+
+    error: Int16
+    message: str | None
+    type: Int8
+    name: str
+
+
+class AlterConfigsResponse(Message, frozen=True, kw_only=True):
+    """The result for each resource, for both ways to change settings."""
+
+    throttle_ms: Int32 = 0
+    resources: list[AlteredResource]
+
+
 class ListGroupsRequest(Message, frozen=True, kw_only=True):
     """Asks for the groups that a node coordinates."""
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from jobd.kafka.wire.codec import Int8, Int16, Int32, Int64, Message, Versions
+from jobd.kafka.wire.codec import Flexible, Int8, Int16, Int32, Int64, Message, Versions
 
 
 class RequestHeader(Message, frozen=True, kw_only=True):
@@ -113,6 +113,37 @@ class MetadataResponse(Message, frozen=True, kw_only=True):
     controller: Annotated[Int32, Versions(1)] = -1
     topics: list[TopicMetadata]
     operations: Annotated[Int32, Versions(8)] = -(2**31)
+
+
+class DescribeClusterRequest(Flexible, frozen=True, kw_only=True):
+    """Asks for the brokers (type 1) or the controllers (type 2)."""
+
+    with_operations: bool = False
+    type: Annotated[Int8, Versions(1)] = 1
+    with_fenced: Annotated[bool, Versions(2)] = False
+
+
+class DescribedBroker(Flexible, frozen=True, kw_only=True):
+    """A node that clients can connect to."""
+
+    id: Int32
+    host: str
+    port: Int32
+    rack: str | None = None
+    is_fenced: Annotated[bool, Versions(2)] = False
+
+
+class DescribeClusterResponse(Flexible, frozen=True, kw_only=True):
+    """The cluster and its nodes."""
+
+    throttle_ms: Int32 = 0
+    error: Int16 = 0
+    message: str | None = None
+    type: Annotated[Int8, Versions(1)] = 1
+    cluster_id: str = ""
+    controller: Int32 = -1
+    brokers: list[DescribedBroker] = []
+    operations: Int32 = -(2**31)
 
 
 class FindCoordinatorRequest(Message, frozen=True, kw_only=True):

@@ -18,6 +18,9 @@ SKIPPED = {
 UNSUPPORTED = {
     "test_create_partitions": "the number of a topic's partitions can't change",
     "test_delete_records": "only retention and compaction delete records",
+    "test_exclude_internal_topics": "offsets are not kept in a topic __consumer_offsets",
+    "test_sender__handler_base_do": "it assumes that the broker has the id 0",
+    "test_sender_maybe_wait_for_pid_on_failure": "it needs transactions",
 }
 
 

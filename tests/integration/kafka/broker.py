@@ -76,7 +76,7 @@ def listening(data: Path, *args: str, **settings: str) -> Iterator[Broker]:
 
 
 def response_to(request: type[Message]) -> type[Message]:
-    name = request.__name__.replace("Request", "Response")
+    name = request.__name__.replace("Request", "Response").removeprefix("Incremental")
     found = (getattr(module, name, None) for module in (admin, cluster, groups, records))
     return next(filter(None, found), groups.MemberResponse)
 

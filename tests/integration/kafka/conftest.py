@@ -22,6 +22,12 @@ def topic(broker):
     return broker.new_topic(partitions=2)
 
 
+@pytest.fixture
+def wire(broker):
+    with broker.connect() as connection:
+        yield connection
+
+
 class Clients:
     """Makes kafka-python's clients, which get only the address and the credentials by default."""
 

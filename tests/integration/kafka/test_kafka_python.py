@@ -79,8 +79,8 @@ def test_an_admin_creates_describes_and_deletes_a_topic(broker, clients):
     assert len(admin.describe_topics(["Made"])[0]["partitions"]) == 3
     with pytest.raises(errors.TopicAlreadyExistsError):
         admin.create_topics(new)
-    with pytest.raises(errors.InvalidConfigurationError, match=r"no setting .{1,2}segment\.ms"):
-        admin.create_topics({"other": new["Made"] | {"configs": {"segment.ms": "1"}}})
+    with pytest.raises(errors.InvalidConfigurationError, match=r"no setting .{1,2}segment\.hours"):
+        admin.create_topics({"other": new["Made"] | {"configs": {"segment.hours": "1"}}})
     admin.delete_topics(["Made"])
     assert not {"Made", "other"} & set(admin.list_topics())
 

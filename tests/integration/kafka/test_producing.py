@@ -19,12 +19,6 @@ TINY = Record(0, 1_000, None, b"1")
 OUT_OF_ORDER = Code.OUT_OF_ORDER_SEQUENCE_NUMBER
 
 
-@pytest.fixture
-def wire(broker):
-    with broker.connect() as connection:
-        yield connection
-
-
 def numbered(sent, sequence, epoch=0, codec="none"):
     return packed(sent, codec, producer_id=7, producer_epoch=epoch, sequence=sequence)
 

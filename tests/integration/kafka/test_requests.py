@@ -20,12 +20,6 @@ from tests.security.fuzz_kafka import damaged, sample
 METADATA = cluster.MetadataRequest(topics=None)
 
 
-@pytest.fixture
-def wire(broker):
-    with broker.connect() as connection:
-        yield connection
-
-
 def values(broker, topic):
     return [record["data"] for record in broker.stored(topic)]
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import io
 import random
 import struct
 
@@ -14,8 +15,8 @@ from actors.core.topic.batch import Record
 from actors.errors import InvalidInput, TooLarge
 from jobd.kafka.batches import storable
 from jobd.kafka.table import APIS
-from jobd.kafka.wire.cluster import MetadataRequest
-from jobd.kafka.wire.codec import Reader, encode
+from jobd.kafka.wire.cluster import DescribeClusterRequest, DescribeClusterResponse, MetadataRequest
+from jobd.kafka.wire.codec import Flexible, Reader, encode
 from tests.integration.kafka.broker import response_to
 from tests.security.fuzz_kafka import CODECS, fuzz, packed, sample
 
@@ -63,12 +64,26 @@ def test_every_version_has_the_layout_of_kafkas_schema(key):
         schema = theirs(name + suffix)
         assert key == schema.API_KEY
         for version in range(api.versions.first, api.versions.last + 1):
-            assert not schema.flexible_version_q(version)
+            assert schema.flexible_version_q(version) == issubclass(ours, Flexible)
             data = encode(sample(ours, rng), version)
             assert encode(Reader(data).message(ours, version), version) == data
+            if issubclass(ours, Flexible):  # the first byte ends the header
+                stream = io.BytesIO(data[1:] + b"end")
+                schema.decode(stream, version=version)
+                assert stream.read() == b"end", (ours, version)
+                continue
             reader = Reader(data + b"\0\3end")
             read_through(reader, layout(schema.json["fields"], version))
             assert reader.text(nullable=False) == "end", (ours, version)
+
+
+def test_a_flexible_message_can_have_long_strings_and_unknown_tags():
+    data = encode(DescribeClusterResponse(cluster_id="c" * 200), 0)
+    assert theirs("DescribeClusterResponse").decode(data[1:], version=0).cluster_id == "c" * 200
+    tags = b"\1\7\x80\1" + bytes(128)
+    assert Reader(tags + b"\0\2" + tags).message(DescribeClusterRequest, 1).type == 2
+    with pytest.raises(TooLarge, match="KAFKA_REQUEST_ITEMS"):
+        Reader(b"\xff\xff\x7f").message(DescribeClusterRequest, 1)
 
 
 def test_lengths_and_items_are_bounded_before_they_are_read():
