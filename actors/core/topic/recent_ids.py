@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from actors import limits
 from actors.core.topic.batch import Header
 from actors.core.topic.requests import Produced, Producer
-from actors.errors import Conflict, IdempotencyMismatch, PreconditionFailed
+from actors.errors import Conflict, IdempotencyMismatch
 
 
 def ids_kept(partitions: int) -> int:
@@ -57,12 +57,12 @@ class RecentIds:
             raise Conflict("the batch doesn't begin where the producer's previous batch ends")
 
     def check_epoch(self, producer: Producer | None) -> None:
-        """Raise PreconditionFailed for an old epoch, and Conflict for a gap in a new epoch."""
+        """Raise IdempotencyMismatch for an old epoch, and Conflict for a gap in a new epoch."""
         if producer is None:
             return
         epoch = self._epochs.get(producer.id, producer.epoch)
         if producer.epoch < epoch:
-            raise PreconditionFailed(f"the producer has moved on to epoch {epoch}", revision=epoch)
+            raise IdempotencyMismatch(f"the producer has moved on to epoch {epoch}")
         if producer.epoch > epoch and producer.sequence:
             raise Conflict("a producer's new epoch must begin with the sequence number 0")
 

@@ -31,8 +31,8 @@ class Produce(msgspec.Struct, frozen=True):
     partition remembers a later batch with the same fingerprint, or lacks that batch but remembers
     any with the same fingerprint. If the order `is_strict`, that batch must always be there.
 
-    It fails with PreconditionFailed if this owner has appended a later epoch of its `producer`, and
-    with Conflict if it begins a new epoch at a sequence number other than 0.
+    It fails with IdempotencyMismatch if this owner has appended a later epoch of its `producer`,
+    and with Conflict if it begins a new epoch at a sequence number other than 0.
     """
 
     bulk: ClassVar[str] = "batch"

@@ -7,7 +7,8 @@ import pytest
 from actors.core.topic.batch import Header
 from actors.core.topic.recent_ids import RecentIds
 from actors.core.topic.requests import Producer
-from actors.errors import Conflict, PreconditionFailed
+from actors.errors import Conflict, IdempotencyMismatch
+from actors.runtime.codec.envelope import decode_error, encode_error
 
 KNOWN, FORGOTTEN = 7, 8  # the fingerprints of two producers
 LOG = [(1, KNOWN, 0, 10)]
@@ -52,5 +53,6 @@ def test_only_the_latest_producers_are_remembered():
     ids.add(of(KNOWN, 2), 1, 2, Producer(KNOWN, 1, 0))
     ids.check_order(of(FORGOTTEN), after=9, is_strict=False)
     ids.check_epoch(Producer(FORGOTTEN, 0, 5))
-    with pytest.raises(PreconditionFailed):
+    with pytest.raises(IdempotencyMismatch) as raised:
         ids.check_epoch(Producer(KNOWN, 0, 5))
+    assert type(decode_error(encode_error(raised.value))) is raised.type  # on another node
