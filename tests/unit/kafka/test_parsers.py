@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import io
 import random
 import struct
 
@@ -68,9 +67,9 @@ def test_every_version_has_the_layout_of_kafkas_schema(key):
             data = encode(sample(ours, rng), version)
             assert encode(Reader(data).message(ours, version), version) == data
             if issubclass(ours, Flexible):  # the first byte ends the header
-                stream = io.BytesIO(data[1:] + b"end")
-                schema.decode(stream, version=version)
-                assert stream.read() == b"end", (ours, version)
+                decoded = schema.decode(data[1:], version=version)
+                decoded._header = None  # kafka-python leaves it unset
+                assert decoded.encode(version=version) == data[1:]
                 continue
             reader = Reader(data + b"\0\3end")
             read_through(reader, layout(schema.json["fields"], version))

@@ -11,7 +11,9 @@ from contextlib import ExitStack
 import pytest
 
 from actors.core.store.txn import Txn
+from actors.core.topic.requests import Produce
 from actors.model import keys
+from jobd.api.gateway.topics import Topics
 from jobd.api.routing.principal import Principal
 from jobd.config_sections.kafka import KAFKA_SCHEMA
 from jobd.kafka import produce
@@ -151,6 +153,19 @@ def test_long_messages_are_decoded_and_encoded_beside_the_loop(node, connect, mo
     resources = [admin.Resource(type=2, name="t", keys=None)] * 1_200
     assert len(wire.call(admin.DescribeConfigsRequest(resources=resources)).resources) == 1_200
     assert 0 < lengths[node.do(threading.get_ident)] < 1_200
+
+
+def test_a_batch_whose_parts_are_separated_reports_no_offset(connect, monkeypatch) -> None:
+    async def after_a_rival(self, request, append=Topics.append):
+        async with in_turn:
+            await append(self, Produce(request.partition, batch_of(b"rival")))
+            return await append(self, request)
+
+    in_turn = asyncio.Lock()
+    monkeypatch.setattr(Topics, "append", after_a_rival)
+    with lowered(TOPIC_BATCH_RECORDS=1):
+        produced = connect().produce("t", batch_of(bytes(50_000), bytes(50_000)))
+    assert (produced.error, produced.base) == (Code.NONE, -1)
 
 
 def test_a_request_with_many_batches_ends_with_its_token(node, connect, monkeypatch) -> None:
