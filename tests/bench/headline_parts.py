@@ -24,6 +24,8 @@ class Part:
 
 
 _PYTHON: Final = ("`python -c pass`", "python -c pass")
+_SHA256SUM: Final = ("`sha256sum` and a synced `cp`", "sha256sum and cp", "at most 1.5")
+_OPENSSL: Final = ("`openssl dgst` and a synced `cp`", "openssl dgst and cp")
 _COMMANDS: Final = "JobD, 8 slots: sustained"
 
 PARTS: Final = {
@@ -80,6 +82,13 @@ PARTS: Final = {
             "One job on one node, from submission to end",
             "one node: submit to terminal, one at a time, p50",
         ),
+    ),
+    "send": Part(
+        "send --mib 256 --rounds {rounds}",
+        Row("A first `--send` of 256 MiB, until accepted", "until accepted", *_SHA256SUM),
+        Row("The same", "until accepted", *_OPENSSL),
+        Row("A whole `jobctl run` of `true` with that file", "whole run", *_SHA256SUM),
+        Row("The same", "whole run", *_OPENSSL),
     ),
     "streams": Part(
         "streams publish consume --rounds {rounds}",
