@@ -1,8 +1,8 @@
 """Kafka's classic group protocol on top of JobD's groups (`actors/core/topic/seats.py`).
 
-In Kafka, one member of a group computes the assignment. Here the leader that a client is told of
-is not a member, so every client acts as a follower and gets JobD's assignment. A heartbeat asks a
-client to join again only if its own partitions have changed.
+In Kafka, the leader of a group computes the assignment. Here every client gets JobD's assignment,
+and is told of a leader that is not a member. Only a client that is alone leads, because it gets all
+partitions either way. A heartbeat asks a client to join again only if its partitions have changed.
 """
 
 from __future__ import annotations
@@ -31,6 +31,7 @@ from jobd.kafka.wire.codes import Code
 from jobd.kafka.wire.groups import (
     Assignment,
     HeartbeatRequest,
+    JoinedMember,
     JoinGroupRequest,
     JoinGroupResponse,
     LeaveGroupRequest,
@@ -44,7 +45,7 @@ from jobd.kafka.wire.records import TopicPartitions
 _log: Final = logging.getLogger(__name__)
 _LEADER: Final = "(jobd)"  # no member can have this id
 _UNSEATED: Final = 0  # the generation of a client none of whose topics exists
-_FIRST_WAIT_S: Final = 5.0  # longer than the interval of other members' heartbeats, by default
+_HANDOVER_S: Final = 5.0  # longer than the interval of other members' heartbeats, by default
 _NAME_CHARS: Final = 64  # that are stored of a client's name and of its strategy
 _ASKS_FOR_ID: Final = 4  # from this version on, a new member first asks for its id
 _REJOIN_SCHEMA: Final = 6  # older nodes would drop a seat's rebalance timeout
@@ -67,16 +68,6 @@ def member_path(topic: str, group: str, member: str) -> str:
     return f"/streams/{topic}/groups/{group}/members/{member}"
 
 
-def encoded_assignment(seats: Iterable[Seated]) -> bytes:
-    """Return the partitions of a member, as its client expects them."""
-    topics = [
-        TopicPartitions(name=each.found.group.topic, partitions=each.partitions)
-        for each in seats
-        if each.partitions
-    ]
-    return encode(Assignment(topics=topics), 0)
-
-
 async def join_group(session: Session, request: JoinGroupRequest) -> JoinGroupResponse:
     """Seat a client in the group of each of its topics, and remove it from the others."""
     id_ = request.member or _new_id(session, request.instance)
@@ -87,14 +78,23 @@ async def join_group(session: Session, request: JoinGroupRequest) -> JoinGroupRe
             raise Rejected(Code.MEMBER_ID_REQUIRED)  # so a lost response leaves no member behind
         await session.catch_up()
         await session.gateway.groups.balance(request.group)  # members may have left
-        is_new, generation = await _seat(session, request, id_, subscription)
+        generation = await _seat(session, request, id_, subscription)
         await session.gateway.groups.balance(request.group)
-        if is_new and await _wait_for_partitions(session, request, id_):
-            _, generation = await _seat(session, request, id_, subscription)
+        is_idle = not any(each.partitions for each in subscription.owned)
+        if is_idle and await _wait_for_partitions(session, request, id_):
+            generation = await _seat(session, request, id_, subscription)
     except JobdError as error:
         return JoinGroupResponse(error=_code_of(error), member=id_)
-    protocol = request.protocols[0].name
-    return JoinGroupResponse(generation=generation, protocol=protocol, leader=_LEADER, member=id_)
+    protocol, seats = request.protocols[0], seats_of(session.view, request.group, id_)
+    leads = {len(each.found.group.members) for each in seats} == {1}
+    itself = JoinedMember(member=id_, instance=request.instance, subscription=protocol.subscription)
+    return JoinGroupResponse(
+        generation=generation,
+        protocol=protocol.name,
+        leader=id_ if leads else _LEADER,
+        member=id_,
+        members=[itself] if leads else [],
+    )
 
 
 def _new_id(session: Session, instance: str | None) -> str:
@@ -148,8 +148,8 @@ def _rejoin_ms(request: JoinGroupRequest) -> int:
 
 async def _seat(
     session: Session, request: JoinGroupRequest, id_: str, subscription: Subscription
-) -> tuple[bool, int]:
-    """Take the seats of the next round. Return whether the member is new, and the round."""
+) -> int:
+    """Take the seats of the next round, and return that round."""
     view, name = session.view, request.group
     wanted = sorted(filter(TOPIC_RE.fullmatch, set(subscription.topics)))
     topics = [topic for topic in wanted if view.get(keys.topic(topic)) is not None]
@@ -174,7 +174,7 @@ async def _seat(
 
     await _leave(session, [each for each in before if each.found.group.topic not in topics])
     await _in_each(topics, take)
-    return not before, seat.round if topics else _UNSEATED
+    return seat.round if topics else _UNSEATED
 
 
 def _check_room(session: Session, name: str, topics: set[str]) -> None:
@@ -190,20 +190,23 @@ def _check_room(session: Session, name: str, topics: set[str]) -> None:
 async def _wait_for_partitions(session: Session, request: JoinGroupRequest, id_: str) -> bool:
     """Give the others a moment to hand partitions over. Return whether the member has news.
 
-    Without the wait, a new member would start with nothing and have to join again.
+    Without the wait, the member would start with a part of its share, and have to join again.
     """
     gateway = session.gateway
     patience_ms = min(request.session_timeout_ms, _rejoin_ms(request))
     with suppress(TimeoutError):
-        async with asyncio.timeout(min(_FIRST_WAIT_S, patience_ms / 2000)):
-            while waiting := [
-                each
-                for each in seats_of(session.view, request.group, id_)
-                if len(each.member.reads) < len(each.member.target) and not each.member.gives_up
-            ]:
+        async with asyncio.timeout(min(_HANDOVER_S, patience_ms / 2000)):
+            while waiting := _awaited(seats_of(session.view, request.group, id_)):
                 topic, generation = waiting[0].found.group.topic, waiting[0].member.generation
-                await gateway.groups.heartbeat(topic, request.group, id_, generation, _FIRST_WAIT_S)
+                await gateway.groups.heartbeat(topic, request.group, id_, generation, _HANDOVER_S)
     return not all(each.is_settled for each in seats_of(session.view, request.group, id_))
+
+
+def _awaited(seats: list[Seated]) -> list[Seated]:
+    """Return the seats that lack partitions, or none if the member would keep others waiting."""
+    if any(each.member.gives_up for each in seats):
+        return []
+    return [each for each in seats if len(each.member.reads) < len(each.member.target)]
 
 
 async def sync_group(session: Session, request: SyncGroupRequest) -> SyncGroupResponse:
@@ -212,7 +215,19 @@ async def sync_group(session: Session, request: SyncGroupRequest) -> SyncGroupRe
         seats = await renew(session, request.group, request.member, request.generation)
     except JobdError as error:
         return SyncGroupResponse(error=_code_of(error))
-    return SyncGroupResponse(assignment=encoded_assignment(seats))
+    return SyncGroupResponse(assignment=_assignment(seats, request))
+
+
+def _assignment(seats: list[Seated], request: SyncGroupRequest) -> bytes:
+    """Encode a member's partitions. A leader that agrees gets its own bytes, with its user data."""
+    given = {each.found.group.topic: each.partitions for each in seats if each.partitions}
+    for own in request.assignments[:1]:
+        with suppress(JobdError):
+            topics = Reader(own.assignment).message(Assignment, 0).topics
+            if {each.name: sorted(each.partitions) for each in topics if each.partitions} == given:
+                return own.assignment
+    topics = [TopicPartitions(name=name, partitions=numbers) for name, numbers in given.items()]
+    return encode(Assignment(topics=topics), 0)
 
 
 async def heartbeat(session: Session, request: HeartbeatRequest) -> MemberResponse:

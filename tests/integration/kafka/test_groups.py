@@ -44,10 +44,16 @@ class Member:
         if joined.error == Code.MEMBER_ID_REQUIRED:
             return self.join()
         assert joined.error == Code.NONE
-        synced = self._wire.call(groups.SyncGroupRequest(**self._who, assignments=[]))
-        topics = Reader(synced.assignment).message(groups.Assignment, 0).topics
+        self.leads = joined.leader == joined.member
+        topics = self.sync().topics
         self.reads = {each.name: each.partitions for each in topics}
         return self.reads
+
+    def sync(self, *computed):
+        id_ = self._who["member"]
+        own = [groups.MemberAssignment(member=id_, assignment=encode(each, 0)) for each in computed]
+        synced = self._wire.call(groups.SyncGroupRequest(**self._who, assignments=own))
+        return Reader(synced.assignment).message(groups.Assignment, 0)
 
     def heartbeat(self):
         return self._wire.call(groups.HeartbeatRequest(**self._who)).error
@@ -244,3 +250,13 @@ def test_a_commit_counts_as_a_heartbeat(topic, member):
     for _ in range(25):
         time.sleep(0.2)
         assert reader.commit(topic, 0, 0) == Code.NONE
+
+
+def test_a_member_that_is_alone_leads_and_keeps_its_user_data(topic, member):
+    first, second = member(), member()
+    everything = [TopicPartitions(name=topic, partitions=[1, 0])]
+    own = groups.Assignment(topics=everything, user_data=b"tables")
+    first.join()
+    assert first.leads and first.sync(own) == own
+    second.join()
+    assert not second.leads and first.sync(own).topics[0].partitions == [0]
