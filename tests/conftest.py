@@ -24,6 +24,7 @@ NodeProcess.forked = True
 _INSTALLING = {
     "bench",
     "install",
+    "kafka",
     "kubernetes",
     "pools",
     "reach",

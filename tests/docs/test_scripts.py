@@ -57,7 +57,8 @@ def listed_in_test_script(pattern: str) -> list[str]:
 def test_every_folder_of_tests_belongs_to_one_stage() -> None:
     with_tests = {path.relative_to(ROOT).parts[1] for path in (ROOT / "tests").rglob("test_*.py")}
     staged = listed_in_test_script(r"^folders=\(tests/(.+)\)$")
-    staged += ["ui", "upgrade", "install", "kubernetes", "reach", "recipes", "systemd", "windows"]
+    staged += ["ui", "upgrade", "install", "kafka", "kubernetes"]
+    staged += ["reach", "recipes", "systemd", "windows"]
     assert len(staged) == len(set(staged))
     assert with_tests - {"bench"} <= set(staged), "a folder of tests that no stage runs"
 

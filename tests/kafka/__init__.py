@@ -1,0 +1,1 @@
+"""The Java client, kafka-go and Sarama against a node: `scripts/test kafka`."""
