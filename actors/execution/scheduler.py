@@ -31,7 +31,6 @@ from actors.core.cluster.pool_lease import attempts_in
 from actors.core.gpu.admission import beside, choose
 from actors.core.job.checkpoint import is_kept
 from actors.core.job.permits import hash_of, in_use
-from actors.core.job.work import open_work
 from actors.core.placement import (
     NodeCapacity,
     NodeRoom,
@@ -208,8 +207,7 @@ class Scheduler(StoreActor):
         """Read the pending work and the attempts of this node from the state."""
         self._waiting = self._no_work()
         self._room.clear()
-        for work in open_work(self._state):
-            self._waiting.update(work)
+        self._waiting.fill(self._state)
         for key, entry in self.view.scan(keys.ATTEMPTS):
             yield from self._hold(key, entry.revision, entry.noun)
         yield from self._look_at_all() or ()

@@ -13,9 +13,10 @@ from typing import ClassVar, Final
 from actors import addresses
 from actors.core import job
 from actors.core.cluster.peers import Peers
+from actors.core.job.due import waits_only_for_a_slot
 from actors.core.job.owner import Owned
 from actors.core.job.permits import Waiters, hash_of
-from actors.core.job.work import open_work
+from actors.core.job.work import open_jobs, peek_spec
 from actors.core.store.state import State
 from actors.core.store.txn import Txn
 from actors.core.store.view import Change, Entry
@@ -67,8 +68,14 @@ class JobHome(Home):
         return super().rescan()
 
     def keys_to_rescan(self) -> Iterator[str]:
-        """Skip finished jobs and their tasks, which are most of the store and have nothing due."""
-        yield from open_work(self._state)
+        """Skip finished and merely queued jobs. They fill the store, and have nothing due."""
+        state = self._state
+        for key, record in open_jobs(state):
+            if record.state == "pending" and waits_only_for_a_slot(record, peek_spec(state, key)):
+                continue
+            yield key
+            if record.tasks > 1:
+                yield from (task for task, _ in state.scan(keys.tasks_of(keys.last(key))))
         yield from (key for kind in _OTHER_KINDS for key, _ in self.view.scan(kind))
 
     def changed(self, change: Change) -> Effects:

@@ -20,7 +20,7 @@ from actors.core.job import calls, permits, rates, retry
 from actors.core.job.accept import first_due_ms
 from actors.core.job.cancel import cancel, flag
 from actors.core.job.finish import lose, loss_due_at
-from actors.core.job.owner import why_abandoned
+from actors.core.job.owner import OWNER, why_abandoned
 from actors.core.job.states import move
 from actors.core.job.work import Work, load_job, load_task, put
 from actors.core.records import buckets
@@ -30,7 +30,7 @@ from actors.core.timing.due import earliest
 from actors.model import keys
 from actors.model.event import EventDraft
 from actors.model.job import TERMINAL, Job, JobState, Permit, Progress, Task
-from actors.model.spec import Concurrency
+from actors.model.spec import Concurrency, JobSpec
 
 
 def due_at(view: View, key: str) -> int | None:
@@ -77,8 +77,17 @@ def due(view: View, key: str, *, now_ms: int, rand: float) -> Txn | None:
     return buckets.compact(view, key, now_ms) if keys.kind(key) == "closed" else None
 
 
+def waits_only_for_a_slot(job: Job, spec: JobSpec) -> bool:
+    """Return whether a job is pending, and neither time nor another record can change that."""
+    has_deadline = spec.expires_ms or spec.total_timeout_ms or spec.schedule_timeout_ms
+    has_ties = spec.concurrency or job.tasks > 1 or job.parent or OWNER in job.labels
+    return job.state == "pending" and not (has_deadline or has_ties or job.cancel_ms)
+
+
 def _job_due_at(view: View, work: Work) -> int | None:
     job, spec = work.job, work.spec
+    if waits_only_for_a_slot(job, spec):
+        return None
     times = [_expires_at(view, work), _total_at(work)]
     if not spec.fanned_out or job.state == "scheduled":
         times.append(_attempt_due_at(work))

@@ -94,16 +94,21 @@ def load_task(view: View, key: str) -> Work | None:
     return load(view, job_id, int(index))
 
 
-def open_work(state: State) -> Iterator[Key[Job | Task]]:
-    """Yield the keys of the unfinished jobs, and then of their tasks.
+def open_jobs(state: State) -> Iterator[tuple[Key[Job], Job]]:
+    """Yield the unfinished jobs, without filling the cache of decoded records.
 
-    The tasks of finished jobs aren't read, because they have all finished (T5 in `task_set.py`).
+    No other job has unfinished tasks (T5 in `task_set.py`).
     """
-    jobs = state.jobs.unfinished()
-    yield from jobs
-    for key in jobs:
-        if (job := state.get(key)) is not None and job.noun.tasks > 1:
-            yield from (task for task, _ in state.scan(keys.tasks_of(keys.last(key))))
+    for key in state.jobs.unfinished():
+        if (entry := state.peek(key)) is not None:
+            yield key, entry.noun
+
+
+def peek_spec(state: State, key: Key[Job]) -> JobSpec:
+    """Return the spec of a stored job, without filling the cache of decoded records."""
+    entry = state.peek(keys.spec(keys.last(key)))
+    assert entry is not None, "a job has its spec"
+    return entry.noun
 
 
 def part_of(job: Job) -> str:

@@ -30,37 +30,37 @@ class Backlog:
     def __init__(self) -> None:
         self.executors = Counter[str]()
         self._queues: dict[Shape, tuple[JobSpec, PendingQueue]] = {}  # with a spec of that shape
-        self._shapes: dict[tuple[str, int], Shape] = {}
+        self._places: dict[tuple[str, int], tuple[JobSpec, PendingQueue]] = {}
         self._now_ms = 0
 
     def __len__(self) -> int:
-        return len(self._shapes)
+        return len(self._places)
 
     def __contains__(self, work: tuple[str, int]) -> bool:
-        return work in self._shapes
+        return work in self._places
 
     def __iter__(self) -> Iterator[tuple[str, int]]:
         """Yield (job id, task index) of every entry, in no order."""
-        return iter(self._shapes)
+        return iter(self._places)
 
     def add(self, entry: Pending, spec: JobSpec) -> None:
         """Add an entry; one of the same job and task is replaced."""
         self.discard(entry.job_id, entry.task_index)
         shape = shape_of(spec)
-        if shape not in self._queues:
-            self._queues[shape] = (spec, PendingQueue())
+        if (place := self._queues.get(shape)) is None:
+            place = self._queues[shape] = (spec, PendingQueue())
             self.executors[spec.executor] += 1
-        self._queues[shape][1].add(entry)
-        self._shapes[entry.job_id, entry.task_index] = shape
+        place[1].add(entry)
+        self._places[entry.job_id, entry.task_index] = place
 
     def discard(self, job_id: str, task_index: int) -> None:
         """Take an entry out, if it is there."""
-        shape = self._shapes.pop((job_id, task_index), None)
-        if shape is not None:
-            spec, queue = self._queues[shape]
+        place = self._places.pop((job_id, task_index), None)
+        if place is not None:
+            spec, queue = place
             queue.discard(job_id, task_index)
             if not len(queue):
-                del self._queues[shape]
+                del self._queues[shape_of(spec)]
                 self.executors[spec.executor] -= 1
                 if not self.executors[spec.executor]:
                     del self.executors[spec.executor]
@@ -99,13 +99,13 @@ class Backlog:
 
     def ahead_of(self, job_id: str, task_index: int, now_ms: int) -> int | None:
         """Return how many better entries wait for the same pool, or for nodes; None if absent."""
-        shape = self._shapes.get((job_id, task_index))
-        if shape is None:
+        place = self._places.get((job_id, task_index))
+        if place is None:
             return None
         now_ms = self._now_ms = max(self._now_ms, now_ms)
-        spec, own = self._queues[shape]
+        spec, own = place
         entry = own.get(job_id, task_index)
-        assert entry is not None, "what has a shape is in its queue"
+        assert entry is not None, "an entry is in the queue of its shape"
         pool = spec.placement.pool
         rivals = (queue for other, queue in self._queues.values() if other.placement.pool == pool)
         return sum(queue.better_than(entry, now_ms) for queue in rivals)

@@ -13,13 +13,14 @@ from typing import Final
 from actors.core.job.checkpoint import bound_to, placed_there
 from actors.core.job.files import Holders, holders_for
 from actors.core.job.permits import first_full, hash_of
-from actors.core.job.work import load
+from actors.core.job.work import load, open_jobs, peek_spec
 from actors.core.placement import Candidate, NodeRoom, Shape, fits, keeps_until_ms, shape_of
 from actors.core.scheduling.backlog import Backlog
 from actors.core.scheduling.blocked import Blocked, Line
 from actors.core.scheduling.lending import is_child
 from actors.core.scheduling.pending import Pending
 from actors.core.scheduling.unfetchable import Unfetchable
+from actors.core.store.state import State
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.job import Job, Task
@@ -59,6 +60,15 @@ class WaitingWork:
 
     # -- changes
 
+    def fill(self, state: State) -> None:
+        """Add all pending work, reading each job only once. Nothing may be waiting yet."""
+        for key, job in open_jobs(state):
+            if job.tasks > 1:
+                for task, _ in state.scan(keys.tasks_of(keys.last(key))):
+                    self.update(task)
+            elif job.state == "pending" and key not in self._claiming:
+                self._add(key, job, job, peek_spec(state, key))
+
     def update(self, key: Key[Job | Task]) -> None:
         """Keep a record waiting exactly while it is pending and not being claimed."""
         job_id, index = work_of(key)
@@ -77,13 +87,16 @@ class WaitingWork:
         of_job = job_entry.noun
         if of_job.tasks > 1 and keys.kind(key) == "job":
             return  # its tasks wait, not it
-        waits = Pending(job_id, index, of_job.priority, entry.noun.eligible_ms, of_job.submitted_ms)
-        spec = spec_of(self._view, job_id)
-        bound = bound_to(entry.noun, spec)
-        if bound is not None and bound.until_ms > self._now_ms():
+        self._add(key, entry.noun, of_job, spec_of(self._view, job_id))
+
+    def _add(self, key: Key[Job | Task], record: Job | Task, job: Job, spec: JobSpec) -> None:
+        waits = Pending(*work_of(key), job.priority, record.eligible_ms, job.submitted_ms)
+        bound = bound_to(record, spec)
+        if bound is not None and bound.until_ms > (now_ms := self._now_ms()):
             self._bound[key] = bound.until_ms
-        self.backlog.add(waits, self.wanted(job_id, index))
-        if is_child(of_job) and spec.executor in self._lending:
+            spec = placed_there(spec, bound, now_ms)
+        self.backlog.add(waits, spec)
+        if is_child(job) and spec.executor in self._lending:
             self._children[key] = waits
 
     def holders_changed(self) -> None:

@@ -51,6 +51,23 @@ def test_an_actor_starts_without_decoding_finished_jobs(actor):
     assert finished not in state._nouns
 
 
+@pytest.mark.parametrize("actor", _ACTORS)
+def test_a_long_queue_does_not_fill_the_cache_at_a_start(actor):
+    given = Given()
+    *_, last = (given.accept() for _ in range(3))
+    state = _restored(given.state)
+    SimHost(1).spawn(lambda: _ACTORS[actor](state), "/actor")
+    assert not {keys.job(last), keys.spec(last)} & state._nouns.keys()
+
+
+@pytest.mark.parametrize("deadline", ["expires_ms", "schedule_timeout_ms", "total_timeout_ms"])
+def test_a_starting_controller_finds_the_deadline_of_a_queued_job(deadline):
+    given = Given()
+    given.accept()
+    timed = given.accept(**{deadline: 5_000})
+    assert list(JobHome(given.state, Peers(NODE)).keys_to_rescan()) == [keys.job(timed)]
+
+
 def test_the_index_follows_commits_and_is_rebuilt_from_disk():
     applied, finished, pending = _two_jobs()
     for state in (applied, _restored(applied)):
