@@ -90,6 +90,16 @@ PARTS: Final = {
         Row("A whole `jobctl run` of `true` with that file", "whole run", *_SHA256SUM),
         Row("The same", "whole run", *_OPENSSL),
     ),
+    "restart": Part(
+        "restart --rounds {rounds}",
+        Row(
+            "A restart with 100,000 queued jobs",
+            "ready: this version",
+            "JobD 0.2.0",
+            "ready: 0.2.0",
+            "at most 0.5",
+        ),
+    ),
     "streams": Part(
         "streams publish consume --rounds {rounds}",
         Row(
