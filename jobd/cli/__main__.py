@@ -1,4 +1,4 @@
-"""The command line: `jobctl`."""
+"""The command line: `jobctl`. It loads the API client only once a command runs."""
 
 from __future__ import annotations
 
@@ -11,14 +11,9 @@ from typing import Any
 
 import click
 
-from jobd.cli.base.complete import CONTEXT
-from jobd.cli.base.discovery import Given
+from jobd.cli.base.context_name import CONTEXT
 from jobd.cli.base.failure import CANCELLED, USAGE, Failure
-from jobd.cli.base.output import note, note_problems
-from jobd.cli.base.request_errors import Refused
-from jobd.cli.base.session import Session
 from jobd.cli.base.stdio import exit_code_of, streams
-from jobd.cli.base.suggestions import suggest_options
 from jobd.cli.commands import Commands, Jobctl
 from jobd.cli.completion import COMPLETE_VARIABLE
 
@@ -64,6 +59,10 @@ def cli(
 
     On a machine that runs a node, jobctl finds the node's URL and token automatically.
     """
+    from jobd.cli.base.discovery import Given
+    from jobd.cli.base.session import Session
+    from jobd.cli.base.suggestions import suggest_options
+
     suggest_options(url=url, data=data, context=context)  # a token is never printed
     ctx.obj = Session(Given(url, token, data, context))
 
@@ -131,6 +130,9 @@ def _elsewhere(verb: str) -> list[str]:
 
 def _say(failure: Failure) -> None:
     """One line of cause, one of remedy; of a spec every problem with its place."""
+    from jobd.cli.base.output import note, note_problems
+    from jobd.cli.base.request_errors import Refused
+
     cause = failure.cause
     if isinstance(failure, Refused) and failure.problems:
         cause = "the spec is invalid; nothing was submitted"

@@ -11,8 +11,8 @@ import click
 from jobd.cli.access.invite import create
 from jobd.cli.access.token import SCOPES, note_grant_warnings, only_option, permissions
 from jobd.cli.base.client import Client
-from jobd.cli.base.complete import CONTEXT
 from jobd.cli.base.config_file import ConfigFile
+from jobd.cli.base.context_name import CONTEXT
 from jobd.cli.base.discovery import Found, Given, discover, urls_of
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.output import Column, note, output_option, print_items, print_one

@@ -16,9 +16,7 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 
 from jobd.cli.base.client import Client
-from jobd.cli.base.config_file import ConfigFile
 from jobd.cli.base.discovery import Given, discover
-from jobd.contexts import LOCAL
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
@@ -72,23 +70,6 @@ class Live(click.ParamType[str]):
             if value.startswith(incomplete) and _is_plain(value)
         }
         return [CompletionItem(value, help=text) for value, text in fitting.items()]
-
-
-class _ContextName(click.ParamType[str]):
-    name = "name"
-
-    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> str:
-        return str(value)
-
-    def shell_complete(
-        self, ctx: click.Context, param: click.Parameter, incomplete: str
-    ) -> list[CompletionItem[str]]:
-        from click.shell_completion import CompletionItem
-
-        names = [LOCAL]
-        with suppress(Exception):
-            names += ConfigFile.read(os.environ).contexts
-        return [CompletionItem(name) for name in names if name.startswith(incomplete)]
 
 
 def _is_plain(value: str) -> bool:
@@ -186,7 +167,6 @@ def _values(client: Client, typed: str) -> Iterator[Proposal]:
 
 
 ACTOR: Final = Live("address", _actors)
-CONTEXT: Final = _ContextName()
 HOOK: Final = Live("hook", _hooks, kind="hook")
 JOB: Final = Live("job", _jobs, kind="job")
 KV: Final = Live("value", _values)
