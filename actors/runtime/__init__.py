@@ -6,17 +6,10 @@ The runtime knows nothing about jobs. Actors are written against the modules `ef
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
+from actors.lazy_names import export_lazily
 from actors.moved_modules import keep_old_paths
-from actors.runtime.engine.actor import Behaviour, Clock, Context, LoopActor, handles
-from actors.runtime.engine.engine import Engine
-from actors.runtime.engine.future import LoopFuture
-from actors.runtime.engine.outlet import Outlet
-from actors.runtime.engine.ref import ActorRef
-from actors.runtime.engine.stream import Stream
-from actors.runtime.engine.thread_actor import ThreadActor
-from actors.runtime.hosts.faults import Faults
-from actors.runtime.hosts.host import LoopHost
-from actors.runtime.hosts.sim_host import SimHost
 from actors.runtime.messages.actor_row import ActorRow
 from actors.runtime.messages.effects import (
     After,
@@ -45,6 +38,34 @@ from actors.runtime.messages.signals import (
     Terminated,
 )
 
+if TYPE_CHECKING:
+    from actors.runtime.engine.actor import Behaviour, Clock, Context, LoopActor, handles
+    from actors.runtime.engine.engine import Engine
+    from actors.runtime.engine.future import LoopFuture
+    from actors.runtime.engine.outlet import Outlet
+    from actors.runtime.engine.ref import ActorRef
+    from actors.runtime.engine.stream import Stream
+    from actors.runtime.engine.thread_actor import ThreadActor
+    from actors.runtime.hosts.faults import Faults
+    from actors.runtime.hosts.host import LoopHost
+    from actors.runtime.hosts.sim_host import SimHost
+
+# The client library uses the codec and the messages, but runs no actors.
+export_lazily(
+    __name__,
+    {
+        "engine.actor": "Behaviour Clock Context LoopActor handles",
+        "engine.engine": "Engine",
+        "engine.future": "LoopFuture",
+        "engine.outlet": "Outlet",
+        "engine.ref": "ActorRef",
+        "engine.stream": "Stream",
+        "engine.thread_actor": "ThreadActor",
+        "hosts.faults": "Faults",
+        "hosts.host": "LoopHost",
+        "hosts.sim_host": "SimHost",
+    },
+)
 keep_old_paths(__name__, {"engine": "cell"})
 
 __all__ = [

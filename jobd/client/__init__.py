@@ -11,9 +11,12 @@ types of their results are exported here for your annotations. Their errors are 
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from actors.core.history.history_port import QueryResult
 from actors.core.topic.batch import Record
 from actors.core.topic.json_form import Binary, RecordView
+from actors.lazy_names import export_lazily
 from actors.model.broadcast import NodeCounts
 from actors.runtime.messages.actor_row import ActorRow
 from jobd.api.base.message import ApiReply
@@ -105,17 +108,31 @@ from jobd.api.views.trigger_views import (
     TriggerView,
     WebhookView,
 )
-from jobd.client.async_client import AsyncClient
-from jobd.client.batches import Delivery
 from jobd.client.client import Client
-from jobd.client.consumer import AsyncConsumer, Consumer
 from jobd.client.follow import Gap
-from jobd.client.prefetch import Consumed
-from jobd.client.producer import AsyncProducer, Producer
 from jobd.client.sections import Stored
 from jobd.client.streams import Records
 from jobd.files.dataset_push import Pushed
 from jobd.files.download import Downloaded
+
+if TYPE_CHECKING:
+    from jobd.client.async_client import AsyncClient
+    from jobd.client.batches import Delivery
+    from jobd.client.consumer import AsyncConsumer, Consumer
+    from jobd.client.prefetch import Consumed
+    from jobd.client.producer import AsyncProducer, Producer
+
+# These modules load asyncio, which the blocking client doesn't need.
+export_lazily(
+    __name__,
+    {
+        "async_client": "AsyncClient",
+        "batches": "Delivery",
+        "consumer": "AsyncConsumer Consumer",
+        "prefetch": "Consumed",
+        "producer": "AsyncProducer Producer",
+    },
+)
 
 __all__ = [
     "Accepted",

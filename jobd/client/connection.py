@@ -10,12 +10,12 @@ There is no background thread, so two rules detect a dead link:
 from __future__ import annotations
 
 import socket
+import struct
 import time
 from contextlib import suppress
 from typing import Any, Final
 
 import zmq
-from zmq.utils.monitor import parse_monitor_message
 
 from actors import limits
 from actors.errors import ActorUnavailable, AskTimeout
@@ -101,7 +101,7 @@ def socket_of(
 
 def broken(address: str, monitor: zmq.Socket[bytes], session: Session) -> ActorUnavailable:
     """Return the error of a connection that has ended, as its monitor tells."""
-    event = parse_monitor_message(monitor.recv_multipart())["event"]
+    (event,) = struct.unpack_from("=H", monitor.recv_multipart()[0])  # pyzmq's parser loads asyncio
     if session.welcome.done:
         return unreachable(address, "the connection broke", maybe_executed=True)
     if event == zmq.EVENT_CLOSED:
