@@ -112,8 +112,7 @@ from jobd.client.client import Client
 from jobd.client.follow import Gap
 from jobd.client.sections import Stored
 from jobd.client.streams import Records
-from jobd.files.dataset_push import Pushed
-from jobd.files.download import Downloaded
+from jobd.files.outcomes import Downloaded, Pushed
 
 if TYPE_CHECKING:
     from jobd.client.async_client import AsyncClient

@@ -6,7 +6,7 @@ import os
 from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import msgspec
 
@@ -16,9 +16,11 @@ from jobd.client.jobs import JobLike, id_of
 from jobd.client.json_value import json_of
 from jobd.client.operation import Operation, body_of, nothing, operation, read, reads_as
 from jobd.client.verb import Section, listing, verb
-from jobd.files.dataset_download import download_dataset
-from jobd.files.dataset_push import Pushed, Step, push
+from jobd.files.outcomes import Pushed
 from jobd.files.transfer import Progress
+
+if TYPE_CHECKING:
+    from jobd.files.dataset_push import Step
 
 C = TypeVar("C")
 
@@ -43,6 +45,8 @@ class Datasets(Section[C]):
         the phase, the bytes done and the total. Raises InvalidInput, TooLarge, NodeUnreachable, and
         Conflict if another push has replaced the dataset meanwhile.
         """
+        from jobd.files.dataset_push import push
+
         pushed: Pushed = yield Work(
             lambda call: push(partial(_request, call, name), Path(folder), node, progress)
         )
@@ -69,6 +73,8 @@ class Datasets(Section[C]):
         self, name: str, to: str | os.PathLike[str], *, progress: Progress | None = None
     ) -> Flow[DatasetView]:
         """Download a dataset into a new folder. Raises NotFound, Conflict, NodeUnreachable."""
+        from jobd.files.dataset_download import download_dataset
+
         found: DatasetView = yield _get(name)
         yield Work(
             lambda call: download_dataset(

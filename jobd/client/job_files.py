@@ -25,9 +25,7 @@ from jobd.client.json_value import json_of
 from jobd.client.operation import Operation, body_of, read, reads_as, reads_items
 from jobd.client.sent_files import sent_values
 from jobd.client.verb import Verbs, listing, verb
-from jobd.files.download import Download, Downloaded
-from jobd.files.received import Received
-from jobd.files.sent_sets import Sent
+from jobd.files.outcomes import Downloaded
 
 C = TypeVar("C")
 
@@ -114,6 +112,10 @@ class FileVerbs(Verbs[C]):
         spec = yield from _spec_of(params)
 
         def work(call: Call) -> Downloaded:
+            from jobd.files.download import Download
+            from jobd.files.received import Received
+            from jobd.files.sent_sets import Sent
+
             chunks = partial(_read_chunks, call, params, result)
             sent = Sent(spec, target := Path(to), partial(_read_listing_chunk, call))
             with Received(target) as received:

@@ -2,25 +2,19 @@
 
 from __future__ import annotations
 
-import logging
 import os
 from collections.abc import Mapping
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
-from typing import Any, Final
+from typing import Any
 
-from actors.errors import Conflict, InvalidSpec, TooLarge
+from actors.errors import InvalidSpec, TooLarge
 from actors.limits import SPEC_BYTES
-from jobd.client.flow import Call, Flow, Work
+from jobd.client.flow import Flow, Work
 from jobd.client.json_value import json_of
-from jobd.client.operation import Spec, document, nothing, operation, reads_as
-from jobd.files.ignore import IGNORED
-from jobd.files.sources import Source, has_local_paths, prepare, with_sets
-from jobd.files.upload import upload
-
-_log: Final = logging.getLogger("jobd.client")
-_COPY_WAIT_S: Final = 5.0  # for which a node may wait while other voters copy a set
+from jobd.client.operation import Spec, document
+from jobd.files.local_paths import has_local_paths
 
 
 def sent_document(spec: Spec, *, uploads: bool = True) -> Flow[bytes]:
@@ -36,14 +30,16 @@ def sent_values(values: Any, start: Path = Path(), *, uploads: bool = True) -> F
     """Return the values of a spec with file sets instead of local paths."""
     if not has_local_paths(values):
         return values
-    return (yield Work(lambda call: with_sets(values, start, partial(_send, call, uploads))))
+    from jobd.client.uploads import with_uploaded_sets
+
+    return (yield Work(partial(with_uploaded_sets, values, start, uploads)))
 
 
 def sent_release(archive: Path) -> Flow[dict[str, str]]:
     """Upload the archive of a release, and return the digests that name it."""
-    from jobd.files.release_file import upload_release
+    from jobd.client.uploads import send_release
 
-    release: dict[str, str] = yield Work(lambda call: upload_release(_Uploads(call), archive))
+    release: dict[str, str] = yield Work(partial(send_release, archive))
     return release
 
 
@@ -58,31 +54,3 @@ def _values(spec: Spec) -> Any:
         with suppress(InvalidSpec, TooLarge):  # the node reports the problem with its line
             return read_document(text, "", AS_WRITTEN).value
     return None
-
-
-def _send(call: Call, uploads: bool, source: Source) -> str:
-    prepared = prepare(source)
-    for reason, paths in prepared.left_out.items():
-        level = logging.INFO if reason == IGNORED else logging.WARNING
-        _log.log(level, "left out of %s (%s): %s", source.written, reason, ", ".join(paths[:20]))
-    for warning in prepared.warnings:
-        _log.warning("%s", warning)
-    if uploads:
-        upload(_Uploads(call), prepared)
-    return prepared.packed.summary.digest
-
-
-class _Uploads:
-    def __init__(self, call: Call) -> None:
-        self._call = call
-
-    def put_set(self, digest: str) -> Mapping[str, Any]:
-        reads, params = reads_as(dict[str, Any]), {"digest": digest}
-        state: dict[str, Any] = self._call(
-            operation("put_file_set", reads, params=params, takes_s=_COPY_WAIT_S)
-        )
-        return state
-
-    def add_chunks(self, digest: str, bundle: bytes) -> None:
-        with suppress(Conflict):
-            self._call(operation("add_chunks", nothing, params={"digest": digest}, body=bundle))

@@ -15,7 +15,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from typing import IO, Any, Final, Literal, NamedTuple
+from typing import IO, Any, Final, Literal
 
 import msgspec
 
@@ -28,6 +28,7 @@ from actors.folders.dataset_reading import LocalPack, scan
 from actors.folders.packing import FileChanged
 from jobd.files.cache_files import cache_of, name_for, save
 from jobd.files.digest_cache import SETTLED_NS
+from jobd.files.outcomes import Pushed
 from jobd.files.transfer import Progress, counting, in_any_order, overlapped
 
 Step = Literal["begin_push", "offer_chunks", "push_chunks", "finish_push"]
@@ -38,17 +39,6 @@ _BATCH_BYTES: Final = 8 * 1024 * 1024
 _BATCH_CHUNKS: Final = 256
 _PASSES: Final = 5  # a node that crashes loses its last chunks, so they are offered again
 _SPECIAL_TOLD: Final = 20
-
-
-class Pushed(NamedTuple):
-    """A finished push. `left_out` has the first sockets, devices and pipes in the folder."""
-
-    set: str
-    node: str
-    files: int
-    size_bytes: int
-    sent_bytes: int
-    left_out: list[str]
 
 
 @dataclass(slots=True)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import Final
 
 from actors import limits
 from actors.core.files.bundle import HEADER_BYTES, Chunk, unbundle
@@ -16,6 +16,7 @@ from actors.errors import Corrupt
 from actors.folders.resuming import Present
 from actors.folders.unpacking import check_windows_names, unpack
 from jobd.files.merge import Before, Merge
+from jobd.files.outcomes import Downloaded
 from jobd.files.received import Received
 from jobd.files.sent_sets import Sent
 from jobd.files.sizes import some_of
@@ -25,15 +26,6 @@ ReadChunks = Callable[[Sequence[str]], bytes]  # returns a bundle; safe to call 
 Piece = tuple[str, int]  # the digest and the size of a chunk
 
 _CHUNKS_IN_REQUEST: Final = 4096
-
-
-class Downloaded(NamedTuple):
-    """The files that are now in the folder, and the requested paths that matched nothing."""
-
-    files: int
-    size_bytes: int
-    received_bytes: int
-    unmatched: tuple[str, ...]
 
 
 class Download:

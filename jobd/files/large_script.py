@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import Any, Final
 
 from actors.errors import InvalidInput, TooLarge
@@ -47,6 +46,8 @@ def with_modules_sent(job: dict[str, Any], send: Callable[[str, Path], str]) -> 
             "(SCRIPT_FILES_BYTES)",
             remedy="Import less, or let the job download its data with `fetch`.",
         )
+    from tempfile import TemporaryDirectory  # every client loads this module
+
     with TemporaryDirectory() as temporary:
         for name, text in sources.items():
             _write(Path(temporary, name), text, name)

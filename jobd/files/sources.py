@@ -20,14 +20,13 @@ from actors.folders.first_line import has_windows_line_ending
 from actors.folders.packing import Packed, pack, walk
 from actors.folders.script_modules import read_modules
 from jobd.files.digest_cache import DigestFile
-from jobd.files.large_script import large_modules, with_modules_sent
+from jobd.files.large_script import with_modules_sent
+from jobd.files.local_paths import has_project, map_files, map_jobs, map_sources, unlisted_module
 from jobd.files.project import with_project
 from jobd.files.selection import Selection, select_folder, select_modules
 from jobd.files.sent_sets import remember
 from jobd.files.sizes import some_of
 from jobd.files.transfer import Progress, counting
-
-_Change = Callable[[str, str | None], object]  # receives a source and its target
 
 
 class Source(NamedTuple):
@@ -50,18 +49,6 @@ class Prepared(NamedTuple):
     warnings: list[str]
 
 
-def has_local_paths(spec: Any) -> bool:
-    """Return whether a spec may name any path of this machine."""
-    found: list[object] = []
-
-    def look(job: dict[str, Any]) -> dict[str, Any]:
-        found.append(_unlisted_module(job) or large_modules(job) or _has_project(job))
-        return _map_files(job, lambda _written, _target: found.append(True))
-
-    _map_jobs(spec, look)
-    return any(found)
-
-
 def with_sets(spec: Any, start: Path, send: Callable[[Source], str]) -> Any:
     """Return a spec in which each local path is replaced by the digest that `send` returns for it.
 
@@ -72,12 +59,12 @@ def with_sets(spec: Any, start: Path, send: Callable[[Source], str]) -> Any:
         return send(Source(label, folder, "", is_temporary=True))
 
     start = start.absolute()
-    spec = _map_jobs(
-        spec, lambda job: with_project(job, start, send_made) if _has_project(job) else job
+    spec = map_jobs(
+        spec, lambda job: with_project(job, start, send_made) if has_project(job) else job
     )
     has_shared_files = isinstance(spec, dict) and bool(spec.get("files"))
-    spec = _map_jobs(spec, lambda job: _with_module(job, start, has_shared_files))
-    _map_sources(spec, lambda written, target: _locate(written, target, start))
+    spec = map_jobs(spec, lambda job: _with_module(job, start, has_shared_files))
+    map_sources(spec, lambda written, target: _locate(written, target, start))
     digests: dict[Source, str] = {}
 
     def replace(has_modules: bool, written: str, target: str | None) -> dict[str, str]:
@@ -89,23 +76,8 @@ def with_sets(spec: Any, start: Path, send: Callable[[Source], str]) -> Any:
             digests[key] = send(source)
         return {"set": digests[key], "source": written} | ({"target": folder} if folder else {})
 
-    spec = _map_jobs(spec, lambda job: _map_files(job, partial(replace, job.get("type") == "js")))
-    return _map_jobs(spec, lambda job: with_modules_sent(job, send_made))
-
-
-def _has_project(job: dict[str, Any]) -> bool:
-    return job.get("type") == "python" and isinstance(job.get("project"), str | os.PathLike)
-
-
-def _unlisted_module(job: dict[str, Any]) -> str:
-    """Return the module of a WebAssembly job, unless an entry of its `files` names that path."""
-    module, files = job.get("module"), job.get("files") or ()
-    is_path = isinstance(module, str | os.PathLike)
-    if job.get("type") != "wasm" or not is_path or not isinstance(files, list | tuple):
-        return ""
-    module = os.fspath(job["module"])
-    sources = [entry.get("source") if isinstance(entry, dict) else entry for entry in files]
-    return "" if module in sources else module
+    spec = map_jobs(spec, lambda job: map_files(job, partial(replace, job.get("type") == "js")))
+    return map_jobs(spec, lambda job: with_modules_sent(job, send_made))
 
 
 def _with_module(job: dict[str, Any], start: Path, has_shared_files: bool) -> dict[str, Any]:
@@ -113,7 +85,7 @@ def _with_module(job: dict[str, Any], start: Path, has_shared_files: bool) -> di
 
     A module that isn't on this machine must come from the other files, if there are any.
     """
-    if not (module := _unlisted_module(job)):
+    if not (module := unlisted_module(job)):
         return job
     files, named = job.get("files") or (), _named(module, start)
     if (files or has_shared_files) and not os.path.isfile(named):  # noqa: PTH113 - never raises
@@ -128,51 +100,7 @@ def with_absolute_paths(spec: Any, start: Path) -> Any:
         named = _named(written, start)
         return {"source": str(named), "target": target or _own_path(written, named)}
 
-    return _map_sources(spec, replace)
-
-
-def _map_sources(spec: Any, change: _Change) -> Any:
-    return _map_jobs(spec, lambda job: _map_files(job, change))
-
-
-def _map_jobs(spec: Any, change: Callable[[dict[str, Any]], Any]) -> Any:
-    """Return a job, a pipeline, a batch of jobs or a hook with itself and each job changed.
-
-    Anything malformed stays as it is, for the node to refuse.
-    """
-    if not isinstance(spec, dict):
-        return spec
-
-    def each(job: Any) -> Any:
-        return change(job) if isinstance(job, dict) else job
-
-    changed = dict(each(spec))
-    for key in ("jobs", "finally"):
-        if isinstance(jobs := spec.get(key), dict):
-            changed[key] = {name: each(job) for name, job in jobs.items()}
-        elif isinstance(jobs, list):
-            changed[key] = [each(job) for job in jobs]
-    if "job" in spec:
-        changed["job"] = each(spec["job"])
-    if isinstance(script := spec.get("js"), dict) and "type" not in script:  # a hook implies it
-        changed["js"] = change(script | {"type": "js"})
-        del changed["js"]["type"]
-    return changed
-
-
-def _map_files(job: dict[str, Any], change: _Change) -> dict[str, Any]:
-    if not isinstance(job.get("files"), list | tuple):
-        return job
-    return job | {"files": [_map_entry(entry, change) for entry in job["files"]]}
-
-
-def _map_entry(entry: Any, change: _Change) -> Any:
-    given = entry if isinstance(entry, dict) else {"source": entry}
-    source, target = given.get("source"), given.get("target")
-    is_local = isinstance(source, str | os.PathLike) and isinstance(target, str | None)
-    if is_local and given.keys() <= {"source", "target"}:
-        return change(os.fspath(given["source"]), target)
-    return entry
+    return map_sources(spec, replace)
 
 
 def _locate(written: str, target: str | None, start: Path) -> tuple[Source, str]:

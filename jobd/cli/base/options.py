@@ -34,3 +34,9 @@ def conditions(if_match: int | None, create: bool = False) -> dict[str, str]:
 no_cache_option = click.option(
     "--no-cache", is_flag=True, help="Run even if a result is cached, and replace that result."
 )
+task_option = click.option(
+    "--task",
+    type=click.IntRange(0),
+    default=0,
+    help="The index of the task, for a job with several tasks.",
+)

@@ -6,7 +6,6 @@ If no node can run the job, waiting won't help, so that message is always printe
 from __future__ import annotations
 
 import os
-import shutil
 import sys
 import threading
 import time
@@ -41,6 +40,8 @@ class StatusLine:
 
     def show(self, text: str) -> None:
         """Write the line again, cut to the terminal's width; once it is closed, nothing."""
+        import shutil  # it loads three compressors, and a short job needs no line
+
         width = shutil.get_terminal_size().columns - 1
         with self._lock:
             if self.on and not self.closed.is_set():

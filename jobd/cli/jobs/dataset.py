@@ -12,10 +12,9 @@ import click
 from actors.core.text.sizes import size_text
 from jobd.cli.base.api_paths import path_of
 from jobd.cli.base.complete import DATASET, JOB, NODE
-from jobd.cli.base.options import cursor_option, limit_option
+from jobd.cli.base.options import cursor_option, limit_option, task_option
 from jobd.cli.base.output import Column, age, note, output_option, print_items
 from jobd.cli.base.session import Session, pass_session
-from jobd.cli.jobs.job_details import task_option
 from jobd.files.sizes import files_text, some_of
 
 _STEPS: Final = {"offer_chunks": "offer", "push_chunks": "chunks", "finish_push": "finish"}

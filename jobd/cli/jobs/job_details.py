@@ -9,7 +9,7 @@ import click
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import JOB
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
-from jobd.cli.base.options import cursor_option, limit_option
+from jobd.cli.base.options import cursor_option, limit_option, task_option
 from jobd.cli.base.output import Column, age, note, output_option, print_items, write_bytes
 from jobd.cli.base.request_errors import Refused
 from jobd.cli.base.session import Session, pass_session
@@ -29,13 +29,6 @@ _CALLS: Final[tuple[Column, ...]] = (
     ("NAME", lambda item: item["name"]),
     ("STATE", lambda item: item["state"] or ""),
     ("JOB", lambda item: item["job"] or ""),
-)
-
-task_option = click.option(
-    "--task",
-    type=click.IntRange(0),
-    default=0,
-    help="The index of the task, for a job with several tasks.",
 )
 
 

@@ -14,18 +14,18 @@ from actors.core.text.sizes import size_text
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import JOB
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
-from jobd.cli.base.options import cursor_option, limit_option
+from jobd.cli.base.options import cursor_option, limit_option, task_option
 from jobd.cli.base.output import Column, note, output_option, print_items
 from jobd.cli.base.session import Session, pass_session
-from jobd.cli.jobs.job_details import task_option
 from jobd.cli.jobs.job_folder import kept_sets, mention_folder, open_folder, uncollected_sets
 from jobd.cli.jobs.leaving import staying_for_results
 from jobd.cli.specs.job_spec import with_slashes
 from jobd.files.sizes import files_text
 
 if TYPE_CHECKING:
-    from jobd.files.download import Download, Downloaded
+    from jobd.files.download import Download
     from jobd.files.merge import Before
+    from jobd.files.outcomes import Downloaded
 
 _MERGES: Final = 3  # tries of `--get`, if local files change while they are being downloaded
 _COLUMNS: Final[tuple[Column, ...]] = (

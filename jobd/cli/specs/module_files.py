@@ -17,7 +17,6 @@ from typing import Any, Final
 from actors.core.supervisor.module_names import names_of
 from actors.errors import InvalidInput
 from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure
-from jobd.cli.specs.bundle import bundled, first_package
 from jobd.files.large_module import without_large_code
 
 _DIRECTORY: Final = "modules"  # beside a spec, where it may keep its modules
@@ -64,6 +63,8 @@ def _with_files(spec: dict[str, Any], start: Path) -> dict[str, Any]:
 
 def module_files(file: Path) -> dict[str, Any]:
     """Return the keys of a spec for a module: its name, its code, and the modules it imports."""
+    from jobd.cli.specs.bundle import bundled, first_package
+
     sources: dict[str, str] = {}
     names = [file.name]
     while names:

@@ -61,7 +61,7 @@ def settle_document(session: Session, document: Document) -> Document:
 
 
 def _has_local_files(spec: dict[str, Any]) -> bool:
-    from jobd.files.sources import has_local_paths
+    from jobd.files.local_paths import has_local_paths
 
     return has_local_paths(spec)
 

@@ -11,8 +11,9 @@ import pytest
 from actors import limits
 from actors.errors import InvalidInput, TooLarge
 from actors.folders import packing
+from jobd.files.local_paths import has_local_paths
 from jobd.files.selection import select_folder
-from jobd.files.sources import Source, has_local_paths, prepare, with_sets
+from jobd.files.sources import Source, prepare, with_sets
 
 
 @pytest.fixture

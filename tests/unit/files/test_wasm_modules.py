@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from actors.errors import InvalidInput
-from jobd.files.sources import has_local_paths, with_sets
+from jobd.files.local_paths import has_local_paths
+from jobd.files.sources import with_sets
 
 BUILT = {"step": "build", "artifact": "built.wasm"}
 

@@ -1,0 +1,85 @@
+"""Find the local paths in a spec, without loading the code that packs and sends files."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable
+from typing import Any
+
+from jobd.files.large_script import large_modules
+
+_Change = Callable[[str, str | None], object]  # receives a source and its target
+
+
+def has_local_paths(spec: Any) -> bool:
+    """Return whether a spec may name any path of this machine."""
+    found: list[object] = []
+
+    def look(job: dict[str, Any]) -> dict[str, Any]:
+        found.append(unlisted_module(job) or large_modules(job) or has_project(job))
+        return map_files(job, lambda _written, _target: found.append(True))
+
+    map_jobs(spec, look)
+    return any(found)
+
+
+def has_project(job: dict[str, Any]) -> bool:
+    """Return whether a Python job names a local project."""
+    return job.get("type") == "python" and isinstance(job.get("project"), str | os.PathLike)
+
+
+def unlisted_module(job: dict[str, Any]) -> str:
+    """Return the module of a WebAssembly job, unless an entry of its `files` names that path."""
+    module, files = job.get("module"), job.get("files") or ()
+    is_path = isinstance(module, str | os.PathLike)
+    if job.get("type") != "wasm" or not is_path or not isinstance(files, list | tuple):
+        return ""
+    module = os.fspath(job["module"])
+    sources = [entry.get("source") if isinstance(entry, dict) else entry for entry in files]
+    return "" if module in sources else module
+
+
+def map_sources(spec: Any, change: _Change) -> Any:
+    """Return a spec in which each local entry of `files` is changed."""
+    return map_jobs(spec, lambda job: map_files(job, change))
+
+
+def map_jobs(spec: Any, change: Callable[[dict[str, Any]], Any]) -> Any:
+    """Return a job, a pipeline, a batch of jobs or a hook with itself and each job changed.
+
+    Anything malformed stays as it is, for the node to refuse.
+    """
+    if not isinstance(spec, dict):
+        return spec
+
+    def each(job: Any) -> Any:
+        return change(job) if isinstance(job, dict) else job
+
+    changed = dict(each(spec))
+    for key in ("jobs", "finally"):
+        if isinstance(jobs := spec.get(key), dict):
+            changed[key] = {name: each(job) for name, job in jobs.items()}
+        elif isinstance(jobs, list):
+            changed[key] = [each(job) for job in jobs]
+    if "job" in spec:
+        changed["job"] = each(spec["job"])
+    if isinstance(script := spec.get("js"), dict) and "type" not in script:  # a hook implies it
+        changed["js"] = change(script | {"type": "js"})
+        del changed["js"]["type"]
+    return changed
+
+
+def map_files(job: dict[str, Any], change: _Change) -> dict[str, Any]:
+    """Return a job in which each local entry of `files` is changed."""
+    if not isinstance(job.get("files"), list | tuple):
+        return job
+    return job | {"files": [_map_entry(entry, change) for entry in job["files"]]}
+
+
+def _map_entry(entry: Any, change: _Change) -> Any:
+    given = entry if isinstance(entry, dict) else {"source": entry}
+    source, target = given.get("source"), given.get("target")
+    is_local = isinstance(source, str | os.PathLike) and isinstance(target, str | None)
+    if is_local and given.keys() <= {"source", "target"}:
+        return change(os.fspath(given["source"]), target)
+    return entry
