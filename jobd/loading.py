@@ -1,4 +1,4 @@
-"""Import a node's modules without the garbage collector, which would find nothing in them."""
+"""Import a program's modules without the garbage collector, which would find nothing in them."""
 
 from __future__ import annotations
 

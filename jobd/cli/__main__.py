@@ -9,13 +9,16 @@ import sys
 from functools import partial
 from typing import Any
 
-import click
+from jobd.loading import permanent_imports
 
-from jobd.cli.base.context_name import CONTEXT
-from jobd.cli.base.failure import CANCELLED, USAGE, Failure
-from jobd.cli.base.stdio import exit_code_of, streams
-from jobd.cli.commands import Commands, Jobctl
-from jobd.cli.completion import COMPLETE_VARIABLE
+with permanent_imports():
+    import click
+
+    from jobd.cli.base.context_name import CONTEXT
+    from jobd.cli.base.failure import CANCELLED, USAGE, Failure
+    from jobd.cli.base.stdio import exit_code_of, streams
+    from jobd.cli.commands import Commands, Jobctl
+    from jobd.cli.completion import COMPLETE_VARIABLE
 
 
 def _print_version(ctx: click.Context, param: click.Parameter, wanted: bool) -> None:
@@ -70,6 +73,7 @@ def cli(
 def main(args: list[str] | None = None) -> None:
     """Run jobctl and exit: 0, the job's own code, or one of `jobd.cli.base.failure`."""
     if args is None:  # jobctl is the whole process
+        Commands.is_whole_process = True
         atexit.register(gc.freeze)  # the final collections would take a sixth of a short command
     with streams():
         code = exit_code_of("jobctl", partial(_call, args))

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 from collections import UserDict
 from collections.abc import Iterator
+from contextlib import nullcontext
 from copy import copy
 from importlib import import_module
 from typing import Any, Final
 
 import click
+
+from jobd.loading import permanent_imports
 
 # The sections of `jobctl --help`, with each command's entry point and summary.
 _SECTIONS: Final = {
@@ -161,9 +164,12 @@ class Jobctl(click.Group):
 class Commands(UserDict[str, click.Command]):
     """What click takes for a dict of commands; their names are known without loading any."""
 
+    is_whole_process = False  # if so, the garbage collector may skip whatever a command loads
+
     def __missing__(self, name: str) -> click.Command:
         module, _, attribute = ENTRY_POINTS[name].partition(":")
-        command: click.Command = getattr(import_module(module), attribute)
+        with permanent_imports() if self.is_whole_process else nullcontext():
+            command: click.Command = getattr(import_module(module), attribute)
         _say_whole(command)
         _add_aliases(command)
         self.data[name] = command
