@@ -213,7 +213,7 @@ def _settled(outcome: ProducedPartition) -> asyncio.Future[ProducedPartition]:
     return future
 
 
-async def _combined(outcomes: dict[int, asyncio.Future[ProducedPartition]]) -> ProducedPartition:
+async def _combined(outcomes: dict[int, asyncio.Task[ProducedPartition]]) -> ProducedPartition:
     """Return the outcome of a batch from those of its parts (P5)."""
     parts = {before: await asyncio.shield(each) for before, each in outcomes.items()}
     if failed := [each for each in parts.values() if each.error]:
