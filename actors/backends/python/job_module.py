@@ -104,12 +104,8 @@ class JobModule:
         if sys.modules.setdefault(module.__name__, module) is not module:
             module = sys.modules[module.__name__]  # its package has imported it
         else:
-            try:
-                with loading:
-                    self._execute(module)
-            except LoadingStopped:  # any further import must stop there too
-                files.write_stub()
-                importlib.invalidate_caches()
+            with loading, suppress(LoadingStopped):
+                self._execute(module)
         if not callable(found := getattr(module, name, None)):
             raise AttributeError(f"{self.path} has no function {name!r}")
         is_decorated = type(found).__module__ == "jobd.functions.function"

@@ -2,7 +2,6 @@
 
 `multiprocessing` and joblib pass `sys.path` to their workers, which import a function by the name
 of its module. A job that can't write these files, because it has another `user`, runs without them.
-The folders of a stub are a large part of a short job's cost, so they wait until they may be needed.
 """
 
 from __future__ import annotations
@@ -17,22 +16,10 @@ from contextlib import suppress
 from typing import Final
 
 _SCRIPT: Final = "_jobd_script"
-_SPAWNER: Final = "_posixsubprocess"  # `subprocess`, `multiprocessing` and joblib import it
 _STUB: Final = (
     "__import__('actors.backends.python.job_module', fromlist=['JobModule'])"
     ".JobModule(%r, %r).import_in_worker(__name__, %r)\n"
 )
-
-
-class _BeforeSpawning:
-    """An entry of `sys.meta_path` that finds nothing, but acts before a job can spawn workers."""
-
-    def __init__(self, action: Callable[[], None]) -> None:
-        self._action = action
-
-    def find_spec(self, fullname: str, path: object = None, target: object = None) -> None:
-        if fullname == _SPAWNER:
-            self._action()
 
 
 class ModuleFiles:
@@ -42,7 +29,6 @@ class ModuleFiles:
         self._attempt = os.environ["JOBD_OUTPUT"].rpartition("/")[0]
         self._folder = f"{self._attempt}/modules"
         self._made: list[tuple[Callable[[str], None], str]] = []
-        self._stubs: dict[str, str] = {}  # by path, until they are written
         atexit.register(self._remove, os.getpid())
 
     def write_source(self, directory: str, path: str, source: str) -> None:
@@ -59,18 +45,8 @@ class ModuleFiles:
     def offer_module(self, module: types.ModuleType, path: str, source: str | None) -> None:
         """Let workers import a module as the job does, which is up to its first submission."""
         name = module.__name__.replace(".", "/") + "/__init__" * ("__path__" in module.__dict__)
-        self._stubs[f"modules/{name}.py"] = _STUB % (path, source, module.__file__)
-        has_source = (os.unlink, module.__file__) in self._made  # or this process needs the folders
-        if has_source and _SPAWNER not in sys.modules:
-            sys.meta_path.insert(0, _BeforeSpawning(self.write_stub))
-        else:
-            self.write_stub()
+        self._write(self._attempt, f"modules/{name}.py", _STUB % (path, source, module.__file__))
         sys.path.insert(0, self._folder)
-
-    def write_stub(self) -> None:
-        """Write the stub of an offered module, unless that has been done."""
-        if self._stubs:
-            self._write(self._attempt, *self._stubs.popitem())
 
     def offer_version(self, name: str, version: str) -> None:
         """Let `importlib.metadata` find a project that was sent instead of installed."""

@@ -127,18 +127,6 @@ def test_a_function_can_spawn_workers(node, tmp_path, module, method, has_cwd):
     assert list(tmp_path.iterdir()) == []
 
 
-@pytest.mark.parametrize(("first", "is_early"), [("os", False), ("subprocess", True)])
-def test_the_stub_for_workers_is_written_once_a_job_can_spawn_them(node, first, is_early):
-    code = f"""
-        import {first}, os, sys
-        def run():
-            before = os.path.exists(sys.path[0])
-            import subprocess
-            return before, os.listdir(sys.path[0])
-    """
-    assert _output(node, code, module="tasks.py") == [is_early, ["tasks.py"]]
-
-
 def test_a_second_import_of_a_job_s_module_also_ends_at_its_first_submission(node):
     code = """
         import importlib, sys, jobd
