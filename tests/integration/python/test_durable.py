@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import importlib
+
 import pytest
 
 import jobd
@@ -75,3 +77,23 @@ def test_whatever_cannot_be_replayed_is_refused(client):
 def test_sleep_needs_a_duration(duration):
     with pytest.raises(ValueError, match="12h"):
         jobd.sleep(duration)
+
+
+@pytest.mark.slow
+def test_an_edit_does_not_reach_a_function_that_was_submitted(client, tmp_path, monkeypatch):
+    code = "import jobd\n@jobd.job(durable=True)\ndef nap():\n    jobd.sleep(2)\n    return %r\n"
+    (tmp_path / "edited_nap.py").write_text(code % "old")
+    monkeypatch.syspath_prepend(tmp_path)
+    call = importlib.import_module("edited_nap").nap.options(client=client).submit()
+    (tmp_path / "edited_nap.py").write_text(code % "new")
+    assert call.result(60) == "old"
+
+
+@jobd.job(durable=True)
+async def _awaiting():
+    pass
+
+
+def test_an_async_function_is_refused():
+    with pytest.raises(TypeError, match="define it with def"):
+        _awaiting.spec()
