@@ -725,6 +725,11 @@ KUBERNETES_TRANSFERS: Final = 16
 POOL_COPY_TRIES: Final = 5
 # Logs of a pool's Pods that are followed at once. Further logs are polled.
 KUBERNETES_LOG_STREAMS: Final = 128
+# The newest output that a Pod keeps. If JobD hasn't read older output, the log marks the gap.
+KUBERNETES_LOG_BYTES: Final = 128 * 1024 * 1024
+# The log that a finished Pod leaves to the kubelet, with 50 bytes added for each line. With a
+# longer log, the Pod waits for JobD.
+KUBERNETES_SHORT_LOG_BYTES: Final = 8 * 1024 * 1024
 # Free disk space that the gateway leaves on a Ray head. It then drops parts of logs, and fails
 # attempts whose files or results it can't keep.
 RAY_GATEWAY_FREE_BYTES: Final = 1024 * 1024 * 1024

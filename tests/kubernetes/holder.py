@@ -23,6 +23,14 @@ def launch_of(line, *, container=None, gpus=0, is_adopted=False, **fields):
     return Launch(argv=(), container=Container(**keys), pool=in_pool, **fields)
 
 
+ADOPTED = launch_of("true", is_adopted=True)
+WITHOUT_SHELL = {"entrypoint": ("/bin/env", "sh", "-c")}  # as far as JobD can tell
+
+
+def touch(cluster, holder, key, path):
+    cluster.kubectl("exec", holder.pod(key), "-c", "job", "--", "touch", path)
+
+
 class Holder:
     def __init__(self, settings, spool, pool, epoch=1):
         self.spool = spool
@@ -33,6 +41,7 @@ class Holder:
         self.ran_ms = {}
         self.logs = defaultdict(bytearray)
         self.notes = defaultdict(list)
+        self.gaps = defaultdict(list)
         self.ends = {}
         section = PoolSettings(kubernetes=KubernetesSettings(**settings))
         self._frame = Configure(cluster="cluster", pool=pool, settings=section, epoch=epoch)
@@ -102,6 +111,7 @@ class Holder:
 
     def skipped(self, key, position, text):
         self.logs[key] += b"?" * (position - len(self.logs[key]))
+        self.gaps[key].append(position)
         self.noted(key, text)
 
     def noted(self, key, text):

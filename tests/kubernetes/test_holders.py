@@ -12,19 +12,12 @@ from actors.backends.job_supervisor.pools.kubernetes.manifest import pod_manifes
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
 from actors.limits import KUBERNETES_REQUESTS
 from tests.integration.node_process import until
-from tests.kubernetes.holder import launch_of
+from tests.kubernetes.holder import ADOPTED, WITHOUT_SHELL, launch_of, touch
 from tests.pools.scenarios import numbers
 
 pytestmark = pytest.mark.timeout(400)
 
 COUNTS = "n=0; until [ -e /tmp/end ]; do seq $((n + 1)) $((n + 20)); n=$((n + 20)); sleep 0.1; done"
-PADDING = "x" * 1000
-WIDEN = f"sed 's/$/{PADDING}/'"
-ADOPTED = launch_of("true", is_adopted=True)
-
-
-def touch(cluster, holder, key, path):
-    cluster.kubectl("exec", holder.pod(key), "-c", "job", "--", "touch", path)
 
 
 def is_counted(log):
@@ -132,45 +125,19 @@ def test_a_new_holder_waits_until_the_strays_have_ended(holder, hold):
 
 
 def test_a_log_is_exact_through_an_outage_of_the_api_server(holder, cluster):
-    key = holder.run(COUNTS)
-    holder.await_log(key, "\n100\n")
+    keys = [holder.run(COUNTS), holder.run(COUNTS, container=WITHOUT_SHELL)]
+    for key in keys:
+        holder.await_log(key, "\n100\n")
     cluster.kill("kube-apiserver")
     try:
         assert "https://127.0.0.1:6443 can't be reached" in holder.await_problem("unreachable")
         queued = holder.run("echo late")
     finally:
         cluster.revive()
-    touch(cluster, holder, key, "/tmp/end")
-    assert (holder.end_of(key).code, holder.end_of(queued).code) == (0, 0)
-    assert is_counted(holder.logs[key]) and not holder.notes[key]
-
-
-def test_a_log_is_followed_through_rotations(holder, cluster):
-    block = f"seq $((n * 200 + 1)) $((n * 200 + 200)) | {WIDEN}"
-    key = holder.run(f"for n in $(seq 0 119); do {block}; sleep 0.2; done")
-    assert holder.end_of(key).code == 0
-    assert holder.logs[key].replace(PADDING.encode(), b"") == numbers(1, 24000)
-    assert list(cluster.directory.glob(f"pod-logs/*{holder.names.name_of(key)}*/job/0.log.*"))
-
-
-def test_a_rotation_that_nobody_saw_is_marked(holder, hold, cluster):
-    pause = "until [ -e /tmp/{} ]; do sleep 0.1; done"
-    lines = ["echo ready", pause.format("go"), f"seq 12000 | {WIDEN}", pause.format("end")]
-    launch = launch_of("; ".join([*lines, "echo end"]))
-    key = holder.attach("rotated", launch, may_start=True)
-    holder.await_log(key, "ready")
-    holder.close()
-    time.sleep(12)
-    touch(cluster, holder, key, "/tmp/go")
-    until(lambda: list(cluster.directory.glob("pod-logs/*rotated*/job/0.log.*")))
-    touch(cluster, holder, key, "/tmp/end")
-    holder.open(known=[key]).attach(key, launch)
-    assert holder.end_of(key).code == 0
-    assert holder.logs[key].startswith(b"ready\n") and holder.logs[key].endswith(b"end\n")
-    assert ["rotated the log" in note for note in holder.notes[key]] == [True]
-    successor = hold(epoch=2, known=[key])
-    successor.end_of(successor.attach(key, ADOPTED))
-    assert ["rotated it away" in note for note in successor.notes[key]] == [True]
+    for key in keys:
+        touch(cluster, holder, key, "/tmp/end")
+        assert (holder.end_of(key).code, holder.end_of(queued).code) == (0, 0)
+        assert is_counted(holder.logs[key]) and not holder.notes[key]
 
 
 def test_logs_beyond_the_limit_of_streams_are_polled(hold, cluster, monkeypatch):
@@ -178,7 +145,7 @@ def test_logs_beyond_the_limit_of_streams_are_polled(hold, cluster, monkeypatch)
         "actors.backends.job_supervisor.pools.kubernetes.log.KUBERNETES_LOG_STREAMS", 1
     )
     holder = hold()
-    keys = [holder.run(COUNTS) for _ in range(3)]
+    keys = [holder.run(COUNTS, container=each) for each in [None, WITHOUT_SHELL] * 2]
     for key in keys:
         holder.await_log(key, "\n1500\n")
         assert is_counted(bytes(holder.logs[key]).rpartition(b"\n")[0] + b"\n")

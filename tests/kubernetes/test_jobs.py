@@ -9,6 +9,7 @@ from tests.integration.job_files.conftest import artifacts, succeeded, upload
 from tests.integration.node_process import until
 from tests.pools.kubernetes_engine import IMAGE
 from tests.pools.pool_node import POOL, pool_node
+from tests.pools.scenarios import numbers
 
 pytestmark = pytest.mark.timeout(400)
 
@@ -66,6 +67,24 @@ def test_a_large_file_travels_both_ways(node):
     data = os.urandom(100 * 2**20)
     job = node.run("mv data copy", files=[upload(node, {"data": data})], artifacts=["copy"])
     assert artifacts(node, succeeded(node, job)) == {"copy": data}
+
+
+def test_a_minute_of_100_000_lines_a_second_is_complete_and_masked(node, cluster):
+    node.put_secret("word", "swordfish")
+    second = "sleep 1 & seq $((i * 100000 + 1)) $((i * 100000 + 100000)); wait"
+    line = f"for i in $(seq 0 59); do {second}; done; echo $WORD"
+    spec = cluster.spec(["sh", "-c", line]) | {"environment": {"WORD": {"secret": "word"}}}
+    job = node.submit(**spec, placement={"pool": POOL})
+    until(lambda: list(cluster.directory.glob("pod-logs/*/*/0.log.*.gz")), 120)
+    node.kill_supervisor()
+    assert node.ended(job)["exit_code"] == 0
+    log, notes = Jobctl(node.data).start("job", "logs", job).communicate()
+    is_complete = log == numbers(1, 6_000_000) + b"***\n"  # too long for pytest's diff
+    assert is_complete and not notes
+
+
+def test_a_progress_bar_counts_as_output(node):
+    succeeded(node, node.run("for i in $(seq 20); do printf .; sleep 1; done", idle_timeout="12s"))
 
 
 def test_a_silent_job_reaches_its_idle_timeout(node):

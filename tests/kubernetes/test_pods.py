@@ -1,13 +1,11 @@
 """What becomes of attempts in real Pods."""
 
 import json
-import subprocess
 
 import pytest
 
 from actors.core.supervisor.supervisor_protocol import SecretValues
 from tests.integration.node_process import until
-from tests.pools.kubernetes_engine import ROOT
 
 pytestmark = pytest.mark.timeout(400)
 
@@ -114,10 +112,8 @@ def test_a_missing_sidecar_image_is_named_and_the_job_never_starts(hold):
 
 def test_secrets_and_logins_are_in_a_secret_that_goes_with_the_pod(holder, cluster):
     image = "127.0.0.1:5000/private:2"
-    ctr = [ROOT / "scripts" / "engine", "inside", cluster.directory, "ctr", "-n", "k8s.io"]
-    ctr += ["--address", cluster.directory / "containerd.sock", "images", "push", "--plain-http"]
     source = "docker.io/library/busybox:test"
-    subprocess.run([*ctr, "-u", "jobd:secret", image, source], check=True, capture_output=True)
+    cluster.images("push", "--plain-http", "-u", "jobd:secret", image, source)
     login = SecretValues({"username": "jobd", "password": "secret"})
     key = holder.run(
         'echo "$TOKEN"; ls /var/run/secrets 2>/dev/null',
@@ -159,6 +155,22 @@ def test_a_quota_delays_a_job_or_says_what_it_requires(holder, cluster):
     finally:
         cluster.kubectl("delete", "quota", "small")
     assert holder.end_of(key).code == 0
+
+
+def test_the_template_fits_the_sidecar_to_a_limit_range(holder, hold, cluster):
+    spec = {"limits": [{"type": "Container", "maxLimitRequestRatio": {"cpu": 2}}]}
+    made = {"apiVersion": "v1", "kind": "LimitRange", "metadata": {"name": "even"}, "spec": spec}
+    sidecar = {"name": "jobd", "resources": {"requests": {"cpu": "500m", "memory": "128Mi"}}}
+    wanted = {"cpu_milli": 100, "memory_bytes": 2**26}
+    cluster.kubectl("create", "-f", "-", given=made)
+    try:
+        assert "limit to request ratio" in holder.end_of(holder.run("true", **wanted)).detail
+        fitted = hold(epoch=2, pod_template={"spec": {"containers": [sidecar]}})
+        key = fitted.run("true", **wanted)
+        assert fitted.end_of(key).code == 0
+    finally:
+        cluster.kubectl("delete", "limitrange", "even")
+    assert "qosClass: Guaranteed" in cluster.kubectl("get", fitted.pod(key), "-o", "yaml")
 
 
 def test_pods_without_root_meet_the_restricted_standard(holder, cluster):

@@ -1,11 +1,13 @@
 """A real Kubernetes cluster, prepared with the role and the commands of the guide."""
 
+import io
 import json
 import os
 import re
 import shutil
 import signal
 import subprocess
+import tarfile
 import tempfile
 import time
 from pathlib import Path
@@ -108,6 +110,30 @@ class Kubernetes:
         )
         assert done.returncode == 0, done.stderr
         return done.stdout
+
+    def images(self, *arguments, given=None):
+        """Run `ctr images` on the cluster's containerd."""
+        ctr = [ROOT / "scripts" / "engine", "inside", self.directory, "ctr", "-n", "k8s.io"]
+        ctr += ["--address", self.directory / "containerd.sock", "images", *arguments]
+        return subprocess.run(ctr, input=given, check=True, stdout=subprocess.PIPE).stdout
+
+    def derive_image(self, name, config):
+        """Add an image with the files of IMAGE, and further fields in its configuration."""
+        exported = self.images("export", "-", f"docker.io/library/{IMAGE}")
+        with tarfile.open(fileobj=io.BytesIO(exported)) as source:
+            (manifest,) = json.load(source.extractfile("manifest.json"))
+            image = json.load(source.extractfile(manifest["Config"]))
+            files = {path: source.extractfile(path).read() for path in manifest["Layers"]}
+        image["config"] |= config
+        manifest |= {"Config": "config.json", "RepoTags": [name]}
+        files["config.json"] = json.dumps(image).encode()
+        files["manifest.json"] = json.dumps([manifest]).encode()
+        with tarfile.open(fileobj=(derived := io.BytesIO()), mode="w") as archive:
+            for path, data in files.items():
+                member = tarfile.TarInfo(path)
+                member.size = len(data)
+                archive.addfile(member, io.BytesIO(data))
+        self.images("import", "-", given=derived.getvalue())
 
     def items(self, kinds, *arguments):
         return json.loads(self.kubectl("get", kinds, "-o", "json", *arguments))["items"]

@@ -5,7 +5,7 @@ from datetime import UTC, datetime, timedelta, timezone
 
 import pytest
 
-from actors.backends.job_supervisor.pools.kubernetes.log import Marks
+from actors.backends.job_supervisor.pools.kubernetes.kubelet_log import Marks
 from actors.backends.job_supervisor.pools.kubernetes.log_reader import LogReader, Mark
 
 SECOND = 10**9
@@ -68,6 +68,47 @@ def test_a_new_reader_repeats_no_line_if_only_its_first_mark_was_rotated_away():
     reader = LogReader(Mark(START, 0, 4), Mark(START + 2, 8, 14))
     kept = [(START + 1, b"two\n"), (START + 2, b"three\n"), (START + 3, b"four\n")]
     assert read(reader, kept) == (8, b"three\nfour\n", 14)
+
+
+def streamed(reader, begun_s, *arrivals):
+    """Return the text of a stream, with | for a gap. Arrivals are (written, arrived, line)."""
+    reader.begin(START / SECOND + begun_s, follows=True)
+    pieces = []
+    for written_s, now_s, line in arrivals:
+        pieces += reader.take(served([(START + written_s * SECOND, line)]), START / SECOND + now_s)
+    pieces += reader.end(START / SECOND + now_s + 2)
+    return b"".join(b"|" * (gap_at is not None) + data for _, data, gap_at in pieces)
+
+
+def test_a_jump_is_a_gap_only_in_a_stream_that_is_far_behind():
+    late = [(1, 20, b"1\n"), (2, 21, b"joined\n"), (15, 22, b"15\n"), (16, 23, b"16\n")]
+    assert streamed(LogReader(Mark(), Mark()), 0, *late) == b"1\n|15\n16\n"
+    whole = b"1\njoined\n15\n16\n"
+    assert streamed(LogReader(Mark(), Mark()), 19, *late) == whole
+    assert (
+        streamed(LogReader(Mark(), Mark()), 0, *((at, at, line) for at, _, line in late)) == whole
+    )
+
+
+@pytest.mark.parametrize(
+    ("arrived_s", "again_s", "expected"), [(1, 3, b"2\n"), (1, 30, b"|2\n"), (20, 22, b"|2\n")]
+)
+def test_a_rotation_is_no_gap_right_after_a_stream_that_kept_up(arrived_s, again_s, expected):
+    reader = LogReader(Mark(), Mark())
+    assert streamed(reader, 0, (1, arrived_s, b"1\n")) == b"1\n"
+    assert streamed(reader, again_s, (40, 40, b"2\n")) == expected
+
+
+def test_a_stream_that_has_stalled_has_not_kept_up():
+    reader = LogReader(Mark(), Mark())
+    streamed(reader, 0, (1, 1, b"1\n"))
+    assert streamed(reader, 3, (2, 3, b"9\n")) == b"|9\n"
+
+
+def test_a_gap_leaves_room_to_end_an_unfinished_line():
+    reader = LogReader(Mark(), Mark())
+    read(reader, [(START, b"on")])
+    assert read(reader, [(START + 9, b"nine\n")]) == (3, b"nine\n", 3)
 
 
 def test_an_error_of_the_kubelet_is_not_output():

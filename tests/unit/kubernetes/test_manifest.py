@@ -66,6 +66,31 @@ def test_the_entrypoint_and_the_command_replace_those_of_the_image(entrypoint, c
     assert (job.get("command"), job.get("args")) == expected
 
 
+@pytest.mark.parametrize(
+    ("entrypoint", "command", "wrapped"),
+    [
+        (("/bin/sh", "-c"), ("true",), "command"),
+        (None, ("bash", "-euc", "true"), "args"),
+        (None, ("sh", "run.sh"), "args"),
+        (None, ("python", "-c", "pass"), None),
+        (None, ("ssh", "-c", "aes"), None),
+        (("tini",), ("sh", "-c", "true"), None),
+    ],
+)
+def test_only_a_shell_sends_its_output_to_the_sidecar(entrypoint, command, wrapped):
+    job = spec_of(container={"entrypoint": entrypoint, "command": command})["containers"][0]
+    for field, given in (("command", entrypoint or ()), ("args", command)):
+        assert job.get(field, [])[3 if field == wrapped else 0 :] == list(given)
+
+
+def test_karpenter_spares_a_pod_unless_the_template_allows_an_eviction():
+    name = "karpenter.sh/do-not-disrupt"
+    for given, expected in (({}, "true"), ({name: "false"}, "false")):
+        settings = KubernetesSettings(pod_template={"metadata": {"annotations": given}})
+        pod = pod_manifest(HOLDER, settings, "job/0/1", launch_of("true"))
+        assert pod["metadata"]["annotations"][name] == expected
+
+
 def test_a_template_adds_to_the_pod_and_stays_unchanged():
     job = {"name": "job", "env": [{"name": "A", "value": "1"}], "resources": {"limits": {"cpu": 9}}}
     given = {"schedulingGates": [{"name": "queue"}], "automountServiceAccountToken": True}

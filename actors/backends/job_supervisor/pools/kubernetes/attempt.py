@@ -30,7 +30,7 @@ from actors.backends.job_supervisor.pools.kubernetes import outcome
 from actors.backends.job_supervisor.pools.kubernetes.api import Api
 from actors.backends.job_supervisor.pools.kubernetes.errors import PoolError, RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.holding import Holding
-from actors.backends.job_supervisor.pools.kubernetes.log import LogConnections, PodLog
+from actors.backends.job_supervisor.pools.kubernetes.log import UNREAD_END, LogConnections, PodLog
 from actors.backends.job_supervisor.pools.kubernetes.manifest import (
     Holder,
     Json,
@@ -95,7 +95,6 @@ class PodAttempt:
         self._failing_since = NEVER
         self._has_complained = False
         self._log: PodLog | None = None
-        self._following: asyncio.Task[None] | None = None
 
     def see(self, pod: Pod, change: str) -> None:
         """Note a version of its Pod. The task itself looks only at the latest version."""
@@ -124,11 +123,14 @@ class PodAttempt:
                     step = self._failed(error) or pause_s
                     pause_s = min(2 * pause_s, _LOOK_S)
                 if isinstance(step, End):
+                    if self._log is not None:
+                        self._log.mark_end()
                     return step
                 with suppress(TimeoutError):
                     await asyncio.wait_for(self.changed.wait(), None if step == NEVER else step)
         finally:
-            await self._stop_following()
+            if self._log is not None:
+                await self._log.close()
 
     def _failed(self, error: PoolError | RejectedError) -> End | None:
         """Explain requests that keep failing. They must not keep a kill from ending the attempt."""
@@ -292,18 +294,19 @@ class PodAttempt:
             cluster.api, cluster.logs, cluster.events, self._handover, pod, started_at
         )
         if pod.container(JOB).state.running:
-            self._following = asyncio.create_task(self._log.follow(cluster.usable))
+            self._log.follow(cluster.usable)
 
     async def _supervise(self, pod: Pod) -> float:
         stop, now = self._stop, time.monotonic()
-        if stop is None:
-            return NEVER
         sidecar = pod.container(SIDECAR).state
+        has_died = sidecar.terminated and sidecar.terminated.exit_code
+        if stop is None:
+            if has_died and pod.signpost:  # the job may wait for ever for a reader of its output
+                await self._expire(pod, outcome.loss(pod))
+            return NEVER
         self._expire_at = min(self._expire_at, now + stop.grace_s + _PATIENCE_S)
-        if now >= self._expire_at or (sidecar.terminated and sidecar.terminated.exit_code):
-            await self._cluster.holding.confirm()
-            await self._cluster.pods.expire(pod)
-            self._ended_as = End("killed", kill_reason=stop.reason)
+        if now >= self._expire_at or has_died:
+            await self._expire(pod, End("killed", kill_reason=stop.reason))
             return NEVER
         if stop != self._sent_stop and sidecar.running:
             await self._cluster.holding.confirm()
@@ -312,10 +315,10 @@ class PodAttempt:
             self._sent_stop = stop
         return self._expire_at - now
 
-    async def _stop_following(self) -> None:
-        if self._following is not None:
-            self._following.cancel()
-            await asyncio.wait([self._following])
+    async def _expire(self, pod: Pod, end: End) -> None:
+        await self._cluster.holding.confirm()
+        await self._cluster.pods.expire(pod)
+        self._ended_as = end
 
     # -- after the job has ended
 
@@ -343,14 +346,15 @@ class PodAttempt:
         return outcome.result(pod, self._launch, cause)._replace(artifacts_error=artifacts_error)
 
     async def _finish_log(self) -> None:
-        await self._stop_following()
-        if self._log is not None:
-            await self._log.finish()
+        if self._log is not None and self._seen is not None:
+            await self._log.finish(self._seen)
 
     async def _lost(self, pod: Pod | None) -> End:
         if self._log is not None:
             with suppress(PoolError, RejectedError, TimeoutError):
                 await asyncio.wait_for(self._finish_log(), _LAST_LINES_S)
+        elif self._seen is None and not self._may_create:
+            self._cluster.events.noted(self._key, UNREAD_END)
         end = self._ended_as or outcome.loss(pod or self._seen, is_gone=pod is None)
         is_unstarted = end.reason == "lost" and self._witness.never_ran
         return end._replace(obstacle=NOT_STARTED) if is_unstarted else end

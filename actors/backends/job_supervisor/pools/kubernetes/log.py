@@ -1,34 +1,35 @@
 """Follow the log of an attempt's Pod, and continue it after any interruption.
 
-A file in the spool keeps a mark for about every 64 KiB of the log, and the newest mark at its end.
-Each mark is written before its lines are reported, so the next supervisor finds its position.
+A log begins in the kubelet's log of the job's container. A job that can send its output to the
+sidecar prints the Pod's *signpost* there first. The attempt's log then has three parts:
+
+1. the kubelet's log before the signpost, which is the output of the image's entrypoint,
+2. the log in the Pod's volume,
+3. the kubelet's log after the signpost, from programs that the entrypoint has left running.
 """
 
 from __future__ import annotations
 
 import asyncio
-import os
-import struct
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import Final
 
+from actors.backends.job_supervisor.pools.kubernetes import sidecar
 from actors.backends.job_supervisor.pools.kubernetes.api import RESPONSE_S, Api
 from actors.backends.job_supervisor.pools.kubernetes.errors import PoolError, RejectedError
-from actors.backends.job_supervisor.pools.kubernetes.log_reader import LogReader, Mark
-from actors.backends.job_supervisor.pools.kubernetes.pod import JOB, Pod
+from actors.backends.job_supervisor.pools.kubernetes.kubelet_log import KubeletLog
+from actors.backends.job_supervisor.pools.kubernetes.log_reader import Sink
+from actors.backends.job_supervisor.pools.kubernetes.pod import SIDECAR, Pod
+from actors.backends.job_supervisor.pools.kubernetes.volume_log import VolumeLog
 from actors.backends.job_supervisor.pools.port import Events, Handover
 from actors.core.supervisor.log_record import STDOUT
-from actors.limits import KUBERNETES_LOG_STREAMS, KUBERNETES_TRANSFERS
+from actors.limits import KUBERNETES_LOG_STREAMS, KUBERNETES_SHORT_LOG_BYTES, KUBERNETES_TRANSFERS
 
-_RECORD: Final = struct.Struct("<qqq")
-_MARK_BYTES: Final = 64 * 1024
+UNREAD_END: Final = "lines may be missing here: the end of the log can't be read from the Pod"
 _AGAIN_S: Final = 1.0
 _POLL_S: Final = 5.0
-_SILENT_S: Final = 120.0  # then the connection may be dead, and is replaced
-_ROTATION_S: Final = 10.0  # how often a kubelet checks the size of a log, by default
-_AT_START_S: Final = 3.0
-_ROTATED: Final = "lines may be missing here: Kubernetes rotated the log while JobD wasn't reading"
 
 
 class LogConnections:
@@ -37,38 +38,6 @@ class LogConnections:
     def __init__(self) -> None:
         self.streams = asyncio.Semaphore(KUBERNETES_LOG_STREAMS)
         self.polls = asyncio.Semaphore(KUBERNETES_TRANSFERS)
-
-
-class Marks:
-    """The file with the marks of one log."""
-
-    def __init__(self, directory: str) -> None:
-        self._path = Path(directory, "marks")
-        self._last = 0  # the index of the last record
-        self._next_at = 0  # the position from which a mark gets a record of its own
-
-    def load(self, position: int) -> tuple[Mark, Mark]:
-        """Return the last mark at or before a position, and the newest mark."""
-        try:
-            data = self._path.read_bytes()
-        except OSError:
-            data = b""
-        whole = data[: len(data) - len(data) % _RECORD.size]
-        marks = [Mark(*fields) for fields in _RECORD.iter_unpack(whole)]
-        self._last = len(marks)
-        before = [mark for mark in marks if mark.position <= position]
-        return (before or [Mark()])[-1], (marks or [Mark()])[-1]
-
-    def save(self, mark: Mark) -> None:
-        """Note the newest mark. Without it, a successor can only report a gap."""
-        with suppress(OSError):
-            fd = os.open(self._path, os.O_WRONLY | os.O_CREAT | os.O_CLOEXEC, 0o600)
-            try:
-                os.pwrite(fd, _RECORD.pack(*mark), self._last * _RECORD.size)
-            finally:
-                os.close(fd)
-            if mark.position >= self._next_at:
-                self._last, self._next_at = self._last + 1, mark.position + _MARK_BYTES
 
 
 class PodLog:
@@ -87,65 +56,147 @@ class PodLog:
         self._connections = connections
         self._events = events
         self._key = handover.key
-        self._path = f"{pod.path}/log"
-        self._marks = Marks(handover.directory)
-        self._reader = LogReader(*self._marks.load(handover.position))
-        self._started_at = started_at
-        self._read_since: float | None = None  # without an error
-        self._has_begun = False
+        self._pod = pod
+        self._position = handover.position  # the log has been reported up to here
+        self._is_in_line: bool | None = None  # an earlier supervisor may have left a line open
+        self._is_finished = False
+        self._following: asyncio.Task[None] | None = None
+        self._noted = partial(events.noted, handover.key)
+        self._kubelet_log = partial(KubeletLog, api, pod, handover.directory, started_at)
+        first = Sink(self._wrote_first, self._skipped_first, self._noted)
+        self._first = self._kubelet_log(first, self._position)
+        self._volume: VolumeLog | None = None
+        self._signpost = f"{pod.signpost}\n".encode()
+        self._held = b""  # may be the beginning of the signpost
+        self._record = Path(handover.directory, "signpost")
+        self._signpost_at: int | None = None
+        with suppress(OSError, ValueError):
+            self._signpost_at = int(self._record.readlink().name)
+        self._turn_if_due()
 
-    async def follow(self, usable: asyncio.Event) -> None:
-        """Report the log as it grows, until cancelled. Poll it while all streams are taken."""
+    def follow(self, usable: asyncio.Event) -> None:
+        """Report the log as it grows. Poll it while all streams are taken."""
+        self._following = asyncio.create_task(self._follow(usable))
+
+    async def finish(self, pod: Pod) -> None:
+        """Report the rest of the log of a job that has ended. Raises PoolError, RejectedError."""
+        await self._first.run_out()
+        await self.close()
+        async with self._connections.polls:
+            if self._volume is None:
+                await self._first.finish()
+            if self._volume is None and pod.signpost:  # it may have been rotated away
+                self._wrote(0, self._position, self._held)
+                self._found_signpost(self._position)
+            if self._volume is not None and self._signpost_at is not None:
+                await self._finish_volume(self._volume, self._signpost_at, pod)
+                sink = self._sink(self._volume.position - len(self._signpost))
+                await self._kubelet_log(sink, self._signpost_at).finish()
+        self._is_finished = True
+
+    def mark_end(self) -> None:
+        """Add a note if the attempt ends before its whole log was read."""
+        if self._volume is not None:
+            is_whole = self._volume.has_ended
+        else:
+            is_whole = self._is_finished or self._first.has_ended
+        if not is_whole:
+            self._noted(UNREAD_END)
+
+    async def close(self) -> None:
+        """Stop following the log."""
+        if self._following is not None:
+            self._following.cancel()
+            await asyncio.wait([self._following])
+
+    async def _follow(self, usable: asyncio.Event) -> None:
         while await usable.wait():
-            follows = not self._connections.streams.locked()
+            volume, follows = self._volume, not self._connections.streams.locked()
+            if volume is not None and volume.has_ended:
+                return
             with suppress(PoolError, RejectedError):
                 async with self._connections.streams if follows else self._connections.polls:
-                    await self._read(follows=follows)
+                    if volume is None:
+                        await self._first.read(follows=follows)
+                    else:
+                        await self._read_volume(volume, "follow" if follows else "poll")
+                if volume is not self._volume:
+                    continue
             await asyncio.sleep(_AGAIN_S if follows else _POLL_S)
 
-    async def finish(self) -> None:
-        """Report the rest of the log of a job that has ended. Raises PoolError, RejectedError."""
-        async with self._connections.polls:
-            await self._read(follows=False)
-        if complaint := self._reader.complaint.decode(errors="replace").strip():
-            self._events.noted(self._key, f"lines may be missing here: {complaint}")
-        elif self._reader.is_searching:
-            self._events.skipped(self._key, self._reader.newest.end, _ROTATED)
+    # -- before the signpost
 
-    async def _read(self, *, follows: bool) -> None:
-        query = {"container": JOB, "timestamps": "1", "follow": str(int(follows))}
-        if since := self._reader.begin():
-            query["sinceTime"] = since
-        if self._read_since is None:
-            self._read_since = self._api.now()
-        try:
-            await self._api.stream(
-                self._path, query, _SILENT_S if follows else RESPONSE_S, self._take
-            )
-        except (PoolError, RejectedError):
-            self._read_since = None
-            raise
+    def _wrote_first(self, position: int, data: bytes) -> None:
+        if not self._pod.signpost:
+            self._wrote(0, position, data)
+        elif self._volume is None:
+            data = self._held + data[max(0, self._position + len(self._held) - position) :]
+            before, found, _ = data.partition(self._signpost)
+            end = max(data.rfind(b"\n") + 1, len(data) - len(self._signpost))
+            self._wrote(0, self._position, before if found else data[:end])
+            self._held = data[end:]
+            if found:
+                self._found_signpost(self._position)
 
-    def _take(self, data: bytes) -> None:
-        had_read = self._reader.newest.end
-        position, output, gap_at = self._reader.feed(data)
-        if self._reader.first_ns and not self._has_begun:
-            self._has_begun = True
-            self._marks.save(Mark(self._reader.first_ns))
-            self._check_beginning(self._reader.first_ns / 1e9 - self._started_at)
-        if self._reader.newest.end > had_read:
-            self._marks.save(self._reader.newest)
-        if gap_at is not None:
-            self._events.skipped(self._key, gap_at, _ROTATED)
-        if output:
-            self._events.wrote(self._key, position, STDOUT, output)
+    def _skipped_first(self, position: int, text: str) -> None:
+        if self._volume is None:
+            self._held, known = b"", self._signpost_at
+            self._skipped(0, position if known is None else min(position, known), text)
+            self._turn_if_due()
 
-    def _check_beginning(self, delay_s: float) -> None:
-        """Kubernetes doesn't say whether a log that begins late was rotated, or only silent."""
-        is_late = (self._read_since or 0) > self._started_at + _ROTATION_S
-        if is_late and delay_s > _AT_START_S:
-            text = (
-                f"the log that Kubernetes has begins {delay_s:.0f} s after the job's start; if the "
-                "job wrote anything earlier, Kubernetes has rotated it away"
-            )
-            self._events.noted(self._key, text)
+    def _found_signpost(self, position: int) -> None:
+        self._signpost_at = position
+        with suppress(OSError):
+            self._record.symlink_to(str(position))  # a link is written in one step
+        self._turn_if_due()
+
+    def _turn_if_due(self) -> None:
+        if (start := self._signpost_at) is not None and self._position >= start:
+            self._volume = VolumeLog(self._sink(start), self._position - start)
+            self._first.interrupt()
+
+    # -- the volume
+
+    async def _read_volume(self, volume: VolumeLog, mode: sidecar.LogMode) -> None:
+        volume.begin()
+        await sidecar.read_log(self._api, self._pod, volume.position, mode, volume.feed)
+
+    async def _finish_volume(self, volume: VolumeLog, start: int, pod: Pod) -> None:
+        """A sidecar that exits leaves the log's size as its message, and a copy as its own log."""
+        if volume.has_ended:
+            return
+        exited = pod.container(SIDECAR).state.terminated
+        if exited is None:
+            await self._read_volume(volume, "rest")
+        elif (size := sidecar.log_size(exited.message)) is not None:
+            if volume.position < size <= KUBERNETES_SHORT_LOG_BYTES:
+                copy = bytearray()
+                query = {"container": SIDECAR, "limitBytes": str(size)}
+                await self._api.stream(f"{pod.path}/log", query, RESPONSE_S, copy.extend)
+                if sidecar.is_log(exited.message, copy):
+                    self._wrote(start, 0, bytes(copy))
+                    volume.position = size
+            volume.skip_to(size, "the Pod ended before JobD could read them")
+            volume.has_ended = True
+
+    # -- the reports
+
+    def _sink(self, start: int) -> Sink:
+        return Sink(partial(self._wrote, start), partial(self._skipped, start), self._noted)
+
+    def _wrote(self, start: int, position: int, data: bytes) -> None:
+        position += start
+        if new := data[max(0, self._position - position) :]:
+            self._position, self._is_in_line = position + len(data), not new.endswith(b"\n")
+            self._events.wrote(self._key, self._position - len(new), STDOUT, new)
+
+    def _skipped(self, start: int, position: int, text: str) -> None:
+        """One missing byte becomes a newline, if two halves could look like one line."""
+        end = max(self._position, start + position)
+        newline = b"\n" if end > self._position else b""
+        if self._is_in_line:
+            self._wrote(0, self._position, newline)
+        after = newline if self._is_in_line is None else b""
+        self._position = end - len(after)
+        self._events.skipped(self._key, self._position, text)
+        self._wrote(0, self._position, after)

@@ -4,19 +4,39 @@ Kubernetes serves a log from a point in time, with a timestamp before each line.
 equal or out of order, because stdout and stderr are stamped separately. A *mark* is therefore a
 line that is later than all lines before it. A reading that begins earlier reaches that line before
 any later line, unless the kubelet has rotated the line away.
+
+A stream that reaches the end of a rotated file continues in the newest file, and silently skips any
+files between. Rotations are at least ten seconds apart, so this happens only to a stream that is
+far behind, and its timestamps then jump. A stream that has kept up has missed no file, so a reading
+that follows it at once needn't find its mark.
 """
 
 from __future__ import annotations
 
+import math
 import re
+from collections.abc import Callable
 from datetime import UTC, datetime
 from functools import lru_cache
 from typing import Final, NamedTuple
 
 _STAMP: Final = re.compile(rb"(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.(\d{1,9}))?(Z|[+-]\d\d:\d\d) ")
+_LINE: Final = re.compile(b"(?m)^" + _STAMP.pattern)
 _STAMP_BYTES: Final = len("2006-01-02T15:04:05.000000000+07:00 ")
 _SECOND_NS: Final = 10**9
 _COMPLAINT_BYTES: Final = 300
+_BEHIND_S: Final = 6.0
+_JUMP_S: Final = 8.0
+_AT_ONCE_S: Final = 3.0
+HELD_BYTES: Final = 64 * 1024  # of a line that is held back, because a gap may follow it
+
+
+class Sink(NamedTuple):
+    """Receives a log: its bytes and its gaps, each with a position, and notes."""
+
+    wrote: Callable[[int, bytes], None]
+    skipped: Callable[[int, str], None]
+    noted: Callable[[str], None]
 
 
 class Mark(NamedTuple):
@@ -42,10 +62,17 @@ class LogReader:
         self.newest = newest
         self.first_ns = 0  # of the log's first line, if this reader has seen it
         self._mark = start
+        self._has_open_line = False
+        self._kept_up_until: float | None = None
         self.begin()
 
-    def begin(self) -> str:
+    def begin(self, now: float = 0, *, follows: bool = False) -> str:
         """Begin another reading. Return the time from which it needs lines, or an empty text."""
+        until, self._kept_up_until = self._kept_up_until, None
+        self._is_seamless = until is not None and now < until + _AT_ONCE_S
+        self._begun_at, self._follows = now, follows
+        self._is_behind = False
+        self._held = b""
         self.complaint = b""  # a last line without a timestamp, which is an error of the kubelet
         self._position: int | None = None  # unknown until the mark is found
         self._head = b""  # of a line whose timestamp is incomplete
@@ -57,8 +84,57 @@ class LogReader:
 
     @property
     def is_searching(self) -> bool:
-        """Whether this reading hasn't reached a line that an earlier reading had."""
-        return self._position is None and bool(self._mark.time_ns)
+        """Whether this reading has no connection with the earlier readings so far."""
+        return self._position is None and bool(self._mark.time_ns) and not self._is_seamless
+
+    @property
+    def has_kept_up(self) -> bool:
+        """Whether a stream has ended, and was not far behind."""
+        return self._kept_up_until is not None
+
+    @property
+    def after_gap(self) -> int:
+        """The position after a gap. It leaves room for a newline that ends an unfinished line."""
+        return self.newest.end + self._has_open_line
+
+    def take(self, data: bytes, now: float) -> list[Piece]:
+        """Take the bytes that arrive at a time. Far behind, a line waits for the next line."""
+        data, self._held = self._held + data, b""
+        pieces = []
+        if self._is_behind and self._position is not None:
+            while jump := self._jump_in(data):
+                # The kubelet may have joined the line before a jump from the halves of two lines.
+                pieces.append(self.feed(data[: jump[0]]))
+                data, self._position = data[jump[1] :], None
+                self._is_seamless = self._has_gap = self._is_in_line = False
+                self._head = b""
+            last = data.rfind(b"\n", 0, max(0, data.rfind(b"\n"))) + 1
+            if len(data) - last < HELD_BYTES:
+                data, self._held = data[:last], data[last:]
+        pieces.append(self.feed(data))
+        latest_ns = _time_ns(stamp) if (stamp := _STAMP.match(self._held)) else self._mark.time_ns
+        behind_s = now - max(self._begun_at, latest_ns / _SECOND_NS)
+        self._is_behind = self._follows and behind_s > _BEHIND_S
+        return pieces
+
+    def _jump_in(self, data: bytes) -> tuple[int, int] | None:
+        """Return where the lines before and after the first jump begin."""
+        before_s = self._mark.time_ns / _SECOND_NS if self._position is not None else math.inf
+        before = 0
+        for stamp in _LINE.finditer(data, int(self._is_in_line)):
+            time_s = _time_ns(stamp) / _SECOND_NS
+            if time_s > max(before_s, self._begun_at) + _JUMP_S:
+                return before, stamp.start()
+            before_s, before = time_s, stamp.start()
+        return None
+
+    def end(self, now: float) -> list[Piece]:
+        """End a stream that has nothing more to deliver."""
+        held, self._held = self._held, b""
+        piece = self.feed(held)
+        if not (self._is_behind or self.is_searching or self.complaint or self._head):
+            self._kept_up_until = now
+        return [piece]
 
     def feed(self, data: bytes) -> Piece:
         """Take the next bytes of a reading, and return the part that is the job's output."""
@@ -85,20 +161,24 @@ class LogReader:
         output, position = b"".join(kept), self._position or 0
         if position > known_end:
             self.newest = self._mark._replace(end=position)
-        return Piece(position - len(output), output, known_end if self._has_gap > had_gap else None)
+            self._has_open_line = not output.endswith(b"\n")
+        start = position - len(output)
+        return Piece(start, output, max(start, known_end) if self._has_gap > had_gap else None)
 
     def _take_line(self, time_ns: int) -> bool:
         """Return whether a line is at or after the mark."""
         if self._position is None:
             if self._mark.time_ns and time_ns > self._mark.time_ns:
-                self._has_gap, self._mark = True, self.newest
+                is_recent = time_ns / _SECOND_NS > self._begun_at  # else that stream had stalled
+                self._has_gap, self._mark = not (self._is_seamless and is_recent), self.newest
             if time_ns < self._mark.time_ns:
                 return False
             if not self._mark.time_ns:
                 self._position, self.first_ns = 0, time_ns
+            elif time_ns == self._mark.time_ns:
+                self._position = self._mark.position
             else:
-                is_mark = time_ns == self._mark.time_ns
-                self._position = self._mark.position if is_mark else self.newest.end
+                self._position = self.after_gap if self._has_gap else self.newest.end
         if time_ns > self._mark.time_ns:
             self._mark = Mark(time_ns, self._position)
         return True

@@ -2,7 +2,7 @@
 
     init container   creates /jobd, and waits until JobD has copied the input and the files
     job              the job's own image and command
-    sidecar          stops the job, and keeps the Pod alive until JobD has fetched the results
+    sidecar          records the log, stops the job, and stays until JobD has fetched the results
 
 The init container also proves that the sidecar's image can be pulled, before the job starts.
 """
@@ -18,6 +18,7 @@ from typing import Any, Final, NamedTuple
 
 import msgspec
 
+from actors import limits
 from actors.backends.job_supervisor.environment import JOB_DEFAULTS
 from actors.backends.job_supervisor.pools.kubernetes import sidecar
 from actors.backends.job_supervisor.pools.kubernetes.pod import (
@@ -28,6 +29,7 @@ from actors.backends.job_supervisor.pools.kubernetes.pod import (
     KEY_ANNOTATION,
     POOL_LABEL,
     SIDECAR,
+    SIGNPOST_ANNOTATION,
     Pod,
 )
 from actors.core.files.layout import CONTAINER_WORK
@@ -50,6 +52,9 @@ _DEFAULTS: Final = {  # a template can change these
     "enableServiceLinks": False,
     "securityContext": {"seccompProfile": {"type": "RuntimeDefault"}},
 }
+# Karpenter evicts Pods in order to pack nodes, even if no controller would replace them.
+_METADATA_DEFAULTS: Final = {"annotations": {"karpenter.sh/do-not-disrupt": "true"}}
+_SHELL: Final = re.compile(r"(\S*/)?(ba|da|a)?sh (-[a-z]*c|.+\.sh)")
 _CONTAINER_DEFAULTS: Final = {"securityContext": {"allowPrivilegeEscalation": False}}
 
 
@@ -81,17 +86,22 @@ def pod_manifest(
     container = launch.container
     assert container is not None, "a Kubernetes pool runs only containers"
     name = holder.name_of(key)
-    template = _merged({"metadata": {}, "spec": _DEFAULTS}, settings.pod_template)
+    template = _merged({"metadata": _METADATA_DEFAULTS, "spec": _DEFAULTS}, settings.pod_template)
     given = {each["name"]: each for each in template["spec"].pop("containers", ())}
     spec = _merged(template["spec"], _pod_spec(name, launch, container))
     job, helper = _confined(spec["securityContext"])
     job = _merged(job, given.get(JOB, {}), _job(name, key, launch, container, entries))
+    signpost = f"[jobd] the output continues in `kubectl logs {name} -c {SIDECAR}`"
+    redirected = _redirected(job, signpost)
     helper = _merged(helper, _helper(settings), given.get(SIDECAR, {}))
     waits = "yes" if entries or launch.input_json is not None else ""
     init = helper | {"name": INIT, "command": _literal(sidecar.command("prepare", waits))}
-    guard = helper | {"name": SIDECAR, "command": _literal(_guard(launch))}
+    guard = helper | {
+        "name": SIDECAR,
+        "command": _literal(_guard(launch, records=bool(redirected))),
+    }
     spec["initContainers"] = [*spec.get("initContainers", ()), init]
-    spec["containers"] = [job, guard]
+    spec["containers"] = [job | redirected, guard]
     own = {
         "name": name,
         "labels": {POOL_LABEL: holder.label, "app.kubernetes.io/managed-by": "jobd"},
@@ -99,6 +109,7 @@ def pod_manifest(
             KEY_ANNOTATION: key,
             EPOCH_ANNOTATION: str(holder.epoch),
             "jobd/name": container.name,
+            **({SIGNPOST_ANNOTATION: signpost} if redirected else {}),
         },
     }
     metadata = _merged(template["metadata"], own)
@@ -200,6 +211,23 @@ def _job(
     return {field: value for field, value in job.items() if value}
 
 
+def _redirected(job: Json, signpost: str) -> Json:
+    """Return the changes with which a job that runs in a shell sends its output to the sidecar.
+
+    Any other command may be arguments for the image's entrypoint, which JobD doesn't know. The
+    output stays where it is if that entrypoint is still running, or has sent the output to a file.
+    """
+    words = [*job.get("command", ()), *job.get("args", ())]
+    if not _SHELL.fullmatch(" ".join(words[:2])):
+        return {}
+    script = (
+        f'[ "$PPID" = 0 ] && [ -p /dev/stdout ] && [ -p /dev/stderr ] && [ -w {sidecar.PIPE} ] && '
+        f"""echo '{signpost}' && exec >{sidecar.PIPE} 2>&1; exec "$0" "$@\""""
+    )
+    field = "command" if "command" in job else "args"
+    return {field: [words[0], "-c", *_literal([script]), *job[field]]}
+
+
 def _mounted(entries: Sequence[FileEntry]) -> list[str]:
     """Return the outermost paths of the files that have absolute targets.
 
@@ -249,11 +277,12 @@ def _helper(settings: KubernetesSettings) -> Json:
     }
 
 
-def _guard(launch: Launch) -> list[str]:
+def _guard(launch: Launch, *, records: bool) -> list[str]:
     has_artifacts = "yes" if launch.work is not None and launch.work.artifacts else ""
     timeout = f"{launch.timeout_ms / 1000:.3f}" if launch.timeout_ms else ""
     stopping = sidecar.stopping(launch, launch.kill_grace_ms / 1000)
-    return sidecar.command("guard", has_artifacts, timeout, *stopping)
+    sizes = (limits.KUBERNETES_LOG_BYTES, limits.KUBERNETES_SHORT_LOG_BYTES) if records else ()
+    return sidecar.command("guard", has_artifacts, timeout, *stopping, *sizes)
 
 
 def _literal(texts: Sequence[str]) -> list[str]:

@@ -17,6 +17,7 @@ GATE: Final = "jobd/release"  # keeps the scheduler away from a new Pod
 POOL_LABEL: Final = "jobd/pool"
 KEY_ANNOTATION: Final = "jobd/attempt"
 EPOCH_ANNOTATION: Final = "jobd/epoch"
+SIGNPOST_ANNOTATION: Final = "jobd/signpost"
 
 
 class Fields(msgspec.Struct, frozen=True, rename="camel"):
@@ -117,6 +118,11 @@ class Pod(Fields, frozen=True):
     def key(self) -> str:
         """The key of its attempt."""
         return self.metadata.annotations.get(KEY_ANNOTATION, "")
+
+    @property
+    def signpost(self) -> str:
+        """The line that its job prints before sending its output to the sidecar, if it can."""
+        return self.metadata.annotations.get(SIGNPOST_ANNOTATION, "")
 
     @property
     def path(self) -> str:

@@ -1,4 +1,4 @@
-"""Run the commands of `sidecar.sh` in a Pod: copy files in and out, and signal the job.
+"""Run the commands of `sidecar.sh` in a Pod: copy files and the log, and signal the job.
 
 The Pod carries the script in a variable, so JobD needs no image of its own, and the job's image
 needs no shell. All connections go from JobD to the API server.
@@ -7,15 +7,17 @@ needs no shell. All connections go from JobD to the API server.
 from __future__ import annotations
 
 import asyncio
+import hashlib
+import re
 import signal
 import tarfile
-from collections.abc import Awaitable, Iterable, Iterator
+from collections.abc import Awaitable, Callable, Iterable, Iterator
 from contextlib import suppress
 from functools import partial
 from importlib.resources import files
 from itertools import chain
 from pathlib import Path
-from typing import BinaryIO, Final
+from typing import BinaryIO, Final, Literal
 
 from msgspec.structs import replace
 
@@ -44,10 +46,15 @@ SCRIPT_VARIABLE: Final = "JOBD_SIDECAR"
 TOP: Final = "/carried"  # where JobD's containers mount the Pod's volume
 ROOT: Final = "root/"  # the folder of that volume that stands for the job's `/`
 INPUT: Final = "jobd/input.json"
+PIPE: Final = "/jobd/.log"  # leads from the job to the sidecar
+_SUMMARY: Final = re.compile(r"log (\d{1,16}) ")
+_FOLLOW_S: Final = 120.0  # twice as long as the script follows a silent log
 _FAILED: Final = 3  # the exit code of a copy that would fail again
 _PIECE_BYTES: Final = 256 * 1024
 _COMMAND_BYTES: Final = 64 * 1024
 _NO_WORK: Final = Work(directory="", chunks="", has_volume=False, first_folder="")
+
+LogMode = Literal["follow", "poll", "rest"]
 
 
 def command(*arguments: object) -> list[str]:
@@ -58,6 +65,39 @@ def command(*arguments: object) -> list[str]:
 def stopping(launch: Launch, grace_s: float) -> tuple[int, str]:
     """Return the arguments that tell the script how to stop a job."""
     return signal.Signals[f"SIG{launch.kill_signal}"].value, f"{grace_s:.3f}"
+
+
+async def read_log(
+    api: Api, pod: Pod, position: int, mode: LogMode, feed: Callable[[bytes], None]
+) -> None:
+    """Pass on the output of the command `log`. Raises PoolError, RejectedError."""
+    last = b""
+
+    async def take(data: bytes) -> None:
+        nonlocal last
+        last = (last + data)[-len(b"ended\n") :]
+        feed(data)
+
+    query = _query(("log", position, mode), has_stdin=False)
+    code, errors = await api.execute(f"{pod.path}/exec", query, (), take, _FOLLOW_S)
+    if code or not last.endswith((b"open\n", b"ended\n")):
+        raise RejectedError(502, errors or "the sidecar's log has arrived incomplete")
+
+
+def log_size(message: str) -> int | None:
+    """Return the size of the whole log, if a sidecar has left it in its termination message."""
+    return int(summary[1]) if (summary := _SUMMARY.match(message)) else None
+
+
+def is_log(message: str, copy: bytearray) -> bool:
+    """Return whether a copy is exactly the log that a sidecar's termination message describes."""
+    return hashlib.sha256(copy).hexdigest() in message
+
+
+def _query(arguments: tuple[object, ...], *, has_stdin: bool) -> list[tuple[str, str]]:
+    query = [("command", word) for word in command(*arguments)]
+    query += [("container", INIT if arguments[0] == "unpack" else SIDECAR)]
+    return [*query, ("stdout", "1"), ("stderr", "1"), ("stdin", str(int(has_stdin)))]
 
 
 def _into(file: BinaryIO) -> Take:
@@ -163,9 +203,7 @@ class Sidecars:
         is_long: bool = False,
     ) -> str:
         """Run a function of the script, and return its stderr. A copy may break midway."""
-        query = [("command", word) for word in command(*arguments)]
-        query += [("container", INIT if arguments[0] == "unpack" else SIDECAR)]
-        query += [("stdout", "1"), ("stderr", "1"), ("stdin", "0" if stdin is None else "1")]
+        query = _query(arguments, has_stdin=stdin is not None)
         silent_s = FILE_SILENT_S if is_long else RESPONSE_S
         has_begun = False
 

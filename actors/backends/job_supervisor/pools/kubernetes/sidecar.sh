@@ -1,13 +1,14 @@
 # The commands of a Pod's init container and sidecar, for BusyBox's sh. The first argument names one.
 # The Pod's containers share a process namespace, and the job sees $ROOT/jobd as /jobd.
 
-TOP=/carried ROOT=/carried/root
+TOP=/carried ROOT=/carried/root LOG=/carried/log
 
 # -- the init container
 
 prepare() { # WAITS
     umask 0
     mkdir -p $ROOT/jobd && : >$ROOT/jobd/output || exit
+    mkdir -p $LOG && mkfifo $TOP/pipe && ln $TOP/pipe $ROOT/jobd/.log
     while [ "$1" ] && [ ! -e $TOP/ready ]; do sleep 0.1; done
 }
 
@@ -64,6 +65,7 @@ signal_tree() { # PID SIGNAL
 
 # The first cause stands, and only it sends the signal. A later call can shorten the grace period.
 stop() { # CAUSE SIGNAL GRACE_S
+    is_undisturbed || return
     job=$(first_process) || return 0
     kill -0 "$job" || return
     { sleep "$3"; kill -KILL "$job"; } </dev/null >/dev/null 2>&1 &
@@ -82,15 +84,111 @@ send() { # SIGNAL
     kill "-$1" "$job"
 }
 
+# -- the log
+
+# The log is kept in parts. A part's name is its position plus ZERO, so that the names sort.
+ZERO=1000000000000000
+
+# Copies stdin to the parts and to stdout. Unlike `head`, `dd` holds nothing back.
+record() { # KEPT_BYTES
+    part=$ZERO size=0
+    while dd bs=16k count=256 | tee -a $LOG/$part; do
+        before=$size size=$(stat -c %s $LOG/$part) || break
+        [ "$size" != "$before" ] || { echo $((part - ZERO + size)) >$TOP/ended; return; }
+        [ "$size" -ge $(($1 / 16)) ] || continue
+        for old in $LOG/*; do
+            [ "${old##*/}" = $part ] || [ $((part + size - ${old##*/})) -le "$1" ] || rm "$old"
+        done
+        part=$((part + size)) size=0
+    done
+    cat # a full disk must not end the job
+}
+
+# Waits until the log of an ended job is recorded. `record` may still be waiting for a writer.
+drain() {
+    for _ in $(seq 100); do
+        [ ! -s $TOP/ended ] || return 0
+        true <>$TOP/pipe
+        sleep 0.1
+    done
+    return 1
+}
+
+send_parts() { # from the position $at, which it advances
+    set -- $(cd $LOG && stat -c '%n %s' *)
+    while [ "$2" ]; do
+        start=$(($1 - ZERO)) end=$(($1 - ZERO + $2))
+        [ $end -le "$at" ] || [ "$2" = 0 ] || {
+            [ "$at" -ge $start ] || at=$start
+            echo "data $at $((end - at))"
+            dd bs=64k iflag=skip_bytes skip=$((at - start)) | head -c $((end - at)) || exit
+            at=$end
+        } <"$LOG/$1"
+        shift 2
+    done
+} 2>/dev/null
+
+# Follows for a minute at most, because a command outlives a connection that breaks.
+log() { # POSITION follow|poll|rest
+    at=$1
+    [ "$2" != rest ] || drain
+    for _ in $(seq 240); do
+        before=$at state=open
+        [ ! -s $TOP/ended ] || state=ended
+        send_parts
+        [ $state = open ] && [ "$2" = follow ] || break
+        [ "$at" = "$before" ] || echo open
+        sleep 0.25
+    done
+    echo $state
+}
+
+# Succeeds if the kubelet's copy will do: it is too short for a rotation, and has no CR LF to lose.
+leave_log() { # SHORT_BYTES
+    drain && read -r size <$TOP/ended || return
+    digest=
+    [ "$size" -gt "$1" ] || digest=$(cat $LOG/* | sha256sum)
+    echo "log $size $digest" >/dev/termination-log || return
+    [ "$digest" ] && [ $((size + 50 * $(cat $LOG/* | wc -l))) -le "$1" ] || return
+    ! cat $LOG/* | grep -q "$(printf '\r')\$"
+}
+
 # -- the sidecar
 
 # Exit code 0 says that there is nothing to fetch, and frees the Pod's resources without JobD.
-guard() { # HAS_ARTIFACTS TIMEOUT_S SIGNAL GRACE_S
-    until job=$(first_process); do sleep 1; done
+guard() { # HAS_ARTIFACTS TIMEOUT_S SIGNAL GRACE_S [KEPT_BYTES SHORT_BYTES]
+    if [ "$5" ]; then
+        exec 2>/dev/null
+        trap "outlast_job $6" TERM
+        { trap '' TERM; record "$5" <$TOP/pipe; } &
+    fi
+    until job=$(first_process); do pause 1; done
     [ -z "$2" ] || { sleep "$2"; stop timeout "$3" "$4"; } &
-    while runs "$job"; do sleep 1; done
-    [ "$1" ] || [ -e $TOP/cause ] || [ "$(output_size)" != 0 ] || exit 0
-    while :; do sleep 3600; done
+    while runs "$job"; do pause 1; done
+    if [ -z "$5" ] || leave_log "$6"; then
+        [ "$1" ] || [ -e $TOP/cause ] || [ "$(output_size)" != 0 ] || exit 0
+    fi
+    while :; do pause 3600; done
+}
+
+pause() { # SECONDS: unlike a plain `sleep`, it lets a trap run
+    sleep "$1" &
+    wait $!
+}
+
+# A job that Kubernetes stops still writes during its grace period, and JobD needs a moment to read.
+outlast_job() { # SHORT_BYTES
+    true >$TOP/disturbed
+    [ -s $TOP/ended ] || {
+        job=$(first_process) && while runs "$job"; do sleep 0.2; done
+        sleep 2
+    }
+    leave_log "$1"
+    exit 143
+}
+
+is_undisturbed() {
+    [ ! -e $TOP/disturbed ] || { echo "the sidecar is being stopped" >&2; false; }
 }
 
 output_size() { # prints -1 for anything but a regular file
@@ -104,6 +202,7 @@ output_size() { # prints -1 for anything but a regular file
 }
 
 result() { # MOST_BYTES: prints the output, and on stderr its size and the cause of a stop
+    is_undisturbed || return
     size=$(output_size)
     printf '%s\n%s\n' "$size" "$(cat $TOP/cause 2>/dev/null)" >&2
     [ "$size" -le 0 ] || [ "$size" -gt "$1" ] || cat $ROOT/jobd/output || exit 3
