@@ -97,6 +97,12 @@ class Packed:
 
         Raises FileChanged, InvalidInput.
         """
+        data = self.read_unverified(digest)
+        self.verify(digest, data)
+        return data
+
+    def read_unverified(self, digest: str) -> bytes:
+        """Like `read`, for a receiver that checks the digest itself. Raises InvalidInput."""
         if digest in self.listing:
             return self.listing[digest]
         if digest not in self._places:
@@ -104,10 +110,12 @@ class Packed:
         source, index = self._places[digest]
         with reading(source), _open(source) as file:
             file.seek(index * limits.FILE_CHUNK_BYTES)
-            data = file.read(limits.FILE_CHUNK_BYTES)
-        if digest_of(data) != digest:
-            raise FileChanged(source)
-        return data
+            return file.read(limits.FILE_CHUNK_BYTES)
+
+    def verify(self, digest: str, data: bytes) -> None:
+        """Raise FileChanged unless the result of `read_unverified` matches its digest."""
+        if digest not in self.listing and digest_of(data) != digest:
+            raise FileChanged(self._places[digest][0])
 
 
 def walk(

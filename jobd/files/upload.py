@@ -6,9 +6,9 @@ from collections.abc import Mapping
 from functools import partial
 from typing import Any, Final, Protocol
 
-from actors.core.files.bundle import bundles
+from actors.core.files.bundle import Chunk, batches, bundle
 from actors.errors import Unavailable
-from actors.folders.packing import FileChanged
+from actors.folders.packing import FileChanged, Packed
 from jobd.files.digest_cache import DigestFile
 from jobd.files.sources import Prepared
 from jobd.files.transfer import Progress, in_any_order
@@ -55,10 +55,10 @@ def _send_missing(
     packed, sent = prepared.packed, 0
     total = packed.summary.size_bytes
     is_data = not any(digest in packed.listing for digest in state["missing"])
-    chunks = ((digest, packed.read(digest)) for digest in state["missing"])
-    add = partial(_add, port, packed.summary.digest)
+    chunks = ((digest, packed.read_unverified(digest)) for digest in state["missing"])
+    add = partial(_add, port, packed)
     try:
-        for size_bytes in in_any_order(add, bundles(chunks)):
+        for size_bytes in in_any_order(add, batches(chunks)):
             sent += size_bytes
             if progress is not None and is_data:
                 progress("sending", min(total, total - state["missing_bytes"] + sent), total)
@@ -68,6 +68,13 @@ def _send_missing(
     return sent
 
 
-def _add(port: UploadPort, digest: str, bundle: bytes) -> int:
-    port.add_chunks(digest, bundle)
-    return len(bundle)
+def _add(port: UploadPort, packed: Packed, chunks: list[Chunk]) -> int:
+    """Send chunks. The node verifies them, so they are hashed here only to explain a failure."""
+    body = bundle(chunks)
+    try:
+        port.add_chunks(packed.summary.digest, body)
+    except Exception:  # each port has its own errors
+        for digest, data in chunks:
+            packed.verify(digest, data)
+        raise
+    return len(body)

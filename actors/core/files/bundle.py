@@ -29,18 +29,23 @@ def bundle(chunks: Iterable[Chunk]) -> bytes:
 
 
 def bundles(chunks: Iterable[Chunk]) -> Iterator[bytes]:
-    """Yield bundles that each fit into a request, on either transport."""
+    """Return bundles that each fit into a request, on either transport."""
+    return map(bundle, batches(chunks))
+
+
+def batches(chunks: Iterable[Chunk]) -> Iterator[list[Chunk]]:
+    """Yield the chunks of each bundle that `bundles` makes."""
     batch: list[Chunk] = []
     size_bytes = 0
     for chunk in chunks:
         more = HEADER_BYTES + len(chunk[1])
         if size_bytes + more > _BUNDLE_BYTES:
-            yield bundle(batch)
+            yield batch
             batch, size_bytes = [], 0
         batch.append(chunk)
         size_bytes += more
     if batch:
-        yield bundle(batch)
+        yield batch
 
 
 def unbundle(data: bytes) -> list[Chunk]:

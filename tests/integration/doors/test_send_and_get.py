@@ -213,6 +213,22 @@ def test_an_upload_resumes_after_ctrl_c(node, tmp_path, monkeypatch):
     assert float(re.search(r"sent (\S+) MiB of changes", ran.err)[1]) <= 10
 
 
+@pytest.mark.parametrize("size_bytes", [0, 100, 200])
+def test_a_file_that_changes_after_it_was_hashed_is_named(node, tmp_path, monkeypatch, size_bytes):
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
+    (file := tmp_path / "data").write_bytes(os.urandom(100))
+    os.utime(file, (0, 0))
+    prepared = prepare(Source("data", file, "data"))
+    (remembered,) = tmp_path.glob("cache/jobd/digests/*")
+    file.write_bytes(os.urandom(size_bytes))
+    os.utime(file, (0, 0))
+    client = Session(Given(node.url, node.token, None, None)).client
+    with closing(client), pytest.raises(InvalidInput, match="data changed while"):
+        upload(HttpTransfers(client), prepared)
+    assert node.call("PUT", f"/filesets/{prepared.packed.summary.digest}")["state"] == "incomplete"
+    assert not remembered.exists()
+
+
 SPEC = {"name": "up", "type": "command", "shell": "tr a-z A-Z < a > b", "artifacts": ["b"]}
 
 
