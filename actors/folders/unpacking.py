@@ -22,7 +22,7 @@ from typing import Final
 
 from actors import limits
 from actors.core.files.links import Links
-from actors.core.files.listing import FileEntry, Read, check_entries, digest_of
+from actors.core.files.listing import FileEntry, Read, check_entries
 from actors.errors import Conflict, Corrupt, InvalidInput, JobdError, ReadOnly
 from actors.folders.packing import Progress, is_folder
 from actors.folders.resuming import Present, status_of, version_of
@@ -60,9 +60,9 @@ def unpack(
 ) -> None:
     """Write entries into a directory, which is created if it is missing.
 
-    `read` is called once for each chunk of each file, in the order of the paths. An existing file
-    or link is replaced only with `overwrite`. Raises InvalidInput, Conflict, Corrupt, and ReadOnly
-    if the disk is full.
+    `read` must verify its chunks. It is called once for each chunk of each file, in the order of
+    the paths. An existing file or link is replaced only with `overwrite`. Raises InvalidInput,
+    Conflict, Corrupt, and ReadOnly if the disk is full.
 
     With `present`, which has looked at all entries, `read` is called only for the missing chunks,
     and a large file that is cut short stays under a partial name for the next call to continue.
@@ -210,8 +210,8 @@ class _Writer:
                 file.truncate(file.seek(min(started * limits.FILE_CHUNK_BYTES, entry.size_bytes)))
             for digest, size_bytes in self._present.missing_pieces(entry):
                 data = self._read(digest)
-                if len(data) != size_bytes or digest_of(data) != digest:
-                    raise Corrupt(f"a chunk of {entry.path!r} doesn't match its digest")
+                if len(data) != size_bytes:
+                    raise Corrupt(f"a chunk of {entry.path!r} doesn't match its size")
                 file.write(data)
                 if self._progress is not None:
                     self._progress(size_bytes)

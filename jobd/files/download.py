@@ -73,10 +73,16 @@ class Download:
         total = sum(size_bytes for _, size_bytes in missing)
         chunks = fetch_chunks(self._read_chunks, missing)
         skipped: list[str] = []
+
+        def read(digest: str) -> bytes:
+            verified, data = next(chunks)
+            assert verified == digest, "chunks are fetched in the order in which they are written"
+            return data
+
         unpack(
             entries,
             present.directory,
-            lambda _digest: next(chunks)[1],
+            read,
             overwrite=True,
             progress=counting(progress, "receiving", total),
             present=present,
@@ -103,7 +109,7 @@ def fetch_listing(read_chunks: ReadChunks, digest: str) -> list[FileEntry]:
 
 
 def fetch_chunks(read_chunks: ReadChunks, pieces: Sequence[Piece]) -> Iterator[Chunk]:
-    """Yield chunks in the order of `pieces`."""
+    """Yield verified chunks in the order of `pieces`."""
     for chunks in overlapped(lambda wanted: _read(read_chunks, wanted), _requests(pieces)):
         yield from chunks
 

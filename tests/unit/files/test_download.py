@@ -10,7 +10,7 @@ import pytest
 
 from actors import limits
 from actors.core.files.bundle import bundle
-from actors.errors import Conflict, Corrupt, ReadOnly
+from actors.errors import Conflict, Corrupt, InvalidInput, ReadOnly
 from actors.folders.packing import pack, walk
 from jobd.cli.jobs.job_files import _write
 from jobd.files.download import Download
@@ -150,6 +150,19 @@ def test_other_chunks_than_those_requested_are_refused(holder, to):
     root = holder.packed.summary.digest
     with pytest.raises(Corrupt):
         Download(lambda _: holder.chunks([root]), root, to)
+
+
+def test_a_chunk_that_is_damaged_on_the_way_replaces_no_file(holder, to):
+    to.mkdir()
+    (to / "log").write_bytes(b"mine")
+
+    def damaging(digests):
+        sound = holder.chunks(digests)
+        return sound if digests[0] in holder.packed.listing else sound[:-1] + b"?"
+
+    with pytest.raises(InvalidInput, match="doesn't match its digest"):
+        Download(damaging, holder.packed.summary.digest, to, ["log"], overwrite=True).write()
+    assert contents(to) == {"log": b"mine"}
 
 
 def fail_links(monkeypatch, number):

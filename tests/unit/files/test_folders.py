@@ -124,7 +124,7 @@ def test_an_existing_file_is_replaced_only_on_request_and_only_by_a_sound_one(fo
     with pytest.raises(Conflict, match="already exists"):
         unpack(packed.entries, mine.parent, packed.read)
     with pytest.raises(Corrupt):
-        unpack(packed.entries, mine.parent, lambda _: b"0123456789", overwrite=True)
+        unpack(packed.entries, mine.parent, lambda _: b"short", overwrite=True)
     assert [each.read_text() for each in mine.parent.iterdir()] == ["mine"]
     unpack(packed.entries, mine.parent, packed.read, overwrite=True)
     assert mine.read_text() == "#!/bin/sh\n"
