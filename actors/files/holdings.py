@@ -17,6 +17,7 @@ from actors import addresses, limits
 from actors.core.cluster.node_names import name_of
 from actors.core.cluster.peers import Peers
 from actors.core.files import holders
+from actors.core.files.bundle import Chunk
 from actors.core.files.listing import Summary
 from actors.core.files.port import ChunkStore, ChunkUsage
 from actors.core.retention.room import Room
@@ -81,6 +82,26 @@ class Holdings:
     async def pin(self, digest: str) -> None:
         """Keep the chunks of a set for a while. Raises Busy, ReadOnly."""
         await self._threads.run(self._store.pin, digest, self._now_ms())
+
+    async def add(self, digest: str, size_bytes: int, chunks: Callable[[], list[Chunk]]) -> None:
+        """Make room for missing chunks, renew their set's pin, and store them.
+
+        If there is room, this takes a single call in a thread. That thread also runs `chunks`.
+        Raises Conflict, TooLarge, ReadOnly, Busy.
+        """
+
+        def store(now_ms: int) -> None:
+            self._store.pin(digest, now_ms)
+            self._store.add(digest, chunks())
+
+        def store_if_room(now_ms: int) -> bool:
+            if has_room := size_bytes <= self._store.usage().room_bytes:
+                store(now_ms)
+            return has_room
+
+        if not await self._threads.run(store_if_room, self._now_ms()):
+            await self.make_room(size_bytes)
+            await self._threads.run(store, self._now_ms())
 
     def is_held(self, digest: str) -> bool:
         """Return whether both the disk and the record say that this node holds a set."""

@@ -135,9 +135,7 @@ class NodeFiles:
 
     async def add(self, digest: str, bundle: bytes) -> None:
         """Store a bundle of missing chunks. Raises InvalidInput, Conflict, ReadOnly."""
-        await self.holdings.make_room(len(bundle))
-        await self.holdings.pin(digest)
-        await self.threads.run(lambda: self.store.add(digest, unbundle(bundle)))
+        await self.holdings.add(digest, len(bundle), partial(unbundle, bundle))
         self.uploaded_bytes += len(bundle)
 
     async def take(
@@ -267,9 +265,7 @@ class NodeFiles:
         async with aclosing(self.others.read(digest, chunks, limits.FILE_SILENT_S)) as batches:
             async for batch in batches:
                 size_bytes = sum(len(data) for _, data in batch)
-                await self.holdings.make_room(size_bytes)
-                await self.holdings.pin(digest)
-                await self.threads.run(self.store.add, digest, batch)
+                await self.holdings.add(digest, size_bytes, batch.copy)
                 transfer.done_bytes = min(transfer.total_bytes, transfer.done_bytes + size_bytes)
 
     async def serve(self, asked: ReadChunks) -> ChunkData:

@@ -368,6 +368,24 @@ async def test_a_holder_whose_directory_was_deleted_copies_its_sets_again(make):
 
 
 @on_loop
+async def test_a_bundle_is_stored_only_once_there_is_room_for_it(make):
+    async with cluster(1) as (node,):
+        old, new = make(1), make(2)
+        await node.upload(old)
+        await node.upload(new, at_most=2)  # the listing
+        limit_disk(node, 4 * MIB)
+        chunk = new.entries[0].chunks[0]
+        body = bundle([(chunk, new.read(chunk))])
+        with pytest.raises(ReadOnly, match="has room for only"):
+            await node.files.add(new.summary.digest, body)
+        pass_time([node], limits.FILE_PIN_S + 1)
+        await node.files.holdings.pin(new.summary.digest)
+        await node.files.add(new.summary.digest, body)
+        assert node.files.store.read(chunk) == new.read(chunk)
+        assert not node.holders(old.summary.digest)
+
+
+@on_loop
 @pytest.mark.limits("FILES_DISK_PERCENT", "FILE_PIN_S")
 async def test_the_least_recently_used_idle_set_makes_room_and_sets_in_use_stay(make):
     async with cluster(1) as (node,):
