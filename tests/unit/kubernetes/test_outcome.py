@@ -150,3 +150,10 @@ def test_a_registry_that_fails_for_the_sidecar_is_named(message, obstacle):
 def test_the_cause_of_an_eviction_arrives_only_with_the_final_phase():
     assert outcome.awaits_cause(pod_of(exited(143), exited(143), phase="Running"))
     assert not outcome.awaits_cause(pod_of(exited(143), exited(143), phase="Failed"))
+
+
+def test_no_final_phase_is_awaited_while_an_injected_container_runs():
+    states = {"job": exited(0), "jobd": exited(137), "mesh": RUNNING}
+    containers = [{"name": name, "state": state} for name, state in states.items()]
+    status = {"phase": "Running", "containerStatuses": containers}
+    assert not outcome.awaits_cause(msgspec.convert({"status": status}, Pod))

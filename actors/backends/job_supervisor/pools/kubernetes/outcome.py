@@ -104,7 +104,8 @@ def is_overdue(pod: Pod, now: float) -> bool:
 
 def awaits_cause(pod: Pod) -> bool:
     """Return whether a kubelet has stopped a Pod, but has yet to report its phase and the cause."""
-    has_stopped = all(pod.container(name).state.terminated for name in (JOB, SIDECAR))
+    containers = pod.status.container_statuses  # a webhook may add a container that never ends
+    has_stopped = bool(containers) and all(each.state.terminated for each in containers)
     return has_stopped and not pod.is_over and pod.metadata.deletion_timestamp is None
 
 
