@@ -26,9 +26,11 @@ DELETED = {"metadata": {"deletionTimestamp": ZERO}}
 
 # The versions, the type of the last event, its time, and whether the job has never run.
 HISTORIES = {
-    "deleted before it was scheduled": ([{}], "DELETED", 1, True),
+    "deleted before it was scheduled": ([DELETED], "DELETED", 1, True),
+    "deleted, but kept by a finalizer": ([DELETED], "MODIFIED", 1, True),
+    "it has only lost its label": ([{}], "DELETED", 1, False),
     "gone while nobody watched": ([{}], "", 1, False),
-    "gated": ([{"spec": {"schedulingGates": [{"name": GATE}]}}], "DELETED", 1, False),
+    "gated": ([{"spec": {"schedulingGates": [{"name": GATE}]}} | DELETED], "DELETED", 1, False),
     "rejected on arrival": ([ARRIVED, REJECTED], "MODIFIED", 1, True),
     "rejected after a silence": ([ARRIVED, REJECTED], "MODIFIED", 60, False),
     "rejected while nobody watched": ([ARRIVED, REJECTED], "", 1, False),

@@ -35,8 +35,9 @@ class Witness:
         job = pod.container(JOB)
         self._has_container |= bool(job.container_id) or job.last_state != State()
         if not pod.spec.node_name:
-            # A gated Pod may stem from a delayed request, and follow a Pod that has run.
-            self._has_proof |= change == "DELETED" and not pod.is_gated
+            # Kubernetes never schedules a deleted Pod. But a gated Pod may stem from a delayed
+            # request, and follow a Pod that has run.
+            self._has_proof |= pod.metadata.deletion_timestamp is not None and not pod.is_gated
         elif pod.status.message.startswith(_REJECTED):
             self._has_proof |= bool(change and previous and _has_just_arrived(previous, now))
         else:
