@@ -35,6 +35,8 @@ async def download(allowed: Allowed, text: str) -> AsyncGenerator[bytes, None]:
     while True:
         try:
             async with _get(allowed, text, offset, silent_s) as response:
+                if offset and response.status == 416:  # the file is complete, or it has shrunk
+                    return
                 position, size_bytes = _extent(response, offset)
                 progress_s = progress_s or time.monotonic()
                 if response.status == 206 or response.headers.get("Accept-Ranges") == "bytes":

@@ -68,6 +68,10 @@ def test_a_broken_download_continues_where_it_stopped(then):
     assert "Range: bytes=3-\r\n" in requests[1]
 
 
+def test_the_digest_decides_if_the_server_has_no_further_bytes():
+    assert fetch(BROKEN, response(416, "no such range"))[0] == b"abc"
+
+
 def test_a_connection_that_falls_silent_is_replaced(monkeypatch):
     monkeypatch.setattr(downloads, "_RECONNECT_S", 0.05)
     assert fetch(SILENT, part(3, "def"))[0] == b"abcdef"
