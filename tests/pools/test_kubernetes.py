@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.integration.node_process import until
 from tests.pools import scenarios
 from tests.pools.engine import started
 from tests.pools.kubernetes_engine import Kubernetes
@@ -23,6 +24,18 @@ class TestJobs(scenarios.Jobs):
 
 class TestFaults(scenarios.Faults):
     pass
+
+
+def test_a_job_whose_pod_is_deleted_before_its_start_runs_once(node):
+    node.engine.kubectl("cordon", "127.0.0.1")
+    try:
+        job = node.run("true")
+        until(lambda: "unschedulable" in node.why(job), 120)
+        node.engine.lose_worker()
+    finally:
+        node.engine.kubectl("uncordon", "127.0.0.1")
+    assert node.ended(job)["state"] == "succeeded"
+    assert [each for each in node.starts() if each[0] == job] == [(job, 2)]
 
 
 class TestLeftovers(scenarios.Leftovers):

@@ -228,6 +228,13 @@ def test_an_attempt_whose_tasks_never_claim_it_has_not_started(holder):
     assert (end.reason, end.obstacle) == ("lost", NOT_STARTED)
 
 
+def test_a_lost_attempt_that_has_received_its_files_may_have_run(holder, tmp_path):
+    (tmp_path / ENTRIES).write_bytes(msgspec.msgpack.encode([FileEntry("jobd/work/c", "file")]))
+    work = Work(directory=str(tmp_path), chunks="", has_volume=True, first_folder="")
+    end = holder.end_of(holder.attach(shell("kill -9 $PPID", work=work)))
+    assert (end.reason, end.obstacle) == ("lost", "")
+
+
 def test_a_waiting_attempt_keeps_the_reason_of_its_kill(holder):
     key = holder.attach(shell("true", pool=InPool(gpus=1), memory_bytes=2**31))
     until(lambda: "no Ray node has 1 CPU, 1 GPU and 2 GiB of memory" in holder.waits.get(key, ""))

@@ -38,6 +38,8 @@ HISTORIES = {
     "rejected before its adoption": ([REJECTED, REJECTED], "MODIFIED", 1, False),
     "preempted during a pull": ([PULLING, bound(MISSING) | DELETED], "MODIFIED", 1, True),
     "evicted during a pull": ([bound(WAITING, reason="Evicted")], "", 1, True),
+    "still being evicted": ([bound(WAITING, "Pending", reason="Evicted")], "", 1, False),
+    "evicted without a status": ([bound(reason="Evicted")], "", 1, False),
     "its container has vanished": ([RUNNING, bound(MISSING)], "MODIFIED", 1, False),
     "it used to run": ([bound(MISSING | {"lastState": MISSING["state"]})], "", 1, False),
     "deleted by force": ([PULLING], "DELETED", 1, False),
