@@ -112,7 +112,9 @@ def rate(report: Report, directory: Path, asked: argparse.Namespace) -> None:
         if why := missing():
             print(f"without Celery: {why}", file=sys.stderr)
         else:
-            celery = stack.enter_context(peers(directory, _WORKERS))["celery, redis always"]
+            (celery,) = stack.enter_context(
+                peers(directory, _WORKERS, ["celery"], ["always"])
+            ).values()
             contenders["Celery"] = bench_jobs.peer_round(
                 celery._replace(name="celery-no-op"), count
             )
