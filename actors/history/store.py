@@ -34,7 +34,6 @@ from actors.core.history.history_port import (
     ListMapJobs,
     ListRuns,
     MapJobPage,
-    QueryResult,
     ReadRange,
     ReduceQuery,
     RunPage,
@@ -43,6 +42,7 @@ from actors.core.history.history_port import (
     Write,
 )
 from actors.core.history.job_tally import Tally
+from actors.core.history.query_result import QueryResult
 from actors.errors import JobdError
 from actors.model.run import RunSummary
 from actors.runtime import After, Context, Effect, Effects, Fail, Reply, ThreadActor, handles

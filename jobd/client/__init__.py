@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from actors.core.history.history_port import QueryResult
+from actors.core.history.query_result import QueryResult
 from actors.core.topic.batch import Record
 from actors.core.topic.json_form import Binary, RecordView
 from actors.lazy_names import export_lazily

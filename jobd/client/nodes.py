@@ -10,7 +10,7 @@ from typing import Any, Final, TypeVar
 import msgspec
 
 from actors import limits
-from actors.core.history.history_port import QueryResult
+from actors.core.history.query_result import QueryResult
 from actors.errors import InvalidInput
 from actors.runtime.messages.actor_row import ActorRow
 from actors.runtime.messages.signals import Inspect, Ping

@@ -11,7 +11,7 @@ from typing import Any
 
 import actors as user_actors
 from actors import errors
-from actors.core.history.history_port import QueryResult
+from actors.core.history.query_result import QueryResult
 from jobd.api.views.node_views import NodeView
 from jobd.client import AsyncClient, Client
 from jobd.repl.actor_tree import Actors

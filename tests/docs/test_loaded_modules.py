@@ -98,6 +98,7 @@ def test_a_blocking_client_runs_a_job_without_loading_decisions_or_actors(data: 
     modules = loaded_by(SUBMIT, JOBD_DATA=data)
     assert modules & (HEAVY | FOR_FILES) == {"zmq"}
     assert below("actors.core", modules) == {"history", "text", "topic"}  # for result types
+    assert below("actors.core.history", modules) == {"query_result"}
     assert below("actors.runtime", modules) == {"codec", "messages", "transport"}
     assert below("jobd.api", modules) == {"base", "views"}
 

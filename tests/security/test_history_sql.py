@@ -15,7 +15,8 @@ from actors.backends.history.file import HistoryFile
 from actors.backends.history.sql import HistorySql
 from actors.backends.history.store import HistoryStore
 from actors.core.history.history import Batch, Happened, Position
-from actors.core.history.history_port import QueryResult, RunQuery
+from actors.core.history.history_port import RunQuery
+from actors.core.history.query_result import QueryResult
 from actors.errors import InvalidInput, JobdError, TooLarge, Unavailable
 from actors.model.event import Event
 

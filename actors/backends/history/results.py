@@ -9,7 +9,7 @@ import duckdb
 import msgspec
 
 from actors.backends.history.file import SETTINGS, lock_down
-from actors.core.history.history_port import QueryResult
+from actors.core.history.query_result import QueryResult
 from actors.errors import InvalidInput, TooLarge
 
 

@@ -33,7 +33,8 @@ import msgspec
 from actors import limits
 from actors.backends.history.file import HistoryFile
 from actors.backends.history.results import load_results, open_empty, rows_as_json
-from actors.core.history.history_port import QueryResult, ReduceQuery, RunQuery
+from actors.core.history.history_port import ReduceQuery, RunQuery
+from actors.core.history.query_result import QueryResult
 from actors.errors import InvalidInput, JobdError, TooLarge, Unavailable
 
 _TABLE_FUNCTIONS: Final = frozenset(

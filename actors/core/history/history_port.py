@@ -11,6 +11,7 @@ import msgspec
 from actors.core.history.history import Batch, EndedJob, EndedTask, Position
 from actors.core.history.job_tally import GroupBy, Tally
 from actors.core.history.list_order import Order
+from actors.core.history.query_result import QueryResult
 from actors.model.event import Event
 from actors.model.run import RunSummary
 
@@ -210,15 +211,6 @@ class ReduceQuery(msgspec.Struct, frozen=True, array_like=True):
 
     sql: str
     rows: bytes
-
-
-class QueryResult(msgspec.Struct, frozen=True):
-    """A query's columns, their types, and its rows. `truncated` is true if rows were left out."""
-
-    columns: list[str]
-    types: list[str]
-    rows: list[list[Any]]
-    truncated: bool
 
 
 class Stored(msgspec.Struct, frozen=True):

@@ -23,12 +23,12 @@ from actors.core.history.history_port import (
     ListMapJobs,
     ListRuns,
     MapJobPage,
-    QueryResult,
     RunPage,
     RunQuery,
 )
 from actors.core.history.job_tally import Tally
 from actors.core.history.past_job import PastJob
+from actors.core.history.query_result import QueryResult
 from actors.errors import ActorDied, AskTimeout, DeadLetter, InvalidInput, JobdError, Unavailable
 from actors.execution.folder_keeper import ForgetFolders
 from actors.execution.run_log import Forget

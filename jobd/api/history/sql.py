@@ -9,7 +9,8 @@ from msgspec import Meta
 
 from actors import limits
 from actors.core.dag.carried import not_carried
-from actors.core.history.history_port import QueryResult, RunQuery
+from actors.core.history.history_port import RunQuery
+from actors.core.history.query_result import QueryResult
 from actors.errors import InvalidInput, MailboxFull
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.query import ReadQuery

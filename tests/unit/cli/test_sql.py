@@ -8,7 +8,8 @@ from typing import Any
 
 import pytest
 
-from actors.core.history.history_port import QueryResult, RunQuery
+from actors.core.history.history_port import RunQuery
+from actors.core.history.query_result import QueryResult
 from tests.unit.cli.conftest import Jobctl
 from tests.unit.http.facade import Facade
 from tests.unit.memory.past import MemoryPast

@@ -9,7 +9,7 @@ import json
 import pytest
 import yaml
 
-from actors.core.history.history_port import QueryResult
+from actors.core.history.query_result import QueryResult
 from actors.core.job import Ending
 from actors.errors import InvalidInput
 from jobd.cli.base.watch import Screen

@@ -20,11 +20,11 @@ from actors.core.history.history_port import (
     ListMapJobs,
     ListRuns,
     MapJobPage,
-    QueryResult,
     RunPage,
     RunQuery,
 )
 from actors.core.history.list_order import Rank
+from actors.core.history.query_result import QueryResult
 from actors.errors import Unavailable
 from actors.model.event import Event, matches
 from actors.model.run import RunSummary

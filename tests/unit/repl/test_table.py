@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 import msgspec
 import pytest
 
-from actors.core.history.history_port import QueryResult
+from actors.core.history.query_result import QueryResult
 from actors.errors import JobdError
 from jobd.api.views.node_views import ActorView
 from jobd.repl.console import _explained
