@@ -10,9 +10,8 @@ import shutil
 import sqlite3
 import struct
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from contextlib import suppress
-from itertools import chain, islice
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -31,7 +30,6 @@ VERSION: Final = 1
 _SEGMENT_BYTES: Final = 16 * 1024 * 1024
 _SEGMENT_MS: Final = 86_400_000  # a segment is kept until its newest log is too old
 _ENTRY: Final = struct.Struct("<III")  # body length, crc32c of header and body, header length
-_INDEXED_AT_ONCE: Final = 64  # a commit for each short log would cost more than packing it
 _MAX_HEADER: Final = 4096
 _HEADER_FILE: Final = "header"  # of a large log
 _SCHEMA: Final = """
@@ -55,11 +53,6 @@ class Archived(NamedTuple):
     segment: int | None = None
     offset: int = 0  # of its entry in the segment
     bytes: int = 0  # of the entry, or of the files
-
-    @property
-    def job(self) -> str:
-        """The ID of the attempt's job."""
-        return self.attempt.split("/")[1]
 
 
 class Part(NamedTuple):
@@ -97,27 +90,23 @@ class Archive:
             directory.mkdir(mode=0o700, parents=True, exist_ok=True)
         self._index_path = root / "index.sqlite"
         self._index = self._open_index()
-        self._unindexed: dict[str, Archived] = {}  # by attempt; all are in the current segment
         segments = self._segments()
-        if segments:  # after a crash, the index lacks the newest packed logs
+        if segments:  # what was packed just before a crash may not be in the index
             number, path = segments[-1]
-            packed = _entries(number, path.read_bytes())
-            self._enter(log for log in packed if self.find(log.attempt) is None)
+            for log in _entries(number, path.read_bytes()):
+                if self.find(log.attempt) is None:
+                    self._enter(log)
         self._segment = segments[-1][0] + 1 if segments else 0  # never behind a torn tail
         self._fd, self._size = self._open_segment(self._segment), 0
         self._begun_ms = 0  # when the first log of the current segment ended
 
     def close(self) -> None:
         """Release the files."""
-        with suppress(sqlite3.Error):  # the next start reads the segment
-            self._index_packed()
         os.close(self._fd)
         self._index.close()
 
     def find(self, attempt: str) -> Archived | None:
         """Return where an attempt's log is."""
-        if log := self._unindexed.get(attempt):
-            return log
         row = self._index.execute(
             "SELECT attempt, ended_ms, first_seq, next_seq, segment, offset, bytes FROM log"
             " WHERE attempt = ?",
@@ -159,10 +148,7 @@ class Archive:
         header = _header(log)
         is_old = self._size > 0 and log.ended_ms - self._begun_ms >= _SEGMENT_MS
         if is_old or self._size >= _SEGMENT_BYTES:
-            self._index_packed()
             self._next_segment()
-        elif len(self._unindexed) >= _INDEXED_AT_ONCE:
-            self._index_packed()
         if not self._size:
             self._begun_ms = log.ended_ms
         start = self._size
@@ -173,8 +159,7 @@ class Archive:
             os.ftruncate(self._fd, start)
             self._size = start
             raise OSError("only part of a log could be written")
-        packed = log._replace(segment=self._segment, offset=start, bytes=len(entry))
-        self._unindexed[log.attempt] = packed
+        self._enter(log._replace(segment=self._segment, offset=start, bytes=len(entry)))
 
     def move(self, log: Archived, chunks: list[tuple[int, Path]]) -> None:
         """Take over a large log's chunk files; a part may have come before a crash."""
@@ -185,15 +170,13 @@ class Archive:
         taken = chunks_of(directory)
         log = log._replace(first_seq=taken[0][0], bytes=_size(taken))
         (directory / _HEADER_FILE).write_bytes(_header(log))  # last: it says that all is here
-        self._enter([log])
+        self._enter(log)
 
     def delete(self, job_id: str) -> None:
         """Remove a job's logs: files go, packed bytes are overwritten."""
         rows = self._index.execute(
             "SELECT attempt, segment, offset, bytes FROM log WHERE job = ?", (job_id,)
         ).fetchall()
-        newest = (log for log in self._unindexed.values() if log.job == job_id)
-        rows += [(log.attempt, log.segment, log.offset, log.bytes) for log in newest]
         for attempt, segment, offset, size in rows:
             if segment is None:
                 shutil.rmtree(self._large / directory_name(attempt), ignore_errors=True)
@@ -203,7 +186,6 @@ class Archive:
                 body, _, header = _ENTRY.unpack(file.read(_ENTRY.size))
                 file.seek(offset)  # the lengths stay, so that what follows is found
                 file.write(_ENTRY.pack(body, 0, header) + bytes(size - _ENTRY.size))
-            self._unindexed.pop(attempt, None)
         self._index.execute("DELETE FROM log WHERE job = ?", (job_id,))
 
     def prune(self, before_ms: int, keep_bytes: int) -> int:
@@ -235,8 +217,6 @@ class Archive:
             (ended,) = self._index.execute(
                 "SELECT max(ended_ms) FROM log WHERE segment = ?", (number,)
             ).fetchone()
-            if number == self._segment and self._unindexed:  # a full disk couldn't index them
-                ended = max(ended or 0, *(log.ended_ms for log in self._unindexed.values()))
             if number != self._segment or ended is not None:
                 units.append((ended or 0, path.stat().st_size, number))
         units += self._index.execute(
@@ -245,17 +225,15 @@ class Archive:
         return sorted(units, key=lambda unit: unit[0])
 
     def _drop(self, key: int | str) -> int:
-        gone = 0
         if isinstance(key, str):
             shutil.rmtree(self._large / directory_name(key), ignore_errors=True)
             condition = "attempt = ?"
         else:
             if key == self._segment:
                 self._next_segment()
-                gone, self._unindexed = len(self._unindexed), {}
             self._segment_path(key).unlink(missing_ok=True)
             condition = "segment = ?"
-        return gone + self._index.execute(f"DELETE FROM log WHERE {condition}", (key,)).rowcount  # noqa: S608
+        return self._index.execute(f"DELETE FROM log WHERE {condition}", (key,)).rowcount  # noqa: S608
 
     # -- segments and index
 
@@ -274,15 +252,12 @@ class Archive:
         os.close(self._fd)
         self._segment, self._fd, self._size = self._segment + 1, fd, 0
 
-    def _index_packed(self) -> None:
-        self._enter(self._unindexed.values())
-        self._unindexed.clear()
-
-    def _enter(self, logs: Iterable[Archived]) -> None:
-        rows = ((log.attempt, log.job, *log[1:]) for log in logs)
-        while batch := list(islice(rows, _INDEXED_AT_ONCE)):
-            marks = ",".join(["(?,?,?,?,?,?,?,?)"] * len(batch))
-            self._index.execute(f"REPLACE INTO log VALUES {marks}", list(chain(*batch)))  # noqa: S608
+    def _enter(self, log: Archived) -> None:
+        _, job, *_ = log.attempt.split("/")
+        self._index.execute(
+            "INSERT OR REPLACE INTO log VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
+            (log.attempt, job, *log[1:]),
+        )
 
     def _open_index(self) -> sqlite3.Connection:
         """Open the index; one that is missing or damaged is built from what it tells of."""
@@ -294,7 +269,8 @@ class Archive:
             for suffix in ("", "-wal", "-shm"):
                 Path(f"{self._index_path}{suffix}").unlink(missing_ok=True)
         self._index = self._connect()
-        self._enter(self._scan())
+        for log in self._scan():
+            self._enter(log)
         return self._index
 
     def _connect(self) -> sqlite3.Connection:

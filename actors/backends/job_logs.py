@@ -14,8 +14,6 @@ Invariants
 2. Archiving can be repeated safely. A log is indexed only once its bytes are in the archive, and
    only the job supervisor removes it from the spool, on `Ack`.
 3. Deleting a log erases its bytes: files are removed and packed entries are overwritten.
-4. Packed logs are indexed in batches. The index lacks only logs of the newest segment, which every
-   start reads.
 
 Every call blocks, and only one thread may use this module.
 """

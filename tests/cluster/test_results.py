@@ -46,11 +46,8 @@ def printed(node, *arguments):
 
 
 def logs_of(node, job_id):
-    root, name = node.data / "joblogs", f'"attempt/{job_id}/'.encode()
-    packed = sum(path.read_bytes().count(name) for path in root.glob("packed/*.seg"))
-    query = "SELECT count(*) FROM log WHERE job = ? AND segment IS NULL"
-    with closing(sqlite3.connect(root / "index.sqlite")) as index:
-        return packed + index.execute(query, (job_id,)).fetchone()[0]
+    with closing(sqlite3.connect(node.data / "joblogs" / "index.sqlite")) as index:
+        return index.execute("SELECT count(*) FROM log WHERE job = ?", (job_id,)).fetchone()[0]
 
 
 def outputs_of(node, job_id):

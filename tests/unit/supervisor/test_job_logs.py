@@ -284,29 +284,3 @@ def test_a_trickle_of_logs_expires_although_it_fills_no_segment(tmp_path: Path) 
     assert gone == 22
     assert text_of(logs, "j22") == b"text\n"
     logs.close()
-
-
-@pytest.mark.parametrize("apart_ms", [0, 10_000_000], ids=["one segment", "several"])
-def test_short_logs_share_commits_and_survive_a_kill(tmp_path: Path, apart_ms: int) -> None:
-    logs, statements = JobLogs(tmp_path), []
-    logs.archived._index.set_trace_callback(statements.append)
-    for i in range(70):
-        archived(tmp_path, logs, f"j{i}", b"%d\n" % i, ended_ms=i * apart_ms)
-    assert 1 <= sum("REPLACE" in each for each in statements) < 10
-    shutil.copytree(tmp_path / "joblogs", tmp_path / "killed" / "joblogs")
-    logs.close()
-    for _ in range(2):
-        logs = JobLogs(tmp_path / "killed")
-        assert [int(text_of(logs, f"j{i}")) for i in range(70)] == list(range(70))
-        logs.close()
-
-
-def test_a_segment_is_as_young_as_its_newest_log_that_is_not_indexed(tmp_path: Path) -> None:
-    logs = JobLogs(tmp_path)
-    for i in range(65):
-        archived(tmp_path, logs, f"j{i}", b"text\n", ended_ms=i)
-    assert logs.prune(64, keep_s=0, keep_bytes=10**12) == 0
-    assert logs.prune(65, keep_s=0, keep_bytes=10**12) == 65
-    with pytest.raises(NotFound):
-        logs.read(key("j64"))
-    logs.close()
