@@ -289,17 +289,18 @@ def place(
     """Place at most `limit` candidates, best first.
 
     Each placement takes its capacity from its best node before the next candidate is considered.
-    Placing stops when no slot is free anywhere. A shape of request that fits no node is added to
-    `hopeless`, and is not tried again.
+    Placing stops when no slot is free anywhere. The shape of a request that finds no room is added
+    to `hopeless`, and is not tried again.
     """
     hopeless = set() if hopeless is None else hopeless
     free = {room.node: room for room in nodes}
     open_slots = sum(room.open_slots for room in free.values() if not room.capacity.cordoned)
     placed: list[Placed] = []
     for candidate in pending:
-        if len(placed) >= limit or open_slots <= 0:
-            break
         shape = shape_of(candidate.spec)
+        if len(placed) >= limit or open_slots <= 0:
+            hopeless.add(shape)
+            break
         if shape in hopeless:
             continue
         fitting = [room for room in free.values() if fits(candidate.spec, room)]

@@ -44,6 +44,7 @@ from actors.core.placement import (
 from actors.core.scheduling.pending import Pending
 from actors.core.scheduling.room import ClaimTurns, Room, Taken, cordoned, room_beside
 from actors.core.scheduling.slot_table import SlotTable
+from actors.core.scheduling.vacancies import Vacancies
 from actors.core.scheduling.waiting import WaitingWork, record_of, spec_of, work_of
 from actors.core.storage.disk_users import Disks
 from actors.core.store.extension import ViewAfter
@@ -61,7 +62,7 @@ from actors.model.gpu import Card, GpuGrant
 from actors.model.job import Attempt, Job, Task
 from actors.model.keys import Key
 from actors.model.spec import JobSpec
-from actors.runtime import After, Context, Effect, Effects, PassOn, Reply, Tell, handles
+from actors.runtime import After, Answered, Context, Effect, Effects, PassOn, Reply, Tell, handles
 from actors.store.replica_messages import ExtendTxn, SubmitTxn
 from actors.store.store_actor import StoreActor
 
@@ -119,6 +120,7 @@ class Scheduler(StoreActor):
         self._node = node = total.node
         self._room = Room(state, peers)
         self._turns = ClaimTurns(node)
+        self._vacancies = Vacancies()
         self._total = total
         self._cards = cards
         self._free_port = free_port
@@ -130,7 +132,7 @@ class Scheduler(StoreActor):
         self._epochs: dict[str, int] = {}  # by pool
         self._held = SlotTable(slots, total.slots_total, offers, add_slot)
         self._waiting = self._no_work()
-        self._has_new_room = False  # an attempt has freed its room early since the last decision
+        self._has_new_room = False  # an attempt has freed its room since the last decision
 
     # -- status
 
@@ -223,9 +225,10 @@ class Scheduler(StoreActor):
             if entry is not None:
                 yield from self._hold(key, entry.revision, entry.noun)
             elif key in self._held:
+                self._vacancies.opened(self._node, change.revision)
                 yield Tell(addresses.slot(self._held.slot_of(key)), Look())
-            else:
-                self._room.free(key)
+            elif node := self._room.free(key):
+                self._vacancies.opened(node, change.revision)
         elif keys.is_under(key, keys.TASKS):
             self._waiting.update(
                 key
@@ -281,11 +284,16 @@ class Scheduler(StoreActor):
     @handles(SlotFree)
     def slot_free(self, message: SlotFree, context: Context) -> Effects:
         """Free a slot whose attempt has been cleaned up."""
-        if message.attempt not in self._held:
-            return None  # meant for an earlier instance of this actor
-        was_counted_free = message.attempt in self._held.ending
-        self._held.free(message.attempt)
-        return None if was_counted_free else self.decide()
+        if message.attempt in self._held:  # else it was meant for an earlier instance of this actor
+            self._has_new_room |= message.attempt not in self._held.ending
+            self._held.free(message.attempt)
+        return self._use_new_room(SlotFree)
+
+    def _use_new_room(self, kind: type) -> Iterator[Effect]:
+        """Decide once for consecutive messages of a kind that frees room."""
+        if self._has_new_room and not self.next_is(kind):
+            self._has_new_room = False
+            yield from self.decide()
 
     def _look_at_slots(self, job_id: str) -> Iterator[Effect]:
         """Ask a job's slots to compare again. `changed` notifies a slot whose attempt is gone."""
@@ -377,6 +385,8 @@ class Scheduler(StoreActor):
 
     def decide(self) -> Iterator[Effect]:
         """Claim the next work of this node for each free slot."""
+        if self.next_is(Answered):
+            return  # a commit answers many claims at once, and the last response decides for all
         if (bound_ms := self._waiting.unbind()) is not None:
             yield After(bound_ms / 1000, _Turn(), key="bound")
         backlog = self._waiting.backlog
@@ -398,6 +408,8 @@ class Scheduler(StoreActor):
             hopeless = set[Shape]()
             candidates = self._waiting.candidates(nodes, looked, full, hopeless)
             placed = place(candidates, nodes, limit, hopeless)
+            if others:
+                placed = self._vacancies.in_order(placed, self._spec, hopeless)
             for entry in full:
                 self._waiting.set_aside(entry)
             mine, next_ms = self._turns.of(self._within_permits(placed), now_ms)
@@ -519,9 +531,7 @@ class Scheduler(StoreActor):
         may_claim = has_no_peers and self._may_claim and self._cursor == self.view.revision
         claimed = self._claim_new(message.txn) if may_claim else None
         yield claimed or PassOn(addresses.REPLICA, SubmitTxn(message.txn, grows=message.grows))
-        if self._has_new_room and not self.next_is(ExtendTxn):
-            self._has_new_room = False
-            yield from self.decide()
+        yield from self._use_new_room(ExtendTxn)
 
     def _claim_new(self, txn: Txn) -> Effect | None:
         """Reserve a slot for the job that a transaction makes, and submit both as one (C7)."""

@@ -86,11 +86,12 @@ class Room:
         self._node_of[attempt] = node
         self._held.setdefault(node, {})[attempt] = taken
 
-    def free(self, attempt: str) -> None:
-        """An attempt has gone, if it was there."""
+    def free(self, attempt: str) -> str | None:
+        """Forget an attempt that has gone. Return its node, or None if it was not there."""
         node = self._node_of.pop(attempt, None)
         if node is not None:
             del self._held[node][attempt]
+        return node
 
     def others(self) -> list[NodeRoom]:
         """Return the other nodes that are alive and have a session, with what they have free."""

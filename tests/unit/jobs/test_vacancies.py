@@ -1,0 +1,48 @@
+"""With a backlog, a scheduler leaves alone the jobs that another node is already claiming."""
+
+from __future__ import annotations
+
+import pytest
+from msgspec.structs import replace
+
+from actors.core.placement import Candidate, NodeRoom, Shape, place
+from actors.core.scheduling.vacancies import Vacancies
+from actors.model.spec import JobSpec, Placement
+from tests.unit.jobs.test_room import capacity
+
+PLAIN = JobSpec(name="job", type="command", argv=("true",))
+
+
+def nodes_of(specs: list[JobSpec], ends: str) -> tuple[str, str]:
+    """Return each job's node by the ranking alone, and after attempts have ended in this order."""
+    vacancies, filled = Vacancies(), set[Shape]()
+    for revision, node in enumerate(ends, 1):
+        vacancies.opened(node, revision)
+    candidates = [Candidate(str(number), 0, spec) for number, spec in enumerate(specs)]
+    placed = place(candidates, [NodeRoom(capacity(node)) for node in "ab"], 4, filled)
+    ordered = vacancies.in_order(placed, lambda job_id: specs[int(job_id)], filled)
+    assert [each.job_id for each in ordered] == [each.job_id for each in placed]
+    return "".join(each.nodes[0] for each in placed), "".join(each.nodes[0] for each in ordered)
+
+
+@pytest.mark.parametrize(
+    ("ends", "nodes"), [("bbaa", "bbaa"), ("abba", "abba"), ("bbbaabb", "aabb"), ("aa", "bbaa")]
+)
+def test_the_first_job_takes_the_slot_that_became_free_first(ends: str, nodes: str) -> None:
+    assert nodes_of([PLAIN] * 5, ends)[1] == nodes
+
+
+@pytest.mark.parametrize("ends", ["aabb", "bbaa"])
+def test_jobs_that_leave_slots_free_keep_their_ranking(ends: str) -> None:
+    ranked, ordered = nodes_of([PLAIN] * 3, ends)
+    assert ordered == ranked
+
+
+def test_jobs_that_ask_to_be_spread_keep_their_ranking() -> None:
+    ranked, ordered = nodes_of([replace(PLAIN, placement=Placement(spread=True))] * 5, "aabb")
+    assert ordered == ranked
+
+
+def test_a_job_never_trades_places_with_a_job_of_another_shape() -> None:
+    pinned = replace(PLAIN, placement=Placement(node="b"))
+    assert nodes_of([pinned, *[PLAIN] * 4], "aabb")[1] == "baab"
