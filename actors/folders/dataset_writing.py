@@ -13,7 +13,13 @@ from pathlib import Path
 from actors.core.files.listing import FileEntry, Read
 from actors.core.files.packs import Member, is_packed, read_packs
 from actors.errors import Corrupt
-from actors.folders.unpacking import CREATE_FLAGS, check_windows_names, unpack, write_error
+from actors.folders.unpacking import (
+    CREATE_FLAGS,
+    check_windows_names,
+    make_link,
+    unpack,
+    write_error,
+)
 
 
 def write_dataset(entries: Sequence[FileEntry], directory: Path, read: Read) -> None:
@@ -45,7 +51,7 @@ class _PackWriter:
         if member.kind == "directory":
             Path(place).mkdir()
         elif member.kind == "link":
-            Path(place).symlink_to(member.target)
+            make_link(Path(place), member.target)
         else:
             descriptor = os.open(place, CREATE_FLAGS, 0o777 if member.is_executable else 0o666)
             try:

@@ -91,6 +91,16 @@ def unpack(
         raise write_error(place, error) from error
 
 
+def make_link(place: Path, target: str, *, to_folder: bool = False) -> None:
+    """Create a symbolic link. Raises an OSError that `write_error` can explain."""
+    try:
+        place.symlink_to(target, to_folder)
+    except OSError as error:
+        if error.errno in _NO_LINKS:
+            raise _LinksUnsupportedError(error.errno, error.strerror) from error
+        raise
+
+
 def _folder_links(entries: Sequence[FileEntry]) -> set[str]:
     """Return the links that lead to folders. Windows has a separate kind of link for them."""
     if not (links := [entry.path for entry in entries if entry.kind == "link"]):
@@ -125,6 +135,9 @@ def write_error(place: Path, error: OSError) -> JobdError:
     message = f"can't write {place}: {error.strerror or error}"
     if error.errno in (errno.ENOSPC, errno.EDQUOT):
         return ReadOnly(message, remedy="Free some disk space, then try again.")
+    if isinstance(error, _LinksUnsupportedError):
+        remedy = "Use a file system that has symbolic links, and Developer Mode on Windows."
+        return InvalidInput(message, remedy=remedy)
     return InvalidInput(message)
 
 
@@ -171,7 +184,7 @@ class _Writer:
             partial = self._present.partial_of(entry.path)
         try:
             if entry.kind == "link":
-                self._link(partial, entry)
+                make_link(partial, entry.target, to_folder=entry.path in self._folder_links)
             else:
                 self._fill(partial, entry)
             self._check_unchanged(entry.path)
@@ -190,14 +203,6 @@ class _Writer:
                 f"{self._top / path} changed during the download, so it was not replaced",
                 remedy="Try again when nothing is writing to it, or use another folder.",
             )
-
-    def _link(self, partial: Path, entry: FileEntry) -> None:
-        try:
-            partial.symlink_to(entry.target, entry.path in self._folder_links)
-        except OSError as error:
-            if error.errno in _NO_LINKS:
-                raise _LinksUnsupportedError(error.errno, error.strerror) from error
-            raise
 
     def _fill(self, partial: Path, entry: FileEntry) -> None:
         started = self._present.started.get(entry.path)

@@ -1,5 +1,6 @@
 """The format of pushed datasets."""
 
+import errno
 import random
 
 import pytest
@@ -9,6 +10,7 @@ from actors.core.files.listing import FileEntry, digest_of
 from actors.core.files.packs import MARKER, Member, cut, index_of, paths_of, totals
 from actors.errors import InvalidInput
 from actors.folders.dataset_writing import write_dataset
+from tests.unit.files.test_download import fail_links
 
 FOLDER = Member("a", kind="directory")
 LINK = Member("a", kind="link", target=".")
@@ -67,3 +69,11 @@ def test_a_malformed_index_is_neither_accepted_nor_unpacked(indexes, tmp_path):
 
 def test_a_folder_continues_in_the_next_pack():
     assert totals(*set_of(index_of([FOLDER]), index_of([Member("a/b"), Member("a.txt")]))) == (2, 0)
+
+
+def test_a_link_that_cannot_be_created_is_reported_with_a_remedy(tmp_path, monkeypatch):
+    fail_links(monkeypatch, errno.EPERM)
+    entries, read = set_of(index_of([LINK]))
+    with pytest.raises(InvalidInput) as raised:
+        write_dataset(entries, tmp_path, read)
+    assert "Developer Mode" in str(raised.value.remedy)
