@@ -9,7 +9,7 @@ from pathlib import Path
 from actors.errors import Conflict
 from actors.folders.dataset_writing import write_dataset
 from actors.folders.unpacking import write_error
-from jobd.files.download import ReadChunks, fetch_chunks, fetch_listing
+from jobd.files.download import ReadChunks, fetch_chunks, fetch_listing, next_chunk
 from jobd.files.transfer import Progress, counting
 
 
@@ -23,8 +23,8 @@ def download_dataset(
     chunks = fetch_chunks(read_chunks, [piece for entry in entries for piece in entry.pieces()])
     count = counting(progress, "receiving", sum(entry.size_bytes for entry in entries))
 
-    def read(_: str) -> bytes:
-        data = next(chunks)[1]
+    def read(wanted: str) -> bytes:
+        data = next_chunk(chunks, wanted)
         count(len(data))
         return data
 

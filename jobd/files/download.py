@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -73,16 +74,10 @@ class Download:
         total = sum(size_bytes for _, size_bytes in missing)
         chunks = fetch_chunks(self._read_chunks, missing)
         skipped: list[str] = []
-
-        def read(digest: str) -> bytes:
-            verified, data = next(chunks)
-            assert verified == digest, "chunks are fetched in the order in which they are written"
-            return data
-
         unpack(
             entries,
             present.directory,
-            read,
+            partial(next_chunk, chunks),
             overwrite=True,
             progress=counting(progress, "receiving", total),
             present=present,
@@ -106,6 +101,13 @@ def fetch_listing(read_chunks: ReadChunks, digest: str) -> list[FileEntry]:
     chunks = dict(_read(read_chunks, [digest]))
     chunks.update(fetch_chunks(read_chunks, read_root(digest, chunks[digest]).pages))
     return read_listing(digest, chunks.__getitem__)
+
+
+def next_chunk(chunks: Iterator[Chunk], digest: str) -> bytes:
+    """Return the next result of `fetch_chunks`, which must be the chunk with this digest."""
+    verified, data = next(chunks)
+    assert verified == digest, "chunks are fetched in the order in which they are written"
+    return data
 
 
 def fetch_chunks(read_chunks: ReadChunks, pieces: Sequence[Piece]) -> Iterator[Chunk]:
