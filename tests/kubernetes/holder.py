@@ -11,15 +11,16 @@ from actors.backends.job_supervisor.pools.port import Handover
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
 from actors.core.supervisor.pools.settings import PoolSettings
 from actors.core.supervisor.supervisor_protocol import Configure, Container, InPool, Launch
+from actors.model.codec import SCHEMA
 from tests.integration.node_process import until
 from tests.pools.kubernetes_engine import IMAGE
 
 _numbers = itertools.count()
 
 
-def launch_of(line, *, container=None, gpus=0, is_adopted=False, **fields):
+def launch_of(line, *, container=None, gpus=0, is_adopted=False, level=SCHEMA, **fields):
     keys = {"image": IMAGE, "entrypoint": ("/bin/sh", "-c"), "command": (line,)} | (container or {})
-    in_pool = InPool(gpus=gpus, is_adopted=is_adopted)
+    in_pool = InPool(gpus=gpus, is_adopted=is_adopted, level=level)
     return Launch(argv=(), container=Container(**keys), pool=in_pool, **fields)
 
 

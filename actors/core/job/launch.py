@@ -19,6 +19,7 @@ from actors.core.python.durable import RECORDED_CALLS, SUSPENSIONS
 from actors.core.spec.job_types import JOB_TYPES, JobType
 from actors.core.spec.job_types.job_type import LaunchContext
 from actors.core.spec.output import read_output
+from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import (
     NOT_STARTED,
@@ -164,6 +165,7 @@ def in_pool(launched: Launch, view: View, attempt: str, now_ms: int, *, adopts: 
         start_within_ms=max(work.record.eligible_ms + timeout_ms - now_ms, 1) if timeout_ms else 0,
         is_adopted=adopts,
         has_other_secrets=adopts and has_newer_secret(view, attempt),
+        level=level_of(view),
     )
     return replace(launched, pool=pool)
 

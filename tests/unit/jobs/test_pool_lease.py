@@ -12,6 +12,7 @@ from actors.core.store.txn import Txn
 from actors.core.supervisor.supervisor_protocol import Launch
 from actors.model import keys
 from actors.model.codec import encode
+from actors.model.level import Level
 from actors.model.node import NodeProfile, NodeRecord
 from actors.model.resources import Resources
 from actors.model.secret import Secret
@@ -211,6 +212,15 @@ def test_a_cancel_during_a_takeover_adopts_the_attempt_before_killing_it():
     assert cluster.action(attempt, None) == job.SendStart(adopts=True)
     assert cluster.action(attempt, job.HeldAttempt("left")) == job.SendStart(adopts=True)
     assert cluster.action(attempt, RUNNING) == job.SendKill("why")
+
+
+def test_a_launch_tells_the_pool_the_cluster_schema_version():
+    cluster = Cluster()
+    attempt = cluster.run()
+    for level in (5, 6):
+        cluster.commit(Txn((), ((keys.LEVEL, encode(Level(level))),)))
+        launch = in_pool(Launch(argv=("true",)), cluster.state, attempt, cluster.now, adopts=False)
+        assert launch.pool.level == level
 
 
 def test_an_adopted_attempt_is_followed_without_its_log_if_its_secret_has_changed():

@@ -55,6 +55,7 @@ _DEFAULTS: Final = {  # a template can change these
 # Karpenter evicts Pods in order to pack nodes, even if no controller would replace them.
 _METADATA_DEFAULTS: Final = {"annotations": {"karpenter.sh/do-not-disrupt": "true"}}
 _SHELL: Final = re.compile(r"(\S*/)?(ba|da|a)?sh (-[a-z]*c|.+\.sh)")
+_REDIRECT_LEVEL: Final = 6  # an older standby reads only the kubelet's log
 _CONTAINER_DEFAULTS: Final = {"securityContext": {"allowPrivilegeEscalation": False}}
 
 
@@ -92,7 +93,8 @@ def pod_manifest(
     job, helper = _confined(spec["securityContext"])
     job = _merged(job, given.get(JOB, {}), _job(name, key, launch, container, entries))
     signpost = f"[jobd] the output continues in `kubectl logs {name} -c {SIDECAR}`"
-    redirected = _redirected(job, signpost)
+    may_redirect = launch.pool is not None and launch.pool.level >= _REDIRECT_LEVEL
+    redirected = _redirected(job, signpost) if may_redirect else {}
     helper = _merged(helper, _helper(settings), given.get(SIDECAR, {}))
     waits = "yes" if entries or launch.input_json is not None else ""
     init = helper | {"name": INIT, "command": _literal(sidecar.command("prepare", waits))}
