@@ -2,7 +2,9 @@
 
 import base64
 import json
+import os
 import re
+import subprocess
 
 import pytest
 import yaml
@@ -14,7 +16,7 @@ from actors.backends.job_supervisor.pools.kubernetes.manifest import (
     secret_manifest,
 )
 from actors.backends.job_supervisor.pools.kubernetes.pod import Metadata, Pod
-from actors.backends.job_supervisor.pools.kubernetes.sidecar import Matches
+from actors.backends.job_supervisor.pools.kubernetes.sidecar import REDIRECT, Matches
 from actors.core.files.listing import FileEntry
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
 from actors.core.supervisor.supervisor_protocol import SecretValues
@@ -71,7 +73,10 @@ def test_the_entrypoint_and_the_command_replace_those_of_the_image(entrypoint, c
     [
         (("/bin/sh", "-c"), ("true",), "command"),
         (None, ("bash", "-euc", "true"), "args"),
+        (None, ("bash", "-o", "pipefail", "-cx", "true"), "args"),
         (None, ("sh", "run.sh"), "args"),
+        (None, ("sh", "-e", "run.sh"), "args"),
+        (None, ("bash", "completion"), None),
         (None, ("python", "-c", "pass"), None),
         (None, ("ssh", "-c", "aes"), None),
         (("tini",), ("sh", "-c", "true"), None),
@@ -80,7 +85,26 @@ def test_the_entrypoint_and_the_command_replace_those_of_the_image(entrypoint, c
 def test_only_a_shell_sends_its_output_to_the_sidecar(entrypoint, command, wrapped):
     job = spec_of(container={"entrypoint": entrypoint, "command": command})["containers"][0]
     for field, given in (("command", entrypoint or ()), ("args", command)):
-        assert job.get(field, [])[3 if field == wrapped else 0 :] == list(given)
+        words = job.get(field, [])
+        assert words[words.index(REDIRECT) + 1 if field == wrapped else 0 :] == list(given)
+
+
+@pytest.mark.parametrize("shell", ["sh", "bash"])
+@pytest.mark.parametrize("entrypoint", ['exec "$@"', "exec $@", 'eval "$@"'])
+def test_a_script_does_not_notice_the_shell_in_front_of_it(shell, entrypoint, tmp_path):
+    def run(words):
+        variables = {"PATH": os.environ["PATH"], "BASH_ENV": "./rc", "SHELLOPTS": "pipefail"}
+        argv = ["sh", "-c", entrypoint, "entry", *words]
+        done = subprocess.run(argv, cwd=tmp_path, env=variables, input=b"in", capture_output=True)
+        return done.returncode, done.stdout, done.stderr
+
+    command = (shell, "run.sh", "word")
+    spec = spec_of(container={"entrypoint": None, "command": command})
+    (tmp_path / "redirect").write_text(spec["initContainers"][0]["command"][-1].replace("$$", "$"))
+    (tmp_path / "run.sh").write_text('echo "$0 $* $SHELLOPTS"; cat\nno-such-program')
+    (tmp_path / "rc").write_text("echo rc")
+    words = [word.replace(REDIRECT, "redirect") for word in spec["containers"][0]["args"]]
+    assert run(words) == run(command)
 
 
 def test_the_output_stays_in_the_kubelets_log_while_an_older_node_may_adopt_the_pod():

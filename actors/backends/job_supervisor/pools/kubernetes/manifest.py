@@ -54,7 +54,8 @@ _DEFAULTS: Final = {  # a template can change these
 }
 # Karpenter evicts Pods in order to pack nodes, even if no controller would replace them.
 _METADATA_DEFAULTS: Final = {"annotations": {"karpenter.sh/do-not-disrupt": "true"}}
-_SHELL: Final = re.compile(r"(\S*/)?(ba|da|a)?sh (-[a-z]*c|.+\.sh)")
+_SHELL: Final = re.compile(r"(\S*/)?(ba|da|a)?sh")
+_LINE_OR_SCRIPT: Final = re.compile(r"-[a-z]*c[a-z]*|.+\.sh")
 _REDIRECT_LEVEL: Final = 6  # an older standby reads only the kubelet's log
 _CONTAINER_DEFAULTS: Final = {"securityContext": {"allowPrivilegeEscalation": False}}
 
@@ -94,10 +95,10 @@ def pod_manifest(
     job = _merged(job, given.get(JOB, {}), _job(name, key, launch, container, entries))
     signpost = f"[jobd] the output continues in `kubectl logs {name} -c {SIDECAR}`"
     may_redirect = launch.pool is not None and launch.pool.level >= _REDIRECT_LEVEL
-    redirected = _redirected(job, signpost) if may_redirect else {}
+    redirected, script = _redirected(job, signpost) if may_redirect else ({}, "")
     helper = _merged(helper, _helper(settings), given.get(SIDECAR, {}))
     waits = "yes" if entries or launch.input_json is not None else ""
-    init = helper | {"name": INIT, "command": _literal(sidecar.command("prepare", waits))}
+    init = helper | {"name": INIT, "command": _literal(sidecar.command("prepare", waits, script))}
     guard = helper | {
         "name": SIDECAR,
         "command": _literal(_guard(launch, records=bool(redirected))),
@@ -213,21 +214,26 @@ def _job(
     return {field: value for field, value in job.items() if value}
 
 
-def _redirected(job: Json, signpost: str) -> Json:
-    """Return the changes with which a job that runs in a shell sends its output to the sidecar.
+def _redirected(job: Json, signpost: str) -> tuple[Json, str]:
+    """Return the changes and the script with which a job's shell sends its output to the sidecar.
 
     Any other command may be arguments for the image's entrypoint, which JobD doesn't know. The
     output stays where it is if that entrypoint is still running, or has sent the output to a file.
+    The script is a file, because an entrypoint that ends in `exec $@` would split a line.
     """
     words = [*job.get("command", ()), *job.get("args", ())]
-    if not _SHELL.fullmatch(" ".join(words[:2])):
-        return {}
+    if not (any(map(_LINE_OR_SCRIPT.fullmatch, words)) and _SHELL.fullmatch(words[0])):
+        return {}, ""
+    shell = words[:1]
     script = (
         f'[ "$PPID" = 0 ] && [ -p /dev/stdout ] && [ -p /dev/stderr ] && [ -w {sidecar.PIPE} ] && '
-        f"""echo '{signpost}' && exec >{sidecar.PIPE} 2>&1; exec "$0" "$@\""""
+        f"""echo '{signpost}' && exec >{sidecar.PIPE} 2>&1; exec "$@\""""
     )
+    if words[0].endswith("bash"):  # it would run $BASH_ENV twice
+        shell.append("--posix")
+        script = f'[ -z "${{BASH_VERSION-}}" ] || set +o posix; {script}'
     field = "command" if "command" in job else "args"
-    return {field: [words[0], "-c", *_literal([script]), *job[field]]}
+    return {field: [*shell, sidecar.REDIRECT, *job[field]]}, script
 
 
 def _mounted(entries: Sequence[FileEntry]) -> list[str]:

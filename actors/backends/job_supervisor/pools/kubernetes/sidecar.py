@@ -47,6 +47,7 @@ TOP: Final = "/carried"  # where JobD's containers mount the Pod's volume
 ROOT: Final = "root/"  # the folder of that volume that stands for the job's `/`
 INPUT: Final = "jobd/input.json"
 PIPE: Final = "/jobd/.log"  # leads from the job to the sidecar
+REDIRECT: Final = "/jobd/.redirect.sh"  # opens that pipe, and then runs its arguments
 _SUMMARY: Final = re.compile(r"log (\d{1,16}) ")
 _FOLLOW_S: Final = 120.0  # twice as long as the script follows a silent log
 _FAILED: Final = 3  # the exit code of a copy that would fail again

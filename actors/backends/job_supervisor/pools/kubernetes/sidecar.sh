@@ -5,9 +5,10 @@ TOP=/carried ROOT=/carried/root LOG=/carried/log
 
 # -- the init container
 
-prepare() { # WAITS
+prepare() { # WAITS REDIRECT_SCRIPT
     umask 0
     mkdir -p $ROOT/jobd && : >$ROOT/jobd/output || exit
+    [ -z "$2" ] || printf '%s\n' "$2" >$ROOT/jobd/.redirect.sh || exit
     mkdir -p $LOG && mkfifo $TOP/pipe && ln $TOP/pipe $ROOT/jobd/.log
     while [ "$1" ] && [ ! -e $TOP/ready ]; do sleep 0.1; done
 }
