@@ -27,9 +27,10 @@ _BURST_BYTES: Final = 64 * 1024
 _STUCK_S: Final = 2.0
 _ROTATION_S: Final = 10.0  # how often a kubelet checks the size of a log, by default
 _AT_START_S: Final = 3.0
+_REMEDY: Final = 'to prevent this, start the job with a shell (see "Logs" in the Kubernetes guide)'
 _ROTATED: Final = (
     "lines may be missing here, and the next line may lack its beginning: Kubernetes may have "
-    'rotated the log before JobD had read it; see "Logs" in the Kubernetes guide'
+    f"rotated the log before JobD had read it; {_REMEDY}"
 )
 
 
@@ -167,6 +168,6 @@ class KubeletLog:
         if is_late and delay_s > _AT_START_S:
             text = (
                 f"the log that Kubernetes has begins {delay_s:.0f} s after the job's start; if the "
-                "job wrote anything earlier, Kubernetes has rotated it away"
+                f"job wrote anything earlier, Kubernetes has rotated it away; {_REMEDY}"
             )
             self._sink.noted(text)
