@@ -106,6 +106,11 @@ class PoolLink(SupervisorLink):
         """Whether the pool has neither started one of the attempts nor said why it waits."""
         return any(self.waits_for(attempt) == "" for attempt in self._followers)
 
+    @property
+    def standby_pid(self) -> int | None:
+        """The idle supervisor's process id, while this node doesn't hold the pool."""
+        return None if self._epoch else self.idle_pid
+
     def waits_for(self, attempt: str) -> str | None:
         """Return what an attempt waits for in the pool, or None if it runs or has ended."""
         held = self._held.get(attempt)

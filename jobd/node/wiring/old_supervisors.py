@@ -1,8 +1,9 @@
 """Replace the job supervisors of an earlier installation once they are idle.
 
 A supervisor that was busy during an upgrade would otherwise keep its code, and its environment on
-the disk, until the node's next start. A pool's supervisor waits for that start. A release that was
-rolled back may also leave a supervisor that hangs, and whose lock keeps out every other supervisor.
+the disk, until the node's next start. A pool's supervisor is replaced only on a standby, where it
+would later adopt attempts of a newer release. A release that was rolled back may also leave a
+supervisor that hangs, and whose lock keeps out every other supervisor.
 """
 
 from __future__ import annotations
@@ -20,6 +21,7 @@ from actors.backends.job_supervisor.endpoint import may_hold_attempts, run_direc
 from actors.backends.job_supervisor.origin import is_from_elsewhere
 from actors.backends.job_supervisor.spool import attempt_of
 from actors.core.spec.job_types import JOB_TYPES
+from actors.execution.pool_link import PoolLink
 from actors.execution.supervisor_link import LinkLost, Reach, Unreached
 from actors.runtime import LoopHost
 from jobd.node.wiring.actors import PinnedActors
@@ -51,6 +53,10 @@ async def replace_old_supervisors(host: LoopHost, actors: PinnedActors, data: Pa
             is_safe = idle_pid(executor) == pid and not may_claim
             message = LinkLost() if is_safe else Reach(is_reached=True)
             host.tell(addresses.supervisor(executor), message)
+        for address, link in list(actors.present.items()):
+            pid = link.standby_pid if isinstance(link, PoolLink) else None
+            if pid and await asyncio.to_thread(is_from_elsewhere, pid) and link.standby_pid:
+                host.tell(address, LinkLost())
 
 
 async def _kill_if_silent(actors: PinnedActors, executor: str, data: Path) -> None:

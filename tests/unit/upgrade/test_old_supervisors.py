@@ -1,4 +1,4 @@
-"""A job supervisor that a rolled-back release has left behind can't keep the node from its work."""
+"""A job supervisor that another release has left behind can't keep the node from its work."""
 
 from __future__ import annotations
 
@@ -10,40 +10,58 @@ from types import SimpleNamespace
 
 import pytest
 
+from actors import addresses
+from actors.core.store.txn import Txn
 from actors.core.supervisor.supervisor_protocol import VERSION
+from actors.model import keys
 from jobd.node.wiring import old_supervisors as module
 from jobd.node.wiring.upgrades import FORMATS
+from tests.unit.pools.holder import Holder
 from tests.waiting import eventually
+
+
+class Actors(defaultdict):
+    present = property(dict)
+
+
+async def look_once(data, host=None, instance="1", pools=()):
+    looks = []
+    actor = SimpleNamespace(instance=instance, idle_pid=None, has_holders=looks.append)
+    work = module.replace_old_supervisors(host, Actors(lambda: actor, pools), data)
+    task = asyncio.create_task(work)
+    await eventually(lambda: looks.count("command") > 1 or task.done())
+    assert task.cancel()
+
+
+@pytest.mark.parametrize("spared_for", ["", "the lease", "its environment"])
+def test_a_standby_connects_again_to_an_old_pool_supervisor(tmp_path, monkeypatch, spared_for):
+    node = Holder()
+    if spared_for != "the lease":
+        node.given.commit(Txn((), ((keys.pool("big"), None),)))
+        node.settle()
+    monkeypatch.setattr(module, "_LOOK_S", 0)
+    monkeypatch.setattr(module, "is_from_elsewhere", lambda _: spared_for != "its environment")
+    asyncio.run(look_once(tmp_path, node.host, pools={addresses.pool("big"): node.link}))
+    node.settle()
+    assert (node.pool.links == 1) == bool(spared_for)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("spared_for", ["", "an attempt", "its answer", "its environment"])
 def test_a_silent_supervisor_from_elsewhere_is_killed(tmp_path, monkeypatch, spared_for):
-    looks = []
     attempt = "job.0.1" if spared_for == "an attempt" else ".spare"
     for folder in ("run", f"spool/{attempt}"):
         (tmp_path / folder).mkdir(parents=True)
     (tmp_path / "run/jobs.sock").touch()
-    actor = SimpleNamespace(
-        instance="1" if spared_for == "its answer" else None,
-        idle_pid=None,
-        has_holders=looks.append,
-    )
     monkeypatch.setattr(module, "_LOOK_S", 0)
     monkeypatch.setattr(module, "is_from_elsewhere", lambda _: spared_for != "its environment")
-
-    async def look_once():
-        work = module.replace_old_supervisors(None, defaultdict(lambda: actor), tmp_path)
-        task = asyncio.create_task(work)
-        await eventually(lambda: looks.count("command") > 1 or task.done())
-        assert task.cancel()
 
     with (
         (tmp_path / "run/jobs.lock").open("w") as lock,
         subprocess.Popen(["cat"], stdin=subprocess.PIPE, stdout=lock) as supervisor,
     ):
         lock.close()
-        asyncio.run(look_once())
+        asyncio.run(look_once(tmp_path, instance="1" if spared_for == "its answer" else None))
     assert supervisor.returncode == (0 if spared_for else -signal.SIGKILL)
 
 
