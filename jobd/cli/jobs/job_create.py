@@ -173,8 +173,8 @@ def run(
         body = settle(session, spec, Path.cwd()) if file is None else _job_in(session, file)
         made = _submit(session, body, idempotency_key, file, no_cache=no_cache)
         job_id = made["id"]
+        note_warnings(None, made.get("warnings", ()))
         if detach:
-            note_warnings(None, made.get("warnings", ()))
             click.echo(job_id)
             return
         with (

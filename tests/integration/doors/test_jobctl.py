@@ -59,6 +59,12 @@ def test_run_list_suggests_runs_list(jobctl: Jobctl) -> None:
     assert "Did you mean" not in jobctl("run", "no-such-program").err
 
 
+def test_run_shows_the_warnings_of_a_spec(jobctl: Jobctl, tmp_path: Path) -> None:
+    file = tmp_path / "job.yaml"
+    file.write_text("{name: j, type: command, cmd: 'true', retry: {delay: 5s}}")
+    assert "won't be retried" in jobctl("run", "-f", str(file)).err
+
+
 def test_any_bytes_and_long_lines_come_through(jobctl: Jobctl, tmp_path: Path) -> None:
     wanted = b"\xff\x00\x1b[31m\n" + b"x" * 3_000_000 + b"\r\n" + b"no newline at the end"
     file = tmp_path / "bytes"
