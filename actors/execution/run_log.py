@@ -163,7 +163,9 @@ class RunLog(ThreadActor):
             if output is not None and output.digest:
                 self._copies.outbox.add(Original(attempt, self.clock.now_ms(), output.digest))
         except JobdError as error:
-            _log.warning("the results of %s get no copy on a voter: %s", attempt, error.message)
+            _log.warning(
+                "can't copy the log or output of %s to a voter: %s", attempt, error.message
+            )
         yield Tell(addresses.OUTBOX_SENDER, OutboxGrew())
 
     @handles(ReadOutbox, CopyPieces, ReadOutputCopy)
@@ -172,7 +174,7 @@ class RunLog(ThreadActor):
 
         def work() -> object:
             if self._copies is None:
-                raise NotFound("this node keeps no copies of results")
+                raise NotFound("this node keeps no copies of logs and outputs")
             match message:
                 case ReadOutbox():
                     return self._copies.outbox.next_pieces(message.progress)
