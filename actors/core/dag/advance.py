@@ -17,10 +17,10 @@ V6  Finishing a map checks `absent(next member)`, and creating a member checks `
 
 The model checker in `tests/sim/pipelines` verifies these invariants:
 I1  A step or member never has more than one job or sub-run.
-I2  No step starts before its dependencies have finished.
-I3  Each step has the outcome that the oracle predicts.
+I2  No step starts before its dependencies have finished, and `finally` waits for all other steps.
+I3  Each step has the outcome that the oracle predicts, unless someone stopped the run.
 I4  A terminal record never changes.
-I5  After a stop, only the steps of `finally` start.
+I5  After a stop, only the steps of `finally` start. After a second stop, nothing starts.
 I6  When a run has finished, so have all of its steps and jobs. The same holds for a map.
 I7  A run finishes if its jobs do.
 I8  At most `max` runs that share a concurrency limit are active, and every unit is released.

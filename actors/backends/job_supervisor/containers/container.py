@@ -8,6 +8,7 @@ point, after a crash of the engine or of the job supervisor that started the con
     running                  read the unread output from the engine's log
     exited                   read the rest, fetch its output file, report to the loop, remove it
     missing after a start    someone else removed it, so it is lost
+    unstarted after a start  a killed engine may have forgotten the start, so it is lost
 
 Invariants
 1. The output that waits for the loop is bounded.
