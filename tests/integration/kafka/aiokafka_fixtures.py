@@ -11,15 +11,13 @@ import pytest
 sys.modules["async_timeout"] = asyncio  # aiokafka uses only `timeout`, which asyncio has too
 
 SKIPPED = {
-    "test_bootstrap": "it connects to an address outside this machine",
-    "test_producer_ssl": "it logs in with a client certificate",
-    "test_ssl_consume": "it logs in with a client certificate",
+    "test_producer_ssl": "it needs a broker with two listeners, one of them with TLS",
+    "test_ssl_consume": "it needs a broker with two listeners, one of them with TLS",
 }
 UNSUPPORTED = {
     "test_create_partitions": "the number of a topic's partitions can't change",
     "test_delete_records": "only retention and compaction delete records",
     "test_exclude_internal_topics": "offsets are not kept in a topic __consumer_offsets",
-    "test_sender__handler_base_do": "it assumes that the broker has the id 0",
     "test_sender_maybe_wait_for_pid_on_failure": "it needs transactions",
 }
 

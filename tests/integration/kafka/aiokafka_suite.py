@@ -14,6 +14,11 @@ from tests.integration.kafka.broker import listening
 
 # The other files need no broker, or need transactions, Kerberos and ACLs.
 SUBJECTS = ("admin", "client", "conn", "consumer", "coordinator", "pep492", "producer", "sender")
+# Two tests assume their surroundings: an outside address that fails, and a broker with the id 0.
+ADAPTED = {
+    "tests/test_client.py": ("0.42.42.42", "127.0.0.1"),
+    "tests/test_sender.py": (".do(node_id=0)", ".do(sender.client.get_random_node())"),
+}
 
 
 def run(checkout: Path, place: Path, options: list[str]) -> int:
@@ -21,6 +26,8 @@ def run(checkout: Path, place: Path, options: list[str]) -> int:
     for folder in ("aiokafka", "tests"):
         shutil.copytree(checkout / folder, place / folder)
     shutil.copy(Path(__file__).with_name("aiokafka_fixtures.py"), place / "tests" / "conftest.py")
+    for name, (theirs, ours) in ADAPTED.items():
+        (place / name).write_text((place / name).read_text().replace(theirs, ours))
     files = [f"tests/test_{subject}.py" for subject in SUBJECTS]
     os.environ["JOBD_CFG_AUTH__ENABLED"] = "false"  # the suite's clients don't log in
     with listening(place / "data", auto_create_partitions="2") as broker:
