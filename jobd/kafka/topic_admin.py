@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections import Counter
 from contextlib import suppress
 from typing import Any, Final
@@ -10,6 +11,7 @@ from actors import limits
 from actors.errors import Busy, Forbidden, JobdError, NotFound, PreconditionFailed
 from actors.model import keys
 from actors.model.ids import TOPIC_RE
+from actors.model.topic import Topic
 from jobd.kafka.session import Rejected, Session, code_of, explained
 from jobd.kafka.topic_settings import FIXED, POLICY, fields_of, policies_of, settings_of
 from jobd.kafka.wire.admin import (
@@ -167,12 +169,26 @@ async def _alter(
     await session.catch_up()
     while entry := session.view.get(keys.topic(name)):
         fields = fields_of(_altered(settings_of(entry.noun), resource))
+        _check_retention(entry.noun, fields["retention_ms"], resource)
         with suppress(PreconditionFailed):  # the topic has just changed
             if not only_check:
                 with session.change("put_topic", path):
                     await session.gateway.topics.put(name, fields, if_match=entry.revision)
             return
     raise NotFound(f"there is no topic {name[:80]!r}")
+
+
+def _check_retention(
+    topic: Topic, retention_ms: int, resource: ResourceSettings | ResourceChanges
+) -> None:
+    """Raise Rejected if a request would shorten the retention merely by leaving it out."""
+    is_shorter = 0 < retention_ms < (topic.retention_ms or math.inf)
+    if is_shorter and all(each.name != "retention.ms" for each in resource.settings):
+        raise Rejected(
+            Code.INVALID_CONFIG,
+            "AlterConfigs resets the settings that you leave out, which would delete older records",
+            remedy="include retention.ms and cleanup.policy, or use IncrementalAlterConfigs",
+        )
 
 
 def _altered(

@@ -98,6 +98,16 @@ def test_settings_are_replaced_or_changed_one_by_one(broker, wire, topic):
         assert replace(topic, "") == Code.TOPIC_AUTHORIZATION_FAILED
 
 
+@pytest.mark.parametrize("own", [{"retention": "30d"}, {"compact": True}])
+def test_leaving_a_setting_out_never_shortens_the_retention(broker, wire, own):
+    topic = broker.new_topic(**own)
+    before = kept(broker, topic)
+    resources = [admin.ResourceSettings(type=2, name=topic, settings=settings("segment.ms=1000"))]
+    (failed,) = wire.call(admin.AlterConfigsRequest(resources=resources)).resources
+    assert (kept(broker, topic), failed.error) == (before, Code.INVALID_CONFIG)
+    assert "retention.ms" in failed.message
+
+
 def test_the_cluster_is_described(broker, clients, wire):
     described = wire.call(cluster.DescribeClusterRequest())
     assert [(b.id, b.port) for b in described.brokers] == [(described.controller, broker.port)]
