@@ -8,6 +8,7 @@ from contextlib import suppress
 from typing import Final
 
 from actors.core.store.view import View
+from actors.core.topic.topics import check_room
 from actors.errors import Busy, Forbidden, JobdError, NoQuorum, NotFound, PreconditionFailed
 from actors.model import keys
 from actors.model.ids import TOPIC_RE
@@ -88,11 +89,11 @@ async def _topic(
 
 
 async def _create(session: Session, name: str) -> None:
+    partitions = session.service.auto_create_partitions
     try:
+        check_room(session.view, partitions)  # or a client's retries would fill the audit trail
         with suppress(PreconditionFailed):  # another client was first
-            await create_topic(
-                session, name, {"partitions": session.service.auto_create_partitions}
-            )
+            await create_topic(session, name, {"partitions": partitions})
     except JobdError as error:  # the response has no room for the reason
         _log.warning("can't create the topic %s on first use: %s", name, explained(error))
         raise

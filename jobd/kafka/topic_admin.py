@@ -8,6 +8,7 @@ from contextlib import suppress
 from typing import Any, Final
 
 from actors import limits
+from actors.core.topic.topics import check_room
 from actors.errors import Busy, Forbidden, JobdError, NotFound, PreconditionFailed
 from actors.model import keys
 from actors.model.ids import TOPIC_RE
@@ -75,7 +76,9 @@ async def _create(session: Session, new: NewTopic, *, only_check: bool) -> None:
     await session.catch_up()
     if session.view.get(keys.topic(new.name)) is not None:
         raise Rejected(Code.TOPIC_ALREADY_EXISTS, f"the topic {new.name} already exists")
-    if not only_check:
+    if only_check:
+        check_room(session.view, fields["partitions"])
+    else:
         await create_topic(session, new.name, fields)
 
 

@@ -35,13 +35,18 @@ def new_topic(id_: str, settings: Mapping[str, Any], now_ms: int) -> Topic:
     return replace(replace(topic, retention_ms=0) if settings.get("compact") else topic, **settings)
 
 
-def create_topic(view: View, voters: Sequence[str], name: str, topic: Topic) -> Txn:
-    """Return the transaction that makes a topic and grants its partitions. Raises Busy."""
-    if view.count("partition") + topic.partitions > limits.PARTITIONS:
+def check_room(view: View, partitions: int) -> None:
+    """Raise Busy unless the cluster can have this many more partitions."""
+    if view.count("partition") + partitions > limits.PARTITIONS:
         raise Busy(
             f"the cluster would have more than {limits.PARTITIONS} partitions (PARTITIONS)",
             remedy="delete a topic, or ask for fewer partitions",
         )
+
+
+def create_topic(view: View, voters: Sequence[str], name: str, topic: Topic) -> Txn:
+    """Return the transaction that makes a topic and grants its partitions. Raises Busy."""
+    check_room(view, topic.partitions)
     key = keys.topic(name)
     ops: list[Op] = [(key, encode(topic))]
     for partition in map(topic.partition_id, range(topic.partitions)):

@@ -47,6 +47,7 @@ def connect(node, tmp_path) -> Iterator[Callable[[], Wire]]:
         service = node.do(
             Service, node.node.gateway, node.node.clock.now_ms, "c1", needs_token=True
         )
+        service.auto_create_partitions = 1
         listener = KafkaListener(service)
         port = node.wait(listener.listen("127.0.0.1", 0, None))
         service.url = f"kafka://127.0.0.1:{port}"
@@ -107,6 +108,23 @@ def test_the_topics_of_a_member(connect, caplog) -> None:
     assert Member(connect(), "g", ["t"]).join() == {"t": [0]}
 
 
+def test_waiting_for_room_for_a_topic_leaves_no_audit_records(node, connect, monkeypatch) -> None:
+    wire, noted = connect(), []
+    monkeypatch.setattr(node.node.gateway.audit, "note", noted.append)
+    with lowered(PARTITIONS=1):
+        (topic,) = wire.call(cluster.MetadataRequest(topics=["u"])).topics
+    assert (topic.error, noted) == (Code.UNKNOWN_TOPIC_OR_PARTITION, [])
+    wire.call(cluster.MetadataRequest(topics=["u"]))
+    assert [each.subject for each in noted] == ["/streams/u"]
+
+
+def test_validating_a_new_topic_counts_the_clusters_partitions(connect) -> None:
+    new = admin.NewTopic(name="u", partitions=1, replicas=1, placements=[], settings=[])
+    request = admin.CreateTopicsRequest(topics=[new], timeout_ms=0, validate_only=True)
+    with lowered(PARTITIONS=1):
+        assert connect().call(request).topics[0].error == Code.POLICY_VIOLATION
+
+
 def producing(sent: bytes, times: int) -> records.ProduceRequest:
     request = produce_request("t", sent)
     request.topics[0].partitions.extend(request.topics[0].partitions * (times - 1))
@@ -116,7 +134,7 @@ def producing(sent: bytes, times: int) -> records.ProduceRequest:
 NAMES = [f"t{number}" for number in range(200)]
 LONG_REQUESTS = [
     producing(b"", len(NAMES)),
-    cluster.MetadataRequest(topics=NAMES),
+    cluster.MetadataRequest(topics=NAMES, may_create=False),
     admin.DeleteTopicsRequest(names=NAMES, timeout_ms=0),
     admin.DescribeConfigsRequest(resources=[admin.Resource(type=2, name="t", keys=None)] * 200),
     groups.OffsetCommitRequest(
