@@ -58,7 +58,7 @@ class Serving:
         try:
             produced = self._ids.repeated(header)
             if produced is None or (request.must_be_kept and produced.end <= self._copy.log.start):
-                self._ids.check_epoch(request.producer)
+                self._ids.check_epoch(request.producer, request.after)
                 self._ids.check_order(header, request.after, is_strict=request.is_strict)
                 self._check_room()
                 base, end, _ = self._owner.append(request.batch)

@@ -56,14 +56,15 @@ class RecentIds:
         elif is_strict or latest >= self._complete_from:
             raise Conflict("the batch doesn't begin where the producer's previous batch ends")
 
-    def check_epoch(self, producer: Producer | None) -> None:
+    def check_epoch(self, producer: Producer | None, after: int = -1) -> None:
         """Raise IdempotencyMismatch for an old epoch, and Conflict for a gap in a new epoch."""
         if producer is None:
             return
         epoch = self._epochs.get(producer.id, producer.epoch)
         if producer.epoch < epoch:
             raise IdempotencyMismatch(f"the producer has moved on to epoch {epoch}")
-        if producer.epoch > epoch and producer.sequence:
+        # The epoch may have begun through a node of version 0.2.0, which names no producer.
+        if producer.epoch > epoch and producer.sequence and after not in self._batches:
             raise Conflict("a producer's new epoch must begin with the sequence number 0")
 
     def add(self, header: Header, base: int, end: int, producer: Producer | None = None) -> None:

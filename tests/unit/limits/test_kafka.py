@@ -11,7 +11,9 @@ from contextlib import ExitStack
 import pytest
 
 from actors.core.store.txn import Txn
+from actors.core.topic import batch
 from actors.core.topic.requests import Produce
+from actors.errors import Unavailable
 from actors.model import keys
 from jobd.api.gateway.topics import Topics
 from jobd.api.routing.principal import Principal
@@ -23,6 +25,7 @@ from jobd.kafka.wire import admin, cluster, codec, groups, records
 from jobd.kafka.wire.codes import Code
 from tests.integration.kafka.broker import Wire, batch_of, produce_request
 from tests.integration.kafka.test_groups import Member
+from tests.integration.kafka.test_producing import TINY, numbered
 from tests.integration.node_process import until
 from tests.unit.http.test_sources import set_level
 from tests.unit.limits.lowering import lowered
@@ -184,6 +187,38 @@ def test_a_batch_whose_parts_are_separated_reports_no_offset(connect, monkeypatc
     with lowered(TOPIC_BATCH_RECORDS=1):
         produced = connect().produce("t", batch_of(bytes(50_000), bytes(50_000)))
     assert (produced.error, produced.base) == (Code.NONE, -1)
+
+
+def test_a_retry_completes_a_batch_that_was_stored_in_part(connect, monkeypatch) -> None:
+    async def losing_the_second(self, request, append=Topics.append):
+        if request.producer.sequence == 1:
+            raise Unavailable("the owner has gone")
+        return await append(self, request)
+
+    def stored() -> list[bytes | None]:
+        return [each.value for each in batch.decode(connect().fetch("t", 0).batches)]
+
+    values = [letter * 50_000 for letter in (b"a", b"b", b"c")]
+    sent = batch_of(*values, producer=7, sequence=0)
+    with lowered(TOPIC_BATCH_RECORDS=1):
+        with monkeypatch.context() as patch:
+            patch.setattr(Topics, "append", losing_the_second)
+            assert connect().produce("t", sent).error == Code.NOT_LEADER_OR_FOLLOWER
+        assert stored() == values[:1]
+        assert connect().produce("t", sent).base == 0
+    assert stored() == values
+
+
+def test_an_epoch_can_begin_through_a_node_that_reports_no_epochs(connect, monkeypatch) -> None:
+    def append(epoch: int, sequence: int) -> int:
+        return connect().produce("t", numbered([TINY], sequence, epoch)).base
+
+    assert append(0, 0) == 0
+    with monkeypatch.context() as patch:  # as version 0.2.0 sends it
+        real = Topics.append
+        patch.setattr(Topics, "append", lambda self, r: real(self, Produce(r.partition, r.batch)))
+        assert append(1, 0) == 1
+    assert append(1, 1) == 2
 
 
 def test_a_request_with_many_batches_ends_with_its_token(node, connect, monkeypatch) -> None:
