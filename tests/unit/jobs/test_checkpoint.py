@@ -46,6 +46,15 @@ def test_the_next_attempt_waits_for_the_node_that_has_it() -> None:
     assert job_id in node.running(), "it starts afresh"
 
 
+def test_the_wait_for_that_node_outlasts_a_restart() -> None:
+    node = GpuNode()
+    job_id = ended_elsewhere(node, "preempted")
+    node.restart()
+    assert not node.running()
+    node.settle(31)
+    assert job_id in node.running()
+
+
 def test_a_lost_node_is_not_waited_for_again() -> None:
     node = GpuNode()
     assert ended_elsewhere(node, "lost") in node.running()

@@ -13,6 +13,7 @@ from actors.history.recorder import History
 from actors.homes.jobs import JobHome
 from actors.model import keys
 from actors.model.codec import SCHEMA
+from actors.model.spec import Concurrency
 from actors.runtime import SimHost
 from tests.unit.jobs.given import NODE, Given
 
@@ -60,12 +61,22 @@ def test_a_long_queue_does_not_fill_the_cache_at_a_start(actor):
     assert not {keys.job(last), keys.spec(last)} & state._nouns.keys()
 
 
-@pytest.mark.parametrize("deadline", ["expires_ms", "schedule_timeout_ms", "total_timeout_ms"])
-def test_a_starting_controller_finds_the_deadline_of_a_queued_job(deadline):
+@pytest.mark.parametrize(
+    "spec",
+    [
+        {"expires_ms": 5_000},
+        {"schedule_timeout_ms": 5_000},
+        {"total_timeout_ms": 5_000},
+        {"labels": {"jobd.owner": "other"}},
+        {"concurrency": (Concurrency("key", 1),)},
+        {"tasks": 2},
+    ],
+)
+def test_a_starting_controller_finds_a_queued_job_with_a_deadline_or_a_tie(spec):
     given = Given()
     given.accept()
-    timed = given.accept(**{deadline: 5_000})
-    assert list(JobHome(given.state, Peers(NODE)).keys_to_rescan()) == [keys.job(timed)]
+    job_id = given.accept(**spec)
+    assert list(JobHome(given.state, Peers(NODE)).keys_to_rescan()) == [keys.job(job_id)]
 
 
 def test_the_index_follows_commits_and_is_rebuilt_from_disk():
