@@ -5,10 +5,17 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
+from actors import addresses
+from actors.core.cluster import session
 from actors.core.placement import Candidate, NodeRoom, Shape, place
 from actors.core.scheduling.vacancies import Vacancies
-from actors.model.spec import JobSpec, Placement
-from tests.unit.jobs.test_room import capacity
+from actors.execution.scheduler import Scheduler
+from actors.execution.slot import SlotFree
+from actors.model import keys
+from actors.model.spec import Checkpoint, JobSpec, Placement
+from tests.unit.jobs.given import NODE
+from tests.unit.jobs.gpu_node import GpuNode
+from tests.unit.jobs.test_room import capacity, two_nodes
 
 PLAIN = JobSpec(name="job", type="command", argv=("true",))
 
@@ -46,3 +53,24 @@ def test_jobs_that_ask_to_be_spread_keep_their_ranking() -> None:
 def test_a_job_never_trades_places_with_a_job_of_another_shape() -> None:
     pinned = replace(PLAIN, placement=Placement(node="b"))
     assert nodes_of([pinned, *[PLAIN] * 4], "aabb")[1] == "baab"
+
+
+class NodeBesideB(GpuNode):
+    """Has two slots, like its peer `b`."""
+
+    def _scheduler(self) -> Scheduler:
+        return Scheduler(self.given.state, two_nodes()[1], total=capacity(NODE), slots=4)
+
+
+def test_a_job_keeps_its_place_on_the_node_that_has_its_checkpoint() -> None:
+    node = NodeBesideB()
+    given = node.given
+    resumed = node.submit(checkpoint=Checkpoint(wait_ms=30_000), priority=100)
+    given.commit(session.open_session(given.state, "b", 1, "b", given.now))
+    for _ in range(6):
+        given.accept(argv=("true",))
+    attempt = keys.attempt(resumed, 0, 1)
+    given.finish(attempt, "preempted", "evicted")
+    node.host.tell(addresses.SCHEDULER, SlotFree(0, attempt))
+    node.settle()
+    assert resumed in node.running()
