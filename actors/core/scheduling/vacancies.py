@@ -11,7 +11,7 @@ thus gets as many jobs as without this order, and nodes that disagree about it m
 from __future__ import annotations
 
 from collections import defaultdict, deque
-from collections.abc import Callable, Container
+from collections.abc import Callable, Container, Iterator
 from typing import Final
 
 from msgspec.structs import replace
@@ -19,18 +19,18 @@ from msgspec.structs import replace
 from actors.core.placement import Placed, Shape, shape_of
 from actors.model.spec import JobSpec
 
-_REMEMBERED: Final = 256  # for each node; further slots count as free from the start
+_REMEMBERED: Final = 1024  # ends, of all nodes together; older slots count as free from the start
 
 
 class Vacancies:
-    """The revisions at which the latest attempts of each node have ended."""
+    """The nodes and revisions at which the latest attempts have ended."""
 
     def __init__(self) -> None:
-        self._ends = defaultdict[str, deque[int]](lambda: deque(maxlen=_REMEMBERED))
+        self._ends = deque[tuple[str, int]](maxlen=_REMEMBERED)
 
     def opened(self, node: str, revision: int) -> None:
         """Note that an attempt of a node has ended."""
-        self._ends[node].appendleft(revision)
+        self._ends.appendleft((node, revision))
 
     def in_order(
         self, placed: list[Placed], spec_of: Callable[[str], JobSpec], filled: Container[Shape]
@@ -50,12 +50,15 @@ class Vacancies:
 
     def _oldest_first(self, rankings: list[tuple[str, ...]]) -> list[tuple[str, ...]]:
         """Sort by the best node's slot. A node's k free slots stem from its last k ends."""
-        ends = {nodes[0]: iter(self._ends[nodes[0]]) for nodes in rankings}
+        ends = {nodes[0]: self._ends_of(nodes[0]) for nodes in rankings}
         slots = [
             (next(ends[nodes[0]], 0), nodes[0], index)
             for index, nodes in reversed(list(enumerate(rankings)))
         ]
         return [rankings[index] for *_, index in sorted(slots)]
+
+    def _ends_of(self, node: str) -> Iterator[int]:
+        return (revision for ended_on, revision in self._ends if ended_on == node)
 
 
 def _can_trade(spec: JobSpec) -> bool:

@@ -74,3 +74,10 @@ def test_a_job_keeps_its_place_on_the_node_that_has_its_checkpoint() -> None:
     node.host.tell(addresses.SCHEDULER, SlotFree(0, attempt))
     node.settle()
     assert resumed in node.running()
+
+
+def test_nodes_that_come_and_go_are_forgotten() -> None:
+    vacancies = Vacancies()
+    for revision in range(5000):
+        vacancies.opened(f"node {revision}", revision)
+    assert len(vacancies._ends) < 2000
