@@ -9,6 +9,10 @@ from pathlib import Path
 
 import pytest
 
+from actors.backends.job_supervisor.containers.docker import creation
+from actors.backends.job_supervisor.containers.docker.engine import DockerEngine
+from actors.backends.job_supervisor.containers.engine import EngineAwayError
+from actors.core.supervisor.supervisor_protocol import Container, Launch
 from tests.integration.containers.engines import IMAGE, Engine, running_engine
 from tests.integration.containers.test_containers import ended
 from tests.integration.containers.test_habits import TRAINER, build, cancelled
@@ -18,6 +22,8 @@ from tests.integration.tunnels.shells import check_terminal
 from tests.nvml.machine import RTX_4090, Machine
 
 pytestmark = pytest.mark.slow
+
+KEY = "attempt/j/0/1"
 
 
 @pytest.fixture(scope="module")
@@ -83,6 +89,38 @@ def test_a_container_that_ends_while_the_service_is_down_keeps_its_result(
 
 def test_a_shell_has_a_terminal_of_the_right_size(jobctl) -> None:
     check_terminal(jobctl, "run", "--interactive", f"--image={IMAGE}")
+
+
+def create(opened: DockerEngine, image: str = IMAGE) -> str:
+    launch = Launch(argv=(), container=Container(image=image))
+    with opened._client() as client:
+        return creation.create(client, opened._daemon, KEY, launch, opened.find_image(image))
+
+
+def test_a_creation_that_was_cut_short_does_not_block_the_name(engine: Engine) -> None:
+    opened = DockerEngine(engine.host, "owner")
+    until(lambda: not engine.containers())
+    (database,) = (*engine.directory.glob("data/libpod/*.db"), *engine.directory.glob("data/*.sql"))
+    before = database.read_bytes()
+    create(opened)
+    engine.halt(signal.SIGKILL)
+    database.write_bytes(before)  # Podman writes to its storage first
+    engine.start()
+    assert not engine.containers()
+    create(opened)
+    create(opened)  # as if the request of a killed job supervisor had been served late
+    with pytest.raises(EngineAwayError, match="already in use"):
+        create(DockerEngine(engine.host, "another"))
+    opened.clear(KEY)
+
+
+def test_a_volume_is_removed_if_its_cleanup_was_cut_short(engine: Engine) -> None:
+    opened = DockerEngine(engine.host, "owner")
+    engine.docker("rm", create(opened, build(engine, "kept", "VOLUME /kept")))
+    assert "jobd-" in engine.docker("volume", "ls")
+    with opened._client() as client:
+        opened._remove_unused_volumes(client)
+    assert "jobd-" not in engine.docker("volume", "ls")
 
 
 def test_volumes_of_others_stay(engine: Engine, node: NodeProcess) -> None:

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from ipaddress import IPv4Address
 from itertools import chain
-from typing import Final
+from typing import Any, Final
 
 from docker.api.client import APIClient
+from docker.errors import APIError, NotFound
 
-from actors.backends.job_supervisor.containers.docker.daemon import Daemon
+from actors.backends.job_supervisor.containers.docker.daemon import Daemon, remove_if_possible
 from actors.backends.job_supervisor.containers.docker.files import files
 from actors.backends.job_supervisor.containers.docker.gpus import NO_GPUS, Gpus, given_gpus, way_of
 from actors.backends.job_supervisor.containers.docker.mounts import (
@@ -69,9 +70,33 @@ def create(client: APIClient, daemon: Daemon, key: str, launch: Launch, image: I
         request["HostConfig"]["Sysctls"] = {"net.ipv4.ip_unprivileged_port_start": "0"}
     if traits.podman:
         _omit_unspecified(request["HostConfig"]["PortBindings"])
-    created: str = client.create_container_from_config(request, name_of(key))["Id"]
+        for mount in given:  # it drops these labels, by which leftover volumes are found
+            if own := mount.get("VolumeOptions", {}).get("Labels"):
+                client.create_volume(mount["Source"], labels=own)
+    created = _create_as(client, name_of(key), request, daemon.owner)
     client.put_archive(created, "/", files(launch))
     return created
+
+
+def _create_as(client: APIClient, name: str, request: dict[str, Any], owner: str) -> str:
+    """Create a container, in place of the remains of an earlier try if they hold its name."""
+    try:
+        created = client.create_container_from_config(request, name)
+    except APIError as error:
+        if "already in use" not in str(error) or not _is_abandoned(client, name, owner):
+            raise
+        remove_if_possible(client.remove_container, name, force=True)
+        created = client.create_container_from_config(request, name)
+    return str(created["Id"])
+
+
+def _is_abandoned(client: APIClient, name: str, owner: str) -> bool:
+    try:
+        found = client.inspect_container(name)
+    except NotFound:  # a Podman that was killed has the container only in its storage
+        return True
+    labels = found["Config"]["Labels"] or {}
+    return bool(labels.get(OWNER_LABEL) == owner and found["State"]["Status"] == "created")
 
 
 def _omit_unspecified(bindings: dict[str, list[dict[str, str]]]) -> None:
