@@ -11,6 +11,7 @@ import pytest
 
 from actors.backends.job_supervisor.containers.docker import creation
 from actors.backends.job_supervisor.containers.docker.engine import DockerEngine
+from actors.backends.job_supervisor.containers.docker.files import files
 from actors.backends.job_supervisor.containers.engine import EngineAwayError
 from actors.core.supervisor.supervisor_protocol import Container, Launch
 from tests.integration.containers.engines import IMAGE, Engine, running_engine
@@ -89,6 +90,11 @@ def test_a_container_that_ends_while_the_service_is_down_keeps_its_result(
 
 def test_a_shell_has_a_terminal_of_the_right_size(jobctl) -> None:
     check_terminal(jobctl, "run", "--interactive", f"--image={IMAGE}")
+
+
+def test_the_archive_of_the_input_has_no_padding_that_podman_would_leave_unread() -> None:
+    archive = files(Launch(argv=(), input_json=b"1" * 512))
+    assert archive.endswith(b"1" + bytes(1024))
 
 
 def create(opened: DockerEngine, image: str = IMAGE) -> str:

@@ -16,6 +16,7 @@ from docker.utils import decode_json_header
 from actors.backends.job_supervisor.containers.environment import INPUT, OUTPUT
 from actors.backends.job_supervisor.containers.placeholder import PLACEHOLDER, placeholder
 from actors.core.supervisor.supervisor_protocol import Launch
+from actors.folders.archives import TAR_END
 from actors.folders.tar_reader import TarReader
 
 _ANSWER_S: Final = 60.0
@@ -41,7 +42,8 @@ def files(launch: Launch) -> bytes:
                 member = tarfile.TarInfo(path[1:])
                 member.mode, member.size = mode, len(data)
                 tar.addfile(member, io.BytesIO(data))
-    return archive.getvalue()
+        # Closing adds padding. Podman stops reading before it, and may report a broken pipe.
+        return archive.getvalue() + TAR_END
 
 
 def fetch_output(client: APIClient, container: str, path: str, most: int) -> None:
