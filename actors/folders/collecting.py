@@ -11,6 +11,7 @@ entry that couldn't be copied.
 from __future__ import annotations
 
 import os
+import posixpath
 import stat
 import tarfile
 from collections.abc import Iterator
@@ -55,6 +56,8 @@ def artifacts_in(
     for each in found:
         check()
         end = links.resolve(each.path) if stat.S_ISLNK(each.stat.st_mode) else each.path
+        if end is None and (link := entries[each.path]):
+            end = _first_step(link, links)  # it may name another link, which gets the contents
         is_whole = end is not None and (end in entries or _contains(end, each.path))
         artifacts += [each] if is_whole else copier.contents_of(each) or [each]
     return artifacts
@@ -89,6 +92,12 @@ def _outline(found: Found) -> FileEntry | None:
         return link_of(found) if stat.S_ISLNK(found.stat.st_mode) else FileEntry(found.path)
     except InvalidInput:
         return None
+
+
+def _first_step(link: FileEntry, links: Links) -> str | None:
+    """Return the path that a link names, without following a link at that path."""
+    folder, name = posixpath.split(posixpath.join(posixpath.dirname(link.path), link.target))
+    return None if (at := links.resolve(folder)) is None else posixpath.join(at, name) or None
 
 
 def _contains(folder: str, path: str) -> bool:

@@ -18,6 +18,7 @@ from actors.backends.ray_gateway.worker import archives as ray_archives
 from actors.backends.work_directories import WorkDirectories
 from actors.core.files.patterns import Patterns
 from actors.errors import InvalidInput
+from actors.folders.collecting import artifacts_in
 from actors.folders.packing import walk
 from tests.unit.ordinary_user import NOBODY, without_root
 
@@ -187,3 +188,11 @@ def test_the_sidecar_of_a_pod_makes_the_job_s_files_readable(top):
     archive = run("pack", "4", given=b"out\n").stdout
     kept, skipped = from_archive(top, lambda path: path.write_bytes(archive))
     assert (sorted(kept), skipped) == (["out/listed/a", "out/lock", "out/shut/a", "out/w"], [])
+
+
+def test_a_link_to_a_link_that_gets_its_contents_stays_a_link(tmp_path):
+    (tmp_path / "blob").write_text("w")
+    (tmp_path / "a").symlink_to("blob")
+    (tmp_path / "alias").symlink_to("a")
+    found = artifacts_in(tmp_path, Patterns(["a*"]), [])
+    assert {each.path: Path(each.source).name for each in found} == {"a": "blob", "alias": "alias"}
