@@ -692,7 +692,7 @@ FILE_REREAD_BYTES: Final = 16 * 1024 * 1024
 FILE_REREAD_FILES: Final = 2_000
 # Missing chunks that one response lists. The next response lists the rest.
 FILE_MISSING: Final = 8_192
-# A transfer between nodes that makes no progress for this long fails.
+# A transfer between nodes or from a URL that makes no progress for this long fails.
 FILE_SILENT_S: Final = 600
 # Datasets in a cluster. A further name gets Conflict.
 DATASETS: Final = 1_000
