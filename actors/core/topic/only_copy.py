@@ -3,6 +3,7 @@
 Rules of this file:
 Y1  Each log's end moves `LEAP` beyond its old end and beyond every cursor. So no offset names a
     different record than it did in the old cluster, and every cursor continues across the gap.
+    A Kafka client can commit any number, so a cursor that no log could have reached is ignored.
 Y2  A partition without a replica on this node starts empty. It is reported, as is a partition whose
     replica was still catching up.
 Y3  The grant has no session, and an epoch above all epochs in the log. The node then claims the
@@ -12,7 +13,7 @@ Y3  The grant has no session, and an epoch above all epochs in the log. The node
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
@@ -25,6 +26,7 @@ from actors.model.codec import encode
 from actors.model.topic import Grant
 
 Logs = Mapping[str, LogState]  # of the partitions of which this node has a copy
+_UNREACHABLE: Final = 2**52  # half of the offsets that the API can name
 
 
 class OnlyCopy(NamedTuple):
@@ -84,4 +86,5 @@ def _highest_offset(view: View, partition: str, log: LogState) -> int:
     """Without a copy or a cursor, the revision still tells how often offsets have leaped."""
     cursors = [entry.noun for _, entry in view.scan(keys.cursor(partition, ""))]
     known = log.end if log.is_whole else max(log.end, (view.revision // LEAP - 1) * LEAP)
-    return max([known, *[max(cursor.offset, cursor.end, cursor.until) for cursor in cursors]])
+    offsets = [max(cursor.offset, cursor.end, cursor.until) for cursor in cursors]
+    return max([known, *[offset for offset in offsets if offset < _UNREACHABLE]])

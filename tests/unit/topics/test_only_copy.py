@@ -57,3 +57,9 @@ def test_a_log_ends_a_leap_above_every_cursor(logs: dict[str, LogState], cursor:
 
 def test_a_lost_partition_begins_above_the_leaps_of_earlier_restores() -> None:
     assert only_copy(state_with(leaps=3), "me", {}, 0).writes[0].state.start == 3 * LEAP
+
+
+@pytest.mark.parametrize("offset", [2**53 - 1, 2**63 - 1])
+def test_a_commit_far_beyond_the_end_does_not_use_up_the_offsets(offset: int) -> None:
+    writes = only_copy(state_with(Cursor(offset)), "me", {"t-000": WHOLE}, 0).writes
+    assert writes[0].state.end == LEAP + 10
