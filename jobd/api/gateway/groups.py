@@ -34,6 +34,7 @@ from jobd.api.gateway.repeats import Repeats
 from jobd.api.gateway.topics import Topics
 
 _BEYOND: Final = 2**62  # an offset above every end
+_CHANGES_PER_TURN: Final = 8  # of the loop; rebalancing a full group takes about a millisecond
 
 
 class Standing(NamedTuple):
@@ -64,6 +65,7 @@ class Groups:
         self._contact = contact
         self._node = node
         self._turns: WeakValueDictionary[tuple[str, str], asyncio.Lock] = WeakValueDictionary()
+        self._pace = asyncio.Semaphore(_CHANGES_PER_TURN)
 
     # -- groups of both kinds
 
@@ -316,6 +318,8 @@ class Groups:
     async def _change(self, topic_name: str, name: str, decide: Callable[[], Txn | None]) -> None:
         """Write a group's record. Members that come together take turns, or they would conflict."""
         async with self._turns.setdefault((topic_name, name), asyncio.Lock()):
+            async with self._pace:  # a Kafka client changes all its topics at once
+                await asyncio.sleep(0)
             await self._writer.write(decide, frees=True)
 
     def _find_again(self, topic: Topic, name: str) -> Found:

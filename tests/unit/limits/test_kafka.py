@@ -11,7 +11,7 @@ from contextlib import ExitStack
 import pytest
 
 from actors.core.store.txn import Txn
-from actors.core.topic import batch
+from actors.core.topic import batch, members
 from actors.core.topic.requests import Produce
 from actors.errors import Unavailable
 from actors.model import keys
@@ -231,3 +231,20 @@ def test_a_request_with_many_batches_ends_with_its_token(node, connect, monkeypa
     monkeypatch.setattr(produce, "storable", revoking)
     assert not is_served(connect(), producing(batch_of(b"1"), 5))
     assert len(checked) == 1
+
+
+def test_a_change_in_many_topics_takes_several_turns(node, connect, monkeypatch) -> None:
+    wire, names, in_turn, counts, put = connect(), [f"t{n}" for n in range(20)], [], [], members.put
+
+    def counted(*args):
+        in_turn.append(asyncio.get_running_loop().call_soon(in_turn.clear))
+        counts.append(len(in_turn))
+        return put(*args)
+
+    for name in names:
+        node.call("PUT", f"/streams/{name}", {"partitions": 1})
+    reader = Member(wire, "g", names)
+    monkeypatch.setattr(members, "put", counted)
+    assert len(reader.join()) == 20
+    reader.leave()
+    assert max(counts) <= 16
