@@ -27,7 +27,7 @@ import msgspec
 from actors.errors import Conflict, Corrupt, JobdError, NotFound
 from jobd.api.base.message import ApiReply
 from jobd.api.views.group_views import Assignment
-from jobd.api.views.topic_views import NEXT, START
+from jobd.api.views.topic_views import END, NEXT, START
 from jobd.client.groups import StartFrom
 from jobd.client.operation import Operation, as_it_is, nothing, operation, read, reads_as
 from jobd.client.prefetch import Chunk, Consumed, Held, Prefetch
@@ -41,6 +41,10 @@ _log: Final = logging.getLogger(__name__)
 _COMMIT_PAUSE_S: Final = 0.1  # between two commits in the background
 _ERROR_PAUSE_S: Final = 0.5
 _FETCH_WAIT_S: Final = 20
+_BEYOND_THE_END: Final = (
+    "%s ends at offset %d, but the group %s is at %d, so it skips the records in between; "
+    "reset the group to read them"
+)
 
 
 class Terms(NamedTuple):
@@ -201,7 +205,7 @@ class Membership:
     # -- records
 
     async def _keep_fetching(self, held: Held, topic_id: str) -> None:
-        offset = held.committed
+        offset, place = held.committed, f"{self._terms.topic}/{held.number}"
         while True:
             await self._prefetch.room(held)
             try:
@@ -212,9 +216,10 @@ class Membership:
                 return
             start, end = int(reply.headers[START]), int(reply.headers[NEXT])
             if start > offset:
-                place = f"{self._terms.topic}/{held.number}"
                 _log.warning("retention has removed %s from %d up to %d", place, offset, start)
             if end <= offset:
+                if (last := int(reply.headers[END])) < offset:
+                    _log.warning(_BEYOND_THE_END, place, last, self._terms.group, offset)
                 held.room.release()
                 continue
             self._prefetch.add(Chunk(held, reply.body, max(offset, start), end))
