@@ -556,7 +556,7 @@ GROUP_MEMBERS: Final = 256
 # A group of clients that has had no members for this long is deleted.
 GROUP_IDLE_S: Final = 30 * 24 * 3600
 # The longest lease that a member may ask for. A longer one is rejected with InvalidInput.
-MEMBER_TIMEOUT_S: Final = 600
+MEMBER_TIMEOUT_S: Final = 1_800
 # Groups whose lag a node reports. The groups with the least lag are left out.
 GROUPS_IN_METRICS: Final = 1_000
 # Records that a consumer has fetched but not yet read. It then pauses fetching.
@@ -590,7 +590,7 @@ KAFKA_WATCHED_PARTITIONS: Final = 8_192
 # Topics to which a group member subscribes. It can't join with more.
 KAFKA_SUBSCRIBED_TOPICS: Final = 256
 # The metadata that is committed with an offset. A commit with more is rejected.
-KAFKA_OFFSET_METADATA_BYTES: Final = 256
+KAFKA_OFFSET_METADATA_BYTES: Final = 4 * 1024
 
 # -- job logs
 # A longer line is split into pieces, which are marked as `partial`.

@@ -19,7 +19,8 @@ MEMBER_RE: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 MODULE_RE: Final = re.compile(r"[A-Za-z0-9_][A-Za-z0-9._-]{0,127}")
 NAME_RE: Final = re.compile(r"[a-z0-9][a-z0-9._-]{0,62}")
 TOPIC_RE: Final = re.compile(r"[A-Za-z0-9_][A-Za-z0-9._-]{0,199}")
-GROUP_RE: Final = TOPIC_RE  # of a group of clients; a trigger's group has a NAME_RE
+# The name of a group of clients needs no quoting in a URL or a shell. A trigger's has a NAME_RE.
+GROUP_RE: Final = re.compile(r"[A-Za-z0-9_][A-Za-z0-9._:,=+@-]{0,199}")
 
 
 def make_id(time_ms: int, random80: int) -> str:

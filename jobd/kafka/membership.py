@@ -21,7 +21,7 @@ from actors.core.store.level import level_of
 from actors.core.topic.groups import groups_named
 from actors.core.topic.members import Reason
 from actors.core.topic.seats import Seated, is_overdue, seats_of
-from actors.errors import Conflict, Forbidden, InvalidInput, JobdError, NotFound
+from actors.errors import Conflict, Forbidden, InvalidInput, JobdError, NotFound, TooLarge
 from actors.model import keys
 from actors.model.ids import GROUP_RE, MEMBER_RE, TOPIC_RE
 from actors.model.topic import Seat
@@ -60,7 +60,7 @@ _CODES: Final[dict[type[JobdError], Code]] = {
 def check_group_name(name: str) -> None:
     """Raise Rejected for a name that a group can't have."""
     if not GROUP_RE.fullmatch(name):
-        raise Rejected(Code.INVALID_GROUP_ID)
+        raise _logged(name, f"its name must match {GROUP_RE.pattern}", Code.INVALID_GROUP_ID)
 
 
 def member_path(topic: str, group: str, member: str) -> str:
@@ -116,10 +116,10 @@ def _subscription(request: JoinGroupRequest) -> Subscription:
     try:
         subscription = _read(request.protocols[0].subscription)
     except JobdError as error:
-        raise _invalid(request, f"its subscription is unreadable: {error.message}") from None
+        raise _logged(request.group, f"its subscription is unreadable: {error.message}") from None
     if len(subscription.topics) > limits.KAFKA_SUBSCRIBED_TOPICS:
-        raise _invalid(
-            request,
+        raise _logged(
+            request.group,
             f"a member can subscribe to at most {limits.KAFKA_SUBSCRIBED_TOPICS} topics "
             "(KAFKA_SUBSCRIBED_TOPICS); divide the topics among several groups",
         )
@@ -134,10 +134,10 @@ def _read(data: bytes) -> Subscription:
     return Reader(data).message(Subscription, 0)
 
 
-def _invalid(request: JoinGroupRequest, reason: str) -> Rejected:
-    """Log why a client can't join, because the response has no room for a message."""
-    _log.warning("a Kafka client can't join the group %r: %s", request.group, reason)
-    return Rejected(Code.INVALID_REQUEST)
+def _logged(group: str, reason: str, code: Code = Code.INVALID_REQUEST) -> Rejected:
+    """Log why a client is rejected, because the response has no room for a message."""
+    _log.warning("a Kafka client can't use the group %r: %s", group[:256], reason)
+    return Rejected(code)
 
 
 def _rejoin_ms(request: JoinGroupRequest) -> int:
@@ -173,7 +173,12 @@ async def _seat(
             )
 
     await _leave(session, [each for each in before if each.found.group.topic not in topics])
-    await _in_each(topics, take)
+    try:
+        await _in_each(topics, take)
+    except TooLarge as error:
+        reason = f"{error.message}; use fewer members, or subscribe to fewer missing topics"
+        raise _logged(name, reason, Code.GROUP_MAX_SIZE_REACHED) from None
+    session.subscribed = {(name, id_): wanted}
     return seat.round if topics else _UNSEATED
 
 
@@ -234,7 +239,7 @@ async def heartbeat(session: Session, request: HeartbeatRequest) -> MemberRespon
     """Renew a member's leases, and ask it to join again if its partitions have changed."""
     try:
         seats = await renew(session, request.group, request.member, request.generation)
-        if _is_settled(session, seats):
+        if _is_settled(session, seats) if seats else _has_no_topic(session, request):
             return MemberResponse()
         if is_overdue(seats, session.service.clock()):
             await _leave(session, seats, "expired")
@@ -248,14 +253,19 @@ async def heartbeat(session: Session, request: HeartbeatRequest) -> MemberRespon
 
 def _is_settled(session: Session, seats: list[Seated]) -> bool:
     return (
-        bool(seats)
-        and len(seats) == seats[0].seat.topics
+        len(seats) == seats[0].seat.topics
         and all(each.is_settled for each in seats)
         and not any(session.view.get(keys.topic(name)) for name in seats[0].seat.missing)
     )
 
 
-async def current_seats(session: Session, name: str, id_: str, generation: int) -> list[Seated]:
+def _has_no_topic(session: Session, request: HeartbeatRequest) -> bool:
+    """Return whether a member's topics are all missing. Only its connection knows their names."""
+    names = session.subscribed.get((request.group, request.member))
+    return names is not None and not any(session.view.get(keys.topic(name)) for name in names)
+
+
+async def _current_seats(session: Session, name: str, id_: str, generation: int) -> list[Seated]:
     """Return the seats of a member. Raises Rejected unless they are of this generation."""
     seats = seats_of(session.view, name, id_)
     if {each.seat.round for each in seats} != {generation}:
@@ -271,7 +281,7 @@ async def current_seats(session: Session, name: str, id_: str, generation: int) 
 async def renew(session: Session, name: str, id_: str, generation: int) -> list[Seated]:
     """Renew a member's leases, and return its seats."""
     session.require("write", "send_heartbeat", member_path("*", name, id_))
-    seats = await current_seats(session, name, id_, generation)
+    seats = await _current_seats(session, name, id_, generation)
     for found, member, _ in seats:  # the generation in which it joined releases no partition
         await session.gateway.groups.heartbeat(found.group.topic, name, id_, member.joined, 0)
     return seats

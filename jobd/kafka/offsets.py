@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from contextlib import suppress
 from typing import Final
 
 from actors import limits
 from actors.core.store.view import View
-from actors.core.topic.groups import Found, groups_named
-from actors.core.topic.seats import Position
+from actors.core.topic.groups import Found, group_at, groups_named
+from actors.core.topic.seats import Position, seat_in
 from actors.errors import Conflict, Forbidden, JobdError, NotFound
-from jobd.kafka.membership import check_group_name, current_seats, member_path, renew
-from jobd.kafka.session import Session, code_of
+from actors.model import keys
+from jobd.kafka.membership import check_group_name, member_path, renew
+from jobd.kafka.session import Rejected, Session, code_of
 from jobd.kafka.wire.codes import Code
 from jobd.kafka.wire.groups import (
     CommitPartition,
@@ -28,6 +28,7 @@ from jobd.kafka.wire.groups import (
 )
 from jobd.kafka.wire.records import TopicPartitions
 
+_CURSOR_BYTES: Final = 1024  # that a cursor takes at most in a transaction, without its metadata
 _CODES: Final[dict[type[JobdError], Code]] = {
     Forbidden: Code.GROUP_AUTHORIZATION_FAILED,
     NotFound: Code.UNKNOWN_TOPIC_OR_PARTITION,
@@ -36,13 +37,14 @@ _CODES: Final[dict[type[JobdError], Code]] = {
 
 
 async def commit_offsets(session: Session, request: OffsetCommitRequest) -> OffsetCommitResponse:
-    """Commit offsets, with one transaction for each topic."""
-    if request.generation >= 0 and session.principal.may("write"):
-        with suppress(JobdError):  # a commit counts as a heartbeat; each topic reports any error
-            await renew(session, request.group, request.member, request.generation)
+    """Commit offsets topic by topic. A member's commit counts as a heartbeat."""
+    refusal = await _refusal(session, request) if session.principal.may("write") else Code.NONE
     topics = []
     async for topic in session.each(request.topics):
         try:
+            session.require("write", "commit_offsets", _path(request, topic.name))
+            if refusal:
+                raise Rejected(refusal)
             errors = await _commit(session, request, topic)
         except JobdError as error:
             errors = {each.partition: _code_of(error) for each in topic.partitions}
@@ -51,34 +53,48 @@ async def commit_offsets(session: Session, request: OffsetCommitRequest) -> Offs
     return OffsetCommitResponse(topics=topics)
 
 
+async def _refusal(session: Session, request: OffsetCommitRequest) -> Code:
+    """Return the error that applies to all of a commit's topics, if there is any."""
+    try:
+        check_group_name(request.group)
+        if request.generation >= 0:
+            await renew(session, request.group, request.member, request.generation)
+    except NotFound:
+        return Code.UNKNOWN_MEMBER_ID
+    except JobdError as error:
+        return _code_of(error)
+    return Code.NONE
+
+
+def _path(request: OffsetCommitRequest, topic: str) -> str:
+    return member_path(topic, request.group, request.member or "-") + "/commit"
+
+
 async def _commit(
     session: Session, request: OffsetCommitRequest, topic: CommitTopic
 ) -> dict[int, Code]:
     """Commit the offsets that are valid, and return the outcome for each partition."""
     name, id_, generation = request.group, request.member, request.generation
-    path = member_path(topic.name, name, id_ or "-") + "/commit"
-    session.require("write", "commit_offsets", path)
-    check_group_name(name)
-    count = (await session.topic(topic.name)).partitions
+    stored = await session.topic(topic.name)
     wanted = {each.partition: each for each in topic.partitions}
-    errors = {number: _check(each, count) for number, each in wanted.items()}
-    if generation >= 0:
-        seats = await current_seats(session, name, id_, generation)
-        seated = next((each for each in seats if each.found.group.topic == topic.name), None)
+    errors = {number: _check(each, stored.partitions) for number, each in wanted.items()}
+    found = group_at(session.view, keys.group(stored.id, name))
+    if generation >= 0 and found and (seated := seat_in(found, id_)):
         for number, error in errors.items():
-            if seated and not error and not seated.may_commit(number):
+            if not error and not seated.may_commit(number):
                 errors[number] = Code.REBALANCE_IN_PROGRESS
-    positions = {
-        number: Position(each.offset, each.metadata or "")
-        for number, each in wanted.items()
-        if not errors[number]
-    }
-    if positions:
-        with session.change("commit_offsets", path, counted=True):
-            await session.gateway.groups.commit_positions(
-                topic.name, name, id_, generation, positions
-            )
+    for part in _parts([each for number, each in wanted.items() if not errors[number]]):
+        with session.change("commit_offsets", _path(request, topic.name), counted=True):
+            await session.gateway.groups.commit_positions(topic.name, name, id_, generation, part)
     return errors
+
+
+def _parts(wanted: list[CommitPartition]) -> list[dict[int, Position]]:
+    """Divide a topic's offsets among transactions. Only very much metadata needs a second one."""
+    pairs = [(each.partition, Position(each.offset, each.metadata or "")) for each in wanted]
+    longest = max([len(position.metadata.encode()) for _, position in pairs], default=0)
+    count = limits.TXN_BYTES // (longest + _CURSOR_BYTES)
+    return [dict(pairs[at : at + count]) for at in range(0, len(pairs), count)]
 
 
 def _check(wanted: CommitPartition, partitions: int) -> Code:

@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import time
 from contextlib import ExitStack
+from urllib.parse import quote
 
 import pytest
 
+from jobd.client import Client, Consumer
 from jobd.kafka.wire import groups
 from jobd.kafka.wire.codec import Reader, encode
 from jobd.kafka.wire.codes import Code
 from jobd.kafka.wire.records import TopicPartitions
+from tests.integration.client.conftest import cluster_of
 from tests.integration.node_process import until
 
 
@@ -25,7 +28,7 @@ class Member:
         self._who = {"group": group, "member": "", "generation": -1}
         self.reads = {}
 
-    def join(self, *, cooperative=False):
+    def join(self, *, cooperative=False, error=Code.NONE):
         """Join and sync. A cooperative member keeps reading meanwhile. Return its partitions."""
         owned = [TopicPartitions(name=name, partitions=each) for name, each in self.reads.items()]
         wish = groups.Subscription(version=1, topics=self.topics, owned=owned * cooperative)
@@ -42,8 +45,10 @@ class Member:
         )
         self._who |= {"member": joined.member, "generation": joined.generation}
         if joined.error == Code.MEMBER_ID_REQUIRED:
-            return self.join()
-        assert joined.error == Code.NONE
+            return self.join(error=error)
+        assert joined.error == error
+        if error:
+            return {}
         self.leads = joined.leader == joined.member
         topics = self.sync().topics
         self.reads = {each.name: each.partitions for each in topics}
@@ -260,3 +265,56 @@ def test_a_member_that_is_alone_leads_and_keeps_its_user_data(topic, member):
     assert first.leads and first.sync(own) == own
     second.join()
     assert not second.leads and first.sync(own).topics[0].partitions == [0]
+
+
+def test_a_member_without_topics_joins_again_only_once_a_topic_exists(broker, wire):
+    reader = Member(wire, "early", ["awaited"], lease_ms=30 * 60_000)
+    assert (reader.join(), reader.heartbeat()) == ({}, Code.NONE)
+    broker.node.call("PUT", "/streams/awaited", {})
+    assert Member(wire, "another", ["never"]).join() == {}
+    assert reader.heartbeat() == Code.REBALANCE_IN_PROGRESS
+    assert reader.join() == {"awaited": [0]}
+    reader.topics = ["awaited-too"]
+    assert (reader.join(), reader.heartbeat()) == ({}, Code.NONE)
+    broker.node.call("PUT", "/streams/awaited-too", {})
+    assert reader.heartbeat() == Code.REBALANCE_IN_PROGRESS
+
+
+def test_the_log_explains_why_a_client_cannot_join(broker, topic, wire):
+    missing = [f"{n:0200}" for n in range(200)]
+    Member(wire, topic, [topic, *missing]).join()
+    Member(wire, topic, [topic, *missing]).join(error=Code.GROUP_MAX_SIZE_REACHED)
+    Member(wire, "a/b", [topic]).join(error=Code.INVALID_GROUP_ID)
+    until(lambda: "missing topics" in broker.node.log() and "'a/b'" in broker.node.log())
+
+
+def test_a_group_name_may_have_punctuation(broker, topic, wire):
+    name = "shop:eu,v=1+2@host"
+    assert Member(wire, name, [topic]).join() == {topic: [0, 1]}
+    with (
+        Client(cluster_of(broker.node), token=broker.node.token) as client,
+        Consumer(client, topic, name),
+    ):
+        assert broker.group(topic, quote(name))["member_count"] == 2
+
+
+@pytest.mark.slow
+def test_every_partition_may_have_as_much_metadata_as_in_kafka(broker, wire):
+    topic, group, note = broker.new_topic(partitions=256), "g" * 200, "x" * 4096
+    offsets = [groups.CommitPartition(partition=n, offset=0, metadata=note) for n in range(256)]
+    topics = [groups.CommitTopic(name=topic, partitions=offsets)]
+    wire.call(groups.OffsetCommitRequest(group=group, member="", generation=-1, topics=topics))
+    (found,) = wire.call(groups.OffsetFetchRequest(group=group, topics=None)).topics
+    assert [each.metadata for each in found.partitions] == [note] * 256
+
+
+def test_jobds_consumer_warns_of_a_commit_beyond_the_end(
+    broker, topic, member, caplog, monkeypatch
+):
+    monkeypatch.setattr("jobd.client.membership._FETCH_WAIT_S", 1)
+    member().commit(topic, 0, 100)
+    with (
+        Client(cluster_of(broker.node), token=broker.node.token) as client,
+        Consumer(client, topic, topic),
+    ):
+        until(lambda: f"{topic}/0 ends at offset 0" in caplog.text, 20)
