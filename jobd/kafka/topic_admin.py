@@ -8,6 +8,7 @@ from contextlib import suppress
 from typing import Any, Final
 
 from actors import limits
+from actors.core.topic.requests import Describe
 from actors.core.topic.topics import check_room
 from actors.errors import Busy, Forbidden, JobdError, NotFound, PreconditionFailed
 from actors.model import keys
@@ -86,6 +87,10 @@ async def create_topic(session: Session, name: str, fields: dict[str, Any]) -> N
     """Create a topic for the client. Raises Forbidden, PreconditionFailed, Busy."""
     with session.change("put_topic", f"/streams/{name}"):
         await session.gateway.topics.put(name, fields, if_none_match=True)
+    # While a partition opens, a write could overtake a consumer's earlier lookup of the end.
+    topic = await session.topic(name)
+    partitions = map(topic.partition_id, range(topic.partitions))
+    await session.gateway.topics.describe([Describe(each) for each in partitions])
 
 
 def _fields(new: NewTopic, default_partitions: int) -> dict[str, Any]:

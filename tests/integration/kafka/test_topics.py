@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import time
+
 import pytest
 
-from jobd.kafka.wire import admin, cluster
+from jobd.kafka.wire import admin, cluster, records
 from jobd.kafka.wire.codes import Code
-from tests.integration.kafka.broker import listening
+from tests.integration.kafka.broker import batch_of, listening
 
 
 @pytest.fixture(scope="module")
@@ -26,6 +28,19 @@ def test_a_topic_is_created_on_first_use_if_the_client_wants_that_and_may_write(
         one.send(request)
         responses = [other.call(request), one.receive(cluster.MetadataRequest)]
     assert [len(each.topics[0].partitions) for each in responses] == [3, 3]
+
+
+def test_a_consumer_that_starts_at_the_end_of_a_new_topic_misses_no_later_record(broker):
+    latest = [records.ListOffsetsPartition(partition=0, timestamp_ms=-1)]
+    with broker.connect() as consumer, broker.connect() as producer:
+        for lead_ms in range(2, 20):  # the producer must not overtake a lookup that is retried
+            name = f"lead-{lead_ms}"
+            consumer.call(cluster.MetadataRequest(topics=[name]))
+            topics = [records.ListOffsetsTopic(name=name, partitions=latest)]
+            consumer.send(records.ListOffsetsRequest(replica=-1, topics=topics))
+            time.sleep(lead_ms / 1000)
+            assert producer.produce(name, batch_of(b"first")).error == Code.NONE
+            assert consumer.receive(records.ListOffsetsRequest).topics[0].partitions[0].offset == 0
 
 
 def settings(text):
