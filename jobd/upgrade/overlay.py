@@ -49,6 +49,7 @@ REMOTE_KEYS: Final = (
     "storage.history.retention",
     "storage.logs.max_size",
     "storage.outputs.max_size",
+    "streams.kafka.auto_create_partitions",
     "storage.min_free",
 )
 DROPPING: Final = "To drop all remote settings, delete that file and restart the node."
