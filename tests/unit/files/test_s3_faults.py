@@ -3,7 +3,6 @@
 import base64
 import hashlib
 import random
-import ssl
 import subprocess
 import threading
 from contextlib import closing, contextmanager, nullcontext
@@ -15,6 +14,7 @@ from actors import limits
 from actors.backends import s3
 from actors.core.text.object_url import ObjectUrl
 from actors.errors import Cancelled, InvalidInput
+from tests.own_certificate import server_context
 
 URL = ObjectUrl("models", "a")
 CUT = limits.FILE_CHUNK_BYTES
@@ -157,13 +157,7 @@ def test_a_listing_continues_after_an_outage():
     "variable", ["SSL_CERT_FILE", "SSL_CERT_DIR", "REQUESTS_CA_BUNDLE", "botocore"]
 )
 def test_a_private_authority_works_once_the_machine_trusts_it(monkeypatch, tmp_path, variable):
-    command = (
-        "openssl req -x509 -newkey ed25519 -nodes -keyout key -out ca.pem"
-        " -subj /CN=home -addext subjectAltName=IP:127.0.0.1"
-    )
-    subprocess.run(command.split(), cwd=tmp_path, check=True)
-    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    tls.load_cert_chain(tmp_path / "ca.pem", tmp_path / "key")
+    tls = server_context(tmp_path)
     monkeypatch.delenv("REQUESTS_CA_BUNDLE", raising=False)
     with storage(tls=tls) as (objects, _), pytest.raises(InvalidInput, match="SSL_CERT_FILE"):
         objects.write(URL, 1, [b"x"])

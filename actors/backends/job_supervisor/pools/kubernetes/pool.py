@@ -24,6 +24,7 @@ from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
 from actors.backends.job_supervisor.pools.port import End, Events, Handover
 from actors.core.supervisor.supervisor_protocol import Configure
 
+_TLS_SHUTDOWN_S: Final = 0.25  # for connections that were closing; aiohttp doesn't wait for them
 _FIRST_PAUSE_S: Final = 0.5  # between two tries to connect; it doubles
 _LONGEST_PAUSE_S: Final = 5.0
 _STRAYS_S: Final = 60.0  # the longest wait for the jobs of given-up attempts to end
@@ -102,8 +103,10 @@ class _Holder:
         """End all tasks, and change nothing in the cluster."""
         for task in self._tasks:
             task.cancel()
-        await asyncio.gather(*self._tasks, return_exceptions=True)
+        # This aborts their connections. A task would begin a TLS shutdown that outlasts the loop.
         await self._cluster.api.close()
+        await asyncio.gather(*self._tasks, return_exceptions=True)
+        await asyncio.sleep(_TLS_SHUTDOWN_S)
 
     def _spawn(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
         task = asyncio.create_task(work)
