@@ -64,8 +64,10 @@ def test_a_strict_type_checker_sees_the_types_of_the_wheel(tmp_path: Path) -> No
     assert 'program.py:8: note: Revealed type is "bool"' in seen
     assert seen.count('has no attribute "no_such_verb"') == 2
     assert 'Argument 1 has incompatible type "int"; expected "str | _HasId"' in seen
-    told = "def (namespace: str, key: str, value: bytes, *, if_match: int | None =) -> jobd.api.kv"
-    assert f'program.py:12: note: Revealed type is "{told}.KvItem"' in seen
-    assert '"typing.AsyncGenerator[jobd.api.kv.KvItem, None]"' in seen
-    assert "-> typing.Coroutine[Any, Any, jobd.api.view_builders.jobs.JobDetail]" in seen
+    told = "def (namespace: str, key: str, value: bytes, *, if_match: int | None =)"
+    assert (
+        f'program.py:12: note: Revealed type is "{told} -> jobd.api.views.kv_views.KvItem"' in seen
+    )
+    assert '"typing.AsyncGenerator[jobd.api.views.kv_views.KvItem, None]"' in seen
+    assert "-> typing.Coroutine[Any, Any, jobd.api.views.job_views.JobDetail]" in seen
     assert "Found 3 errors" in seen
