@@ -52,6 +52,8 @@ class PythonKeys(msgspec.Struct, frozen=True):
     args: tuple[str, ...] = ()
     dependencies: tuple[str, ...] = ()
     python: str = ""
+    reuse: Annotated[bool, Requires(7, "reuse")] = False
+    setup: Annotated[str, Requires(7, "setup")] = ""
 
 
 class ScriptKeys(msgspec.Struct, frozen=True):

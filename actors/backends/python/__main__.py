@@ -22,6 +22,7 @@ from actors.core.python.preload import NONE, PRELOAD, trusted_packages
 # The modules that each attempt with a feature would otherwise load. Sockets use the codec.
 _IMPORTS: Final = {
     "durable": "import actors.backends.python.durable, jobd.functions.durable, encodings.idna",
+    "setup": "import pkgutil",
     "convert": "import actors.backends.python.converting",
 }
 
@@ -33,7 +34,8 @@ def _load(what: Any, preload: bool) -> Run:
         return partial(_run_anew, what)
     module = JobModule(what["module"], what["code"])
     if preload:
-        module.preload(trusted, "\n".join(line for key, line in _IMPORTS.items() if what.get(key)))
+        own_imports = "\n".join(line for key, line in _IMPORTS.items() if what.get(key))
+        module.preload(trusted, own_imports, has_setup=bool(what.get("setup")))
 
     def run_forked(call: Any) -> NoReturn:
         if "preload" not in what and os.environ.get(PRELOAD) == NONE:

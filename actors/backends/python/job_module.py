@@ -20,7 +20,7 @@ from typing import Any, Final
 from actors.backends.python.module_files import ModuleFiles
 from actors.backends.python.preloading import is_installed, preload
 from actors.core.python.loading import LoadingStopped, loading
-from actors.core.python.variables import OWN_PACKAGE, PROJECT
+from actors.core.python.variables import OWN_PACKAGE, PROJECT, SETUP
 
 _KEPT: Final = ("__main__", "actors")  # they run the job
 
@@ -51,7 +51,7 @@ class JobModule:
         self._directory = ""
         self._root = ""  # the folder of its package, with a slash, unless that is the directory
 
-    def preload(self, trusted: Collection[str], own_imports: str) -> None:
+    def preload(self, trusted: Collection[str], own_imports: str, *, has_setup: bool) -> None:
         """Compile the module, and import the libraries that attempts can share.
 
         `own_imports` are the import statements for the parts of JobD that each attempt needs.
@@ -62,7 +62,8 @@ class JobModule:
                 self._code = compile(self._source, self.path, "exec", dont_inherit=True)
             except (SyntaxError, ValueError):
                 return
-            preload(self._source, trusted)
+            if trusted or not has_setup:  # a setup may prepare the ground for the imports
+                preload(self._source, trusted)
         preload(own_imports, trusted)
         self._shared = len(sys.modules)
 
@@ -94,15 +95,17 @@ class JobModule:
         module.__package__ = package
         if not (package and self._is_taken):
             files.offer_module(module, self.path, self._source)
+        del sys.modules[module.__name__]
+        if SETUP in os.environ:
+            _set_up(os.environ[SETUP])
         if package and package != module.__name__ and self._can_import(package):
-            sys.modules.pop(module.__name__)
             # The package may not have been sent, or have come unasked. An import that needs it
             # runs into the error again.
             tolerated = (Exception, SystemExit) if self._root else (ModuleNotFoundError,)
             with loading, suppress(LoadingStopped, *tolerated):
                 importlib.import_module(package)
         if sys.modules.setdefault(module.__name__, module) is not module:
-            module = sys.modules[module.__name__]  # its package has imported it
+            module = sys.modules[module.__name__]  # its package or the setup has imported it
         else:
             with loading, suppress(LoadingStopped):
                 self._execute(module)
@@ -191,6 +194,21 @@ class JobModule:
                 ) from None
         code = self._code or compile(self._source, self.path, "exec", dont_inherit=True)
         exec(code, module.__dict__)  # noqa: S102 - this is the job
+
+
+def _set_up(name: str) -> None:
+    import pkgutil
+
+    try:
+        with loading:
+            result = pkgutil.resolve_name(name)()
+    except LoadingStopped:
+        raise RuntimeError(
+            f"the setup {name} submits a job, or imports a module that does; move that submission"
+        ) from None
+    if type(result) is types.CoroutineType:
+        result.close()
+        raise TypeError(f"the setup {name} can't be async; define it with def")
 
 
 def _hides_library(folder: str, entry: str) -> bool:

@@ -20,3 +20,5 @@ OWN_PACKAGE: Final = ".jobd-package"  # the folder for a package that the job ma
 CALLER_PACKAGES: Final = "jobd-caller"  # an environment's folder with packages for `get_server`
 METHODS: Final = "JOBD_METHODS"  # a variable with the `methods` of a warm class, as JSON
 MARK_UNSET: Final = "JOBD_MARK_UNSET"  # a variable by which a caller asks for marked results
+SETUP: Final = "JOBD_SETUP"  # a variable with the `setup` of a job
+WORKER: Final = "JOBD_WORKER"  # a variable with the folder of a reused worker

@@ -52,6 +52,8 @@ CAPABILITIES: Final = (
     "durable",
     "set_timeout",
     "text_output",
+    "setup",
+    "reuse",
 )
 FRAME_BYTES: Final = ENVELOPE_BYTES
 ANSWER_BYTES: Final = FRAME_BYTES - 1024  # of the value of an answer

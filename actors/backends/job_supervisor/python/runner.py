@@ -28,7 +28,7 @@ from actors.backends.job_supervisor.python.own_node import node_variables
 from actors.backends.python import REASONS
 from actors.core.python.durable import RECORDED_CALLS, REPLAY, SUSPENSIONS
 from actors.core.python.preload import PRELOAD
-from actors.core.python.variables import CONVERT
+from actors.core.python.variables import CONVERT, SETUP
 from actors.core.supervisor.log_record import STDERR
 from actors.limits import PYTHON_INSTALL_S
 
@@ -86,6 +86,7 @@ class Pythons(Forked):
         load["preload"] = waiting.plan.environment.get(PRELOAD, "")
         load["durable"] = RECORDED_CALLS in launch.environment
         load["convert"] = CONVERT in launch.environment
+        load["setup"] = SETUP in launch.environment
         call = (python.function, python.args, tuple(launch.secrets.by_variable))
         if launch.interactive:
             self._hold(waiting, interpreter, json.dumps([python.module, python.code, call]))

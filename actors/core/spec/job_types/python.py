@@ -7,7 +7,7 @@ from typing import Any, Final, cast
 import msgspec
 
 from actors.core.python.preload import PRELOAD, trusted_packages
-from actors.core.python.variables import CONVERT, METHODS
+from actors.core.python.variables import CONVERT, METHODS, SETUP
 from actors.core.spec.job_types.command import COMMAND
 from actors.core.spec.job_types.durable import take_durable
 from actors.core.spec.job_types.job_type import JobType, LaunchContext, Values
@@ -17,6 +17,7 @@ from actors.core.spec.job_types.requirements import (
     checked_versions,
     script_needs,
 )
+from actors.core.spec.job_types.reuse import check_reuse
 from actors.core.spec.kinds import (
     BOOLEAN,
     LINE,
@@ -75,6 +76,14 @@ _FORM: Final = {
         "record the function's calls, and free its slot while it waits for them",
         "false",
     ),
+    "reuse": Field(
+        "reuse", BOOLEAN, "keep the function's process as a worker for later calls", "false"
+    ),
+    "setup": Field(
+        "setup",
+        text(r"\w+(\.\w+)*:\w+(\.\w+)*", "MODULE:FUNCTION, such as django:setup", most=256),
+        "a function such as `django:setup`, which each process calls before it imports `module`",
+    ),
     "methods": Field(
         "methods",
         record(_METHODS, dict),
@@ -112,6 +121,7 @@ _FORM: Final = {
 
 def _normalize(written: Values, values: Values, problems: Problems) -> None:
     take_durable(values, problems)
+    check_reuse(values, problems)
     if "umask" in values:
         values["umask"] = int(values["umask"], 8)
     if type(choice := (values.get("environment") or {}).get(PRELOAD)) is str:
@@ -169,6 +179,8 @@ def _launch(launch: Launch, context: LaunchContext[PythonKeys, None]) -> Launch:
     )
     as_command = COMMAND.launch(launch, cast(Any, context))  # which reads no keys
     variables = as_command.environment | ({CONVERT: "1"} if keys.convert else {})
+    if keys.setup:
+        variables[SETUP] = keys.setup
     if keys.methods is not None:
         variables[METHODS] = msgspec.json.encode(keys.methods).decode()
     return msgspec.structs.replace(as_command, python=python, environment=variables)

@@ -1,0 +1,28 @@
+"""Check the rest of a spec that has `reuse` or `setup`."""
+
+from __future__ import annotations
+
+from actors.core.spec.job_types.job_type import Values
+from actors.core.spec.problems import Problems
+
+
+def check_reuse(values: Values, problems: Problems) -> None:
+    """Add a problem for each setting that rules these keys out."""
+    own = values["backend"]
+    if own.get("reuse") is False:  # the default, which needs no newer schema
+        del own["reuse"]
+    if not own.get("function") and problems.clean("function"):
+        for key in filter(own.get, ("reuse", "setup")):
+            problems.add((key,), f"only a function can have `{key}`; name it in `function`")
+    if own.get("reuse") and (obstacle := _obstacle(values)):
+        problems.add(("reuse",), f"{obstacle}; set `reuse` to false")
+
+
+def _obstacle(values: Values) -> str:
+    if (values.get("resources") or {}).get("gpu"):
+        return "an idle worker would keep the GPU's memory, which only a warm class may do"
+    if getattr(values.get("placement"), "pool", None) is not None:
+        return "a pool keeps no workers"
+    if values.get("interactive") or getattr(values.get("trigger"), "serve", None) is not None:
+        return "servers and interactive jobs need a process of their own"
+    return ""

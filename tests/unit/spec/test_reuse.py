@@ -1,0 +1,41 @@
+"""The keys `reuse` and `setup`."""
+
+from __future__ import annotations
+
+import pytest
+
+from actors.core.spec import job_from_mapping
+from actors.errors import InvalidSpec
+from actors.model.codec import encode
+
+SCRIPT = {"name": "a", "type": "python", "module": "a.py"}
+
+
+def spec_with(**keys):
+    return job_from_mapping(SCRIPT | {"function": "f"} | keys, now_ms=0)
+
+
+@pytest.mark.parametrize(
+    ("keys", "schema"), [({"reuse": True}, 7), ({"setup": "a.b:c"}, 7), ({"reuse": False}, 5)]
+)
+def test_the_keys_need_schema_7_unless_they_are_off(keys, schema):
+    assert encode(spec_with(**keys))[0] == schema
+
+
+@pytest.mark.parametrize(
+    ("keys", "cause"),
+    [
+        ({"resources": {"gpu": 1}}, "GPU's memory"),
+        ({"placement": {"pool": "ray"}}, "keeps no workers"),
+        ({"interactive": True}, "process of their own"),
+        ({"setup": "django.setup"}, "MODULE:FUNCTION"),
+    ],
+)
+def test_some_settings_are_refused(keys, cause):
+    with pytest.raises(InvalidSpec, match=cause):
+        spec_with(reuse=True, **keys)
+
+
+def test_a_script_has_no_worker():
+    with pytest.raises(InvalidSpec, match="only a function"):
+        job_from_mapping(SCRIPT | {"reuse": True}, now_ms=0)
