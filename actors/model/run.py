@@ -54,6 +54,7 @@ class Run(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     no_cache: bool = False  # its steps run even if their results are cached
     datasets: dict[str, str] = {}  # the set that each name had when the run began
     resumes: str = ""  # the run whose checkpoints its steps take over
+    latest: bool = False  # a rerun whose definition, inputs and datasets may be new
 
 
 class Step(msgspec.Struct, frozen=True, array_like=True, kw_only=True):

@@ -145,6 +145,8 @@ class Ops:
     list_run_events = Endpoint("GET /runs/{id}/events", "read")
     cancel_run = Endpoint("POST /runs/{id}/cancel", "once")
     rerun = Endpoint("POST /runs/{id}/rerun", "keyed")
+    plan_rerun = Endpoint("GET /runs/{id}/rerun", "read")
+    get_run_definition = Endpoint("GET /runs/{id}/definition", "read")
     answer_gate = Endpoint("POST /runs/{id}/gates/{step}", "once")
 
     start_broadcast = Endpoint("POST /broadcast", "keyed", _YAML)

@@ -14,7 +14,9 @@ from jobd.api.views.run_views import (
     PipelinePut,
     PipelineRead,
     PipelineView,
+    RerunPlan,
     RunBegun,
+    RunDefinition,
     RunDetail,
     RunPage,
     RunView,
@@ -78,7 +80,7 @@ class Pipelines(Section[C]):
         """Start a run. With `no_cache`, cached steps run too. Raises NotFound, InvalidInput."""
         return (
             Ops.trigger_pipeline(
-                name, body=json_of({"inputs": dict(inputs or {})} | _cache_choice(no_cache))
+                name, body=json_of({"inputs": dict(inputs or {})} | _chosen(no_cache=no_cache))
             )
             .with_key(idempotency_key)
             .into(RunBegun)
@@ -127,15 +129,27 @@ class Runs(Section[C]):
         idempotency_key: str | None = None,
         no_cache: bool = False,
         resume: bool = False,
+        latest: bool = False,
     ) -> Operation[RunBegun]:
         """Repeat a finished run from `failed`, `start` or a step. Raises NotFound, Conflict.
 
-        With `resume`, steps that did not succeed continue from their checkpoints.
+        With `resume`, steps that did not succeed continue from their checkpoints. With `latest`,
+        the run has the pipeline's current definition, and changed steps run again too.
         """
-        body = json_of(
-            {"from": since} | _cache_choice(no_cache) | ({"resume": True} if resume else {})
-        )
+        body = json_of({"from": since} | _chosen(no_cache=no_cache, resume=resume, latest=latest))
         return Ops.rerun(_id(run), body=body).with_key(idempotency_key).into(RunBegun)
+
+    @verb
+    def plan_rerun(
+        self, run: JobLike | RunBegun, since: str = "failed", *, latest: bool = False
+    ) -> Operation[RerunPlan]:
+        """List the steps that a rerun would keep and repeat. Raises NotFound, Conflict."""
+        return Ops.plan_rerun(_id(run), since=since, latest=latest).into(RerunPlan)
+
+    @verb
+    def definition(self, run: JobLike | RunBegun) -> Operation[RunDefinition]:
+        """Return the definition with which a run started. Raises NotFound."""
+        return Ops.get_run_definition(_id(run)).into(RunDefinition)
 
     @verb
     def delete(self, run: JobLike | RunBegun) -> Operation[None]:
@@ -161,6 +175,6 @@ def _id(run: JobLike | RunBegun) -> str:
     return run.run_id if isinstance(run, RunBegun) else id_of(run)
 
 
-def _cache_choice(no_cache: bool) -> dict[str, Any]:
-    """Return the field only if it is set, because older nodes reject it."""
-    return {"no_cache": True} if no_cache else {}
+def _chosen(**options: bool) -> dict[str, Any]:
+    """Return only the options that are set, because older nodes reject the fields."""
+    return {name: True for name, is_set in options.items() if is_set}

@@ -37,7 +37,7 @@ from actors.core.dag.definition import plan_of
 from actors.core.dag.draft import Draft, FullError
 from actors.core.dag.end import end_run
 from actors.core.dag.limit import admit
-from actors.core.dag.rerun import reusable
+from actors.core.dag.reused_steps import reusable
 from actors.core.dag.standing import Standing, standing_of
 from actors.core.dag.states import first_step, move_step
 from actors.core.dag.step_end import end_of_map, end_of_step, is_hopeless
@@ -165,10 +165,15 @@ def _start_ready(draft: Draft, names: Iterable[str], reuse: dict[str, Step]) -> 
             why = draft.run.stop_reason
             step = Step(state=state, since_ms=draft.now_ms, reason="stopped", detail=why)
             draft.put_step(name, step)
-        elif name in reuse:
+        elif name in reuse and all(_is_reused(draft, waited) for waited in node.waits_for):
             draft.put_step(name, reuse[name])
         elif all(draft.has_ended(waited) for waited in node.waits_for):
             start_step(draft, node)
+
+
+def _is_reused(draft: Draft, name: str) -> bool:
+    """Another node may have repeated the step, because it saw another version of a sub-pipeline."""
+    return name in draft.steps and bool(draft.steps[name].reused)
 
 
 def _end_open(draft: Draft) -> None:

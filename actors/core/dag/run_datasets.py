@@ -27,12 +27,12 @@ _MOST_PIPELINES: Final = 32  # reading more definitions for one run could stall 
 def keep_datasets(view: View, run_id: str, run: Run, plan: Plan) -> tuple[Run, Change]:
     """Return a new run with the contents of its datasets, and the references to them.
 
-    Sub-runs and reruns take the contents from their origin, unless those are lost.
+    Sub-runs and plain reruns take the contents from their origin, unless those are lost.
     """
     names = _known_names(view, run_id, run, plan) if view.count("dataset") else ()
     found = {name: digest for name in names if (digest := contents_of(view, name))}
     seen = [as_seen(view, name) for name in found]
-    if origin := view.get(keys.run(run.of_run or run.parent_run)):
+    if origin := view.get(keys.run(run.of_run or ("" if run.latest else run.parent_run))):
         found |= {name: old for name, old in origin.noun.datasets.items() if holders_of(view, old)}
     checks, ops = gain(view, keys.run(run_id), found.values())
     return replace(run, datasets=found), Change((*seen, *checks), ops)

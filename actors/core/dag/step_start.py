@@ -22,11 +22,12 @@ from actors.core.dag.draft import Draft
 from actors.core.dag.expression import Expression, judge
 from actors.core.dag.graph import STATUSES, Node, split_status
 from actors.core.dag.lineage import is_within
-from actors.core.dag.rerun import earlier_item, place_of_items
 from actors.core.dag.resumed_steps import job_to_resume, run_to_resume
+from actors.core.dag.reused_steps import earlier_item, earlier_sub_run, place_of_items
 from actors.core.dag.run_datasets import with_datasets
 from actors.core.dag.spans import run_span
 from actors.core.dag.states import first_step, move_step
+from actors.core.dag.step_changes import Changes
 from actors.core.dag.step_files import with_jobs
 from actors.core.dag.template import CODE, TemplateError, fill, refs_in
 from actors.core.dag.trigger import NotBegun, trigger
@@ -39,11 +40,12 @@ from actors.core.job.resume import with_updates
 from actors.core.job.work import brief
 from actors.core.spec.job import job_from_mapping
 from actors.core.spec.problems import shown
-from actors.core.store.level import too_new
+from actors.core.store.level import level_of, too_new
 from actors.errors import Busy, Conflict, InvalidSpec, NotFound, TooLarge
 from actors.model.cause import Cause
 from actors.model.pipeline import StepSpec
 from actors.model.run import Run, Step
+from actors.model.spec import JobSpec
 
 
 class _Unstartable(Exception):
@@ -205,7 +207,7 @@ def _work(draft: Draft, spec: StepSpec, values: Values) -> Step:
         raise _Unstartable("template", str(error)) from None
     resumes = _to_resume(draft, spec, values.index) if draft.run.resumes else ""
     if spec.pipeline:
-        return _sub_run(draft, spec, given, resumes)
+        return _sub_run(draft, spec, given, resumes, values.index)
     _as_text(mapping, spec.job)
     _place_stored(mapping, spec.job)
     mapping |= {key: spec.job[key] for key in CODE if key in spec.job}
@@ -217,11 +219,17 @@ def _work(draft: Draft, spec: StepSpec, values: Values) -> Step:
 
 def _to_resume(draft: Draft, spec: StepSpec, index: int) -> str:
     """Return the job or the sub-run that a step or a member resumes, or "". Raises _Unstartable."""
+    node, changes = draft.plan.graph.nodes[spec.name], Changes(draft.view, draft.run)
+    if changes.is_new(node):
+        return ""
     find = run_to_resume if spec.pipeline else job_to_resume
     earlier = find(draft.view, draft.run.resumes, spec.name, index if index >= 0 else None)
+    if earlier and changes.has_other_items(node):
+        why = "the map's list has changed, so the checkpoint may belong to another item"
+        raise _Unstartable(CHECKPOINT_GONE, why)
     if earlier and spec.map is not None and any(refs_in(spec.map.over)):
-        waited = draft.plan.graph.nodes[spec.name].waits_for
-        if repeated := sorted(name for name in waited if not draft.steps[name].reused):
+        repeated = sorted(name for name in node.waits_for if not draft.steps[name].reused)
+        if repeated:
             why = f"step {repeated[0]} ran again, so the checkpoint may belong to another item"
             raise _Unstartable(CHECKPOINT_GONE, why)
     return earlier
@@ -253,7 +261,7 @@ def _job(draft: Draft, name: str, mapping: dict[str, Any], resumes: str) -> Step
     if run.no_cache or _is_repeated(run, name):
         spec = refreshing(spec)
     if resumes:
-        spec = with_updates(draft.view, resumes, spec)
+        spec = _resuming(draft, name, spec, resumes)
     job_id = draft.new_id()
     try:
         files = with_jobs(draft.view, draft.run_id, draft.steps, spec.files)
@@ -286,6 +294,17 @@ def _job(draft: Draft, name: str, mapping: dict[str, Any], resumes: str) -> Step
     draft.begin(accepted)
     state = first_step("start", "running")
     return Step(state=state, since_ms=now_ms, started_ms=now_ms, job=job_id)
+
+
+def _resuming(draft: Draft, name: str, spec: JobSpec, old_id: str) -> JobSpec:
+    """Return a spec with the old job's priority and timeout, unless the definition has new ones."""
+    node, changes = draft.plan.graph.nodes[name.partition("/")[0]], Changes(draft.view, draft.run)
+    old = with_updates(draft.view, old_id, spec)
+    return msgspec.structs.replace(
+        spec,
+        priority=(spec if changes.has_other(node, "priority") else old).priority,
+        timeout_ms=(spec if changes.has_other(node, "timeout", "timeout_ms") else old).timeout_ms,
+    )
 
 
 def _is_repeated(run: Run, name: str) -> bool:
@@ -334,7 +353,9 @@ def _text(value: Any) -> str:
     return value if isinstance(value, str) else msgspec.json.encode(value).decode()
 
 
-def _sub_run(draft: Draft, spec: StepSpec, given: tuple[Any] | None, resumes: str) -> Step:
+def _sub_run(
+    draft: Draft, spec: StepSpec, given: tuple[Any] | None, resumes: str, index: int
+) -> Step:
     run, now_ms = draft.run, draft.now_ms
     depth = _depth(run.cause) + 1
     if depth > limits.CAUSE_DEPTH:
@@ -344,6 +365,9 @@ def _sub_run(draft: Draft, spec: StepSpec, given: tuple[Any] | None, resumes: st
     if is_within(draft.view, run, spec.pipeline):
         raise _Unstartable("loop", f"the pipeline {spec.pipeline} can't be a step of its own run")
     run_id = draft.new_id()
+    earlier = earlier_sub_run(
+        draft.view, run, draft.plan.graph.nodes[spec.name], draft.steps, index
+    )
     try:
         begun = trigger(
             draft.view,
@@ -356,6 +380,7 @@ def _sub_run(draft: Draft, spec: StepSpec, given: tuple[Any] | None, resumes: st
             caller=run.caller,
             trace=run_span(draft.run_id, run.trace).traceparent,
             resumes=resumes,
+            repeats=earlier if level_of(draft.view) >= 7 else "",
             of=(draft.run_id, spec.name),
             no_cache=run.no_cache or _is_repeated(run, spec.name),
         )

@@ -10,11 +10,15 @@ B3  There are at most `RUNS` runs, whatever starts them, including finished runs
 B4  A run begins as `pending`. Its first advance starts its steps, or makes it wait for the
     pipeline's concurrency limit.
 B5  The transaction checks `at(pipeline)`, so a run never starts with an outdated definition.
+B6  The transaction rewrites the runs whose steps the new run reuses, so an eviction that has not
+    seen the new run conflicts (R10 in `docs/internals/job-lifecycle.md`).
 """
 
 from __future__ import annotations
 
 from typing import Any, NamedTuple
+
+from msgspec.structs import replace
 
 from actors import limits
 from actors.core.dag.carried import keep_inputs, not_carried
@@ -60,11 +64,13 @@ def trigger(
     of: tuple[str, str] = ("", ""),
     no_cache: bool = False,
     resumes: str = "",
+    repeats: str = "",
 ) -> Txn | NotBegun:
     """Return the transaction that starts a run of a pipeline.
 
-    For a sub-run, `of` is the parent run and its step. `inputs` is a mapping or None. Raises Busy
-    if the store has no room for the inputs.
+    For a sub-run, `of` is the parent run and its step, and `repeats` is an earlier sub-run whose
+    unchanged steps it reuses. `inputs` is a mapping or None. Raises Busy if the store has no room
+    for the inputs.
     """
     place = keys.pipeline(name)
     entry, plan = view.get(place), current_plan(view, name)
@@ -92,10 +98,20 @@ def trigger(
         no_cache=no_cache,
         resumes=resumes,
     )
+    if repeats and (reuses := runs_to_reuse(view, repeats)):
+        run = replace(run, parent_run=repeats, rerun_from="failed", reuses=reuses, latest=True)
     begun = begin(view, run_id, run, now_ms)
     if isinstance(begun, NotBegun):
         return begun
     return with_checks(begun, (at(place, entry.revision),))
+
+
+def runs_to_reuse(view: View, old_id: str) -> tuple[str, ...]:
+    """Return a run and the runs that it reuses. Return none if it is gone, or they are too many."""
+    old = view.get(keys.run(old_id))
+    runs = (old_id, *old.noun.reuses) if old is not None else ()
+    known = tuple(run for run in runs if view.get(keys.run(run)) is not None)
+    return known if len(known) <= limits.REUSED_RUNS else ()
 
 
 def takes_input(view: View, name: str, key: str) -> bool:
@@ -105,7 +121,7 @@ def takes_input(view: View, name: str, key: str) -> bool:
 
 
 def begin(view: View, run_id: str, run: Run, now_ms: int) -> Txn | NotBegun:
-    """Return the transaction that writes a new run (B1, B2, B3).
+    """Return the transaction that writes a new run (B1, B2, B3, B6).
 
     Raises Busy if the store has no room for the run's inputs.
     """
@@ -125,9 +141,12 @@ def begin(view: View, run_id: str, run: Run, now_ms: int) -> Txn | NotBegun:
         return NotBegun("inputs", error.message)
     fine, hour = buckets.buckets_of(run_id)
     key = keys.run(run_id)
+    reused = {each: old for each in map(keys.run, run.reuses) if (old := view.get(each))}
+    same = [at(each, old.revision) for each, old in reused.items()]
+    rewritten = [(each, encode(old.noun)) for each, old in reused.items()]
     return Txn(
-        checks=(absent(key), absent(fine), absent(hour), check, *held.checks, *named.checks),
-        ops=((key, encode(run)), op, *held.ops, *named.ops),
+        checks=(absent(key), absent(fine), absent(hour), check, *held.checks, *named.checks, *same),
+        ops=((key, encode(run)), op, *held.ops, *named.ops, *rewritten),
         events=(run_event("triggered", run_id, run),),
         now_ms=now_ms,
     )
@@ -142,19 +161,14 @@ def inputs_of(spec: PipelineSpec, given: Any) -> dict[str, Any] | NotBegun:
     schema = spec.inputs or {}
     known = schema.get("properties", {})
     unknown = [name for name in given if name not in known]
-    if unknown and _is_closed(schema):  # a slip of the finger is not an input
+    if unknown and is_closed(schema):  # a slip of the finger is not an input
         others = f"; it has {', '.join(list(known)[:_PROBLEMS])}" if known else ""
         names = [
             f"there is no input {shown(name)}{did_you_mean(name, known) or others}"
             for name in unknown[:_PROBLEMS]
         ]
         return NotBegun("inputs", "; ".join(names))
-    defaults = {
-        name: item["default"]
-        for name, item in known.items()
-        if isinstance(item, dict) and "default" in item
-    }
-    values = defaults | given
+    values = defaults_of(spec) | given
     if wrong := not_carried(values):
         return NotBegun("inputs", wrong)
     found = value_problems(schema, values, _PROBLEMS)
@@ -164,7 +178,16 @@ def inputs_of(spec: PipelineSpec, given: Any) -> dict[str, Any] | NotBegun:
     return values
 
 
-def _is_closed(schema: dict[str, Any]) -> bool:
+def defaults_of(spec: PipelineSpec) -> dict[str, Any]:
+    """Return the default values of a pipeline's inputs."""
+    return {
+        name: item["default"]
+        for name, item in (spec.inputs or {}).get("properties", {}).items()
+        if isinstance(item, dict) and "default" in item
+    }
+
+
+def is_closed(schema: dict[str, Any]) -> bool:
     """Return whether a pipeline accepts only the inputs that its schema names."""
     if not schema or "patternProperties" in schema:
         return not schema

@@ -256,6 +256,7 @@ class Pipelines:
         cause: Cause | None = None,
         no_cache: bool = False,
         resume: bool = False,
+        latest: bool = False,
     ) -> tuple[Written, str]:
         """Run an ended run again once; return the new id. Raises NotFound, Conflict."""
         new_id, now_ms = self._new_id(), self._clock.now_ms()
@@ -269,6 +270,7 @@ class Pipelines:
                     run_id=new_id,
                     since=since,
                     resume=resume,
+                    latest=latest,
                     no_cache=no_cache,
                     now_ms=now_ms,
                     cause=cause,

@@ -1,4 +1,4 @@
-"""Handlers for /runs: read, draw, cancel and rerun runs, and approve or reject their gates."""
+"""Handlers for /runs: read, draw and cancel runs, and approve or reject their gates."""
 
 from __future__ import annotations
 
@@ -7,24 +7,22 @@ from typing import Final
 import msgspec
 
 from actors.core.dag.layers import layers_of
-from actors.core.dag.rerun import repeated_for_artifacts
-from actors.core.dag.resumed_steps import steps_with_checkpoints
 from actors.model import keys
 from actors.model.run import RUN_TERMINAL, RunState
 from jobd.api.history.callers import own_run
 from jobd.api.history.past_runs import check_present, summary_of
+from jobd.api.pipelines import reruns
 from jobd.api.pipelines.graph_svg import draw
 from jobd.api.pipelines.run_deletion import delete_run
 from jobd.api.pipelines.run_list import RunList, page_of_runs
-from jobd.api.routing.call import Call, Reply, once
+from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import make_cursor
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery, Wait, wait_seconds
 from jobd.api.routing.route import Route
-from jobd.api.routing.submitter import submitter_of
 from jobd.api.triggers.events import JobEventQuery, events_about
 from jobd.api.view_builders.runs import find_pipeline, run_detail
 from jobd.api.views.event_views import EventPageView
-from jobd.api.views.run_views import RunBegun, RunDetail, RunPage
+from jobd.api.views.run_views import RunDetail, RunPage
 
 SVG: Final = "image/svg+xml"
 
@@ -45,19 +43,6 @@ class StopBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The reason for cancelling a run."""
 
     reason: str = ""
-
-
-class RerunBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True, rename={"since": "from"}):
-    """Where the new run starts. `from` is `failed`, `start` or the name of a step.
-
-    `failed` repeats the steps that did not succeed and every step after them.
-    With `no_cache`, steps run even if their results are cached, and replace those results.
-    With `resume`, steps that did not succeed continue from their checkpoints.
-    """
-
-    since: str = "failed"
-    no_cache: bool = False
-    resume: bool = False
 
 
 class GateBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -122,25 +107,6 @@ async def cancel_run(call: Call[ChangeQuery, StopBody]) -> Reply:
         )
     run = await summary_of(call.gateway, run_id)
     return Reply(run_detail(call.gateway.view, run), etag=run.revision)
-
-
-async def rerun(call: Call[ChangeQuery, RerunBody]) -> Reply:
-    """Repeat a finished run as a new run, reusing the steps that succeeded."""
-    run_id = call.path("id")
-    await check_present(call.gateway, run_id)
-    written, new_id = await call.gateway.pipelines.rerun(
-        run_id,
-        call.body.since,
-        resume=call.body.resume,
-        no_cache=call.body.no_cache,
-        principal=call.principal.token_id,
-        request=call.request_key(f"rerun {run_id}"),
-        cause=await submitter_of(call),
-    )
-    location = {"Location": f"/api/v1/runs/{new_id}"}
-    lost = repeated_for_artifacts(call.gateway.view, new_id)
-    unused = [] if call.body.resume else steps_with_checkpoints(call.gateway.view, run_id)
-    return once(written, RunBegun(new_id, written.key, lost, unused), headers=location)
 
 
 async def answer_gate(call: Call[ChangeQuery, GateBody]) -> Reply:
@@ -222,20 +188,7 @@ ROUTES: Final = (
         conditional=True,
         subject=own_run,
     ),
-    Route(
-        "POST",
-        "/runs/{id}/rerun",
-        "run",
-        rerun,
-        "Repeat a finished run",
-        body=RerunBody,
-        example={"from": "failed"},
-        returns=RunBegun,
-        status=202,
-        repeatable=True,
-        headers=("Location",),
-        errors=("conflict",),
-    ),
+    *reruns.ROUTES,
     Route(
         "POST",
         "/runs/{id}/gates/{step}",

@@ -9,6 +9,7 @@ from typing import Any, Final
 import msgspec
 
 from actors.core import dag
+from actors.core.dag.rerun import is_outdated
 from actors.core.dag.resumed_steps import steps_with_checkpoints
 from actors.core.pipeline_spec import written_form
 from actors.core.records.names import unknown
@@ -104,6 +105,7 @@ def run_detail(view: View, summary: RunSummary) -> RunDetail:
         pipeline_revision=run.pipeline_revision,
         graph=graph,
         checkpoints=steps_with_checkpoints(view, summary.id) if has_failures else [],
+        outdated=is_outdated(view, run),
     )
 
 

@@ -115,7 +115,8 @@ class RunView(msgspec.Struct, frozen=True, kw_only=True):
 class RunDetail(RunView, frozen=True, kw_only=True):
     """A run with its inputs, outputs and steps. The steps are in the same order as in the spec.
 
-    `checkpoints` lists the steps of a finished run that a rerun can resume.
+    `checkpoints` lists the steps of a finished run that a rerun can resume. `outdated` is true if
+    the pipeline has a newer definition than the run.
     """
 
     inputs: dict[str, Any]
@@ -124,6 +125,7 @@ class RunDetail(RunView, frozen=True, kw_only=True):
     pipeline_revision: int
     graph: list[StepView]
     checkpoints: list[str] = []
+    outdated: bool = False
 
 
 class PipelinePut(msgspec.Struct, frozen=True, kw_only=True):
@@ -167,13 +169,37 @@ class RunBegun(msgspec.Struct, frozen=True, omit_defaults=True):
     """A run that was started and stored durably. Use the key to repeat the request safely.
 
     In a rerun, `lost_artifacts` lists the steps that run again because their artifacts are gone.
-    `unused_checkpoints` lists the steps that `resume` would have continued.
+    `unused_checkpoints` lists the steps that `resume` would have continued. `outdated` is true if
+    the pipeline has a newer definition than the run.
     """
 
     run_id: str
     idempotency_key: str
     lost_artifacts: list[str] = []
     unused_checkpoints: list[str] = []
+    outdated: bool = False
+
+
+class PlannedStep(msgspec.Struct, frozen=True):
+    """A step of a rerun. `changed` is true if only a change prevents the step from being kept."""
+
+    name: str
+    kept: bool
+    reason: str
+    changed: bool
+
+
+class RerunPlan(msgspec.Struct, frozen=True):
+    """The steps that a rerun would keep and repeat, and notes about its inputs."""
+
+    steps: list[PlannedStep]
+    notes: list[str]
+
+
+class RunDefinition(msgspec.Struct, frozen=True):
+    """The pipeline's spec as it was when a run started."""
+
+    spec: dict[str, Any]
 
 
 class RunPage(Page[RunView], frozen=True, omit_defaults=True):

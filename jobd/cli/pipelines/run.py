@@ -8,7 +8,7 @@ import click
 
 from jobd.cli.base.complete import RUN
 from jobd.cli.base.failure import CONFLICT, USAGE, Failure
-from jobd.cli.base.options import cursor_option, limit_option, no_cache_option
+from jobd.cli.base.options import cursor_option, limit_option
 from jobd.cli.base.output import (
     Column,
     age,
@@ -22,19 +22,15 @@ from jobd.cli.base.output import (
     table_lines,
 )
 from jobd.cli.base.session import Session, pass_session
-from jobd.cli.base.stdio import outlive_output
 from jobd.cli.base.watch import watch, watch_option
+from jobd.cli.pipelines.rerun import rerun
 from jobd.cli.pipelines.run_follow import (
     ENDED_RUN,
-    exit_as_run,
-    follow_option,
-    see_run_end,
-    wait_option,
 )
 from jobd.cli.pipelines.run_graph import COLOURS, gate_note, graph_lines
 from jobd.cli.triggers.event import print_events
 from jobd.client.endpoints import Ops
-from jobd.client.operation import as_it_is, body_of, json_body
+from jobd.client.operation import body_of
 
 _EVENTS: Final = "jobd:pipeline:*,jobd:step:*"
 state_option = click.option(
@@ -210,57 +206,7 @@ def delete(session: Session, references: tuple[str, ...]) -> None:
         note(f"run/{run_id} deleted")
 
 
-@runs.command()
-@click.argument("reference", metavar="RUN", type=RUN)
-@click.option(
-    "--from",
-    "since",
-    default="failed",
-    metavar="failed|start|STEP",
-    help="Where the new run starts.",
-)
-@click.option("--resume", is_flag=True, help="Continue steps from their checkpoints.")
-@wait_option
-@follow_option
-@no_cache_option
-@output_option
-@pass_session
-def rerun(
-    session: Session,
-    reference: str,
-    since: str,
-    resume: bool,
-    no_cache: bool,
-    waits: bool,
-    follows: bool,
-    form: str,
-) -> None:
-    """Repeat a finished run, reusing the steps that succeeded.
-
-    This creates a new run. By default, it repeats the steps that did not succeed and every step
-    after them. In a map step, only the items that did not succeed are repeated. Use `--from STEP`
-    to repeat that step and every step after it, or `--from start` to repeat everything.
-
-    You can give a pipeline's name if it has exactly one finished run.
-    """
-    if waits or follows:
-        outlive_output()
-    body = {"from": since} | ({"no_cache": True} if no_cache else {})
-    body |= {"resume": True} if resume else {}
-    again = Ops.rerun(session.one_run(reference, ended=True), body=body)
-    answer = session.client.call(again.reading(as_it_is))
-    begun = json_body(answer)
-    run_id = str(begun["run_id"])
-    for step in begun.get("lost_artifacts", ()):
-        note(f"step {step} runs again, because its artifacts have expired or been lost")
-    for step in begun.get("unused_checkpoints", ()):
-        note(f"step {step} has a checkpoint, which only a rerun with --resume uses")
-    if form == "table":
-        click.echo(run_id)
-    else:
-        print_one(form, begun, name=f"run/{run_id}")
-    if waits or follows:
-        exit_as_run(see_run_end(session.client, run_id, answer, follows=follows))
+runs.add_command(rerun)
 
 
 @runs.command()

@@ -39,6 +39,8 @@ SCOPE_OF: Final = {
     "read": {
         "create_login_link",
         "draw_run",
+        "get_run_definition",
+        "plan_rerun",
         "end_session",
         "explain_job",
         "compare_jobs",

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from actors.core import dag
-from actors.core.dag.rerun import repeated_for_artifacts
+from actors.core.dag.reused_steps import repeated_for_artifacts
 from actors.core.dag.reuses import Reuses
 from actors.core.job.artifact_records import delete_artifacts
 from actors.core.retention.artifacts import expire

@@ -63,3 +63,14 @@ def test_the_search_of_other_pipelines_is_bounded(count, kept):
     given.define(f"p{count - 1}", {"a": reading("photos")})
     push_during_a_run(given)
     assert given.run.datasets == kept
+
+
+def test_the_latest_definition_comes_with_the_latest_contents():
+    given = World({"a": reading("photos"), "b": JOB})
+    push_during_a_run(given)
+    given.end_job("a")
+    given.end_job("b")
+    given.go_on()
+    given.run_again(latest=True)
+    assert given.spec_of("a").datasets[0].set == B
+    assert given.step("b").reused

@@ -68,10 +68,12 @@ class World(Given):
         while (txn := self.advance()) is not None:
             self.commit(txn)
 
-    def run_again(self, since: str = "failed") -> str:
+    def run_again(self, since: str = "failed", **more: bool) -> str:
         """Begin a rerun, which is the run from now on; return the id of the earlier one."""
         earlier, self.run_id = self.run_id, self.new_id()
-        begun = dag.rerun(self.state, earlier, run_id=self.run_id, since=since, now_ms=self.now)
+        begun = dag.rerun(
+            self.state, earlier, run_id=self.run_id, since=since, now_ms=self.now, **more
+        )
         assert isinstance(begun, Txn)
         self.commit(begun)
         self.go_on()

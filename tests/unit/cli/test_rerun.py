@@ -1,0 +1,50 @@
+"""`jobctl runs rerun` tells you which definition it uses, and which steps it keeps."""
+
+from tests.unit.pipelines.over_http import end, evicted, put, trigger
+
+SPEC = b"""
+name: demo
+inputs: {properties: {lr: {default: 1}}}
+jobs:
+  train: {type: command, cmd: fit}
+  upload: {type: command, cmd: rclnoe, needs: [train]}
+"""
+
+
+def failed_run(served):
+    put(served, SPEC)
+    run = trigger(served)
+    end(served, run, "train")
+    end(served, run, "upload", good=False)
+    return run
+
+
+def test_a_plain_rerun_says_when_a_newer_definition_exists(served, jobctl):
+    run = failed_run(served)
+    assert "--latest" not in jobctl("runs", "rerun", run).err
+    put(served, SPEC.replace(b"rclnoe", b"rclone"))
+    assert "--latest" in jobctl("runs", "rerun", run).err
+
+
+def test_the_plan_comes_before_the_rerun(served, jobctl):
+    run = failed_run(served)
+    put(served, SPEC.replace(b"rclnoe", b"rclone").replace(b"default: 1", b"default: 2"))
+    ran = jobctl("runs", "rerun", run, "--latest")
+    assert [" ".join(line.split()) for line in ran.err.splitlines()] == [
+        "STEP ACTION REASON",
+        "train keep succeeded, and unchanged",
+        "upload run it did not succeed",
+        "the input lr stays 1, although its default is now 2",
+    ]
+    specs = [served.api("GET", f"/runs/{r}/definition") for r in (run, ran.out.decode().strip())]
+    assert [each.json["spec"]["jobs"]["upload"]["cmd"] for each in specs] == ["rclnoe", "rclone"]
+
+
+def test_a_changed_step_comes_with_the_way_to_keep_it(served, jobctl):
+    run = failed_run(served)
+    put(served, SPEC.replace(b"fit", b"tune"))
+    assert "add --from STEP" in jobctl("runs", "rerun", run, "--latest").err
+    kept = jobctl("runs", "rerun", run, "--latest", "--from", "upload").err
+    assert "`cmd` changed, but the rerun starts at upload" in kept
+    evicted(served, run)
+    assert "moved to the history" in jobctl("runs", "rerun", run, "--latest").err
