@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import atexit
 import os
-from functools import cache
+from functools import lru_cache
 from typing import TYPE_CHECKING, Final
-from weakref import WeakKeyDictionary
+from weakref import WeakKeyDictionary, finalize
 
 from jobd.client import Client
 
@@ -15,24 +14,25 @@ if TYPE_CHECKING:
 
     from jobd.client import AsyncClient
 
+_CHOICE: Final = ("JOBD_ADDRESS", "JOBD_URL", "JOBD_DATA", "JOBD_CONTEXT", "JOBD_TOKEN")
 _blocking: Final[WeakKeyDictionary[object, Client]] = WeakKeyDictionary()
 _awaited: Final[WeakKeyDictionary[Client, dict[AbstractEventLoop, AsyncClient]]] = (
     WeakKeyDictionary()
 )
 
 
-@cache
-def _shared_client(_pid: int) -> Client:
-    """Return the client of this process. A forked child gets its own."""
+@lru_cache(maxsize=1)
+def _shared_client(_pid: int, *_choice: str | None) -> Client:
+    """Return the client of this process. A fork, or a change of the variables, gets a new one."""
     client = Client()
-    atexit.register(client.close)
+    finalize(client, client._runner.pool.close)  # earlier calls keep their client
     return client
 
 
 def blocking_client(given: Client | AsyncClient | None) -> Client:
     """Return a client for the cluster of the given client, or else for that of `Client()`."""
     if given is None:
-        return _shared_client(os.getpid())
+        return _shared_client(os.getpid(), *map(os.environ.get, _CHOICE))
     if not given._is_awaited:
         return given  # type: ignore[return-value]
     if given not in _blocking:

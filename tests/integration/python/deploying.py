@@ -7,7 +7,6 @@ from contextlib import contextmanager, suppress
 
 import pytest
 
-from jobd.functions.clients import _shared_client
 from tests.integration.node_process import NodeProcess, Refused
 
 
@@ -15,12 +14,10 @@ from tests.integration.node_process import NodeProcess, Refused
 def as_default(node: NodeProcess) -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("JOBD_DATA", str(node.data))
-        _shared_client.cache_clear()
         try:
             yield
         finally:
             stop_jobs(node)
-            _shared_client.cache_clear()
 
 
 def stop_jobs(node: NodeProcess, query: str = "") -> None:
