@@ -30,6 +30,7 @@ keep_old_paths(
 )
 
 __all__ = [
+    "App",
     "Call",
     "JobFailed",
     "JobFunction",
@@ -46,6 +47,7 @@ __all__ = [
 ]
 
 _PLACES: Final = {
+    "App": "jobd.functions.app",
     "Call": "jobd.functions.call",
     "JobFailed": "jobd.functions.failure",
     "JobFunction": "jobd.functions.function",
@@ -62,6 +64,7 @@ _PLACES: Final = {
 
 if TYPE_CHECKING:
     from actors.core.python.plain_json import NotJson
+    from jobd.functions.app import App
     from jobd.functions.call import Call
     from jobd.functions.failure import JobFailed, ServerUnavailable
     from jobd.functions.function import JobFunction, job

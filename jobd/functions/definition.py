@@ -22,13 +22,14 @@ from jobd.client.sent_files import sent_values
 from jobd.files.large_module import without_large_code
 from jobd.files.project import with_defaults, with_script_lock
 from jobd.files.sources import with_absolute_paths
+from jobd.functions.app_keys import APP
 from jobd.functions.clients import blocking_client
 from jobd.functions.key_templates import arguments_in_keys
 from jobd.functions.loaded import LoadedModule
 from jobd.functions.module_copy import file_with
 from jobd.functions.own_code import with_own_code
 from jobd.functions.signature import Signature, naming_arguments
-from jobd.functions.snapshots import with_one_version
+from jobd.functions.snapshots import with_app_version, with_one_version
 from jobd.functions.source import source_of
 from jobd.functions.spec_keys import name_for
 
@@ -61,6 +62,8 @@ class Definition:
         self._client = client
         self._loaded = loaded
         keys = with_durations(keys)
+        self._app = keys.pop(APP, None)
+        keys = self._app.completed(keys) if self._app else keys
         self.key_arguments = arguments_in_keys(keys)
         self.form: Form = "marked" if self.key_arguments else "compatible"  # keys need all fields
         if keys.get("input_schema"):  # it may forbid the marks
@@ -97,7 +100,7 @@ class Definition:
 
     def prepared(self, spec: dict[str, Any]) -> dict[str, Any]:
         """Upload the files of a spec, and return the spec that this library sends to a node."""
-        spec = with_one_version(spec, self._loaded, self.client)
+        spec = with_app_version(self._app, spec, self._loaded, self.client)
         if self._wants_marks:
             spec = with_defaults(spec, {"environment": {MARK_UNSET: "1"}})
         sent: dict[str, Any] = self.client.run(sent_values(spec))

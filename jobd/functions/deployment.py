@@ -3,21 +3,29 @@
 from __future__ import annotations
 
 import inspect
-from contextlib import suppress
+import secrets
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from typing import Any, Final
 
 from actors.errors import AskTimeout, ConfigError, Conflict, NotFound
+from jobd.client import Client
 from jobd.functions.channel import Channel
 from jobd.functions.definition import Definition
+from jobd.functions.failure import ServerUnavailable
 from jobd.functions.loaded import LoadedModule
+from jobd.functions.remote import RemoteServer
 
 _OF_SERVE: Final = ("idle", "yield_after", "wait", "start_timeout")
 _OF_METHODS: Final = ("threads", "call_timeout", "idempotent")
 _STOP_S: Final = 15  # its node may be asleep
+_NO_METHOD: Final = "_"  # only a constructed instance can say that it lacks this method
 _FIXED: Final = ("trigger", "methods")
 
 
-def deploy(cls: type, loaded: LoadedModule, keys: dict[str, Any], channel: Channel) -> None:
+def deploy(
+    cls: type, loaded: LoadedModule, keys: dict[str, Any], channel: Channel, *, check: bool
+) -> None:
     """Define the server, and stop a job with older code. Raises TypeError and JobdError."""
     try:
         inspect.signature(cls).bind()
@@ -28,23 +36,61 @@ def deploy(cls: type, loaded: LoadedModule, keys: dict[str, Any], channel: Chann
         ) from None
     definition = Definition(cls, loaded, _nested(keys), None)
     called, url = channel.cluster()
-    client, name, before = definition.client, keys["name"], None
+    client, name = definition.client, keys["name"]
     if client.cluster().cluster != called:
         raise ConfigError(
             f"{name} would be deployed to the node {client.status().name} and called at {url}, "
             "which belong to different clusters",
             remedy="Use `jobctl login`, or set JOBD_ADDRESS and JOBD_URL to the same cluster.",
         )
+    if check:
+        _try_out(client, definition.prepared(definition.keys()))
+    with _replacing(client, name):
+        definition.submit(definition.keys())
+
+
+def delete_server(client: Client, name: str) -> None:
+    """Delete a server, and stop its job."""
+    with _replacing(client, name):
+        client.triggers.delete(name)
+
+
+def _try_out(client: Client, spec: dict[str, Any]) -> None:
+    """Start a class under another name, so that callers never reach a broken version."""
+    trial = f"{spec['name'][:48]}-check-{secrets.token_hex(4)}"
+    client.submit(spec | {"name": trial})
+    try:
+        while True:
+            try:
+                RemoteServer(trial)._channel().call(_NO_METHOD, b"[[],{}]").result()
+            except NotFound:
+                return
+            except ServerUnavailable as error:
+                if client.triggers.get_server(trial).state != "starting":
+                    message = f"{spec['name']} was left as it is, because {error.message}"
+                    raise ServerUnavailable(message, remedy=error.remedy) from None
+    finally:
+        delete_server(client, trial)
+
+
+def _spec_of(client: Client, name: str) -> dict[str, Any] | None:
     with suppress(NotFound):
-        before = client.triggers.get(name).spec
+        return client.triggers.get(name).spec
+    return None
+
+
+@contextmanager
+def _replacing(client: Client, name: str) -> Iterator[None]:
+    """Stop a server's job if the block changes its definition."""
+    before = _spec_of(client, name)
     running = list(client.list_jobs(name=name, state="running"))
-    definition.submit(definition.keys())
-    if client.triggers.get(name).spec == before:
+    yield
+    if _spec_of(client, name) == before:
         return
     for job in running:  # by itself, an outdated server would go on until its traffic pauses
         if job.cause is not None and job.cause.id == f"trigger/{name}":
             with suppress(NotFound, Conflict, AskTimeout):
-                client.cancel(job, "the class was deployed again")
+                client.cancel(job, "the class was deployed again, or deleted")
                 client.wait(job, timeout_s=_STOP_S)  # open tunnels still lead to it
 
 

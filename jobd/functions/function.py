@@ -7,7 +7,8 @@ import types
 from collections.abc import Callable, Coroutine, Generator, Iterable
 from typing import TYPE_CHECKING, Any, Generic, Literal, ParamSpec, Protocol, TypeVar, overload
 
-from actors.core.python.loading import loading
+from actors.core.python.loading import StopsLoading, loading
+from jobd.functions.app_keys import APP
 from jobd.functions.loaded import LoadedModule
 
 if TYPE_CHECKING:
@@ -51,7 +52,7 @@ class JobFunction(Generic[P, R, Returned]):
         functools.update_wrapper(self, function, updated=())
         self._keys = keys
         self._client = client
-        self._options: dict[str, Any] = {}  # the keys that the decorator didn't give
+        self._options: tuple[dict[str, Any], ...] = ()  # the keys that the decorator didn't give
         if isinstance(function, JobFunction):
             self._loaded: LoadedModule = function._loaded
         else:
@@ -87,7 +88,9 @@ class JobFunction(Generic[P, R, Returned]):
             if is_stale or _layers(found) != _layers(self):
                 return self
             is_same = isinstance(found, JobFunction) and self.__wrapped__ is self._function
-            keys = found._keys | self._options if is_same else self._keys
+            keys = found._keys if is_same else self._keys
+            for options in self._options if is_same else ():
+                keys = keys[APP].merged(keys, options) if APP in keys else keys | options
             self._reloaded = JobFunction(found, keys, self._client)
         return self._reloaded
 
@@ -107,13 +110,14 @@ class JobFunction(Generic[P, R, Returned]):
         """Return the same function with other keys in its spec, or with another client.
 
         Each key replaces the earlier value as a whole. You get a warning if a mapping loses keys.
+        For the functions of an app, mappings are merged instead.
         """
         from jobd.functions.spec_keys import with_options
 
         changed: JobFunction[P, R, Returned] = object.__new__(type(self))
         vars(changed).update(vars(self), _reloaded=None, _cached=None)
         changed._keys = with_options(self._keys, keys, f"{self.__name__}.options")
-        changed._options = self._options | keys
+        changed._options = (*self._options, keys)
         changed._client = client or self._client
         return changed
 
@@ -122,6 +126,8 @@ class JobFunction(Generic[P, R, Returned]):
 
         Without arguments, the spec's input is left for a trigger or a pipeline to supply.
         """
+        if loading.is_active and APP in self._keys:  # an app declares schedules at its top level
+            return StopsLoading()  # type: ignore[return-value]
         return self._definition.spec(args, kwargs)
 
     def submit(self, /, *args: P.args, **kwargs: P.kwargs) -> Call[R]:
@@ -193,7 +199,9 @@ class JobFunction(Generic[P, R, Returned]):
         return map_items(definition, items, return_exceptions=return_exceptions, ordered=ordered)
 
 
-class _Decorator(Protocol):
+class JobDecorator(Protocol):
+    """The decorator that `job` returns if it gets only keys."""
+
     @overload
     def __call__(
         self, function: Callable[P, Coroutine[Any, Any, R]], /
@@ -214,7 +222,7 @@ def job(function: Callable[P, R], /, **keys: Any) -> JobFunction[P, R, R]: ...
 
 
 @overload
-def job(**keys: Any) -> _Decorator: ...
+def job(**keys: Any) -> JobDecorator: ...
 
 
 def job(function: Any = None, /, **keys: Any) -> Any:

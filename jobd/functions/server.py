@@ -48,21 +48,23 @@ class Server:
     """An optional base class, which shows type checkers the `deploy` that `jobd.server` adds."""
 
     @classmethod
-    def deploy(cls, **keys: Any) -> Self:
+    def deploy(cls, *, check: bool = False, **keys: Any) -> Self:
         """Store the class as a server, and return its handle. The first call starts the server.
 
         `keys` override those of the decorator. A running server is replaced only if something has
-        changed. Raises TypeError, and the errors of `Client.submit`.
+        changed. With `check`, a trial copy must start first, or the previous version
+        stays. Raises TypeError, ServerUnavailable, and the errors of `Client.submit`.
         """
         loading.stop()
         _add_caller_packages()
         from jobd.functions.deployment import deploy
         from jobd.functions.remote import RemoteServer
 
-        declared = _declared(cls)
+        current = _current(cls)
+        declared = _declared(current)
         keys = with_options(declared.keys, keys, f"{cls.__name__}.deploy")
-        handle = RemoteServer(keys["name"], cls)  # which checks the methods
-        deploy(cls, declared.loaded, keys, handle._channel())
+        handle = RemoteServer(keys["name"], current)  # which checks the methods
+        deploy(current, declared.loaded, keys, handle._channel(), check=check)
         return cast("Self", handle)
 
 
@@ -120,6 +122,14 @@ def _add_caller_packages() -> None:
 
     if (folder := Path(sys.prefix, CALLER_PACKAGES)).is_dir() and str(folder) not in sys.path:
         sys.path.append(str(folder))
+
+
+def _current(cls: type) -> type:
+    """Return a class or, if its module has been reloaded, the class in its place."""
+    old = _declared(cls)
+    found: Any = getattr(old.loaded.module, cls.__name__, None)
+    new = getattr(found, _DECLARED, None)  # IPython copies this attribute to the old class
+    return found if new and (new is old or old.loaded.is_replaced) else cls
 
 
 def _declared(cls: type) -> _Declared:

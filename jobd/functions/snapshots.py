@@ -2,13 +2,15 @@
 
 The function's module travels as it was imported, but the code around it is read from disk. That
 code is uploaded only while its imported modules are unchanged. After a change, as between
-`git pull` and a restart, jobs get the last such upload: the snapshot.
+`git pull` and a restart, jobs get the last such upload: the snapshot. An app keeps its first
+snapshot, so its submissions read no code.
 """
 
 from __future__ import annotations
 
 import logging
 import os
+import sys
 import time
 from functools import lru_cache
 from pathlib import Path
@@ -27,6 +29,7 @@ from jobd.functions.loaded import LoadedModule, imports
 # The keys and variables on which the upload of a project depends.
 _PROJECT_KEYS: Final = ("project", "extras", "groups", "cwd")
 _PROJECT_VARIABLES: Final = ("UV_", HASHES)
+_TRUSTED_S: Final = 10  # then an app asks whether the cluster still has its snapshot
 
 
 class _Snapshot(NamedTuple):
@@ -37,11 +40,36 @@ class _Snapshot(NamedTuple):
 
 class _Latest:
     snapshot: _Snapshot | None = None
+    seen_in: Client | None = None
+    seen_at = 0.0
 
 
 @lru_cache(maxsize=256)
-def _latest(_code_keys: str) -> _Latest:
+def _latest(_code_keys: str, _app: object = None) -> _Latest:
     return _Latest()
+
+
+def with_app_version(
+    app: object, spec: dict[str, Any], loaded: LoadedModule, client: Client
+) -> dict[str, Any]:
+    """Return a spec with the snapshot of its app, if it has one. Raises InvalidInput."""
+    if app is None or "IPython.extensions.autoreload" in sys.modules:
+        return with_one_version(spec, loaded, client)
+    wanted = repr(_code_keys(spec))
+    kept, now = _latest(wanted, app), time.time()
+    snapshot = kept.snapshot
+    is_usable = snapshot and (
+        loaded.written_ns <= snapshot.taken_ns or snapshot.module_text == loaded.text()
+    )
+    if snapshot and is_usable and kept.seen_in is client and abs(now - kept.seen_at) < _TRUSTED_S:
+        return _with_code(spec, snapshot.keys)
+    if snapshot and is_usable and _is_stored(snapshot, client):
+        spec = _with_code(spec, snapshot.keys)
+    else:
+        spec = with_one_version(spec, loaded, client)
+        kept.snapshot = _latest(wanted).snapshot
+    kept.seen_in, kept.seen_at = client, now
+    return spec
 
 
 def with_one_version(

@@ -7,6 +7,8 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import lru_cache
 from typing import Any
 
+from jobd.functions.app_keys import APP, AppKeys
+
 
 def name_for(function: Callable[..., Any]) -> str:
     """Return the default name of the jobs of a function or a class."""
@@ -15,6 +17,8 @@ def name_for(function: Callable[..., Any]) -> str:
 
 def with_options(keys: dict[str, Any], options: dict[str, Any], method: str) -> dict[str, Any]:
     """Replace keys by the options of a method, and warn if a mapping loses some of its keys."""
+    if isinstance(app := keys.get(APP), AppKeys):
+        return app.merged(keys, options)
     if dropped := ", ".join(_dropped(keys, merged := keys | options)):
         _warn_of_dropped(method, dropped)
     return merged

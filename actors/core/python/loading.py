@@ -6,11 +6,23 @@ there the submission ends the import instead.
 
 from __future__ import annotations
 
-from typing import Final
+from collections.abc import Mapping
+from typing import Final, NoReturn
 
 
 class LoadingStopped(BaseException):
     """Ends the import of a job's module. It passes through the module's `except Exception`."""
+
+
+class StopsLoading(Mapping[str, object]):
+    """Stands in for a spec during that import, which continues unless the spec is used."""
+
+    def _stop(self, *_: object) -> NoReturn:
+        if loading.is_active:
+            raise LoadingStopped
+        raise TypeError("a job builds no specs during its import; call spec() in the function")
+
+    __getitem__ = __setitem__ = __iter__ = __len__ = __or__ = __ror__ = copy = update = _stop
 
 
 class _Loading:

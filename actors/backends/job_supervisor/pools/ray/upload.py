@@ -39,6 +39,8 @@ _SOURCES: Final = (
     "actors/moved_modules.py",
     "jobd/__init__.py",
     "jobd/functions/__init__.py",
+    "jobd/functions/app.py",
+    "jobd/functions/app_keys.py",
     "jobd/functions/failure.py",
     "jobd/functions/function.py",
     "jobd/functions/loaded.py",

@@ -1,0 +1,116 @@
+"""`jobd.App`: the functions, servers and schedules that share their code and their settings.
+
+Like `function.py`, this module is imported by jobs, so it loads the others only on demand.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Callable, Coroutine, Mapping
+from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar, overload
+
+from actors.core.python.loading import loading
+from jobd.functions.app_keys import APP, APP_VARIABLE, AppKeys
+from jobd.functions.function import JobDecorator, JobFunction
+from jobd.functions.server import server
+from jobd.functions.spec_keys import name_for
+
+if TYPE_CHECKING:
+    from jobd.functions.app_deployment import Change
+
+P = ParamSpec("P")
+R = TypeVar("R")
+T = TypeVar("T")
+
+
+class App:
+    """An application. `defaults` are spec keys for all of its functions and servers.
+
+    The app's code is uploaded once for each process. Its functions run in reused workers, unless
+    they need a GPU or have `reuse=False`. Raises ValueError for an unusable name.
+    """
+
+    def __init__(self, name: str, **defaults: Any) -> None:
+        if not re.fullmatch(r"[a-z0-9][a-z0-9_-]{0,30}", name):
+            raise ValueError(
+                f"{name!r} can't name an app; use up to 31 lowercase letters, digits, _ and -"
+            )
+        self.name = name
+        self._keys = AppKeys(name)
+        self._defaults = defaults | {APP: self._keys}
+        self._schedules: dict[str, dict[str, Any]] = {}
+        self._servers: dict[str, type] = {}
+
+    def __repr__(self) -> str:
+        return f"<jobd.App {self.name}>"
+
+    @overload
+    def job(
+        self, function: Callable[P, Coroutine[Any, Any, R]], /, **keys: Any
+    ) -> JobFunction[P, R, Coroutine[Any, Any, R]]: ...
+
+    @overload
+    def job(self, function: Callable[P, R], /, **keys: Any) -> JobFunction[P, R, R]: ...
+
+    @overload
+    def job(self, /, **keys: Any) -> JobDecorator: ...
+
+    def job(self, function: Any = None, /, **keys: Any) -> Any:
+        """Do the same as `jobd.job`, with the app's defaults. Mappings are merged."""
+        if function is None:
+            return lambda decorated: self.job(decorated, **keys)
+        made: Any = JobFunction(function, {})  # which checks the function
+        made._keys = self._keys.merged(self._defaults, {"name": name_for(made)} | keys)
+        return made
+
+    @overload
+    def server(self, cls: type[T], /, **keys: Any) -> type[T]: ...
+
+    @overload
+    def server(self, /, **keys: Any) -> Callable[[type[T]], type[T]]: ...
+
+    def server(self, cls: Any = None, /, **keys: Any) -> Any:
+        """Do the same as `jobd.server`, with those of the app's defaults that suit a server."""
+        if cls is None:
+            return lambda decorated: self.server(decorated, **keys)
+        keys = self._keys.of_server(self._defaults, {"name": name_for(cls)} | keys)
+        if repr(known := self._servers.get(keys["name"], cls)) != repr(cls):
+            raise ValueError(f"{known} is already named {keys['name']}; give {cls} another `name`")
+        self._servers[keys["name"]] = server(cls, **keys)
+        return cls
+
+    def schedule(self, name: str, spec: Mapping[str, Any], **trigger: Any) -> None:
+        """Declare a schedule for `deploy` to store. Raises TypeError and ValueError.
+
+        `spec` usually comes from `function.spec(...)`. `trigger` has the keys of a spec's trigger:
+        `cron` or `every`, and others such as `timezone`.
+        """
+        if not isinstance(spec, Mapping):
+            raise TypeError(f"the schedule {name} needs a spec; pass function.spec(...)")
+        if not any(key.startswith(("cron", "every")) for key in trigger):
+            raise TypeError(f"the schedule {name} needs `cron` or `every`")
+        if loading.is_active:
+            return
+        own = {"name": name, "labels": {APP: self.name}}
+        whole = self._keys.merged(spec, own) | {"trigger": trigger}
+        known = self._schedules.get(whole["name"], whole)
+        is_edit = known.get("module") == spec.get("module") and known.get("code") != spec.get(
+            "code"
+        )
+        if known != whole and not is_edit:
+            raise ValueError(f"{self.name} already has a schedule {name}; choose another name")
+        self._schedules[whole["name"]] = whole
+
+    def deploy(self, *, prune: bool = False, check: bool = False) -> list[Change]:
+        """Store the app's schedules and servers, and print and return the changes.
+
+        `prune` deletes those that the app no longer declares, and `check` is as for a server's
+        `deploy`. The app's own jobs import this call too, and skip it, because their code may be
+        outdated. Raises Conflict if a name is taken, and the errors of `Client.submit`.
+        """
+        if loading.is_active or os.environ.get(APP_VARIABLE) == self.name:
+            return []
+        from jobd.functions.app_deployment import deploy_app
+
+        return deploy_app(self._keys, self._schedules, self._servers, prune=prune, check=check)

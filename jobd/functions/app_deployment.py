@@ -1,0 +1,114 @@
+"""Bring the cluster's schedules and servers into line with those that an app declares."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterator
+from contextlib import suppress
+from functools import partial
+from typing import Any, Literal, NamedTuple
+
+from actors.errors import Conflict, NotFound
+from jobd.client import Client
+from jobd.functions.app_keys import APP, AppKeys
+from jobd.functions.clients import blocking_client
+from jobd.functions.deployment import delete_server
+from jobd.functions.loaded import LoadedModule
+from jobd.functions.snapshots import with_app_version
+
+Kind = Literal["schedule", "server"]
+
+
+class Change(NamedTuple):
+    """A schedule or a server that `deploy` has changed."""
+
+    action: Literal["created", "updated", "deleted"]
+    kind: Kind
+    name: str
+
+
+class _Stored(NamedTuple):
+    app: str | None
+    definition: object
+
+
+def deploy_app(
+    app: AppKeys,
+    schedules: dict[str, dict[str, Any]],
+    servers: dict[str, Any],
+    *,
+    prune: bool,
+    check: bool,
+) -> list[Change]:
+    """Implement `App.deploy`. Each change is printed at once, because the next one may fail."""
+    client = blocking_client(None)
+    declared: list[tuple[Kind, str]] = [("server", name) for name in servers]
+    declared += [("schedule", name) for name in schedules]
+    before = {each: _own(client, app, *each) for each in declared}
+    specs = {name: _checked(client, app, spec) for name, spec in schedules.items()}
+    changes: list[Change] = []
+
+    def note(change: Change) -> None:
+        changes.append(change)
+        _say(app, " ".join(change))
+
+    for (kind, name), old in before.items():
+        if kind == "server":
+            servers[name].deploy(check=check)
+        else:
+            for warning in client.schedules.put(specs[name]).warnings:
+                _say(app, f"warning: {name}: {warning.message}")
+        if _stored(client, kind, name) != old:
+            note(Change("updated" if old else "created", kind, name))
+    for kind, name in [each for each in _labelled(client, app) if each not in before]:
+        if prune:
+            (partial(delete_server, client) if kind == "server" else client.schedules.delete)(name)
+            note(Change("deleted", kind, name))
+        else:
+            _say(app, f"the {kind} {name} is no longer declared; deploy(prune=True) deletes it")
+    if not changes:
+        _say(app, "nothing changed")
+    return changes
+
+
+def _say(app: AppKeys, line: str) -> None:
+    sys.stderr.write(f"{app.name}: {line}\n")
+
+
+def _checked(client: Client, app: AppKeys, spec: dict[str, Any]) -> dict[str, Any]:
+    """Return a spec with the app's code. Raises InvalidSpec."""
+    if "function" in spec and "module" in spec:
+        spec = with_app_version(app, spec, LoadedModule(""), client)
+    client.plan(spec)
+    return spec
+
+
+def _own(client: Client, app: AppKeys, kind: Kind, name: str) -> _Stored | None:
+    stored = _stored(client, kind, name)
+    if stored and stored.app != app.name:
+        raise Conflict(
+            f"the {kind} {name} exists, but doesn't belong to the app {app.name}",
+            remedy="Delete it, or choose another name.",
+        )
+    return stored
+
+
+def _stored(client: Client, kind: Kind, name: str) -> _Stored | None:
+    with suppress(NotFound):
+        if kind == "server":
+            spec, timing = client.triggers.get(name).spec, None
+        else:
+            schedule = client.schedules.get(name)
+            spec, timing = schedule.spec, (schedule.recurrence, schedule.state)
+        return _Stored((spec or {}).get("labels", {}).get(APP), (spec, timing))
+    return None
+
+
+def _labelled(client: Client, app: AppKeys) -> Iterator[tuple[Kind, str]]:
+    """Yield the app's schedules and servers in the cluster."""
+    found: list[tuple[Kind, str]] = [("schedule", each.name) for each in client.schedules.list()]
+    found += [("server", each.name) for each in client.triggers.list_servers()]
+    for kind, name in found:
+        stored = _stored(client, kind, name) if name.startswith(f"{app.name}-") else None
+        if stored and stored.app == app.name:
+            yield kind, name
