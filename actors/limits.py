@@ -221,6 +221,9 @@ SCHEDULE_RECENT: Final = 16
 SPEC_FILE_BYTES: Final = 2 * CONTENT_BYTES
 # Values in a spec, including its input. More are rejected with TooLarge (413).
 SPEC_VALUES: Final = 128 * 1024
+# The size that YAML aliases, or a pipeline's `defaults`, add to a spec. Each key and each value
+# counts as its text plus 16 bytes. More is rejected with InvalidSpec.
+SPEC_REPEATED_BYTES: Final = 1024 * 1024
 # The nesting depth of a spec. A deeper spec is rejected with InvalidSpec.
 SPEC_DEPTH: Final = 32
 # The size of a page of events. A full page ends early and says where to continue.

@@ -11,8 +11,13 @@ from collections.abc import Callable
 
 from actors.core.spec.problems import Path, Problems
 from actors.errors import TooLarge
-from actors.limits import PIPELINE_STEPS, SPEC_DEPTH, SPEC_VALUES
+from actors.limits import PIPELINE_STEPS, SPEC_DEPTH, SPEC_REPEATED_BYTES, SPEC_VALUES
 
+VALUE_BYTES = 16  # the cost of a repeated value, apart from its text
+TOO_REPETITIVE = (
+    f"add more than {SPEC_REPEATED_BYTES} bytes to the spec (SPEC_REPEATED_BYTES); "
+    "move large values into files"
+)
 _TARGETS = (("broadcast", "targets", "labels"), ("broadcast", "targets", "exclude"))
 
 
@@ -28,6 +33,16 @@ class UnreadableError(Exception):
 def loses_zero(text: str) -> bool:
     """Return whether a number is another text without the zero at its end: the version 3.10."""
     return "." in text and text[-1] == "0" and text[-2:] != ".0"
+
+
+def check_count(values: int) -> None:
+    """Raise TooLarge if a spec has too many values."""
+    if values > SPEC_VALUES:
+        raise TooLarge(
+            f"the spec has more than {SPEC_VALUES} values (SPEC_VALUES)",
+            remedy=f"A pipeline has at most {PIPELINE_STEPS} steps (PIPELINE_STEPS); large"
+            " inputs belong in files.",
+        )
 
 
 class Reading:
@@ -49,7 +64,7 @@ class Reading:
 
     def own(self, path: Path) -> Path:
         """Return a path from the job on that it is in, such as the `job` of a hook."""
-        return path[1:] if path[:1] == ("job",) else path[self.depth :]
+        return path[1:] if path[:1] in (("job",), ("defaults",)) else path[self.depth :]
 
     def stays_text(self, path: Path) -> bool:
         """Return whether a plain scalar stays as it is written; labels do, whatever they are of."""
@@ -62,12 +77,7 @@ class Reading:
         """Note where a value stands: at its key in a mapping, else at its first character."""
         self._offsets[path] = offset
         self._marks += 1
-        if self._marks > SPEC_VALUES:
-            raise TooLarge(
-                f"the spec has more than {SPEC_VALUES} values (SPEC_VALUES)",
-                remedy=f"A pipeline has at most {PIPELINE_STEPS} steps (PIPELINE_STEPS); large"
-                " inputs belong in files.",
-            )
+        check_count(self._marks)
 
     def enter(self, path: Path, offset: int) -> None:
         """Check the depth of a list or a mapping. Raises UnreadableError."""

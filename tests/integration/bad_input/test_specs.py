@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from actors import limits
+from actors.core.spec.reading import TOO_REPETITIVE
 from tests.integration.node_process import NodeProcess, Refused
 
 YAML = {"Content-Type": "application/yaml"}
@@ -72,7 +73,7 @@ SPEC = b'"type": "command", "cmd": "x"'
 @pytest.mark.parametrize(
     ("body", "path", "message"),
     [
-        (ALIAS_BOMB, "$.a", "the anchor &a is not supported; write the value out in full"),
+        (ALIAS_BOMB, "$", f"aliases {TOO_REPETITIVE}"),
         (b"[" * 100_000 + b"]" * 100_000, "$", "the spec is nested deeper than SPEC_DEPTH (32)"),
         (
             b'{"a":' * 100_000 + b"1" + b"}" * 100_000,

@@ -27,8 +27,8 @@ ALIAS_BOMB = b"a: &a [lol, lol]\n" + b"".join(
 )
 # name: (source, what the error says)
 INVALID: dict[str, tuple[bytes, str]] = {
-    "alias bomb": (ALIAS_BOMB, "the anchor &a is not supported"),
-    "self alias": (b"name: &a [*a]", "the anchor &a is not supported"),
+    "alias bomb": (ALIAS_BOMB, "SPEC_REPEATED_BYTES"),
+    "self alias": (b"name: &a [*a]", "no anchor"),
     "deep json": (b"[" * 100_000, "SPEC_DEPTH"),
     "deep json object": (b'{"a":' * 100_000, "SPEC_DEPTH"),
     "deep closed json": (b"[" * 100_000 + b"]" * 100_000, "SPEC_DEPTH"),
@@ -37,7 +37,7 @@ INVALID: dict[str, tuple[bytes, str]] = {
     "deep yaml block": (b"- " * (FULL // 2), "SPEC_DEPTH"),
     "complex keys": (b"? " * (FULL // 2), "a key must be text"),
     "python object": (b"name: !!python/object/apply:os.system [id]", "YAML tags are not supported"),
-    "merge key": (b"<<: {name: x}\nname: y\ntype: command\ncmd: x", 'unknown key "<<"'),
+    "merge key": (b"<<: [x]\nname: y\ntype: command\ncmd: x", 'unknown key "<<"'),
     "the same key again and again": (b"a: 1\n" * 5_000, "appears twice"),
     "unknown keys": (json.dumps({f"k{i}": i for i in range(40_000)}).encode(), "unknown key"),
     "a long key": (b'{"' + b"a" * FULL + b'": 1}', "unknown key"),

@@ -97,8 +97,8 @@ def test_both_loaders_read_alike(loader: str, monkeypatch: pytest.MonkeyPatch) -
         pytest.skip("this PyYAML was built without libyaml")
     monkeypatch.setattr(yaml_text, "_LOADER", getattr(yaml, loader))
     assert value("a: [1, {b: é😀}]\nc:\n- |\n  x\n") == {"a": [1, {"b": "é😀"}], "c": ["x\n"]}
-    assert problems("é: 1\nb: &x 1\n") == [
-        "2:1 $.b the anchor &x is not supported; write the value out in full"
+    assert problems("é: 1\nb: !x 1\n") == [
+        "2:1 $.b YAML tags are not supported; quote the value to make it text"
     ]
     assert problems("a: [1\nb: 2")[0].startswith("2:")
     assert problems("- " * 100) == [
@@ -110,7 +110,6 @@ def test_both_loaders_read_alike(loader: str, monkeypatch: pytest.MonkeyPatch) -
     ("text", "expected"),
     [
         ("a: 1\na: 2", '2:1 $.a the key "a" appears twice'),
-        ("a: 1\nb: *a", "2:1 $.b the alias *a is not supported; write the value out in full"),
         ("a: 1\nb: */5 * * * *", "2:4 $ text that begins with * needs quotes"),
         ("a: 1\nb: @daily", "2:4 $ text that begins with @ needs quotes"),
         ("a:\n\tb: 1", "2:1 $ YAML doesn't allow tabs for indentation: use spaces"),
