@@ -16,6 +16,7 @@ from jobd.client.flow import Flow, Work
 from jobd.client.json_value import json_of
 from jobd.client.operation import Operation, Spec
 from jobd.files.local_paths import has_local_paths
+from jobd.files.spec_values import read_spec_values, with_whole_steps
 
 T = TypeVar("T")
 
@@ -60,12 +61,9 @@ def _document(spec: Spec) -> bytes:
 
 def _values(spec: Spec) -> Any:
     if isinstance(spec, Mapping):
-        return dict(spec)
+        return with_whole_steps(dict(spec))
     text = _document(spec)
     if any(word in text for word in (b"files", b"wasm", b"project")) or len(text) > SPEC_BYTES // 2:
-        from actors.core.spec.document import read_document
-        from actors.core.spec.form import AS_WRITTEN
-
         with suppress(InvalidSpec, TooLarge):  # the node reports the problem with its line
-            return read_document(text, "", AS_WRITTEN).value
+            return read_spec_values(text)
     return None

@@ -162,6 +162,12 @@ PIPELINE: Final[dict[str, Field]] = {
     "files": COMMON["files"]._replace(
         doc="files for every step that has a working directory of its own, before the step's own"
     ),
+    "defaults": Field(
+        "defaults",
+        map_of(text(lines=True), JSON),
+        "job keys for every step; a step's own key wins, and mappings merge",
+        "{}",
+    ),
     "jobs": Field("jobs", _STEPS, "the steps, by name"),
     "finally": Field("finally", _STEPS, "steps that run at the end, even after a failure", "{}"),
     "outputs": Field("outputs", map_of(text(lines=True), JSON), "the outputs of a run", "{}"),
@@ -207,13 +213,15 @@ def pipeline_schema() -> dict[str, Any]:
     """Return the JSON Schema of what a user writes; what needs several keys is not said there."""
     common = properties(COMMON)
     del common["idempotency"]  # of what is submitted
+    job = common | _keys_of_job_types()
     step = {
         "type": "object",
-        "properties": {**common, **_keys_of_job_types(), **properties(STEP)},
+        "properties": job | properties(STEP),
         "additionalProperties": False,
     }
     steps = {"type": "object", "propertyNames": STEP_NAME.schema, "additionalProperties": step}
     keys = properties(PIPELINE)
+    keys["defaults"] |= step | {"properties": job}
     for name in ("jobs", "finally"):
         keys[name] = {**keys[name], **steps}
     return {

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
+from functools import partial
 from itertools import chain
 from typing import Any, Final, NamedTuple
 
@@ -28,6 +29,7 @@ from actors.core.dag.template import (
     read_ref,
     refs_in,
 )
+from actors.core.pipeline_spec.defaults import with_defaults, written_at
 from actors.core.pipeline_spec.edges import edge_problems
 from actors.core.pipeline_spec.files import file_problems, with_shared_files
 from actors.core.pipeline_spec.form import PIPELINE, STEP, STEP_NAME
@@ -119,6 +121,8 @@ def _accept(value: Any, problems: Problems, place: Place, now_ms: int) -> ReadPi
             problems.add((), f"expected a mapping with name and jobs, got {shown(value)}")
     except TooManyProblemsError:
         spec = None  # those that were found are enough
+    for found in (problems, warnings):
+        found.relocate(partial(written_at, value))
     problems.raise_if_any(place, "pipeline")
     assert spec is not None, "without a problem there is a spec"
     listed = tuple(warnings.listed(place))
@@ -143,7 +147,7 @@ class _Reader:
 
     def read(self) -> PipelineSpec | None:
         """Return the spec, None when something is wrong."""
-        obj, problems = self._obj, self._problems
+        obj, problems = with_defaults(self._obj, self._problems), self._problems
         values = read_fields(PIPELINE, obj, (), problems, PIPELINE_HINTS)
         for key in ("name", "jobs"):
             if obj.get(key) is None:

@@ -29,7 +29,7 @@ JOB_HINTS: Final = {
     **_hints(_STEP_KEYS, "only the steps of a pipeline have it"),
 }
 PIPELINE_HINTS: Final = {
-    **_hints([*COMMON.keys() - {"input"}, "cwd"], "set it on each step"),
+    **_hints([*COMMON.keys() - {"input"}, "cwd"], "set it on each step, or in `defaults`"),
     **_hints(SCHEDULE, "put it under `schedule`"),
     **_hints(["env", *_ENV_FILES], "list the variables in each step's `environment`"),
     **_hints(["steps", "tasks", "stages"], "list the steps by name under `jobs`"),

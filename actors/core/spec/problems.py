@@ -55,6 +55,12 @@ class Problems:
         """Drop those that turned out to be none."""
         self._found = {path: text for path, text in self._found.items() if not is_none(path, text)}
 
+    def relocate(self, moved: Callable[[Path], Path]) -> None:
+        """Change the paths of the problems. Only the first problem of each new path stays."""
+        found, self._found = self._found, {}
+        for path, message in found.items():
+            self.add(moved(path), message)
+
     def has(self, path: Path, message: str) -> bool:
         """Return whether this was found."""
         return self._found.get(path) == message

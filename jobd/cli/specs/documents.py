@@ -24,6 +24,7 @@ from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure
 from jobd.cli.base.output import note, note_problems, note_warnings
 from jobd.cli.specs.job_spec import read_spec
 from jobd.cli.specs.module_files import map_steps
+from jobd.files.spec_values import read_spec_values
 
 _KEPT: Final = 1024  # documents that are asked about again and again, and read once
 SUFFIXES: Final = (".json", ".yaml", ".yml")
@@ -100,15 +101,7 @@ def read_documents(files: Iterable[str]) -> list[Document]:
 @lru_cache(_KEPT)
 def values_of(document: Document) -> Any:
     """Return what a valid document says, as plain values: no comments, no layout."""
-    from actors.core.spec.document import read_document
-    from actors.core.spec.form import AS_WRITTEN
-
-    values = read_document(document.text, document.file, AS_WRITTEN).value
-    if not isinstance(values, dict) or "jobs" not in values:
-        return values
-    from actors.core.pipeline_spec.reader import read_pipeline_document
-
-    return read_pipeline_document(document.text, document.file).value
+    return read_spec_values(document.text, document.file)
 
 
 @lru_cache(_KEPT)
@@ -258,6 +251,8 @@ def _local_cwds(spec: dict[str, Any]) -> Iterator[str]:
         yield "$.job.cwd"
     for key in ("jobs", "finally"):
         if isinstance(steps := marked.get(key), dict):
+            if True in steps.values():
+                yield "$.defaults.cwd"
             yield from (format_path((key, name, "cwd")) for name in steps if steps[name] is True)
 
 

@@ -1,0 +1,98 @@
+"""Give a pipeline's `defaults` to its steps, so that a stored step is complete by itself.
+
+A step's key wins, in any of its spellings, and null removes a default. Mappings merge, and lists
+don't. A step gets only the keys of its job type, so gates and sub-pipelines get none.
+"""
+
+from __future__ import annotations
+
+import re
+from contextlib import suppress
+from typing import Any, Final
+
+from actors.core.pipeline_spec.form import STEP
+from actors.core.spec.form import ALSO, COMMON
+from actors.core.spec.job_types import JOB_TYPES
+from actors.core.spec.problems import Path, Problems, TooManyProblemsError
+from actors.core.spec.reading import TOO_REPETITIVE, VALUE_BYTES
+from actors.limits import SPEC_REPEATED_BYTES
+from actors.model.json_path import MISSING, follow
+
+_SECTIONS: Final = ("jobs", "finally")
+_OF_SOME_TYPES: Final = {key for each in JOB_TYPES.values() for key in each.form} - COMMON.keys()
+_UNIT: Final = re.compile(r"_(secs|ms)$")
+_FREE_KEYS: Final = ("environment", "labels", "input", "modules")
+# The other defaults that a step's key replaces.
+_REPLACES: Final = {
+    "cmd": ("shell",),
+    "shell": ("cmd", "args"),
+    "retry": ("on_failure",),
+    "on_failure": ("retry",),
+    "input_from": ("input",),
+    "node": ("pool",),
+    "pool": ("node",),
+}
+
+
+def with_defaults(pipeline: dict[str, Any], problems: Problems) -> dict[str, Any]:
+    """Return a pipeline whose steps have its defaults. Raises TooManyProblemsError."""
+    defaults = pipeline.get("defaults")
+    if type(defaults) is not dict:
+        return pipeline
+    whole = {key: item for key, item in pipeline.items() if key != "defaults"}
+    sections = {key: whole[key] for key in _SECTIONS if type(whole.get(key)) is dict}
+    if _size_bytes(defaults) * sum(map(len, sections.values())) > SPEC_REPEATED_BYTES:
+        problems.add(("defaults",), f"the defaults {TOO_REPETITIVE}")
+        return whole
+    unused = set(defaults)
+    for section, steps in sections.items():
+        whole[section] = dict(steps)
+        for name, step in steps.items():
+            if fitting := _fitting(defaults, step):
+                whole[section][name] = _merged(fitting, step)
+                unused -= fitting.keys()
+    for key in sorted(unused):
+        why = "set it on each step" if key in STEP else "no step runs a job that has this key"
+        problems.add(("defaults", key), f"this can't be a default; {why}")
+    return whole
+
+
+def with_valid_defaults(pipeline: dict[str, Any]) -> dict[str, Any]:
+    """Like `with_defaults`, for a client, which leaves invalid defaults for the node to report."""
+    problems, whole = Problems(), pipeline
+    with suppress(TooManyProblemsError):
+        whole = with_defaults(pipeline, problems)
+    return pipeline if problems else whole
+
+
+def written_at(pipeline: Any, path: Path) -> Path:
+    """Return the path at which the user wrote a step's value, which may be in `defaults`."""
+    default = ("defaults", *path[2:])
+    is_absent = len(path) > 2 and path[0] in _SECTIONS and follow(pipeline, path) is MISSING
+    return default if is_absent and follow(pipeline, default) is not MISSING else path
+
+
+def _fitting(defaults: dict[str, Any], step: Any) -> dict[str, Any]:
+    if type(step) is not dict or step.get("gate") is not None or step.get("pipeline"):
+        return {}
+    name = str(step.get("type", defaults.get("type")))
+    job_type = JOB_TYPES.get(ALSO.get(name, name))
+    foreign = _OF_SOME_TYPES - job_type.form.keys() if job_type else set()
+    return {key: item for key, item in defaults.items() if key not in foreign and key not in STEP}
+
+
+def _merged(default: Any, own: Any, key: str = "") -> Any:
+    if type(default) is not dict or type(own) is not dict or key.endswith("_schema"):
+        return own
+    if key in _FREE_KEYS:
+        removed = {name for name in default if key != "input" and own.get(name, "") is None}
+        return {name: item for name, item in (default | own).items() if name not in removed}
+    replaced = {_UNIT.sub("", str(name)) for name in own}
+    replaced.update(*(_REPLACES.get(name, ()) for name in own if own[name] is not None))
+    kept = {name: item for name, item in default.items() if _UNIT.sub("", name) not in replaced}
+    return kept | {name: _merged(default.get(name), item, name) for name, item in own.items()}
+
+
+def _size_bytes(value: Any) -> int:
+    parts = [*value, *value.values()] if type(value) is dict else value
+    return VALUE_BYTES + (sum(map(_size_bytes, parts)) if type(parts) is list else len(str(value)))

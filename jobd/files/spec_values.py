@@ -1,0 +1,27 @@
+"""Read a spec as the node will, so that a client can find the local paths in it."""
+
+from __future__ import annotations
+
+from typing import Any
+
+
+def read_spec_values(text: bytes, filename: str = "") -> Any:
+    """Return the values of a spec of any kind. Raises InvalidSpec, TooLarge."""
+    from actors.core.spec.document import read_document
+    from actors.core.spec.form import AS_WRITTEN
+
+    values = read_document(text, filename, AS_WRITTEN).value
+    if not isinstance(values, dict) or "jobs" not in values:
+        return values
+    from actors.core.pipeline_spec.reader import read_pipeline_document
+
+    return with_whole_steps(read_pipeline_document(text, filename).value)
+
+
+def with_whole_steps(spec: dict[str, Any]) -> dict[str, Any]:
+    """Return a spec whose steps, if it has any, include the pipeline's `defaults`."""
+    if "defaults" not in spec or "jobs" not in spec:
+        return spec
+    from actors.core.pipeline_spec.defaults import with_valid_defaults
+
+    return with_valid_defaults(spec)
