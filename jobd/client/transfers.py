@@ -16,6 +16,7 @@ from jobd.client.ignored_lock import ignored_lock_warning
 from jobd.client.operation import body_of
 from jobd.files.dataset_download import download_dataset
 from jobd.files.dataset_push import push
+from jobd.files.env_files import with_env_files
 from jobd.files.ignore import IGNORED
 from jobd.files.outcomes import Pushed
 from jobd.files.sources import Source, prepare, with_sets
@@ -28,7 +29,9 @@ _warn_once: Final = lru_cache(maxsize=16)(_log.warning)
 
 def with_uploaded_sets(values: Any, start: Path, uploads: bool, call: Call) -> Any:
     """Return the values of a spec with file sets, which are only computed unless `uploads`."""
-    sent = with_sets(values, start, partial(_send, call, uploads))
+    sent = with_sets(
+        with_env_files(values, start, _warn_once), start, partial(_send, call, uploads)
+    )
     if uploads and (warning := ignored_lock_warning(sent, call)):
         _warn_once(warning)
     return sent

@@ -16,11 +16,22 @@ def has_local_paths(spec: Any) -> bool:
     found: list[object] = []
 
     def look(job: dict[str, Any]) -> dict[str, Any]:
-        found.append(unlisted_module(job) or large_modules(job) or has_project(job))
+        found.append(
+            unlisted_module(job) or large_modules(job) or has_project(job) or env_files_of(job)
+        )
         return map_files(job, lambda _written, _target: found.append(True))
 
     map_jobs(spec, look)
     return any(found)
+
+
+def env_files_of(job: dict[str, Any]) -> tuple[str, ...]:
+    """Return the paths in a job's `env_file`, unless it is malformed."""
+    if not (given := job.get("env_file")) or "jobs" in job:
+        return ()
+    paths = given if isinstance(given, list | tuple) else [given]
+    is_valid = all(isinstance(path, str | os.PathLike) for path in paths)
+    return tuple(map(os.fspath, paths)) if is_valid else ()
 
 
 def has_project(job: dict[str, Any]) -> bool:

@@ -127,6 +127,11 @@ def parse(text: str) -> tuple[str | Ref, ...]:
     return tuple(pieces)
 
 
+def without_templates(text: str) -> str:
+    """Return a template whose value is exactly this text."""
+    return _HOLE.sub(r"$\g<0>", text)
+
+
 def _add(pieces: list[str | Ref], piece: str | Ref) -> None:
     if isinstance(piece, str) and pieces and isinstance(pieces[-1], str):
         pieces[-1] += piece

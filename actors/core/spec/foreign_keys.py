@@ -13,13 +13,13 @@ def _hints(keys: Iterable[str], remedy: str) -> dict[str, str]:
     return {key: f'unknown key "{key}"; {remedy}' for key in keys}
 
 
-_ENV_FILES: Final = ("env_file", "env-file", "envFile", "envFrom", "dotenv")
+_ENV_FILES: Final = ("env-file", "envFile", "envFrom", "dotenv")
 _STEP_KEYS: Final = ("needs", "depends", "if", "map", "input_from", "continue_on_failure")
 
 JOB_HINTS: Final = {
     **_hints(["schedule"], 'to schedule a job, write `trigger: {cron: "0 2 * * *"}`'),
     **_hints([*SCHEDULE, "at", "event", "webhook", "stream", "serve"], "put it under `trigger`"),
-    **_hints(_ENV_FILES, "list the variables in `environment`"),
+    **_hints(_ENV_FILES, "use `env_file` or `environment`"),
     **_hints(["secrets"], "write `environment: {VARIABLE: {secret: NAME}}`"),
     **_hints(["working_dir", "working-directory", "workingDir", "workdir"], "use `cwd`"),
     **_hints(["run", "script"], "a job of type command takes its script in `shell`"),
@@ -31,7 +31,7 @@ JOB_HINTS: Final = {
 PIPELINE_HINTS: Final = {
     **_hints([*COMMON.keys() - {"input"}, "cwd"], "set it on each step, or in `defaults`"),
     **_hints(SCHEDULE, "put it under `schedule`"),
-    **_hints(["env", *_ENV_FILES], "list the variables in each step's `environment`"),
+    **_hints(["env", *_ENV_FILES], "use `environment` or `env_file` in `defaults`"),
     **_hints(["steps", "tasks", "stages"], "list the steps by name under `jobs`"),
     **_hints(["on"], "use `schedule` or `trigger`"),
 }

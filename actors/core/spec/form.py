@@ -45,6 +45,10 @@ AS_WRITTEN: Final = frozenset(
     {"args", "cmd", "command", "cwd", "entrypoint", "environment", "image", "labels"}
     | {"module", "name", "ports", "shell", "user", "umask"}
 )
+UNREAD_ENV_FILE: Final = (
+    "a node can't read files on your machine; submit the spec with jobctl or the client library, "
+    "or list the variables in `environment`"
+)
 REQUIRED: Final = ("name", "type")
 
 _NAME: Final = text(NAME_RE.pattern, "a name of up to 63 characters from a-z, 0-9, `.`, `_`, `-`")
@@ -212,6 +216,12 @@ COMMON: Final[dict[str, Field]] = {
         ),
         "environment variables: text, a number or boolean (converted to text), or a secret by name",
         "{}",
+    ),
+    "env_file": Field(
+        "env_file",
+        one_or_more(LINE),
+        "files of NAME=VALUE lines on your machine; later files and `environment` win",
+        "none",
     ),
     "input": Field("input", JSON, "passed to the job unchanged", "none"),
     "input_schema": Field("input_schema", _SCHEMA, "the schema of the input"),

@@ -28,7 +28,7 @@ from actors.core.spec.document import read_document
 from actors.core.spec.event_warnings import trigger_warnings
 from actors.core.spec.files import check_files
 from actors.core.spec.foreign_keys import JOB_HINTS
-from actors.core.spec.form import ALSO, AS_WRITTEN, COMMON, REQUIRED, SecretName
+from actors.core.spec.form import ALSO, AS_WRITTEN, COMMON, REQUIRED, UNREAD_ENV_FILE, SecretName
 from actors.core.spec.gpu_warnings import gpu_variable_warnings
 from actors.core.spec.interactive import check_interactive
 from actors.core.spec.job_types import JOB_TYPES, JobType
@@ -232,6 +232,8 @@ def _take_own(obj: Values, values: Values, job_type: JobType[Any, Any], problems
 
 def _take_environment(values: Values, problems: Problems) -> None:
     """Separate the secrets from the plain variables, and check the environment's size."""
+    if values.pop("env_file", None):
+        problems.add(("env_file",), UNREAD_ENV_FILE)
     if "environment" not in values or not problems.clean("environment"):
         return
     given = values["environment"]

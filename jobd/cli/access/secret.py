@@ -8,6 +8,8 @@ from typing import Final
 
 import click
 
+from actors.errors import InvalidInput
+from actors.model.ids import NAME_RE
 from jobd.cli.base.complete import SECRET
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.options import (
@@ -42,15 +44,27 @@ _common.add_delete(
 
 
 @secret.command("put")
-@click.argument("name", type=SECRET)
+@click.argument("name", type=SECRET, required=False)
 @click.option(
     "--from-file", "file", metavar="FILE", help="Use the exact contents of this file as the value."
+)
+@click.option(
+    "--env-file",
+    type=click.Path(path_type=Path),
+    metavar="FILE",
+    help="Instead of NAME, store each variable of this file, such as DB_PASSWORD as db-password, "
+    "and print the `environment` that uses them.",
 )
 @if_match_option
 @create_option
 @pass_session
 def put_secret(
-    session: Session, name: str, file: str | None, if_match: int | None, create: bool
+    session: Session,
+    name: str | None,
+    file: str | None,
+    env_file: Path | None,
+    if_match: int | None,
+    create: bool,
 ) -> None:
     """Create or update a secret and print its revision.
 
@@ -58,11 +72,44 @@ def put_secret(
     can't pass it as an argument, because other users can see arguments in the process list. A
     trailing newline in the file or on stdin becomes part of the value.
     """
+    if env_file is not None and (name, file, if_match) == (None, None, None):
+        _put_variables(session, env_file, create=create)
+        return
+    if name is None or env_file is not None:
+        raise click.UsageError("give NAME, or --env-file without NAME, --from-file and --if-match")
     value = _value(name, file)
     answer = session.client.call(Ops.put_secret(name, body=value).only_if(if_match, is_new=create))
     click.echo(answer["revision"])
     if value.find(b"\n") == len(value) - 1:  # of several lines, the last has one as well
         note("the trailing newline was stored as part of the secret; use `printf %s` to avoid it")
+
+
+def _put_variables(session: Session, file: Path, *, create: bool) -> None:
+    from jobd.files.env_files import read_env_file
+
+    try:
+        values = read_env_file(file)
+    except InvalidInput as error:
+        raise Failure(error.message, remedy=error.remedy, exit_code=USAGE) from None
+    if not values:
+        raise Failure(f"{file} has no variables", exit_code=USAGE)
+    variables: dict[str, str] = {}
+    for variable in values:
+        name = variable.lower().strip("_").replace("_", "-")
+        if not NAME_RE.fullmatch(name) or variables.setdefault(name, variable) != variable:
+            raise Failure(
+                f"{variable} would become the secret {name!r}, which is invalid or appears twice",
+                remedy="Nothing was stored. Rename the variable, or store it separately.",
+                exit_code=USAGE,
+            )
+    click.echo("environment:")
+    for name, variable in variables.items():
+        if value := values[variable].encode():
+            session.client.call(Ops.put_secret(name, body=value).only_if(None, is_new=create))
+            click.echo(f"  {variable}: {{secret: {name}}}")
+        else:
+            note(f"{variable} is empty, so it was not stored")
+            click.echo(f'  {variable}: ""')
 
 
 def _value(name: str, file: str | None) -> bytes:

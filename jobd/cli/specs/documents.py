@@ -19,7 +19,7 @@ from typing import Any, Final, NamedTuple
 import click
 
 from actors.core.supervisor.volume import is_relative, volumes_of
-from actors.errors import InvalidSpec, Problem, TooLarge
+from actors.errors import InvalidInput, InvalidSpec, Problem, TooLarge
 from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure
 from jobd.cli.base.output import note, note_problems, note_warnings
 from jobd.cli.specs.job_spec import read_spec
@@ -61,6 +61,11 @@ class Document(NamedTuple):
     def place(self) -> str:
         """The file, and the line where it is not the first."""
         return self.file if self.line <= 1 else f"{self.file}:{self.line}"
+
+    @property
+    def folder(self) -> Path:
+        """The folder at which the document's relative paths begin."""
+        return Path(self.file).absolute().parent
 
     def placed_in_file(self, found: Iterable[dict[str, Any]]) -> list[dict[str, Any]]:
         """Return a node's problems or warnings with their positions in the file."""
@@ -229,9 +234,17 @@ def _findings(document: Document) -> tuple[Sequence[Problem], Sequence[Problem]]
         return problems, ()
     if not isinstance(values, dict):
         return problems, ()
+    from actors.core.spec.form import UNREAD_ENV_FILE
+    from jobd.files.env_files import with_env_files
+
     local = {*relative_paths(values), *_local_cwds(values)}
+    local |= {each.path for each in problems if each.message == UNREAD_ENV_FILE}
     if others := [each for each in problems if each.path not in local]:
         return others, ()
+    try:
+        values = with_env_files(values, document.folder, lambda _: None)  # sending it warns
+    except InvalidInput as e:
+        return [Problem("$", 0, 0, ". ".join(filter(None, (e.message, e.remedy))))], ()
     # The later checks and the warnings need a spec that is valid so far.
     rooted = map_inner_jobs(_with_root_cwd(values), _with_root_cwd)
     rooted.pop("volumes", None)

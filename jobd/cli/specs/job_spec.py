@@ -18,9 +18,11 @@ from typing import Any, Final, TypeVar
 
 import click
 
+from actors.errors import InvalidInput
 from jobd.cli.base.complete import POOL
 from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure
 from jobd.cli.base.options import no_cache_option
+from jobd.cli.base.output import note
 from jobd.cli.specs.module_files import module_files, python_file, python_spec
 
 TYPES: Final = click.Choice(["command", "container", "js", "javascript", "python", "wasm"])
@@ -45,6 +47,27 @@ def _only(_ctx: click.Context, _option: click.Parameter, files: tuple[str, ...])
     return files[0] if files else None
 
 
+def _variables(
+    ctx: click.Context, _option: click.Parameter, files: tuple[str, ...]
+) -> dict[str, str]:
+    if not files or ctx.resilient_parsing:
+        return {}
+    from jobd.files.env_files import plain_variables
+
+    try:
+        return plain_variables(files, Path(), lambda text: note(f"jobctl: warning: {text}"))
+    except InvalidInput as error:
+        raise Failure(error.message, remedy=error.remedy, exit_code=USAGE) from None
+
+
+env_file_option: Final = click.option(
+    "--env-file",
+    multiple=True,
+    type=click.Path(),
+    metavar="FILE",
+    callback=_variables,
+    help="Set the variables in this file of NAME=VALUE lines. --env overrides them. Repeatable.",
+)
 _OPTIONS: Final = (
     click.option(
         "-f",
@@ -96,6 +119,7 @@ _OPTIONS: Final = (
         metavar="K=V",
         help="Set an environment variable. Repeatable.",
     ),
+    env_file_option,
     click.option(
         "--secret",
         "secrets",
@@ -320,7 +344,8 @@ def keys_of(options: dict[str, Any]) -> dict[str, Any]:
     """Return the keys that flags set, except for the job's name and program. Raises Failure."""
     retry = options["retry"]
     wanted = {
-        "environment": environment_of(options["environment"], options["secrets"]),
+        "environment": options["env_file"]
+        | environment_of(options["environment"], options["secrets"]),
         "labels": pairs("--label", options["labels"]),
         "resources": _given(
             cpu=options["cpu"],

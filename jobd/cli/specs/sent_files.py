@@ -12,6 +12,7 @@ from jobd.cli.base.session import Session
 from jobd.cli.base.transfers import transferring
 from jobd.client.ignored_lock import ignored_lock_warning
 from jobd.client.transfers import SetUploads
+from jobd.files.env_files import with_env_files
 from jobd.files.sizes import files_text, some_of
 from jobd.files.sources import Prepared, Source, prepare, with_sets
 from jobd.files.upload import upload
@@ -23,6 +24,7 @@ def send_files(session: Session, spec: Any, start: Path) -> Any:
     In a dry run, the sets are computed but not uploaded.
     """
     with transferring("files"):
+        spec = with_env_files(spec, start, lambda text: note(f"jobctl: warning: {text}"))
         sent = with_sets(spec, start, partial(_send, session))
     if not session.is_dry_run and (warning := ignored_lock_warning(sent, session.client.call)):
         note(f"jobctl: warning: {warning}")

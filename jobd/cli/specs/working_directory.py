@@ -37,7 +37,7 @@ from jobd.client.endpoints import Ops
 from jobd.discovery import local_nodes, node_in
 
 # Signs that a document may name a path of this machine.
-_LOCAL: Final = (b"cwd", b"volumes", b"module", b"js", b"./", b"files", b"project")
+_LOCAL: Final = (b"cwd", b"volumes", b"module", b"js", b"./", b"file", b"project")
 
 
 def settle(session: Session, spec: dict[str, Any], start: Path) -> dict[str, Any]:
@@ -56,7 +56,7 @@ def settle_document(session: Session, document: Document) -> Document:
         return document
     if not isinstance(values, dict):
         return document
-    start = Path.cwd() if document.file == "-" else Path(document.file).absolute().parent
+    start = document.folder
     whole = map_inner_jobs(
         with_module_files(values, start),
         lambda job: _placed(session, job, start) if has_local_cwd(job) else job,
@@ -82,7 +82,7 @@ def _has_local_files(spec: dict[str, Any]) -> bool:
 def with_sent_files(session: Session, spec: Any, start: Path) -> Any:
     """Return a spec with file sets instead of the local paths in its `files`. Raises Failure."""
     if not isinstance(spec, dict) or not (
-        spec.keys() & {"files", "jobs", "job", "js", "code", "project"}
+        spec.keys() & {"env_file", "files", "jobs", "job", "js", "code", "project"}
         or spec.get("type") == "wasm"
     ):
         return spec  # most commands needn't load the code for files

@@ -1,0 +1,65 @@
+"""Env files in specs, as a flag, and as secrets."""
+
+from __future__ import annotations
+
+import pytest
+
+from actors.core.dag.template import fill
+from actors.model import keys
+from jobd.files.env_files import read_env_file
+
+TEXT = "A=1.10\n\n# note\nexport B='é b' # note\nC=\"x\ny\"\nD=${run.id}$${A:-${B}}\n"
+VALUES = {"A": "1.10", "B": "é b", "C": "x\ny", "D": "${run.id}$${A:-${B}}"}
+
+
+@pytest.fixture
+def env(tmp_path):
+    (tmp_path / "a.env").write_text(TEXT, "utf-8")
+    return tmp_path / "a.env"
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+@pytest.mark.parametrize("newline", ["\n", "\r\n"])
+def test_every_editor_gives_the_same_values(env, encoding, newline):
+    env.write_text(TEXT, encoding, newline=newline)
+    assert read_env_file(env) == VALUES
+
+
+@pytest.mark.parametrize("line", ["hunter2", "B='hunter2", "B: hunter2", "B-C=hunter2"])
+def test_a_bad_line_is_named_but_not_shown(jobctl, env, line):
+    env.write_text(f"A=1\n\n{line}\n")
+    done = jobctl("job", "create", "x", "--env-file", str(env), "--", "true")
+    assert done.code == 64
+    assert "a.env:3: expected NAME=VALUE" in done.err
+    assert "hunter2" not in done.err
+
+
+def test_flags_override_the_file_and_credentials_get_a_warning(served, jobctl, env):
+    env.write_text("A=1\nHF_TOKEN=abc\n")
+    done = jobctl("job", "create", "x", "-e", "A=2", "--env-file", str(env), "--", "true")
+    spec = served.node.state.get(keys.spec(done.out.decode().strip())).noun
+    assert spec.environment == {"A": "2", "HF_TOKEN": "abc"}
+    assert "secret put --env-file" in done.err
+
+
+def test_steps_get_the_file_beside_their_spec_without_templates(served, jobctl, env):
+    file = env.with_name("p.yaml")
+    file.write_text(
+        "name: p\ndefaults: {type: command, env_file: a.env}\n"
+        "jobs: {a: {cmd: a, environment: {A: own}}}"
+    )
+    done = jobctl("apply", "-f", str(file))
+    assert done.code == 0, done.err
+    step = served.api("GET", "/pipelines/p").json["spec"]["jobs"]["a"]
+    assert fill(step["environment"], str) == VALUES | {"A": "own"}
+    env.unlink()
+    assert "a.env can't be read" in jobctl("validate", "-f", str(file)).err
+
+
+def test_each_variable_becomes_a_secret(served, jobctl, env):
+    env.write_bytes(b'export DB_PASSWORD="hunter2"\r\n')
+    done = jobctl("secret", "put", "--env-file", str(env))
+    assert done.out == b"environment:\n  DB_PASSWORD: {secret: db-password}\n"
+    env.write_text("DB_PASSWORD=first\ndb_password=second\n")
+    assert jobctl("secret", "put", "--env-file", str(env)).code == 64
+    assert served.do(served.node.vault.open, "db-password") == "hunter2"
