@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 import shlex
 from collections.abc import Iterator
@@ -32,6 +33,7 @@ Examples:
   jobctl explain job
   jobctl explain job.retry
   jobctl explain pipeline.jobs.needs
+  jobctl explain pipeline --schema
 """
 
 
@@ -46,12 +48,16 @@ def _complete(_ctx: click.Context, _argument: click.Parameter, typed: str) -> li
 
 @click.command(epilog=_EPILOG, no_args_is_help=True)
 @click.argument("path", metavar="KIND[.KEY…]", shell_complete=_complete)
+@click.option("--schema", "as_schema", is_flag=True, help="Print a JSON Schema for your editor.")
 @click.pass_context
-def explain(ctx: click.Context, path: str) -> None:
+def explain(ctx: click.Context, path: str, as_schema: bool) -> None:
     """Describe the keys of a spec without contacting a node.
 
     To find out why a job is waiting, use `jobctl job explain JOB` instead.
     """
+    if as_schema:
+        click.echo(json.dumps(_for_editors(path), indent=2))
+        return
     page = ctx.make_formatter()
     for scope, schema in _find(path):
         if "." in path:
@@ -65,6 +71,14 @@ def explain(ctx: click.Context, path: str) -> None:
             with page.section(f"Keys of a {_scope(record)}" if _scope(record) else "Keys"):
                 page.write_dl(rows)
     click.echo(page.getvalue(), nl=False)
+
+
+def _for_editors(path: str) -> Schema:
+    """Return the schema at a path, which also allows the `x-` keys of a YAML file."""
+    schemas = [schema for _, schema in _find(path)]
+    if "." in path:
+        return {"anyOf": schemas}
+    return {**schemas[0], "patternProperties": {"^x-": {}}}
 
 
 def _find(path: str) -> _Found:

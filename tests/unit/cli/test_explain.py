@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import ast
+import json
 import re
 from pathlib import Path
 
 import pytest
 from click.shell_completion import ShellComplete
+from jsonschema import Draft202012Validator
 
 from jobd.api.access.providers import ProviderBody, RuleBody
 from jobd.cli.explain import explain
@@ -94,3 +96,11 @@ def test_no_message_names_a_file_of_the_docs():
             docstrings = {node.value for node in nodes if isinstance(node, ast.Expr)}
             for node in set(nodes) - docstrings:
                 assert not (isinstance(node, ast.Constant) and "docs/" in str(node.value)), file
+
+
+def test_an_editor_can_check_a_pipeline_with_the_schema(jobctl):
+    schema = json.loads(jobctl("explain", "pipeline", "--schema").out)
+    is_valid = Draft202012Validator(schema).is_valid
+    spec = {"name": "p", "x-a": 1, "defaults": {"type": "command"}, "jobs": {"a": {"cmd": "a"}}}
+    assert is_valid(spec)
+    assert not is_valid(spec | {"defaults": {"typ": "command"}})
