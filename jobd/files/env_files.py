@@ -35,7 +35,7 @@ def read_env_file(file: Path) -> dict[str, str]:
             line = original.line + blank.count("\n")
             raise InvalidInput(
                 f"{file}:{line}: expected NAME=VALUE",
-                remedy="Use letters, digits and _ in the name, give it a value, and close any quotes.",
+                remedy="Use letters, digits and _ in the name, add a value, and close any quotes.",
             )
     return variables
 

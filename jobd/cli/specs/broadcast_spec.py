@@ -15,7 +15,15 @@ from actors.limits import SPEC_BYTES
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.session import Session
 from jobd.cli.specs.documents import Document, values_of
-from jobd.cli.specs.job_spec import environment_of, name_of, pairs, read_input, read_spec, what_runs
+from jobd.cli.specs.job_spec import (
+    env_file_option,
+    environment_of,
+    name_of,
+    pairs,
+    read_input,
+    read_spec,
+    what_runs,
+)
 from jobd.cli.specs.module_files import with_module_files
 from jobd.cli.specs.working_directory import with_sent_files
 
@@ -32,6 +40,7 @@ _OPTIONS: Final = (
     click.option(
         "--env", multiple=True, metavar="K=V", help="Set an environment variable. Repeatable."
     ),
+    env_file_option,
     click.option(
         "--secret",
         multiple=True,
@@ -91,7 +100,7 @@ def make_broadcast(
 ) -> bytes:
     """Return the spec of a file, or that of the options. Raises Failure."""
     if file is not None:
-        if argv or any(value not in (None, ()) for value in options.values()):
+        if argv or any(value not in (None, (), {}) for value in options.values()):
             remedy = "Put the other settings in the file."
             raise Failure(
                 "-f can't be combined with a command or with other job options",
@@ -102,7 +111,7 @@ def make_broadcast(
     least = options["min_success"]
     targets = {key: options[key] for key in ("exclude", "count", "percent")}
     spec = _job(argv, options) | {
-        "environment": environment_of(options["env"], options["secret"]),
+        "environment": options["env_file"] | environment_of(options["env"], options["secret"]),
         "broadcast": {
             "targets": targets | {"labels": pairs("--node-label", options["node_label"])},
             "min_success": int(least) if least and least.isdecimal() else least,
