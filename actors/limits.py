@@ -356,8 +356,10 @@ PYTHON_ENVIRONMENT_KEEP_S: Final = 30 * 24 * 3600
 # Environments and downloads of one user on a node. The next installation deletes the least recently
 # used environments, but none that is running a job or was used within the last hour.
 PYTHON_ENVIRONMENTS_BYTES: Final = 20 * 2**30
-# Children and sleeps of a durable function. A further call fails its job.
+# Children, steps and sleeps of a durable function. A further call fails its job.
 DURABLE_CALLS: Final = 1_000
+# The result of a `jobd.step`, as JSON. A step with a larger result raises TooLarge.
+STEP_RESULT_BYTES: Final = 56 * 1024
 # Datasets and secrets of a durable function's descendants. With more, its result isn't cached.
 CHILD_INPUTS: Final = 100
 # Idle fork servers for each job type on a node. The least recently used is stopped.

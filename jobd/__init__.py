@@ -44,6 +44,7 @@ __all__ = [
     "report",
     "server",
     "sleep",
+    "step",
 ]
 
 _PLACES: Final = {
@@ -60,6 +61,7 @@ _PLACES: Final = {
     "report": "jobd.functions.report",
     "server": "jobd.functions.server",
     "sleep": "jobd.functions.sleep",
+    "step": "jobd.functions.step",
 }
 
 if TYPE_CHECKING:
@@ -71,6 +73,7 @@ if TYPE_CHECKING:
     from jobd.functions.report import report
     from jobd.functions.server import Server, get_server, method, server
     from jobd.functions.sleep import sleep
+    from jobd.functions.step import step
 
     __version__: str
 else:

@@ -11,7 +11,7 @@ CHILDREN_SCHEMA: Final = 7  # from which the options and inputs of children are 
 
 
 class CallRecord(msgspec.Struct, frozen=True, array_like=True, gc=False):
-    """call/<parent>/<number>: a child job, or a sleep until `wake_ms`. Numbers start at 1."""
+    """call/<parent>/<number>: a child, a step, or a sleep until `wake_ms`. Numbers start at 1."""
 
     name: str
     digest: str  # of the function and its arguments
@@ -19,6 +19,8 @@ class CallRecord(msgspec.Struct, frozen=True, array_like=True, gc=False):
     wake_ms: int = 0
     was_awaited: bool = False  # whether the parent has been suspended for it
     options: dict[str, str] = {}  # a digest of each key of the spec that the child can see
+    outcome: str = ""  # of a step: its result or its exception, as JSON
+    has_raised: bool = False
 
 
 class ChildInputs(msgspec.Struct, frozen=True, array_like=True):

@@ -81,7 +81,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Authority: lambda _: 5,
     Broadcast: lambda _: 3,
     CachedResult: lambda result: 7 if result.child_inputs else 6,
-    CallRecord: lambda call: 7 if call.options else 6,
+    CallRecord: lambda call: 7 if call.options or call.outcome else 6,
     Content: lambda _: 2,
     Cursor: lambda cursor: 5 if cursor.metadata else 4,
     Custody: lambda _: CUSTODY_SCHEMA,

@@ -261,7 +261,7 @@ class JobVerbs(Verbs[C]):
 
     @listing
     def calls(self, job: JobLike) -> Items[CallView]:
-        """Yield the children and sleeps of a durable function."""
+        """Yield the children, steps and sleeps of a durable function."""
         return pages(Ops.list_calls(id_of(job)), CallPage)
 
     @listing

@@ -68,18 +68,32 @@ class Calls:
             definition.name,
             plain,
             {"input": named, **_visible(definition.options)},
-            lambda: definition.prepared(definition.call_spec(named)),
+            lambda: {
+                "action": self.certain(lambda: definition.prepared(definition.call_spec(named)))
+            },
         )
         return _Child(self, definition, made)
 
     def sleep(self, time_ms: int) -> None:
         """Return once a time has passed since the function first got here."""
         self._attempt.check_caller()
-        made = self._next("jobd.sleep", time_ms, {"input": time_ms}, lambda: time_ms)
+        made = self._next("jobd.sleep", time_ms, {"input": time_ms}, lambda: {"action": time_ms})
         if made.state not in TERMINAL and made.number >= self._attempt.recorded:
             if time_ms > _WAIT_MS:
                 self._attempt.suspend(made.number)
             time.sleep(time_ms / 1000)
+
+    def step(self, name: str, arguments: object, run: Callable[[], tuple[str, bool]]) -> CallView:
+        """Return the record of a step. `run` returns its outcome, and whether it has raised."""
+
+        def action() -> dict[str, object]:
+            if self._attempt.made >= limits.DURABLE_CALLS:  # the node refuses it, so it mustn't run
+                return {"action": name}
+            outcome, has_raised = run()
+            return {"action": name, "outcome": outcome, "has_raised": has_raised}
+
+        self._attempt.check_caller()
+        return self._next(f"the step {name}", arguments, {"step": name}, action)
 
     def finished(self, call: CallView) -> CallView:
         """Return a call once its child has finished, or suspend the function."""
@@ -115,20 +129,20 @@ class Calls:
         return self._page.get(number)
 
     def _next(
-        self, name: str, arguments: object, visible: dict[str, Any], action: Callable[[], object]
+        self,
+        name: str,
+        arguments: object,
+        visible: dict[str, Any],
+        action: Callable[[], dict[str, object]],
     ) -> CallView:
         attempt, number = self._attempt, self._attempt.made + 1
         digest = _digest([name, arguments])
         options = {key: _digest(value) for key, value in visible.items()}
         call = {"attempt": attempt.n, "number": number, "digest": digest, "options": options}
-        made = self._recorded() or self.certain(lambda: self._record(call | {"action": action()}))
+        made = self._recorded() or self._record(call | action())
         if made.digest != digest:
-            before = (
-                f"{made.name} (job {made.job})" if made.job else f"a sleep until {made.wake_at}"
-            )
-            attempt.diverge(
-                f"call {number} was {before}, but is now {name} with {json.dumps(arguments)}"
-            )
+            now = f"{name} with {json.dumps(arguments)[:200]}"
+            attempt.diverge(f"call {number} was {_described(made)}, but is now {now}")
         if made.options and (changed := made.options.items() ^ options.items()):
             attempt.diverge(
                 f"call {number}, {name} (job {made.job}), now differs in `{min(changed)[0]}`"
@@ -137,8 +151,11 @@ class Calls:
         return made
 
     def _record(self, call: dict[str, object]) -> CallView:
-        request = Ops.record_call(self._attempt.job_id, body=json_of(call))
-        return self._client.run(request.into(CallView))
+        def send() -> CallView:
+            request = Ops.record_call(self._attempt.job_id, body=json_of(call))
+            return self._client.run(request.into(CallView))
+
+        return self.certain(send)
 
     def _read(self, first: int, limit: int, wait_ms: int = 0) -> list[CallView]:
         query = {"first": first, "limit": limit, "outputs": True, "wait": f"{wait_ms}ms"}
@@ -147,6 +164,12 @@ class Calls:
 
 
 calls_of: Final = cache(Calls)
+
+
+def _described(call: CallView) -> str:
+    if call.job:
+        return f"{call.name} (job {call.job})"
+    return f"a sleep until {call.wake_at}" if call.wake_at else f"the step {call.name}"
 
 
 def _visible(options: dict[str, Any]) -> dict[str, Any]:

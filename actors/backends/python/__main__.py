@@ -21,7 +21,8 @@ from actors.core.python.preload import NONE, PRELOAD, trusted_packages
 
 # The modules that each attempt with a feature would otherwise load. Sockets use the codec.
 _IMPORTS: Final = {
-    "durable": "import actors.backends.python.durable, jobd.functions.durable, encodings.idna",
+    "durable": "import actors.backends.python.durable, encodings.idna\n"
+    "import jobd.functions.recorded_step, jobd.functions.step",
     "setup": "import pkgutil",
     "convert": "import actors.backends.python.converting",
 }

@@ -60,7 +60,7 @@ def call_function(module: JobModule, name: str, secrets: Sequence[str]) -> int:
         if RECORDED_CALLS in os.environ:
             from actors.backends.python.durable import durably
 
-            function = durably(function)
+            function = durably(function, _secret_values(secrets))
         with _Loop() as loop:
             if type(given) is dict and groups.ITEMS in given:
                 text = _call_each(function, given, loop, began, _secret_values(secrets))

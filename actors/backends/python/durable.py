@@ -23,13 +23,14 @@ from actors.core.python.durable import RECORDED_CALLS, REPLAY, WARNING, refuse, 
 class _Attempt:
     """Implements `DurableAttempt`."""
 
-    def __init__(self, function: str) -> None:
+    def __init__(self, function: str, secrets: list[str]) -> None:
         self.job_id = os.environ["JOBD_JOB_ID"]
         self.n = int(os.environ["JOBD_ATTEMPT"])
         self.recorded = int(os.environ.pop(RECORDED_CALLS))
         self.made = 0
         self.repeated: list[str] = []
         self._function = function  # its decorators call the function itself
+        self._secrets = secrets
         self._caller = (os.getpid(), threading.get_ident())
 
     def check_caller(self) -> None:
@@ -38,12 +39,19 @@ class _Attempt:
                 "a durable function can't use calls in other threads or processes, because their "
                 "order would vary; submit all calls first, and then collect their results"
             )
+        if running.attempt is not self:
+            raise TypeError("a step can't wait for a child; pass it the child's result instead")
 
     def warn_of_repeat(self, name: str, remedy: str) -> None:
         if name not in (self._function, *self.repeated):
             self.repeated.append(name)
             cause = "is called directly, so it runs again on every replay of this durable function"
             sys.stderr.write(f"{WARNING}{name}() {cause}; to run it once, {remedy}\n")
+
+    def masked(self, text: str) -> str:
+        from actors.core.security.secret_forms import masked
+
+        return masked(text, self._secrets)
 
     def suspend(self, number: int) -> NoReturn:
         _leave("", suspension(number))
@@ -60,7 +68,7 @@ class _Attempt:
         _leave(detail, reason)
 
     def diverge(self, difference: str) -> NoReturn:
-        remedy = "read the clock, random numbers and other systems only in children"
+        remedy = "read the clock, random numbers and other systems only in children and steps"
         self.fail(f"{difference}; a durable function must repeat its calls, so {remedy}", REPLAY)
 
 
@@ -74,12 +82,12 @@ def _leave(detail: str, reason: str) -> NoReturn:
         os._exit(1)
 
 
-def durably(function: Callable[..., Any]) -> Callable[..., Any]:
+def durably(function: Callable[..., Any], secrets: list[str]) -> Callable[..., Any]:
     """Return the function with its calls recorded and replayed."""
 
     @functools.wraps(function, updated=())
     def run(*args: Any, **kwargs: Any) -> Any:
-        attempt = running.attempt = _Attempt(run.__name__)
+        attempt = running.attempt = _Attempt(run.__name__, secrets)
         result = function(*args, **kwargs)
         if type(result) is types.CoroutineType:
             result.close()

@@ -38,7 +38,7 @@ from actors.model.keys import Key
 def record_call(
     view: View, attempt_key: Key[Attempt], number: int, call: CallRecord, txn: Txn
 ) -> Txn:
-    """Add a new call to the transaction that accepts its child, which is empty for a sleep.
+    """Add a new call to the transaction that accepts its child, if it has one.
 
     Raises Conflict and TooLarge.
     """
@@ -50,6 +50,11 @@ def record_call(
         raise TooLarge(
             f"a durable function can make at most {limits.DURABLE_CALLS} calls (DURABLE_CALLS)",
             remedy="use `map` in a child, or divide the work among durable children",
+        )
+    if len(call.outcome.encode()) > limits.STEP_RESULT_BYTES:
+        raise TooLarge(
+            f"a step's outcome can be at most {limits.STEP_RESULT_BYTES} bytes (STEP_RESULT_BYTES)",
+            remedy="make the step a child",
         )
     if number > 1 and view.get(keys.call(job_id, number - 1)) is None:
         raise Conflict(f"job {job_id} has not made call {number - 1} yet")

@@ -201,6 +201,12 @@ class Annotations:
         return by_position, {name: one(name, each) for name, each in kwargs.items()}
 
 
+def result_conversion(function: Callable[..., Any], subject: str) -> Conversion:
+    """Return the conversion of a result, whatever the function's parameters. Raises NotJson."""
+    annotation = getattr(function, "__annotations__", {}).get("return", Any)
+    return _resolve(annotation, getattr(inspect.unwrap(function), "__globals__", {}), subject)
+
+
 def _resolve(annotation: Any, names: dict[str, Any], subject: str) -> Conversion:
     if annotation is inspect.Parameter.empty:
         return UNCHANGED

@@ -35,6 +35,9 @@ class DurableAttempt(Hashable, Protocol):
     def warn_of_repeat(self, name: str, remedy: str) -> None:
         """Say once in the job's log that a call isn't recorded."""
 
+    def masked(self, text: str) -> str:
+        """Return a text without the job's secrets."""
+
     def suspend(self, number: int) -> NoReturn:
         """End the process, so that the function runs again once a call is over."""
 
@@ -60,4 +63,4 @@ def refuse(feature: str, remedy: str) -> NoReturn:
 def repeat_warning(names: list[str]) -> str:
     """Return the warning for a job whose function has called some steps directly."""
     calls = ", ".join(f"{name}()" for name in names)
-    return f"{WARNING}these direct calls run again on every replay: {calls}; make them children"
+    return f"{WARNING}these direct calls run again on every replay: {calls}; use children or steps"

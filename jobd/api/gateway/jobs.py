@@ -146,9 +146,9 @@ class Jobs:
         number: int,
         digest: str,
         options: dict[str, str],
-        action: JobSpec | int,
+        action: JobSpec | CallRecord | int,
     ) -> None:
-        """Record a durable function's call, which is a child or a sleep in milliseconds.
+        """Record a durable function's call, which is a child, a step or a sleep in milliseconds.
 
         A call that already has a record stays as it is. Raises NotFound, Conflict and TooLarge.
         """
@@ -158,6 +158,8 @@ class Jobs:
             if self._state.get(keys.call(parent, number)) is not None:
                 return None
             now_ms = self._clock.now_ms()
+            if isinstance(action, CallRecord):
+                return record_call(self._state, attempt, number, action, Txn((), (), now_ms=now_ms))
             if isinstance(action, int):
                 call = CallRecord("sleep", digest, wake_ms=now_ms + action, options=options)
                 return record_call(self._state, attempt, number, call, Txn((), (), now_ms=now_ms))

@@ -35,6 +35,7 @@ _Short = Annotated[str, Meta(max_length=64)]
 class CallBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """A call by an attempt. `action` is the spec of a child, or the milliseconds of a sleep.
 
+    For a step, `action` is its name, and `outcome` is the JSON text of its result or exception.
     `digest` stands for the called function and its arguments. `options` has a digest for each key
     of the spec that the child can see. Jobs that began under JobD 0.3.0 don't record options.
     """
@@ -42,8 +43,10 @@ class CallBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     attempt: _Ordinal
     number: _Ordinal
     digest: _Short
-    action: dict[str, Any] | Annotated[int, Meta(ge=0, le=limits.DURATION_MS)]
+    action: dict[str, Any] | Annotated[int, Meta(ge=0, le=limits.DURATION_MS)] | _Short
     options: Annotated[dict[_Short, _Short], Meta(max_length=32)] = {}
+    outcome: Annotated[str, Meta(min_length=1)] = "null"
+    has_raised: bool = False
 
 
 class CallList(ListQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -70,10 +73,18 @@ async def record_call(call: Call[ChangeQuery, CallBody]) -> Reply:
             f"only attempt {body.attempt} of job {job_id} can record its calls",
             remedy="use the token that JobD gives to the job, and don't set JOBD_TOKEN or JOBD_URL",
         )
-    action = body.action if isinstance(body.action, int) else await _child(call, body.action)
+    action = await _action(call)
     await gateway.jobs.record_call(attempt, body.number, body.digest, body.options, action)
     made = _find(gateway.view, job_id, body.number)
     return Reply(_view(gateway.view, job_id, body.number, made, call.clock(), outputs=True))
+
+
+async def _action(call: Call[ChangeQuery, CallBody]) -> JobSpec | CallRecord | int:
+    body = call.body
+    if isinstance(body.action, str):
+        step = CallRecord(body.action, body.digest, options=body.options)
+        return replace(step, outcome=body.outcome, has_raised=body.has_raised)
+    return body.action if isinstance(body.action, int) else await _child(call, body.action)
 
 
 async def _child(call: Call[Any, Any], written: dict[str, Any]) -> JobSpec:
@@ -88,7 +99,7 @@ async def _child(call: Call[Any, Any], written: dict[str, Any]) -> JobSpec:
 
 
 async def list_calls(call: Call[CallList, None]) -> Reply:
-    """List the children and sleeps of a durable function. The history doesn't keep them."""
+    """List the children, steps and sleeps of a durable function. The history doesn't keep them."""
     job_id, query, view = call.path("id"), call.query, call.gateway.view
     await view_of(call.gateway, job_id)
     first = read_number(query) or query.first
@@ -120,6 +131,13 @@ def _view(
         job=call.job or None,
         options=call.options,
     )
+    if call.outcome:
+        return replace(
+            shown,
+            state="failed" if call.has_raised else "succeeded",
+            output_bytes=len(call.outcome.encode()),
+            output_json=call.outcome if outputs else None,
+        )
     if not call.job:
         parent = find_job(view, job_id).noun
         if parent.state in TERMINAL:

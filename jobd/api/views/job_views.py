@@ -201,7 +201,7 @@ class ArtifactPage(Page[ArtifactView], frozen=True):
 
 
 class CallView(msgspec.Struct, frozen=True, kw_only=True):
-    """A child `job` of a durable function, or a sleep until `wake_at`.
+    """A child `job` of a durable function, a sleep until `wake_at`, or else a step.
 
     `state` is null once the child has moved to the history. `output_json` is the text of the
     child's output, unless the child has several tasks or only its node has the output.

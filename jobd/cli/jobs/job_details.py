@@ -150,7 +150,7 @@ def attempts(session: Session, reference: str, limit: int, cursor: str | None, f
 @output_option
 @pass_session
 def calls(session: Session, reference: str, limit: int, cursor: str | None, form: str) -> None:
-    """List the children and sleeps of a durable function."""
+    """List the children, steps and sleeps of a durable function."""
     body = session.client.call(
         Ops.list_calls(session.job_id(reference), limit=limit, cursor=cursor)
     )

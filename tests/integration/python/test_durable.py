@@ -9,6 +9,7 @@ import pytest
 import jobd
 from jobd.client import Client
 from tests.integration.node_process import running, until
+from tests.integration.python import steps
 from tests.integration.python import workflows as w
 
 
@@ -40,6 +41,21 @@ def test_every_kind_of_outcome_is_replayed(client, tmp_path):
     assert client.get_job(list(client.calls(call))[3].job).reason == "cached"
 
 
+def test_steps_run_once_and_every_replay_sees_the_same_outcomes(client, tmp_path):
+    call = steps.checkout.options(client=client).submit(str(tmp_path))
+    call.result(60)
+    first, *replays = (tmp_path / "seen").read_text().splitlines()
+    assert replays == [first]
+    assert all(word in first for word in ("datetime", "Declined 402", "STEP_RESULT_BYTES"))
+    assert (tmp_path / "ran").read_text().split() == [
+        *("stamp", "declined", "flaky", "flaky", "flaky", "large", "killed", "killed")
+    ]
+    assert [(each.name, each.state) for each in client.calls(call)][:2] == [
+        ("stamp", "succeeded"),
+        ("charge", "failed"),
+    ]
+
+
 @pytest.mark.slow
 def test_a_cancel_reaches_all_descendants(client):
     call = w.stuck.options(client=client).submit(2)
@@ -54,6 +70,7 @@ def test_a_cancel_reaches_all_descendants(client):
     ("how", "message"),
     [
         ("arguments", 'call 1 was echo .* now echo with {"value": 2'),
+        ("step", r"call 1 was the step str, but is now the step str with \[2"),
         ("return", "before call 1"),
         ("environment", "call 1, echo .* differs in `environment`"),
     ],

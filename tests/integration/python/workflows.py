@@ -65,6 +65,8 @@ def fickle(how: str):
     attempt = int(os.environ["JOBD_ATTEMPT"])
     if how == "environment":
         echo.options(environment={"RUN": str(attempt)}).submit(1).result()
+    elif how == "step":
+        echo.submit(jobd.step(str)(attempt)).result()
     elif attempt == 1 or how == "arguments":
         with suppress(BaseException):
             echo.submit(attempt).result()

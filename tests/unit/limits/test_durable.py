@@ -103,6 +103,15 @@ def test_the_artifacts_of_a_child_stay_until_the_parent_finishes(node, parent) -
     until(lambda: node.pass_time(DAY_S) or not node.stored("result"))
 
 
+@pytest.mark.limits(STEP_RESULT_BYTES=4)
+def test_a_step_keeps_its_first_outcome_up_to_the_limit(node, parent) -> None:
+    with pytest.raises(Refused, match="STEP_RESULT_BYTES"):
+        parent.call(1, "charge", outcome="12345")
+    for outcome in ("1234", "5"):
+        assert parent.call(1, "charge", outcome=outcome)["output_json"] == "1234"
+    assert encode(CallRecord("charge", "", outcome="1"))[0] == 7
+
+
 def test_only_the_running_attempt_makes_calls(node, parent) -> None:
     own = parent.token
     for parent.token in (node.token, Parent(node).token):

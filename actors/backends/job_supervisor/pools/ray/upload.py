@@ -47,6 +47,7 @@ _SOURCES: Final = (
     "jobd/functions/server.py",
     "jobd/functions/sleep.py",
     "jobd/functions/spec_keys.py",
+    "jobd/functions/step.py",
 )
 
 
