@@ -85,8 +85,8 @@ function RepeatJob({ job }: { job: JobView }) {
 }
 
 function RepeatRun({ run }: { run: RunView }) {
-  const checkpoints = useApi("/runs/{id}", { id: run.id }, STILL).data?.checkpoints;
-  return <RerunFailed run={{ ...run, checkpoints }} />;
+  const detail = useApi("/runs/{id}", { id: run.id }, STILL).data;
+  return <RerunFailed run={{ ...detail, ...run }} />;
 }
 
 const RECOVERIES = {

@@ -1,5 +1,6 @@
 "use client";
 
+import dynamic from "next/dynamic";
 import { History } from "@/components/events";
 import { Link, Subject } from "@/components/link";
 import { Facts, ObjectPage, Page, Section, Tabs } from "@/components/page";
@@ -15,6 +16,8 @@ import { tally } from "@/lib/format";
 import { useApi } from "@/lib/queries";
 import type { RunDetail, StepView } from "@/lib/schema";
 import { Steps } from "./steps";
+
+const Definition = dynamic(() => import("./definition"));
 
 function StepTimes({ run }: { run: RunDetail }) {
   return (
@@ -102,6 +105,7 @@ export default function Run() {
                   </Section>
                 </div>
               ),
+              Definition: <Definition run={run} />,
               History: <History kind="run" id={run.id} />,
             }}
           />

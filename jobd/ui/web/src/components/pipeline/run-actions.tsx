@@ -1,3 +1,4 @@
+import dynamic from "next/dynamic";
 import { Action } from "../action";
 import { Archived } from "../archived";
 import { pageOf } from "@/lib/address";
@@ -5,9 +6,36 @@ import { json } from "@/lib/api";
 import { verb } from "@/lib/command";
 import type { RunBegun, RunDetail, RunView } from "@/lib/schema";
 
-type Run = RunView & Pick<RunDetail, "checkpoints">;
+type Run = RunView & Pick<RunDetail, "checkpoints" | "outdated">;
 
-const pageOfNewRun = ({ run_id }: RunBegun) => pageOf("run", run_id);
+const RerunPlan = dynamic(() => import("./rerun-plan"));
+
+/** The parts of a dialog that repeats a run. If the pipeline has changed, it offers both definitions. */
+function repeating(run: Run, from: string, resume = false) {
+  const definition = {
+    label: "Definition",
+    help: "The pipeline has changed since this run.",
+    options: { latest: "The current definition", same: "The definition of this run" },
+  };
+  const isLatest = (values: Record<"definition", string>) => values.definition === "latest";
+  return {
+    fields: run.outdated ? { definition } : undefined,
+    preview: (values: Record<"definition", string>) =>
+      isLatest(values) && <RerunPlan run={run} from={from} />,
+    command(values: Record<"definition", string>) {
+      const latest = isLatest(values);
+      const flags = [
+        ...(resume ? ["--resume"] : ["--from", from]),
+        ...(latest ? ["--latest"] : []),
+      ];
+      return {
+        ...verb("run", "rerun", run.id, ...flags),
+        ...json({ ...(resume ? { resume } : { from }), ...(latest && { latest }) }),
+      };
+    },
+    goTo: ({ run_id }: RunBegun) => pageOf("run", run_id),
+  };
+}
 
 export function Rerun({
   run,
@@ -29,7 +57,7 @@ export function Rerun({
       title={`Rerun ${run.pipeline} from ${place}`}
       main={main}
       scopes={["run"]}
-      note="This starts a new run with the same definition and inputs. An earlier step also runs again if its artifacts are needed and have expired."
+      note="This starts a new run with the same inputs. An earlier step also runs again if its artifacts are needed and have expired."
       context={
         saved && (
           <p className="ask">
@@ -37,8 +65,7 @@ export function Rerun({
           </p>
         )
       }
-      command={() => ({ ...verb("run", "rerun", run.id, "--from", from), ...json({ from }) })}
-      goTo={pageOfNewRun}
+      {...repeating(run, from)}
     />
   );
 }
@@ -56,11 +83,7 @@ export function RerunFailed({ run, main }: { run: Run; main?: boolean }) {
           note={`This starts a new run from the failed steps. These steps continue from their checkpoints: ${saved}.`}
           main={main}
           scopes={["run"]}
-          command={() => ({
-            ...verb("run", "rerun", run.id, "--resume"),
-            ...json({ resume: true }),
-          })}
-          goTo={pageOfNewRun}
+          {...repeating(run, "failed", true)}
         />
       )}
     </>
