@@ -24,7 +24,7 @@ from jobd.files.transfer import Progress
 from jobd.files.upload import upload
 
 _log: Final = logging.getLogger("jobd.client")
-_warn_once: Final = lru_cache(maxsize=16)(_log.warning)
+_warn_once: Final = lru_cache(maxsize=256)(_log.warning)
 
 
 def with_uploaded_sets(values: Any, start: Path, uploads: bool, call: Call) -> Any:
@@ -64,10 +64,10 @@ def pull_dataset(
 def _send(call: Call, uploads: bool, source: Source) -> str:
     prepared = prepare(source)
     for reason, paths in prepared.left_out.items():
-        level = logging.INFO if reason == IGNORED else logging.WARNING
-        _log.log(level, "left out of %s (%s): %s", source.written, reason, ", ".join(paths[:20]))
+        say = _log.info if reason == IGNORED else _warn_once
+        say("left out of %s (%s): %s", source.written, reason, ", ".join(paths[:20]))
     for warning in prepared.warnings:
-        _log.warning("%s", warning)
+        _warn_once("%s", warning)
     if uploads:
         upload(SetUploads(call), prepared)
     return prepared.packed.summary.digest

@@ -9,15 +9,17 @@ from __future__ import annotations
 import os
 import posixpath
 from collections.abc import Callable
+from contextlib import suppress
 from functools import partial
 from pathlib import Path, PurePath
-from typing import Any, NamedTuple
+from stat import S_ISREG
+from typing import Any, Final, NamedTuple
 
 from actors.core.files.links import Links
 from actors.core.python.variables import OWN_PACKAGE
 from actors.errors import InvalidInput
 from actors.folders.first_line import has_windows_line_ending
-from actors.folders.packing import Packed, pack, walk
+from actors.folders.packing import Found, Packed, pack, walk
 from actors.folders.script_modules import read_modules
 from jobd.files.digest_cache import DigestFile
 from jobd.files.large_script import with_modules_sent
@@ -28,6 +30,9 @@ from jobd.files.selection import Selection, select_folder, select_modules
 from jobd.files.sent_sets import remember
 from jobd.files.sizes import some_of
 from jobd.files.transfer import Progress, counting
+
+_SQLITE: Final = b"SQLite format 3\0"
+_SQLITE_PAGE: Final = 512  # the smallest; a database consists of whole pages
 
 
 class Source(NamedTuple):
@@ -171,4 +176,16 @@ def prepare(source: Source, progress: Progress | None = None) -> Prepared:
             "Linux can't execute scripts with Windows line endings (CR LF), so save these with LF: "
             + some_of(scripts)
         )
+    if databases := [each.path for each in selection.found if not source.name and _is_sqlite(each)]:
+        selection.warnings.append(
+            f"jobs get a copy of the database {some_of(databases)}, so their writes won't reach "
+            "yours; use a database server, or leave the file out with .jobdignore"
+        )
     return Prepared(source, packed, selection.left_out, selection.warnings)
+
+
+def _is_sqlite(file: Found) -> bool:
+    if file.stat.st_size and file.stat.st_size % _SQLITE_PAGE == 0 and S_ISREG(file.stat.st_mode):
+        with suppress(OSError), Path(file.source).open("rb") as opened:
+            return opened.read(len(_SQLITE)) == _SQLITE
+    return False

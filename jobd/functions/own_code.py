@@ -10,7 +10,13 @@ from functools import cache, lru_cache
 from pathlib import Path
 from typing import Any, Final
 
-from actors.core.python.variables import INSTALLER_FILES, OWN_PACKAGE, PROJECT, PROJECT_CHOICES
+from actors.core.python.variables import (
+    INSTALLER_FILES,
+    OWN_PACKAGE,
+    PROJECT,
+    PROJECT_CHOICES,
+    PROJECT_ROOT,
+)
 from actors.errors import InvalidInput
 from jobd.files.locked_packages import refusal
 from jobd.files.project import code_folder, nearest_project, take_choices, with_defaults
@@ -35,8 +41,11 @@ def with_own_code(spec: dict[str, Any], source: Source) -> dict[str, Any]:
         file = source.root / source.path
         folder = nearest_project(file) if project is True else (source.root / project).resolve()
         spec["project"] = str(folder)
-        if code_folder(folder) == source.root:
+        if (code := code_folder(folder)) == source.root:
             return spec
+        if source.root.resolve().is_relative_to(code.resolve()):  # such as the folder of manage.py
+            root = source.root.resolve().relative_to(code.resolve()).as_posix()
+            spec = with_defaults(spec, {"environment": {PROJECT_ROOT: root}})
     package, _, rest = source.path.partition("/")
     is_wanted = rest and spec.get("cwd") is None and not _is_chosen(package, spec.get("files"))
     received = source.root / OWN_PACKAGE / package  # a job passes it on to its children

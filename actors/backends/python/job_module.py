@@ -20,7 +20,7 @@ from typing import Any, Final
 from actors.backends.python.module_files import ModuleFiles
 from actors.backends.python.preloading import is_installed, preload
 from actors.core.python.loading import LoadingStopped, loading
-from actors.core.python.variables import OWN_PACKAGE, PROJECT, SETUP
+from actors.core.python.variables import OWN_PACKAGE, PROJECT, PROJECT_ROOT, SETUP
 
 _KEPT: Final = ("__main__", "actors")  # they run the job
 
@@ -112,7 +112,12 @@ class JobModule:
         if not callable(found := getattr(module, name, None)):
             raise AttributeError(f"{self.path} has no function {name!r}")
         is_decorated = type(found).__module__ == "jobd.functions.function"
-        return getattr(found, "__wrapped__", found) if is_decorated else found
+        found = getattr(found, "__wrapped__", found) if is_decorated else found
+        if SETUP in os.environ and "django.conf" in sys.modules and not isinstance(found, type):
+            from actors.backends.python.django_connections import as_request
+
+            return as_request(found)
+        return found
 
     def _needs_sent_package(self, top: str) -> bool:
         """Return whether the module's package came with it, and the job has no other copy."""
@@ -153,6 +158,8 @@ class JobModule:
                 sys.path.insert(0, here[:-1])
         if self._root:
             sys.path.insert(0, here + OWN_PACKAGE)
+        if PROJECT_ROOT in os.environ:
+            sys.path.insert(0, here + os.environ[PROJECT_ROOT])
         sys.path.insert(0, here + folder if folder else here[:-1])
         self._forget_shadowed(sys.path[0])
         self._shared -= sys.modules.pop(name, None) is not None

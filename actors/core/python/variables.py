@@ -22,3 +22,5 @@ METHODS: Final = "JOBD_METHODS"  # a variable with the `methods` of a warm class
 MARK_UNSET: Final = "JOBD_MARK_UNSET"  # a variable by which a caller asks for marked results
 SETUP: Final = "JOBD_SETUP"  # a variable with the `setup` of a job
 WORKER: Final = "JOBD_WORKER"  # a variable with the folder of a reused worker
+RETRY_FOR: Final = "JOBD_RETRY_FOR"  # a variable with the names in `retry_for`, between spaces
+PROJECT_ROOT: Final = "JOBD_PROJECT_ROOT"  # a variable with a subfolder to import modules from
