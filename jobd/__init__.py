@@ -32,9 +32,11 @@ keep_old_paths(
 __all__ = [
     "App",
     "Call",
+    "Fatal",
     "JobFailed",
     "JobFunction",
     "NotJson",
+    "Retry",
     "Server",
     "ServerUnavailable",
     "__version__",
@@ -50,9 +52,11 @@ __all__ = [
 _PLACES: Final = {
     "App": "jobd.functions.app",
     "Call": "jobd.functions.call",
+    "Fatal": "actors.core.python.failures",
     "JobFailed": "jobd.functions.failure",
     "JobFunction": "jobd.functions.function",
     "NotJson": "actors.core.python.plain_json",
+    "Retry": "jobd.functions.failure",
     "Server": "jobd.functions.server",
     "ServerUnavailable": "jobd.functions.failure",
     "get_server": "jobd.functions.server",
@@ -65,10 +69,11 @@ _PLACES: Final = {
 }
 
 if TYPE_CHECKING:
+    from actors.core.python.failures import Fatal
     from actors.core.python.plain_json import NotJson
     from jobd.functions.app import App
     from jobd.functions.call import Call
-    from jobd.functions.failure import JobFailed, ServerUnavailable
+    from jobd.functions.failure import JobFailed, Retry, ServerUnavailable
     from jobd.functions.function import JobFunction, job
     from jobd.functions.report import report
     from jobd.functions.server import Server, get_server, method, server

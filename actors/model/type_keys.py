@@ -54,6 +54,7 @@ class PythonKeys(msgspec.Struct, frozen=True):
     python: str = ""
     reuse: Annotated[bool, Requires(7, "reuse")] = False
     setup: Annotated[str, Requires(7, "setup")] = ""
+    retry_for: Annotated[tuple[str, ...], Requires(7, "retry_for")] = ()
 
 
 class ScriptKeys(msgspec.Struct, frozen=True):

@@ -10,6 +10,7 @@ from typing import Any, Final
 
 from actors.errors import AskTimeout, ConfigError, Conflict, NotFound
 from jobd.client import Client
+from jobd.functions.changed_constants import warn_of_changed_constants
 from jobd.functions.channel import Channel
 from jobd.functions.definition import Definition
 from jobd.functions.failure import ServerUnavailable
@@ -35,6 +36,7 @@ def deploy(
             "defaults, or pass them in `environment`"
         ) from None
     definition = Definition(cls, loaded, _nested(keys), None)
+    warn_of_changed_constants(loaded.module, definition.code)
     called, url = channel.cluster()
     client, name = definition.client, keys["name"]
     if client.cluster().cluster != called:

@@ -1,8 +1,17 @@
-"""The errors that functions and warm classes raise in the program that calls them."""
+"""The errors of functions and warm classes."""
 
 from __future__ import annotations
 
+import re
+from datetime import timedelta
+from typing import Final
+
+from actors.core.python.failures import FATAL, RetryRequest, error_type_in, split_reason
 from actors.errors import JobdError, Unavailable
+from jobd.functions.pause import pause_ms
+
+_SUMMARY: Final = re.compile(r" failed(?: \(\w+\))?: (.*)")  # every message has this form
+_OF_EXCEPTIONS: Final = ("exit", FATAL, "input", "output")
 
 
 class JobFailed(JobdError):
@@ -26,11 +35,17 @@ class JobFailed(JobdError):
     ) -> None:
         super().__init__(message)
         self.job_id = job_id
-        self.reason = reason
+        self.reason = split_reason(reason)[0]
         self.remote_traceback = remote_traceback
         self.index = index
         if remote_traceback:
             self.add_note(f"\nIn job {job_id}:\n{remote_traceback.rstrip()}")
+
+    @property
+    def error_type(self) -> str | None:
+        """The exception's class as a traceback names it, or None if no exception was raised."""
+        found = _SUMMARY.search(self.message)
+        return error_type_in(found[1]) if found and self.reason in _OF_EXCEPTIONS else None
 
     def of_item(self, index: int) -> JobFailed:
         """Return this failure as the failure of an item of a `map`."""
@@ -41,6 +56,26 @@ class JobFailed(JobdError):
             remote_traceback=self.remote_traceback,
             index=index,
         )
+
+
+class Retry(RetryRequest):
+    """Raise this in a function to fail the attempt, and to ask for another despite `retry_for`.
+
+    `after`, such as `"30s"` or a number of seconds, replaces the delay of `retry`. The attempt
+    counts towards `retry.max_attempts`.
+    """
+
+    __module__ = "jobd"
+
+    def __init__(
+        self,
+        message: object = "another attempt is wanted, if retry.max_attempts allows it",
+        *,
+        after: str | float | timedelta | None = None,
+    ) -> None:
+        super().__init__(message)
+        if after is not None:
+            self.after_ms = round(pause_ms(after))
 
 
 class ServerUnavailable(Unavailable):

@@ -97,11 +97,15 @@ class JobFunction(Generic[P, R, Returned]):
     @property
     def _definition(self) -> Definition:
         loading.stop()
+        from jobd.functions.changed_constants import warn_of_changed_constants
         from jobd.functions.definition import Definition
+        from jobd.functions.spec_keys import with_class_names
 
         now = self._current()
         if now._cached is None or now._cached.code != now._loaded.text():
-            now._cached = Definition(now._function, now._loaded, now._keys, now._client)
+            keys = with_class_names(now._keys)
+            now._cached = Definition(now._function, now._loaded, keys, now._client)
+        warn_of_changed_constants(now._loaded.module, now._cached.code)
         return now._cached
 
     def options(
@@ -230,6 +234,7 @@ def job(function: Any = None, /, **keys: Any) -> Any:
 
     A call that another job submits is cancelled together with that job if the job is waiting for
     its calls. With `detached=True` it never is, and with `detached=False` it always is.
+    `retry_for` limits `retry` to an exception class, or to a tuple of them.
     With `durable=True`, the function holds no slot while it waits for its calls, and finds them
     again after a crash.
     Raises TypeError for a function that a job could not import by its name.

@@ -25,6 +25,7 @@ import msgspec
 
 from actors.core.job.retry import may_retry
 from actors.core.python.conversion import mismatch
+from actors.core.python.failures import exit_code_in, split_reason
 from actors.core.python.groups import (
     ARGUMENTS,
     ERRORS,
@@ -71,6 +72,7 @@ class _Group:
     losses: int = 0  # how often its result could not be fetched
     repeats: str = ""  # the value of the label `map.repeats`
     submitted_s: float = 0.0
+    delay_ms: int | None = None  # that its only item has asked for
 
     @property
     def size_bytes(self) -> int:
@@ -189,6 +191,8 @@ class _Map:
         if group.attempts:
             key = "on_failure" if keys.get("on_failure") else "retry"
             keys[key] = {**keys[key], "max_attempts": group.attempts}
+        if group.delay_ms:
+            keys["trigger"] = {"delay": f"{group.delay_ms}ms"}
         items = msgspec.Raw(f"[{','.join(group.items)}]")
         keys["input"] = {
             ITEMS: items,
@@ -312,9 +316,10 @@ class _Map:
             results = [self._typed(each, job, group.first + i) for i, each in enumerate(results)]
         for position, (reason, summary, traceback) in output[ERRORS].items():
             i = int(position)
-            if may_retry(retry, 1, reason, 1):
+            if may_retry(retry, 1, reason, exit_code_in(summary)):
                 attempts = retry.max_attempts - 1
                 results[i] = _Group(group.first + i, [group.items[i]], attempts, repeats="failed")
+                results[i].delay_ms = split_reason(reason)[1]
                 continue
             message = f"{job.name} failed: {summary}"
             failure = JobFailed(message, job_id=job.id, reason=reason, remote_traceback=traceback)

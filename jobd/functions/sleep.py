@@ -6,7 +6,7 @@ import time
 from datetime import timedelta
 
 from actors.core.python.durable import running
-from actors.limits import DURATION_MS
+from jobd.functions.pause import pause_ms
 
 
 def sleep(duration: str | float | timedelta) -> None:
@@ -15,20 +15,10 @@ def sleep(duration: str | float | timedelta) -> None:
     In the job of a durable function, the wait needs no process and survives restarts. Anywhere
     else, this is `time.sleep`.
     """
-    time_ms = _milliseconds(duration)
-    if time_ms is None or not 0 <= time_ms <= DURATION_MS:
-        raise ValueError(f'expected a duration of up to ten years, such as "12h", not {duration!r}')
+    time_ms = pause_ms(duration)
     if running.attempt is None:
         time.sleep(time_ms / 1000)
     else:
         from jobd.functions.durable import calls_of
 
         calls_of(running.attempt).sleep(round(time_ms))
-
-
-def _milliseconds(duration: str | float | timedelta) -> float | None:
-    if isinstance(duration, str):
-        from actors.core.spec.quantity import duration_ms
-
-        return duration_ms(duration)
-    return 1000 * (duration.total_seconds() if isinstance(duration, timedelta) else duration)

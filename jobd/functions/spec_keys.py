@@ -7,12 +7,36 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import lru_cache
 from typing import Any
 
+from actors.core.python.failures import class_name
 from jobd.functions.app_keys import APP, AppKeys
 
 
 def name_for(function: Callable[..., Any]) -> str:
     """Return the default name of the jobs of a function or a class."""
     return re.sub(r"[^a-z0-9_]+", "-", function.__name__.lower()).strip("-_")[:63] or "function"
+
+
+def with_class_names(keys: dict[str, Any]) -> dict[str, Any]:
+    """Return keys whose `retry_for` has names instead of classes. Raises TypeError."""
+    retry = keys.get("retry")
+    kinds = _listed(retry.get("retry_on")) if isinstance(retry, Mapping) else []
+    if any(isinstance(each, type) for each in kinds):
+        raise TypeError("`retry_on` takes kinds of failures; pass exceptions as `retry_for`")
+    if keys.get("retry_for") is None:
+        return keys
+    return keys | {"retry_for": list(map(_exception_name, _listed(keys["retry_for"])))}
+
+
+def _listed(value: object) -> list[object]:
+    return list(value) if isinstance(value, list | tuple) else [value]
+
+
+def _exception_name(kind: object) -> str:
+    if isinstance(kind, type) and issubclass(kind, BaseException):
+        return class_name(kind)
+    if not isinstance(kind, str):
+        raise TypeError(f"`retry_for` takes exception classes, or their names, not {kind!r}")
+    return kind
 
 
 def with_options(keys: dict[str, Any], options: dict[str, Any], method: str) -> dict[str, Any]:

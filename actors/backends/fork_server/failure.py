@@ -7,6 +7,8 @@ import os
 from collections.abc import Container
 from typing import Final, NamedTuple
 
+from actors.core.python.failures import FATAL, split_reason
+
 _MARK: Final = b"jobd-failure "
 _DETAIL_CHARS: Final = 32_768  # the job supervisor masks secrets before the node shortens it
 _READ_BYTES: Final = 16 * _DETAIL_CHARS
@@ -29,7 +31,8 @@ def report_failure(detail: str, reason: str = "") -> None:
 def take_failure(path: str, reasons: Container[str]) -> Failure:
     """Return the failure that is recorded in an output file, if any, and remove the record.
 
-    The job can write that file too, so only one of its runner's own `reasons` is accepted.
+    The job can write that file too, so only one of its runner's own `reasons` is accepted. A job
+    that may rule out a retry may also delay it.
     """
     try:
         fd = os.open(path, os.O_RDWR | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC)
@@ -42,7 +45,8 @@ def take_failure(path: str, reasons: Container[str]) -> Failure:
             match json.loads(data.removeprefix(_MARK)):
                 case [str(detail), str(reason)]:
                     text = detail.encode(errors="replace").decode()
-                    return Failure(text, reason if reason in reasons else "")
+                    has_delay = FATAL in reasons and split_reason(reason)[1] is not None
+                    return Failure(text, reason if reason in reasons or has_delay else "")
     except (OSError, ValueError, RecursionError):
         pass  # the job wrote the file itself
     finally:

@@ -10,10 +10,11 @@ import sys
 from collections.abc import Mapping
 from typing import Final
 
+from actors.core.python.failures import FATAL
 from actors.core.python.variables import INSTALLER_FILES
 
 READY: Final = "ready"  # the file that marks an environment as complete
-REASONS: Final = ("input", "output")  # with which a job may fail, besides `exit`
+REASONS: Final = ("input", "output", FATAL)  # with which a job may fail, besides `exit`
 _PASSED: Final = ("PATH", "HOME", "LANG", "SSL_CERT_FILE", "SSL_CERT_DIR", *INSTALLER_FILES)
 
 

@@ -7,7 +7,8 @@ import sys
 from typing import Final
 
 from actors.backends.fork_server.failure import report_failure
-from actors.core.python.variables import OWN_PACKAGE
+from actors.core.python.failures import exit_code_in, reason_for
+from actors.core.python.variables import OWN_PACKAGE, PROJECT, RETRY_FOR
 
 _TRACEBACK_CHARS: Final = 16_384
 _OURS: Final = os.path.dirname(__file__)  # noqa: PTH120 - pathlib is slow to import
@@ -15,6 +16,8 @@ _MISSING: Final = (
     "; set `project` to bring your project and its packages, or list a package in `dependencies` "
     "and your own modules in `files`"
 )
+_NOT_IN_PROJECT: Final = "; add it to your project's `dependencies`, or check that it isn't ignored"
+_SQLITE: Final = "; a job can't share a SQLite file in your project, so use a database server"
 _NO_DATA: Final = "; only your package's modules were sent, so list the package in `files`"
 
 
@@ -47,6 +50,12 @@ def _remedy(error: BaseException) -> str:
     if isinstance(error, FileNotFoundError) and os.access(OWN_PACKAGE, os.F_OK):
         packages = os.listdir(OWN_PACKAGE)  # noqa: PTH208 - pathlib is slow to import
         return _NO_DATA if any(f"/{name}/" in str(error.filename) for name in packages) else ""
+    if PROJECT in os.environ and type(error).__name__ == "OperationalError":
+        return (
+            _SQLITE if str(error).startswith(("no such table", "attempt to write a read")) else ""
+        )
+    if PROJECT in os.environ and isinstance(error, ModuleNotFoundError) and error.name:
+        return _NOT_IN_PROJECT
     return _MISSING if isinstance(error, ModuleNotFoundError) and error.name else ""
 
 
@@ -55,14 +64,16 @@ def fail(error: BaseException, reason: str = "") -> int:
     summary, text = describe(error)
     sys.stderr.write(text)
     report_failure(summary, reason)
-    return 1
+    return exit_code_in(summary)
 
 
 def reason_of(error: BaseException) -> str:
     """Return the `reason` with which an exception fails a call."""
     if isinstance(error, ArgumentError):
         return "input"
-    return "output" if isinstance(error, ResultError) else "exit"
+    if isinstance(error, ResultError):
+        return "output"
+    return reason_for(error, os.environ.get(RETRY_FOR, "").split())
 
 
 def masked_failure(error: BaseException, secrets: list[str]) -> list[str]:

@@ -87,6 +87,7 @@ class Ending(msgspec.Struct, frozen=True):
     awaits: int = 0  # the call for which a durable function has preempted itself
     has_saved: bool | None = None  # whether it changed its checkpoint, if that is known
     metrics: tuple[Metric, ...] = ()
+    retry_after_ms: int | None = None  # a function has asked for this delay
 
 
 LOST = Ending("lost", "node_lost")
@@ -165,7 +166,9 @@ def _owner_of(view: View, attempt: Attempt) -> str:
     return lease_of(view, attempt).noun.node if attempt.pool else attempt.node
 
 
-def after_attempt(work: Work, summary: Summary, *, now_ms: int, rand: float) -> Job | Task:
+def after_attempt(
+    work: Work, summary: Summary, *, now_ms: int, rand: float, delay_ms: int | None = None
+) -> Job | Task:
     """Return the record after an attempt ended (R7)."""
     record, spec = work.record, work.spec
     last = _summaries(record, summary)
@@ -202,7 +205,9 @@ def after_attempt(work: Work, summary: Summary, *, now_ms: int, rand: float) -> 
         if work.stopping:
             return stopped(work, now_ms=now_ms, fails=fails, last=last)
         waited = summary.started_ms - record.last[-1].ended_ms if record.last else 0
-        due_ms = now_ms + retry.delay_ms(spec.retry, fails, waited, rand)
+        if delay_ms is None:
+            delay_ms = retry.delay_ms(spec.retry, fails, waited, rand)
+        due_ms = now_ms + delay_ms
         return move(record, "retry", "scheduled", now_ms=now_ms, fails=fails, due_ms=due_ms, **why)
     return move(record, "fail", "failed", now_ms=now_ms, fails=fails, **why)
 
@@ -264,7 +269,8 @@ def _end(
         record, awaited = calls.suspend(view, work, ending.awaits, now_ms=now_ms, **why)
         ops.append(awaited)
     else:
-        record = after_attempt(work, summary, now_ms=now_ms, rand=rand)
+        delay_ms = ending.retry_after_ms
+        record = after_attempt(work, summary, now_ms=now_ms, rand=rand, delay_ms=delay_ms)
     record = _with_metrics(view, record, ending)
     inputs = child_inputs.added_to(work.job)
     if work.spec.durable and isinstance(record, Job) and record.state in TERMINAL:

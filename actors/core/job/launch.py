@@ -16,6 +16,7 @@ from actors.core.job.finish import LOST, Ending
 from actors.core.job.stop_reasons import DRAINED, EVICTED, ISOLATED, cancel_text
 from actors.core.job.work import load, waits_since_ms
 from actors.core.python.durable import RECORDED_CALLS, SUSPENSIONS
+from actors.core.python.failures import split_reason
 from actors.core.spec.job_types import JOB_TYPES, JobType
 from actors.core.spec.job_types.job_type import LaunchContext
 from actors.core.spec.output import read_output
@@ -256,9 +257,11 @@ def _is_success(exit_: ExitRecord) -> bool:
 
 def ending(exit_: ExitRecord, spec: JobSpec, filed: FiledOutput | None) -> Ending:
     """Return the ending that an exit implies. `filed` is the file made from its output."""
+    reason, retry_after_ms = split_reason(exit_.obstacle or exit_.reason)
     failed = Ending(
         "failed",
-        exit_.obstacle or exit_.reason,
+        reason,
+        retry_after_ms=retry_after_ms,
         exit_code=exit_.code,
         signal=exit_.signal,
         detail=exit_.detail,

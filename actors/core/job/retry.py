@@ -11,6 +11,7 @@ from typing import Final
 
 from actors.core.job.checkpoint import CHECKPOINT_GONE
 from actors.core.python.durable import REPLAY
+from actors.core.python.failures import FATAL
 from actors.model.spec import Retry
 
 # the word of `retry_on` that covers a reason; every other reason is covered by `failed`
@@ -35,6 +36,7 @@ _NEVER: Final = frozenset(
         "module",
         "import",
         REPLAY,
+        FATAL,
         CHECKPOINT_GONE,
     )
 )

@@ -143,6 +143,8 @@ def job_warnings(obj: Values) -> Iterator[tuple[Path, str]]:
     for key in () if is_server else ("retry", "on_failure"):  # it sets a server's backoff
         if isinstance(obj.get(key), dict) and obj[key].get("max_attempts") is None:
             yield (key,), "the job won't be retried unless you set max_attempts"
+    if obj.get("retry_for") and not (obj.get("retry") or obj.get("on_failure")):
+        yield ("retry_for",), "the job won't be retried unless you set retry.max_attempts"
     yield from gpu_variable_warnings(obj)
     yield from cache_warnings(obj)
     yield from unexpanded_values(obj)

@@ -52,6 +52,7 @@ CAPABILITIES: Final = (
     "durable",
     "set_timeout",
     "text_output",
+    "retry_for",
     "setup",
     "reuse",
 )

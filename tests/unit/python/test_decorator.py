@@ -177,6 +177,23 @@ def test_type_checkers_see_the_signature_through_submit_and_map(tmp_path):
             @jobd.method
             async def fetch(self, url: str) -> bytes: return b""
 
+        app = jobd.App("shop")
+
+        @app.job(retry_for=OSError)
+        def bill(order: int) -> bytes: raise jobd.Retry(after="1s")
+
+        @app.job
+        async def ping() -> str: raise jobd.Fatal("no")
+
+        @app.server(idle="1m")
+        class Till(jobd.Server): ...
+
+        assert_type(bill.submit(1).result(), bytes)
+        assert_type(ping.submit().result(), str)
+        assert_type(Till.deploy(check=True), Till)
+        assert_type(app.deploy()[0].name, str)
+        bill.submit("1")  # wrong
+
         async def call_a_server() -> None:
             model = Model.deploy()
             assert_type(jobd.get_server(Model).plain(), str)

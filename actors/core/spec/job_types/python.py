@@ -7,7 +7,7 @@ from typing import Any, Final, cast
 import msgspec
 
 from actors.core.python.preload import PRELOAD, trusted_packages
-from actors.core.python.variables import CONVERT, METHODS, SETUP
+from actors.core.python.variables import CONVERT, METHODS, RETRY_FOR, SETUP
 from actors.core.spec.job_types.command import COMMAND
 from actors.core.spec.job_types.durable import take_durable
 from actors.core.spec.job_types.job_type import JobType, LaunchContext, Values
@@ -84,6 +84,12 @@ _FORM: Final = {
         text(r"\w+(\.\w+)*:\w+(\.\w+)*", "MODULE:FUNCTION, such as django:setup", most=256),
         "a function such as `django:setup`, which each process calls before it imports `module`",
     ),
+    "retry_for": Field(
+        "retry_for",
+        list_of(text(r"\w+(\.\w+)*", "an exception's name, such as OSError", most=256), most=64),
+        "the exceptions to which `retry` applies, with their subclasses",
+        "all",
+    ),
     "methods": Field(
         "methods",
         record(_METHODS, dict),
@@ -131,6 +137,10 @@ def _normalize(written: Values, values: Values, problems: Problems) -> None:
             problems.add(("environment", PRELOAD), str(error))
     if written.get("convert") is True and not written.get("function"):
         problems.add(("convert",), "a script has no annotations to convert by; set `function`")
+    if written.get("retry_for") and not written.get("function"):
+        problems.add(("retry_for",), "needs `function`; for a script, use retry.no_retry_exit")
+    if written.get("retry_for") == []:
+        problems.add(("retry_for",), "name an exception; to retry only on request, name jobd.Retry")
     if written.get("output_format") == "text" and written.get("function"):
         problems.add(("output_format",), "a function's output is its result; return a string")
     for key in "extras", "groups":
@@ -179,6 +189,8 @@ def _launch(launch: Launch, context: LaunchContext[PythonKeys, None]) -> Launch:
     )
     as_command = COMMAND.launch(launch, cast(Any, context))  # which reads no keys
     variables = as_command.environment | ({CONVERT: "1"} if keys.convert else {})
+    if keys.retry_for:
+        variables[RETRY_FOR] = " ".join(keys.retry_for)
     if keys.setup:
         variables[SETUP] = keys.setup
     if keys.methods is not None:

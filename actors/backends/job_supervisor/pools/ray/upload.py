@@ -44,6 +44,7 @@ _SOURCES: Final = (
     "jobd/functions/failure.py",
     "jobd/functions/function.py",
     "jobd/functions/loaded.py",
+    "jobd/functions/pause.py",
     "jobd/functions/server.py",
     "jobd/functions/sleep.py",
     "jobd/functions/spec_keys.py",

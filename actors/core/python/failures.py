@@ -1,0 +1,64 @@
+"""Decide from a function's exception whether its call may be retried, and when."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterator
+from typing import Final
+
+FATAL: Final = "fatal"  # the reason of a failure that the function has declared final
+_RETRY_AFTER: Final = "retry_after_"  # with milliseconds; in a detail, digits may be masked
+
+
+class Fatal(Exception):
+    """Raise this in a function to fail its job without further attempts."""
+
+    __module__ = "jobd"
+
+
+class RetryRequest(Exception):
+    """The part of `jobd.Retry` that a job's runner reads."""
+
+    after_ms: int | None = None
+
+
+def reason_for(error: BaseException, retry_for: Collection[str]) -> str:
+    """Return the reason that a process reports for an exception, for `split_reason` to read."""
+    errors = list(_with_members(error))
+    if any(isinstance(each, Fatal) for each in errors):
+        return FATAL
+    for each in errors:
+        if isinstance(each, RetryRequest):
+            return "exit" if each.after_ms is None else f"{_RETRY_AFTER}{each.after_ms}"
+    kinds = (kind for each in errors for kind in type(each).__mro__)
+    is_listed = any(class_name(k) in retry_for or k.__qualname__ in retry_for for k in kinds)
+    return "exit" if is_listed or not retry_for else FATAL
+
+
+def _with_members(error: BaseException) -> Iterator[BaseException]:
+    yield error
+    for member in error.exceptions if isinstance(error, BaseExceptionGroup) else ():
+        yield from _with_members(member)
+
+
+def class_name(kind: type) -> str:
+    """Return the name of a class for `retry_for`. In a job, a program is no longer `__main__`."""
+    return f"{kind.__module__}.{kind.__qualname__}".removeprefix("__main__.")
+
+
+def split_reason(reported: str) -> tuple[str, int | None]:
+    """Return an attempt's reason, and the delay in milliseconds that it has asked for, if any."""
+    found = re.fullmatch(_RETRY_AFTER + "([0-9]{1,12})", reported)
+    return ("exit", int(found[1])) if found else (reported, None)
+
+
+def error_type_in(summary: str) -> str | None:
+    """Return the class that a line such as `ValueError: too large` names."""
+    found = re.match(r"[\w.<>]+(?=[:;]|$)", summary)
+    return found[0] if found else None
+
+
+def exit_code_in(summary: str) -> int:
+    """Return the exit code for such a line: that of a failing `sys.exit`, or else 1."""
+    found = re.fullmatch(r"SystemExit: ([0-9]{1,3})", summary)
+    return int(found[1]) if found and 0 < int(found[1]) < 256 else 1
