@@ -368,6 +368,16 @@ FORK_SERVERS: Final = 8
 FORK_SERVER_IDLE_S: Final = 300
 # A fork server that keeps attempts waiting for this long is replaced.
 FORK_SERVER_SILENT_S: Final = 120
+# Idle reused workers on a node. The least recently used exits.
+REUSED_WORKERS: Final = 32
+# A reused worker that has had no call for this long exits.
+REUSED_WORKER_IDLE_S: Final = 300
+# A reused worker exits after this many calls.
+REUSED_WORKER_CALLS: Final = 10_000
+# Idle workers exit when a smaller share of the memory is available.
+REUSED_WORKER_FREE_PERCENT: Final = 10
+# An idle worker that takes longer to exit is killed.
+REUSED_WORKER_EXIT_S: Final = 5
 # Items of a function's `map` in one job. The rest go into other jobs.
 MAP_GROUP_ITEMS: Final = 10_000
 # The size of the items in one job of a `map`. A job always gets at least one item.

@@ -29,6 +29,13 @@ def read_proc(path: str) -> bytes:
         os.close(fd)
 
 
+def machine_memory() -> tuple[int, int]:
+    """Return the machine's total and available memory in bytes."""
+    lines = [line.split() for line in read_proc("/proc/meminfo").splitlines()]
+    sizes = {name: int(size) << 10 for name, size, *_ in lines}
+    return sizes.get(b"MemTotal:", 0), sizes.get(b"MemAvailable:", 0)
+
+
 def sees_all_processes() -> bool:
     """Return whether /proc has the processes of the whole machine, not those of a container."""
     return os.stat("/proc/self/ns/pid").st_ino == _FIRST_NAMESPACE  # noqa: PTH116 - as all here

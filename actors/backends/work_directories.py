@@ -3,6 +3,7 @@
     <data>/work/
         <job>.<task>.<n>/
             files/           the working directory, unless the job runs in a container
+            worker/          the files of a new reused worker, until its job supervisor takes them
             entries          for a container: the files that its job supervisor copies into it
             artifacts.tar    for a container: the files that its job supervisor has copied out
             ready            the id of the boot in which the attempt was allowed to start
@@ -33,7 +34,7 @@ from actors.backends.job_supervisor.succession import boot_id
 from actors.backends.job_supervisor.work_files import write_files
 from actors.core.files.listing import FileEntry, Read
 from actors.core.files.patterns import Patterns
-from actors.core.files.work_port import ARCHIVE, ENTRIES, FILES, Check, Stage
+from actors.core.files.work_port import ARCHIVE, ENTRIES, FILES, FOR_WORKER, Check, Stage
 from actors.folders.archives import pack_tar
 from actors.folders.collecting import artifacts_in, dangling_links, skipped_in_archive
 from actors.folders.packing import Packed, Skipped, Store, is_folder, pack, walk
@@ -85,6 +86,19 @@ class WorkDirectories:
         if user is not None:
             _hand_over(files, user, check)
         self._finish(attempt)
+
+    @refusing(_WHAT)
+    def fill_for_worker(
+        self, attempt: str, entries: Sequence[FileEntry], user: str | None, read: Read, check: Check
+    ) -> None:
+        """Write the working directory of an attempt's new worker, which belongs to `user`."""
+        files = self.path(attempt) / FOR_WORKER
+        if files.exists():  # an earlier try was interrupted
+            remove_tree(files, check)
+        files.mkdir(0o700, parents=True)
+        write_files(entries, files, read, check)
+        if user is not None:
+            _hand_over(files, user, check)
 
     @refusing(_WHAT)
     def describe(self, attempt: str, entries: Sequence[FileEntry]) -> None:

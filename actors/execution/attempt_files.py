@@ -26,17 +26,18 @@ from actors.core.job.artifacts import (
     with_artifacts,
 )
 from actors.core.job.finish import Ending
+from actors.core.job.reuse import without_worker_files, worker_files
 from actors.core.job.work import load
 from actors.core.store.view import View
-from actors.core.supervisor.supervisor_protocol import ExitRecord, Launch
+from actors.core.supervisor.supervisor_protocol import ExitRecord, Launch, WorkerFiles
 from actors.execution.workspaces import Workspaces
 from actors.files.keeper import RunFileTask
 from actors.files.node_files import NodeFiles
 from actors.model import keys
 from actors.model.spec import JobSpec
-from actors.runtime import Ask, Effect
+from actors.runtime import Ask, Effect, Tell
 
-_Step = Literal["prepare", "look", "check", "collect", "keep", "discard"]
+_Step = Literal["prepare", "worker", "look", "check", "collect", "keep", "discard"]
 
 INTERRUPTED: Final = Ending(
     "preempted", "interrupted", detail="its node restarted while it was fetching the job's files"
@@ -57,7 +58,9 @@ class AttemptFiles:
         self._workspaces = workspaces
         self._view = view
         self._attempt = attempt
-        self._spec = spec
+        self._spec = without_worker_files(spec)
+        self._of_worker = replace(spec, files=worker_files(spec))
+        self._for_worker: WorkerFiles | None = None
         self._asked: _Step | None = None
         self._problem: str | None = None  # of preparing: None until that is over, then "" for none
         self._collected: Collected | None = None
@@ -79,6 +82,8 @@ class AttemptFiles:
         self._asked = None
         if tag.step == "prepare":
             self._problem = value
+        elif tag.step == "worker":
+            self._for_worker = value
         elif tag.step == "look":
             self.may_have_run = value
         elif tag.step == "check":
@@ -104,6 +109,15 @@ class AttemptFiles:
         """Fetch the files and lay them out."""
         work = self._workspaces.adopt if adopts else self._workspaces.prepare
         return self._ask("prepare", partial(work, self._attempt, self._spec))
+
+    def supply_worker(self, supervisor: str) -> Iterator[Effect]:
+        """Lay out the files of the attempt's new worker, and then hand them over."""
+        if self._for_worker is None:
+            work = partial(self._workspaces.prepare_worker, self._attempt, self._of_worker)
+            yield from self._ask("worker", work)
+        else:
+            self.may_have_run = True
+            yield Tell(supervisor, self._for_worker)
 
     def look(self) -> Iterator[Effect]:
         """Find out whether an earlier node process may have started the attempt."""

@@ -34,6 +34,7 @@ from actors.core.job.launch import (
     with_calls,
     with_checkpoint,
 )
+from actors.core.job.reuse import with_reuse, without_worker_files, worker_files
 from actors.core.schedule.moment import nominal_time
 from actors.core.security.job_token import job_token
 from actors.core.spec.job_types import JOB_TYPES, JobType
@@ -222,7 +223,7 @@ class ExecutorSlot(LoopActor):
         self._secrets = AttemptSecrets(self._view, self.attempt, self._spec, self._open_secret)
         if self._spec.checkpoint is not None:
             self._checkpoint = AttemptCheckpoint(self._view, self.attempt)
-        if self._spec.files or self._spec.artifacts is not None:
+        if without_worker_files(self._spec).files or self._spec.artifacts is not None:
             self._files = self._new_files()
         self._supervisor = addresses.supervisor(entry.noun.executor)
         return [Tell(self._supervisor, Follow(message.attempt))]
@@ -298,6 +299,7 @@ class ExecutorSlot(LoopActor):
             case job.Leave():
                 if held is not None:
                     yield from self._set_timeout()
+                    yield from self._supply_worker()
                 elif self._view.get(self.attempt) is None:
                     yield from self._release()
 
@@ -398,6 +400,8 @@ class ExecutorSlot(LoopActor):
         if spec.server is not None and (attempt := self._view.get(self.attempt)) is not None:
             environment = what.environment | {"JOBD_PORT": str(attempt.noun.port)}
             what = msgspec.structs.replace(what, environment=environment)
+        if entry is not None:
+            what = with_reuse(what, self._view, spec, entry.noun.principal)
         if spec.durable:
             what = with_calls(what, self._view, job_id)
         if self._input is not None:
@@ -425,6 +429,13 @@ class ExecutorSlot(LoopActor):
         if timeout_ms not in (0, self._sent_timeout_ms) and "set_timeout" in self._can:
             self._sent_timeout_ms = timeout_ms
             yield Tell(self._supervisor, SetTimeout(self.attempt, timeout_ms))
+
+    def _supply_worker(self) -> Iterator[Effect]:
+        """Unpack the files of a new worker, if the supervisor has asked for them."""
+        assert self._spec is not None, "Begin brought the spec"
+        if self._held is not None and self._held.waiting and worker_files(self._spec):
+            self._files = self._files or self._new_files()
+            yield from self._files.supply_worker(self._supervisor)
 
     def _kill(self, reason: str) -> Iterator[Effect]:
         if self._sent == "kill":

@@ -35,7 +35,9 @@ from actors.core.supervisor.supervisor_protocol import (
     SetTimeout,
     Start,
     Started,
+    Waiting,
     Welcome,
+    WorkerFiles,
 )
 from actors.runtime import (
     Context,
@@ -245,6 +247,14 @@ class SupervisorLink(LoopActor):
         self._change(message.attempt, state="running", container=message.container)
         return None
 
+    @handles(Waiting)
+    def waiting(self, message: Waiting, context: Context) -> Effects:
+        """Tell a slot whether its attempt waits for the files of a new worker."""
+        self._change(message.attempt, waiting=message.text)
+        if self._ready and (slot := self._followers.get(message.attempt)):
+            return [Tell(slot, self._now(message.attempt))]
+        return None
+
     @handles(Exited)
     def exited(self, message: Exited, context: Context) -> Iterator[Effect]:
         """Note that an attempt ended."""
@@ -294,8 +304,10 @@ class SupervisorLink(LoopActor):
         self._followers.pop(message.attempt, None)
         return None
 
-    @handles(Start, Kill, SetTimeout, Answer)
-    def hand_over(self, message: Start | Kill | SetTimeout | Answer, context: Context) -> Effects:
+    @handles(Start, Kill, SetTimeout, Answer, WorkerFiles)
+    def hand_over(
+        self, message: Start | Kill | SetTimeout | Answer | WorkerFiles, context: Context
+    ) -> Effects:
         """Pass a frame on. If the link loses it, the next link causes it to be sent again."""
         return self._send(message)
 

@@ -23,12 +23,12 @@ from actors.core.files.layout import CONTAINER_WORK, Part, lay_out, leaving_room
 from actors.core.files.listing import FileEntry, Read
 from actors.core.files.objects import OpenObjects
 from actors.core.files.patterns import Patterns
-from actors.core.files.work_port import FILES, Check, Download, Stage
+from actors.core.files.work_port import FILES, FOR_WORKER, Check, Download, Stage
 from actors.core.job.artifacts import SKIPPED_TOLD, Collected, first_skipped, how_to_fetch
 from actors.core.job.launch import with_own_volume
 from actors.core.job.work import brief
 from actors.core.spec.job_types import JOB_TYPES
-from actors.core.supervisor.supervisor_protocol import Launch, Volume, Work
+from actors.core.supervisor.supervisor_protocol import Launch, Volume, Work, WorkerFiles
 from actors.core.text.sizes import size_text
 from actors.errors import Busy, Corrupt, JobdError, NodeUnreachable, NotFound, ReadOnly
 from actors.execution.kept_folders import KeptFolders
@@ -66,6 +66,11 @@ class WorkStore(Protocol):
         add: Callable[[Path], None] = ...,
     ) -> None:
         """Write an attempt's working directory, let `add` complete it, and make it ready."""
+
+    def fill_for_worker(
+        self, attempt: str, entries: Sequence[FileEntry], user: str | None, read: Read, check: Check
+    ) -> None:
+        """Write the working directory of an attempt's new worker."""
 
     def describe(self, attempt: str, entries: Sequence[FileEntry]) -> None:
         """Write the list of the files that an attempt's container gets, and make it ready."""
@@ -117,7 +122,7 @@ class Workspaces:
             if not await self.may_have_run(attempt, files):
                 await _patiently(attempt, partial(self._prepare, attempt, spec, files))
         except Exception as error:
-            return f"its files could not be prepared: {_final_cause(error)}"
+            return _not_prepared(error)
         return ""
 
     async def adopt(self, attempt: str, spec: JobSpec, files: NodeFiles) -> str:
@@ -140,32 +145,46 @@ class Workspaces:
         if spec.artifacts is not None and spec.artifacts.uploads:
             await self._uploads.check(spec.artifacts.uploads, files)
         in_use = self._in_use.setdefault(attempt, ExitStack())
-        parts: list[Part] = []
         for source in spec.datasets:
             in_use.enter_context(files.using(source.set))
             await self._trees.enter(attempt, source, may_write=not _runs_apart(spec))
+        parts = await self._fetch(spec, in_use, files)
+        await files.threads.run_long("disk", partial(self._write, attempt, spec, parts, files))
+        if not _runs_apart(spec):  # else its supervisor has yet to read the chunks
+            self._in_use.pop(attempt).close()
+
+    async def _fetch(self, spec: JobSpec, in_use: ExitStack, files: NodeFiles) -> list[Part]:
+        parts: list[Part] = []
         for source in _copied(spec):
             digest = source.set or await self._urls.set_of(source, files)
             in_use.enter_context(files.using(digest))
             await files.fetch(digest)
             parts.append((replace(source, set=digest), await files.entries(digest)))
-        await files.threads.run_long("disk", partial(self._write, attempt, spec, parts, files))
-        if not _runs_apart(spec):  # else its supervisor has yet to read the chunks
-            self._in_use.pop(attempt).close()
+        return parts
+
+    async def prepare_worker(self, attempt: str, spec: JobSpec, files: NodeFiles) -> WorkerFiles:
+        """Fetch the files of an attempt's new reused worker, and lay them out."""
+
+        def write(parts: list[Part], worker: Worker) -> None:
+            entries, read = lay_out(parts), partial(_read_chunk, parts, files, worker)
+            worker.call(files.holdings.spare_disk(sum(entry.size_bytes for entry in entries)))
+            self.store.fill_for_worker(attempt, entries, spec.user, read, worker.check)
+
+        async def prepare() -> None:
+            with ExitStack() as in_use:
+                parts = await self._fetch(spec, in_use, files)
+                await files.threads.run_long("disk", partial(write, parts))
+
+        try:
+            await _patiently(attempt, prepare)
+        except Exception as error:
+            return WorkerFiles(attempt, "", _not_prepared(error))
+        return WorkerFiles(attempt, str(self.store.path(attempt) / FOR_WORKER))
 
     def _write(
         self, attempt: str, spec: JobSpec, parts: list[Part], files: NodeFiles, worker: Worker
     ) -> None:
-        def read(chunk: str) -> bytes:
-            worker.check()
-            try:
-                return files.store.read(chunk)
-            except (Corrupt, NotFound):  # the store drops a damaged chunk, so a fetch replaces it
-                for source, _ in parts:  # find all damage, so that one fetch or upload repairs it
-                    files.verify(source.set, worker.check)
-                for source, _ in parts:
-                    worker.call(files.fetch(source.set))
-                return files.store.read(chunk)
+        read = partial(_read_chunk, parts, files, worker)
 
         def add_datasets(top: Path) -> None:
             for source in spec.datasets:
@@ -285,6 +304,18 @@ class Workspaces:
         await self.kept.settle(attempt, is_uncollected and await self.may_have_run(attempt, files))
 
 
+def _read_chunk(parts: list[Part], files: NodeFiles, worker: Worker, chunk: str) -> bytes:
+    worker.check()
+    try:
+        return files.store.read(chunk)
+    except (Corrupt, NotFound):  # the store drops a damaged chunk, so a fetch replaces it
+        for source, _ in parts:  # find all damage, so that one fetch or upload repairs it
+            files.verify(source.set, worker.check)
+        for source, _ in parts:
+            worker.call(files.fetch(source.set))
+        return files.store.read(chunk)
+
+
 async def _patiently(
     attempt: str, work: Callable[[], Awaitable[T]], is_stopping: Callable[[], bool] = bool
 ) -> T:
@@ -303,6 +334,10 @@ async def _patiently(
                 waited = f"even after {limits.FILE_BUSY_WAIT_S} s (FILE_BUSY_WAIT_S)"
                 raise Busy(f"{error.message}, {waited}") from None
         await asyncio.sleep(_BUSY_PAUSE_S)
+
+
+def _not_prepared(error: Exception) -> str:
+    return f"its files could not be prepared: {_final_cause(error)}"
 
 
 def _final_cause(error: Exception) -> str:

@@ -49,6 +49,7 @@ class AsyncClient(Api[Awaited]):
 
     _is_awaited = True
     _connection: AsyncConnection | None = None
+    _token = ""  # of that connection
 
     def __init__(
         self,
@@ -275,7 +276,7 @@ class AsyncClient(Api[Awaited]):
                     connection.close()
                 address = self._nodes.cluster_port
                 connection = await AsyncConnection.open(self._context, address, self.token)
-                self._connection = connection
+                self._connection, self._token = connection, self.token
                 self._nodes.met(address)
                 if (greeting := self._nodes.greeting(address)) is not None:
                     timeout_s = self._runner.patience.timeout_s
@@ -284,4 +285,5 @@ class AsyncClient(Api[Awaited]):
 
     def _is_good(self, connection: AsyncConnection) -> bool:
         connection.origin.check()
-        return connection.is_open and connection.address == self._nodes.cluster_port
+        wanted = self._nodes.cluster_port, self.token
+        return connection.is_open and (connection.address, self._token) == wanted

@@ -18,6 +18,7 @@ from urllib.parse import urlsplit
 from actors.errors import ConfigError, JobdError
 from jobd.api.base.exchange import ApiReply, ClientRequest
 from jobd.client.endpoints import Ops
+from jobd.client.job_context import worker_token
 from jobd.client.notices import Notices
 from jobd.client.operation import Operation, json_body
 from jobd.discovery.choice import GIVEN, Found
@@ -32,6 +33,7 @@ class Nodes:
     def __init__(self, locate: Callable[[], Found], notices: Notices | None = None) -> None:
         self.notices = notices or Notices()
         self.found = locate()
+        self._follows_calls = bool(self.found.token) and self.found.token == worker_token()
         self.reached = False  # whether any node has ever responded
         self._locate = locate
         self._others: tuple[str, ...] | None = None  # None until a node has listed them
@@ -48,8 +50,8 @@ class Nodes:
 
     @property
     def token(self) -> str:
-        """The credential."""
-        return self.found.token or ""
+        """The credential. In a reused worker, each call has its own."""
+        return (worker_token() if self._follows_calls else self.found.token) or ""
 
     @property
     def cluster_port(self) -> str:
@@ -114,7 +116,7 @@ class Nodes:
         with suppress(JobdError):  # the node is away, and may come back
             found = self._locate()
             if found.source == self.found.source:
-                if found.token != self.found.token:  # a new cluster, which counts from 1
+                if (found.token or "") != self.token:  # a new cluster, which counts from 1
                     self._seen = 0
                 self.found = found
                 self._has_port &= bool(found.addresses)

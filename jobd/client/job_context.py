@@ -1,11 +1,19 @@
-"""The request headers that tell a node which job and trace the calling process belongs to."""
+"""The headers and the token that tell a node which job and trace the calling process belongs to."""
 
 from __future__ import annotations
 
+import os
 from collections.abc import Mapping
 from typing import Final
 
+from actors.core.python.variables import WORKER
+
 _TOLD: Final = {"JobD-Job": "JOBD_JOB_ID", "traceparent": "TRACEPARENT"}
+
+
+def worker_token() -> str | None:
+    """Return the token of the current call, if this process is a reused worker."""
+    return os.environ.get("JOBD_TOKEN") if WORKER in os.environ else None
 
 
 def headers_of(env: Mapping[str, str]) -> dict[str, str]:

@@ -34,6 +34,7 @@ class Pool:
         self._origin = Origin("client")
         self._is_closed = False
         self._busy = 0
+        self._token = nodes.token  # of the idle connections
 
     @contextmanager
     def connection(self, place: str, timeout_s: float) -> Iterator[Connection | HttpConnection]:
@@ -46,12 +47,15 @@ class Pool:
             if self._is_closed:
                 raise RuntimeError("the client is closed")
             self._busy += 1
+            if (token := self._nodes.token) != self._token:
+                self._token = token
+                self._reuse("")
         connection = None
         try:
             connection = self._reuse(place) or self._open(place, timeout_s)
             yield connection
             with self._lock:
-                if not self._is_closed:
+                if not self._is_closed and token == self._token:
                     self._idle.append(connection)
                     connection = None
         except ActorUnavailable as error:

@@ -11,13 +11,13 @@ import signal
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from typing import Final
-from weakref import WeakValueDictionary
+from typing import Any, Final
 
+from actors.core.python.stop import stop
 from actors.errors import Conflict, JobdError, NotFound
 from jobd.client import Client
 
-kept: Final[WeakValueDictionary[str, object]] = WeakValueDictionary()  # unfinished calls, by id
+kept: Final = stop.kept_calls
 _waits: Final[list[None]] = []  # an entry for each wait; those of asyncio end in any order
 _TIMEOUT_S: Final = 5.0
 
@@ -27,21 +27,27 @@ def cancelling_kept_calls() -> Iterator[None]:
     """Handle SIGTERM during a wait, unless the job has a handler of its own."""
     is_main = threading.current_thread() is threading.main_thread()
     if not (
-        kept and is_main and signal.getsignal(signal.SIGTERM) in (signal.SIG_DFL, _cancel_and_die)
+        kept
+        and is_main
+        and signal.getsignal(signal.SIGTERM) in (signal.SIG_DFL, _usual(), _cancel_and_stop)
     ):
         yield
         return
-    signal.signal(signal.SIGTERM, _cancel_and_die)
+    signal.signal(signal.SIGTERM, _cancel_and_stop)
     _waits.append(None)
     try:
         yield
     finally:
         _waits.pop()
         if not _waits:
-            signal.signal(signal.SIGTERM, signal.SIG_DFL)
+            signal.signal(signal.SIGTERM, _usual())
 
 
-def _cancel_and_die(number: int, _frame: object) -> None:
+def _usual() -> Any:
+    return stop.handler or signal.SIG_DFL
+
+
+def _cancel_and_stop(number: int, _frame: object) -> None:
     signal.signal(number, signal.SIG_DFL)
     try:
         job_id = os.environ["JOBD_JOB_ID"]
@@ -53,4 +59,5 @@ def _cancel_and_die(number: int, _frame: object) -> None:
     except JobdError as error:
         os.write(2, f"JobD can't cancel this job's calls: {error.message}\n".encode())
     finally:
+        signal.signal(number, _usual())
         signal.raise_signal(number)

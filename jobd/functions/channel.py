@@ -22,6 +22,7 @@ from actors.core.python.call_lines import FAREWELL, OK, UPGRADE, UPGRADED, CallP
 from actors.errors import ActorUnavailable, Busy, Conflict, JobdError, Unavailable
 from jobd.client.endpoints import Ops
 from jobd.client.failover import Nodes
+from jobd.client.job_context import worker_token
 from jobd.client.retry import HURRY_S, Patience
 from jobd.client.runner import Runner
 from jobd.client.tunnels import open_tunnel
@@ -50,7 +51,7 @@ def channel_to(name: str, variables: Variables) -> Channel:
             threading.Thread(target=loop.run_forever, name="jobd-servers", daemon=True).start()
         else:
             loop.close()
-    key = pid, name, variables
+    key = pid, name, () if worker_token() else variables  # those of a worker change with each call
     return _channels.get(key) or _channels.setdefault(key, Channel(name, variables, _loops[pid]))
 
 
@@ -88,6 +89,8 @@ class Channel:
 
     def add(self, call: _Call) -> None:
         """Queue a call, on the loop."""
+        if self._tunnel is not None and self._tunnel.token != worker_token():
+            self._tunnel.takes_calls = False
         if self._tunnel is None or not self._tunnel.takes_calls:
             self._tunnel = _Tunnel(self)
             self._tasks.add(task := self._loop.create_task(self._tunnel.run()))
@@ -117,6 +120,7 @@ class _Tunnel:
 
     def __init__(self, channel: Channel) -> None:
         self.takes_calls = True
+        self.token = worker_token()
         self._channel = channel
         self._unsent: asyncio.Queue[_Call | None] = asyncio.Queue()  # None is an empty line
         self._sent: dict[int, _Call] = {}
@@ -217,9 +221,12 @@ class _Tunnel:
         for call in (*spared, *self._take_unsent()):
             self._channel.add(call)
 
+    def _may_get_calls(self) -> bool:
+        return self._quiet_ticks < _UNUSED_TICKS and self.token == worker_token()
+
     async def _until_unused(self) -> None:
         age = 0
-        while self._sent or not self._unsent.empty() or self._quiet_ticks < _UNUSED_TICKS:
+        while self._sent or not self._unsent.empty() or self._may_get_calls():
             await asyncio.sleep(_TICK_S)
             self._quiet_ticks += 1
             if (age := age + 1) >= _OLD_TICKS:

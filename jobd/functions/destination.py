@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from actors.errors import ActorUnavailable
+from jobd.client.job_context import worker_token
 from jobd.discovery.choice import DEFAULT, GIVEN, Found, Given, discover
 
 
@@ -25,6 +26,8 @@ class Destination:
         """Return the cluster's nodes as they are now. Raises JobdError."""
         env = {name: each for name, each in os.environ.items() if not name.startswith("JOBD_")}
         env |= self._variables
+        if token := worker_token():
+            env["JOBD_TOKEN"] = token
         found = discover(self._chosen, env)
         if found.source == DEFAULT:
             raise ActorUnavailable(

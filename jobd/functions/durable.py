@@ -10,7 +10,7 @@ import hashlib
 import json
 import time
 from collections.abc import Callable
-from functools import cache
+from functools import lru_cache
 from typing import Any, Final, NoReturn, TypeVar
 
 import msgspec
@@ -163,7 +163,7 @@ class Calls:
         return self.certain(lambda: self._client.run(request))
 
 
-calls_of: Final = cache(Calls)
+calls_of: Final = lru_cache(maxsize=1)(Calls)
 
 
 def _described(call: CallView) -> str:

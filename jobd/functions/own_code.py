@@ -6,7 +6,7 @@ import ast
 import logging
 import os
 from collections.abc import Iterator
-from functools import cache, lru_cache
+from functools import lru_cache
 from pathlib import Path
 from typing import Any, Final
 
@@ -64,7 +64,7 @@ def _check_choices(choices: tuple[str, ...]) -> None:
         )
 
 
-@cache
+@lru_cache(maxsize=1)
 def _project_of_job(job_id: str) -> dict[str, Any]:
     """Return the keys with which a job's children get its project. A job has no lock file."""
     spec = blocking_client(None).get_job(job_id).spec

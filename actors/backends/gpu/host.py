@@ -5,7 +5,13 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from actors.backends.proc import name_of, nearest_mark, read_proc, sees_all_processes
+from actors.backends.proc import (
+    machine_memory,
+    name_of,
+    nearest_mark,
+    read_proc,
+    sees_all_processes,
+)
 from actors.backends.wsl import is_wsl
 from actors.core.supervisor.attempt_mark import MARK_MOUNT
 
@@ -25,9 +31,7 @@ class Host:
 
     def memory(self) -> tuple[int, int]:
         """Return the machine's total and available memory in bytes."""
-        lines = [line.split() for line in read_proc("/proc/meminfo").splitlines()]
-        sizes = {name: int(size) << 10 for name, size, *_ in lines}
-        return sizes.get(b"MemTotal:", 0), sizes.get(b"MemAvailable:", 0)
+        return machine_memory()
 
 
 def _mounted_mark(pid: int) -> int:

@@ -138,12 +138,15 @@ class Attempt:
         self.explain_wait(text)
 
     def explain_wait(self, text: str) -> None:
-        """Tell users what it waits for in its pool, whether or not it has started."""
+        """Tell the node what it waits for, whether or not it has started."""
         self._waits_for = self.masked(text)[:POOL_TEXT_CHARS]
         self._listener.waiting(self, self._waits_for)
 
     def started(self, spawned: Spawned, started_ms: int = 0) -> None:
         """Note that it runs: its limits count from now on, its timeout from its start."""
+        if self._started_ms:  # its reused worker had died, and another has taken its place
+            self.starting(spawned)
+            return
         now, now_ms = time.monotonic(), _now_ms()
         self._started_ms = min(started_ms or now_ms, now_ms)
         self._timeout_from = now - (now_ms - self._started_ms) / 1000

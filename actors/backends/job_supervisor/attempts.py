@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Final
 
 from actors.backends.job_supervisor.attempt import NEVER, Attempt
-from actors.backends.job_supervisor.runner import Runner
+from actors.backends.job_supervisor.runner import Runner, WorkerRunner
 from actors.backends.job_supervisor.shells.shells import Shells
 from actors.backends.job_supervisor.spool import Spawned, Spool
 from actors.core.supervisor.supervisor_protocol import (
@@ -15,6 +15,7 @@ from actors.core.supervisor.supervisor_protocol import (
     ExitRecord,
     Launch,
     RunningContainer,
+    WorkerFiles,
 )
 
 _TELL_S: Final = 0.02  # new output of an attempt is reported at most this often
@@ -89,6 +90,11 @@ class Attempts:
         if (attempt := self._held.get(key)) is not None:
             attempt.set_timeout(timeout_ms)
             self._due_at = min(self._due_at, attempt.due())
+
+    def take_files(self, frame: WorkerFiles) -> None:
+        """Give an attempt the files for its new worker."""
+        if isinstance(self._runner, WorkerRunner):
+            self._runner.take_files(frame)
 
     def answered(self, answer: Answer) -> None:
         """Give an attempt the response to its call."""

@@ -13,7 +13,13 @@ from actors.backends.job_supervisor.attempt import Attempt
 from actors.backends.job_supervisor.children import Children
 from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.spool import Spawned
-from actors.core.supervisor.supervisor_protocol import CgroupMode, Configure, ExitReason, PoolStatus
+from actors.core.supervisor.supervisor_protocol import (
+    CgroupMode,
+    Configure,
+    ExitReason,
+    PoolStatus,
+    WorkerFiles,
+)
 
 
 class Left(NamedTuple):
@@ -77,6 +83,14 @@ class PoolRunner(Runner, Protocol):
 
     def let_go(self) -> None:
         """Forget the pool and all attempts, but end or delete nothing. Report nothing more."""
+
+
+@runtime_checkable
+class WorkerRunner(Runner, Protocol):
+    """Runs attempts in reused workers, and asks the node for files only when it starts a worker."""
+
+    def take_files(self, frame: WorkerFiles) -> None:
+        """Start the worker for which the node has unpacked files."""
 
 
 MakeRunner = Callable[[Poller, Children], Runner]

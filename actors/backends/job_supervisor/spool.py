@@ -2,6 +2,7 @@
 
     <data>/spool/
         .journal.<n>              the held attempts and their results (journal.py)
+        .workers/<id>/files/      the working directory of a reused worker
         <job>.<task>.<n>/
             <first seq>.chunk     log records (actors/core/supervisor/log_record.py)
             input.json            the input, if there is one
@@ -59,6 +60,7 @@ __all__ = [
 CHUNK_SUFFIX: Final = ".chunk"
 _KEY: Final = re.compile(r"attempt/[A-Za-z0-9_-]{1,64}/[0-9]{1,6}/[0-9]{1,9}")
 PASSABLE: Final = 0o711  # where a job of another user must pass to what is its own
+WORKERS: Final = ".workers"
 _TRASH: Final = ".trash"
 _SPARE: Final = ".spare"
 _SPARES: Final = 64  # directories kept for use again
@@ -188,8 +190,8 @@ class Spool:
         self.root.mkdir(parents=True, exist_ok=True)
         self.root.chmod(PASSABLE)
         spare = self.root / _SPARE
-        for left in (*self.root.glob(".trash.*"), spare):  # of an earlier instance
-            if left.exists():
+        for left in (*self.root.glob(".trash.*"), spare, self.root / WORKERS):
+            if left.exists():  # of an earlier instance
                 self._discard(str(left))
         spare.mkdir(mode=0o700)
         self._spares: list[str] = []  # names

@@ -16,7 +16,6 @@ from __future__ import annotations
 import os
 import signal
 import socket
-import sys
 import time
 from collections.abc import Callable
 from contextlib import suppress
@@ -31,6 +30,7 @@ from actors.backends.job_supervisor.children import Children
 from actors.backends.job_supervisor.complaints import complain
 from actors.backends.job_supervisor.peer import Peer
 from actors.backends.job_supervisor.poller import Poller
+from actors.backends.job_supervisor.removal import spawn_removal
 from actors.backends.job_supervisor.runner import MakeRunner, PoolRunner
 from actors.backends.job_supervisor.shells.shells import Shells
 from actors.backends.job_supervisor.spool import Spool, directory_name
@@ -47,6 +47,7 @@ from actors.core.supervisor.supervisor_protocol import (
     PoolStatus,
     SetTimeout,
     Start,
+    WorkerFiles,
 )
 from actors.errors import InvalidInput
 from actors.garbage import COLLECT_EVERY_S, collect
@@ -57,12 +58,6 @@ _WRITE_AGAIN_S: Final = 1.0
 _LOOK_S: Final = 5.0  # whether the data directory is there, while no node is
 _SPAWNS: Final = 3  # then the node hears what has ended, and works while more are spawned
 _PEERS: Final = 16  # more connections are closed at once
-# `rm` starts much faster than Python. But it would empty a folder that a job has left mounted, and
-# it gives up at read-only folders, such as those in Go's module cache.
-_REMOVE: Final = (
-    'grep -qF "/${1##*/}/" /proc/self/mounts; [ $? = 1 ] && rm -rf -- "$1" 2>/dev/null '
-    '|| exec "$0" -I -m actors.folders.removing "$1"'
-)
 
 
 class Supervisor:
@@ -131,6 +126,7 @@ class Supervisor:
             registry.Forget: self._acknowledged,
             registry.Abandon: self._abandon,
             SetTimeout: lambda e: self._attempts.set_timeout(e.attempt, e.timeout_ms),
+            WorkerFiles: self._attempts.take_files,
             Configure: self._configure,
             registry.Send: self._send,
             registry.Close: self._close,
@@ -336,8 +332,7 @@ class Supervisor:
         with suppress(OSError):
             trash = self._spool.take_trash()
             if trash is not None:
-                command = ("sh", "-c", _REMOVE, sys.executable, str(trash))
-                self._removal = os.posix_spawn("/bin/sh", command, {})
+                self._removal = spawn_removal(trash)
                 self._children.watch(self._removal, self._trash_removed)
 
     def _trash_removed(self, *_: object) -> None:

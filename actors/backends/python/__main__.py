@@ -18,11 +18,13 @@ from actors.backends.python.job_module import JobModule
 from actors.backends.python.preloading import needs_new_interpreter, renew
 from actors.backends.python.running import run
 from actors.core.python.preload import NONE, PRELOAD, trusted_packages
+from actors.core.python.variables import WORKER
 
 # The modules that each attempt with a feature would otherwise load. Sockets use the codec.
 _IMPORTS: Final = {
     "durable": "import actors.backends.python.durable, encodings.idna\n"
     "import jobd.functions.recorded_step, jobd.functions.step",
+    "worker": "import actors.backends.python.worker",
     "setup": "import pkgutil",
     "convert": "import actors.backends.python.converting",
 }
@@ -42,7 +44,7 @@ def _load(what: Any, preload: bool) -> Run:
         if "preload" not in what and os.environ.get(PRELOAD) == NONE:
             _run_anew(what, call)
         renew()
-        run(module, call)
+        _run(module, call)
 
     return run_forked
 
@@ -62,7 +64,15 @@ def _run_anew(what: Any, call: Any) -> NoReturn:
 def _run_from(source: str) -> NoReturn:
     with open(int(source) if source.isdecimal() else source, "rb") as file:  # noqa: PTH123
         path, code, call = json.load(file)
-    run(JobModule(path, code), call)
+    _run(JobModule(path, code), call)
+
+
+def _run(module: JobModule, call: Any) -> NoReturn:
+    if WORKER not in os.environ:
+        run(module, call)
+    from actors.backends.python.worker import work
+
+    work(module)
 
 
 if __name__ == "__main__":

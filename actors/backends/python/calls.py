@@ -11,44 +11,50 @@ from collections.abc import Callable, Sequence
 from typing import Any, Final
 
 from actors.backends.fork_server.note import with_note
-from actors.backends.python.job_module import JobModule
 from actors.backends.python.tracebacks import ResultError, fail, masked_failure, reason_of
+from actors.backends.python.unwinding import Unwinding
 from actors.core.python import groups
 from actors.core.python.durable import RECORDED_CALLS, repeat_warning, running
 from actors.core.python.plain_json import NotJson, to_json
+from actors.core.python.stop import stop
 from actors.core.python.variables import CONVERT, MARK_UNSET, METHODS
 
 _NO_INPUT: Final = object()
 _VARKEYWORDS: Final = 0x08  # inspect.CO_VARKEYWORDS
 
 
-class _Loop:
+class EventLoop:
     """One event loop for all calls of a job, because cached clients belong to their first loop."""
 
     _runner: Any = None
 
     def run(self, coroutine: Any) -> Any:
+        """Return the result of a coroutine."""
         if self._runner is None:
             import asyncio
 
             self._runner = asyncio.Runner()
         return self._runner.run(coroutine)
 
-    def __enter__(self) -> _Loop:
+    def __enter__(self) -> EventLoop:
         return self
 
     def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Cancel the tasks that are left, and wait for them."""
         if self._runner is not None:
             self._runner.close()
 
 
-def call_function(module: JobModule, name: str, secrets: Sequence[str]) -> int:
+def call_function(load: Callable[[], Any], secrets: Sequence[str], loop: EventLoop) -> int:
     """Run the job, and return its exit code. `secrets` are the variables that hold secrets."""
     began = time.monotonic()
     path = os.environ["JOBD_OUTPUT"]
     try:
         given = _read_input()
-        function = module.function(name)
+        function = load()
         if METHODS in os.environ:
             from actors.backends.python.serving import serve
 
@@ -61,7 +67,7 @@ def call_function(module: JobModule, name: str, secrets: Sequence[str]) -> int:
             from actors.backends.python.durable import durably
 
             function = durably(function, _secret_values(secrets))
-        with _Loop() as loop:
+        with Unwinding(), loop:
             if type(given) is dict and groups.ITEMS in given:
                 text = _call_each(function, given, loop, began, _secret_values(secrets))
             else:
@@ -71,7 +77,7 @@ def call_function(module: JobModule, name: str, secrets: Sequence[str]) -> int:
     except KeyboardInterrupt:
         raise
     except BaseException as error:
-        return fail(error, reason_of(error))
+        return 1 if stop.is_requested else fail(error, reason_of(error))
     fd = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
     with open(fd, "wb") as file:  # noqa: PTH123
         file.write(text.encode())
@@ -130,7 +136,7 @@ def _takes_whole(function: Any, given: dict[str, Any]) -> bool:
     return code.co_varnames[0] not in given and not function.__defaults__
 
 
-def _result_text(result: Any, loop: _Loop) -> str:
+def _result_text(result: Any, loop: EventLoop) -> str:
     """Return a result as JSON, after running it if it is a coroutine."""
     if type(result) is types.CoroutineType:
         result = loop.run(result)
@@ -148,7 +154,7 @@ def _result_text(result: Any, loop: _Loop) -> str:
 def _call_each(
     function: Callable[..., Any],
     group: dict[str, Any],
-    loop: _Loop,
+    loop: EventLoop,
     began: float,
     secrets: list[str],
 ) -> str:
@@ -161,7 +167,7 @@ def _call_each(
         try:
             text = _result_text(function(item), loop)
         except BaseException as error:
-            if group[groups.RAISES] or isinstance(error, KeyboardInterrupt):
+            if group[groups.RAISES] or stop.is_requested or isinstance(error, KeyboardInterrupt):
                 raise
             text, errors[len(values)] = "null", masked_failure(error, secrets)
             size += sum(map(len, errors[len(values)]))
@@ -171,7 +177,7 @@ def _call_each(
         size += len(text) + 1
         now = time.monotonic()
         first_at = first_at or now
-        if now >= stop_at or size >= groups.RESULT_BYTES:
+        if stop.is_requested or now >= stop_at or size >= groups.RESULT_BYTES:
             break
     measured = [first_at - began, time.monotonic() - first_at, size]
     rest = json.dumps({groups.ERRORS: errors, groups.MEASURED: measured})

@@ -13,11 +13,12 @@ import threading
 import traceback
 import types
 from collections.abc import Callable
-from contextlib import suppress
 from typing import Any, NoReturn
 
 from actors.backends.fork_server.failure import report_failure
+from actors.backends.python.unwinding import flush_output
 from actors.core.python.durable import RECORDED_CALLS, REPLAY, WARNING, refuse, running, suspension
+from actors.core.python.stop import stop
 
 
 class _Attempt:
@@ -34,6 +35,8 @@ class _Attempt:
         self._caller = (os.getpid(), threading.get_ident())
 
     def check_caller(self) -> None:
+        if stop.is_requested:  # a replay wouldn't repeat the call
+            raise RuntimeError("a durable function can't use calls or steps while it is stopped")
         if self._caller != (os.getpid(), threading.get_ident()):
             raise TypeError(
                 "a durable function can't use calls in other threads or processes, because their "
@@ -74,9 +77,7 @@ class _Attempt:
 
 def _leave(detail: str, reason: str) -> NoReturn:
     try:
-        for stream in (sys.stdout, sys.stderr):
-            with suppress(Exception):  # the function may have closed or replaced it
-                stream.flush()
+        flush_output()
         report_failure(detail, reason)
     finally:
         os._exit(1)

@@ -20,7 +20,7 @@ from typing import Any, Final
 from actors.backends.python.module_files import ModuleFiles
 from actors.backends.python.preloading import is_installed, preload
 from actors.core.python.loading import LoadingStopped, loading
-from actors.core.python.variables import OWN_PACKAGE, PROJECT, PROJECT_ROOT, SETUP
+from actors.core.python.variables import OWN_PACKAGE, PROJECT, PROJECT_ROOT, SETUP, WORKER
 
 _KEPT: Final = ("__main__", "actors")  # they run the job
 
@@ -41,6 +41,7 @@ class JobModule:
         self.path = path
         self._source = source
         self._code: types.CodeType | None = None
+        self._module: types.ModuleType | None = None
         top = path.removesuffix(".py").partition("/")[0]
         # The interpreter may have another module of that name, which a file would hide.
         self._is_taken = (
@@ -75,8 +76,8 @@ class JobModule:
             files.offer_script(module, self._source)
         self._execute(module)
 
-    def function(self, name: str) -> Any:
-        """Import the module, and return one of its functions.
+    def load(self) -> None:
+        """Run the job's setup, and import the module.
 
         The import ends at the first statement that submits a job, which was meant for the machine
         that submitted this job.
@@ -109,7 +110,43 @@ class JobModule:
         else:
             with loading, suppress(LoadingStopped):
                 self._execute(module)
-        if not callable(found := getattr(module, name, None)):
+            _bind_in_package(module)
+        self._module = module
+
+    def load_beside_others(self) -> None:
+        """Import a further module of the project that a reused worker has loaded."""
+        name = self.path.removesuffix(".py").removesuffix("/__init__").replace("/", ".")
+        package, _, stem = name.rpartition(".")
+        name = name.removesuffix(stem) + "__job__" if stem == "__main__" else name
+        file = f"{os.environ[WORKER]}/files/{self.path}"
+        if package:
+            with loading, suppress(LoadingStopped, ModuleNotFoundError):
+                importlib.import_module(package)
+        known = sys.modules.get(name)
+        if known is not None and self._is_loaded_as(known, file):
+            self._module = known
+            return
+        module = self._module = types.ModuleType(name)
+        self._locate(module, file)
+        module.__package__ = self.path.rpartition("/")[0].replace("/", ".")
+        if self.path.endswith("/__init__.py"):
+            module.__path__ = [file.rpartition("/")[0]]
+        sys.modules.setdefault(name, module)
+        with loading, suppress(LoadingStopped):
+            self._execute(module)
+        _bind_in_package(module)
+
+    def _is_loaded_as(self, module: types.ModuleType, file: str) -> bool:
+        loader = module.__loader__
+        if not isinstance(loader, SourceFileLoader) or loader.path != file:
+            return False
+        return self._source in (None, loader.get_source(module.__name__))
+
+    def function(self, name: str) -> Any:
+        """Return one of the module's functions, after importing the module if necessary."""
+        if self._module is None:
+            self.load()
+        if not callable(found := getattr(self._module, name, None)):
             raise AttributeError(f"{self.path} has no function {name!r}")
         is_decorated = type(found).__module__ == "jobd.functions.function"
         found = getattr(found, "__wrapped__", found) if is_decorated else found
@@ -201,6 +238,12 @@ class JobModule:
                 ) from None
         code = self._code or compile(self._source, self.path, "exec", dont_inherit=True)
         exec(code, module.__dict__)  # noqa: S102 - this is the job
+
+
+def _bind_in_package(module: types.ModuleType) -> None:
+    package, _, stem = module.__name__.rpartition(".")
+    if package in sys.modules:
+        vars(sys.modules[package]).setdefault(stem, module)
 
 
 def _set_up(name: str) -> None:

@@ -15,6 +15,8 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Final
 
+from actors.core.python.variables import WORKER
+
 _SCRIPT: Final = "_jobd_script"
 _STUB: Final = (
     "__import__('actors.backends.python.job_module', fromlist=['JobModule'])"
@@ -26,14 +28,15 @@ class ModuleFiles:
     """The files of one attempt. They are removed at exit, so that its directory can be reused."""
 
     def __init__(self) -> None:
-        self._attempt = os.environ["JOBD_OUTPUT"].rpartition("/")[0]
+        self._attempt = os.environ.get(WORKER) or os.environ["JOBD_OUTPUT"].rpartition("/")[0]
         self._folder = f"{self._attempt}/modules"
         self._made: list[tuple[Callable[[str], None], str]] = []
         atexit.register(self._remove, os.getpid())
 
     def write_source(self, directory: str, path: str, source: str) -> None:
         """Put a module into the working directory, if that was made empty for this attempt."""
-        if directory.endswith(f"/spool/{self._attempt.rpartition('/')[2]}/work"):
+        is_of_worker = directory == f"{self._attempt}/files" and not os.listdir(directory)  # noqa: PTH208
+        if is_of_worker or directory.endswith(f"/spool/{self._attempt.rpartition('/')[2]}/work"):
             self._write(directory, path, source)
 
     def offer_script(self, script: types.ModuleType, source: str) -> None:

@@ -6,11 +6,13 @@ import atexit
 import gc
 import os
 import sys
+from functools import partial
 from typing import Any, NoReturn
 
-from actors.backends.python.calls import call_function
+from actors.backends.python.calls import EventLoop, call_function
 from actors.backends.python.job_module import JobModule
 from actors.backends.python.tracebacks import fail
+from actors.backends.python.unwinding import die_if_stopped
 
 
 def run(module: JobModule, call: Any) -> NoReturn:
@@ -23,12 +25,13 @@ def run(module: JobModule, call: Any) -> NoReturn:
         except Exception as error:
             sys.exit(fail(error))
         sys.exit()
-    code = call_function(module, function, secrets)
-    _clean_up(module)
+    code = call_function(partial(module.function, function), secrets, EventLoop())
+    die_if_stopped()
+    clean_up(module)
     os._exit(code)
 
 
-def _clean_up(module: JobModule) -> None:
+def clean_up(module: JobModule) -> None:
     """Do the parts of Python's exit that jobs rely on. A full exit outlasts a short job."""
     if threading := sys.modules.get("threading"):
         threading._shutdown()

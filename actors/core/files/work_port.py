@@ -8,6 +8,7 @@ from typing import Final, Literal
 WORK_ROOT: Final = "work"  # in the data directory
 # The names in an attempt's directory, which the node shares with the job supervisor.
 FILES: Final = "files"
+FOR_WORKER: Final = "worker"
 ENTRIES: Final = "entries"
 ARCHIVE: Final = "artifacts.tar"
 MOUNTED: Final = "mounted"  # the kept files of a container of containerd

@@ -57,6 +57,7 @@ from actors.core.supervisor.supervisor_protocol import (
     SupervisorFrame,
     Waiting,
     Welcome,
+    WorkerFiles,
 )
 
 Peer = int  # the shell's name of a connection; larger is newer
@@ -156,6 +157,7 @@ Effect = (
     | Settle
     | Configure
     | SetTimeout
+    | WorkerFiles
     | Abandon
 )
 
@@ -244,7 +246,7 @@ class AttemptRegistry:
         if isinstance(frame, ListHeld):
             status = [] if self._status is None else [Send(peer, self._status)]
             return [Send(peer, self.listing()), *self._open_calls(peer), *status]
-        if isinstance(frame, Configure | SetTimeout):
+        if isinstance(frame, Configure | SetTimeout | WorkerFiles):
             return [frame]
         if isinstance(frame, LetGo):
             return [self._let_go()]

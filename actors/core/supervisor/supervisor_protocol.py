@@ -12,11 +12,12 @@ Rules
 4. `Listing` may come in parts (`more`), so that no frame exceeds `FRAME_BYTES`.
 5. A `Call` is resent after each `Listing` until its `Answer` arrives. Calls go only to a node whose
    `Hello` sets `answers`.
-6. `Configure`, `LetGo`, `Waiting` and `PoolStatus` pass only between a node and the supervisor of a
+6. `Configure`, `LetGo` and `PoolStatus` pass only between a node and the supervisor of a
    pool, so releases without pools never see them. The status is resent after each `Listing`.
 7. A connection may open with `Exec` instead of `Hello`. The supervisor returns `EXEC_ACCEPTED`, and
    from then on the connection carries the frames of `shell_frames.py`. A supervisor without the
    capability `exec` closes the connection.
+8. Outside a pool, `Waiting` is sent only for a launch with `Reuse`, and asks for `WorkerFiles`.
 """
 
 from __future__ import annotations
@@ -146,6 +147,15 @@ class Script(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     has_files: bool = False  # the files in `Launch.cwd` are further modules
 
 
+class Reuse(msgspec.Struct, frozen=True, array_like=True):
+    """Lets a call run in a worker whose earlier calls had the same `key`."""
+
+    key: bytes
+    has_files: bool = False  # a new worker needs `WorkerFiles`
+    has_cwd: bool = False  # the job has chosen its directory
+    obstacle: str = ""  # the setting for which it needs a new process after all
+
+
 class Python(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     """A Python job's module. Its directory, user and limits are those of the `Launch`."""
 
@@ -155,6 +165,7 @@ class Python(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     args: tuple[str, ...] = ()
     dependencies: tuple[str, ...] = ()
     versions: str = ""  # of Python, as a specifier
+    reuse: Reuse | None = None
 
 
 class Work(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
@@ -340,6 +351,14 @@ class SetTimeout(msgspec.Struct, frozen=True, array_like=True, tag=True):
     timeout_ms: int
 
 
+class WorkerFiles(msgspec.Struct, frozen=True, array_like=True, tag=True):
+    """Hand over the directory for an attempt's new worker, or say why it couldn't be filled."""
+
+    attempt: str
+    directory: str
+    problem: str = ""
+
+
 class ListHeld(msgspec.Struct, frozen=True, array_like=True, tag=True):
     """Ask for a `Listing`."""
 
@@ -440,7 +459,7 @@ class Started(msgspec.Struct, frozen=True, array_like=True, tag=True):
 
 
 class Waiting(msgspec.Struct, frozen=True, array_like=True, tag=True):
-    """An attempt waits in its pool, to start or to be given up, and `text` says why."""
+    """An attempt waits in its pool, or for the files of a new worker, and `text` says why."""
 
     attempt: str
     text: str
@@ -490,7 +509,19 @@ class Refused(msgspec.Struct, frozen=True, array_like=True, tag=True):
     reason: str
 
 
-NodeFrame = Hello | Start | Kill | Signal | SetTimeout | ListHeld | Ack | Answer | Configure | LetGo
+NodeFrame = (
+    Hello
+    | Start
+    | Kill
+    | Signal
+    | SetTimeout
+    | ListHeld
+    | Ack
+    | Answer
+    | Configure
+    | LetGo
+    | WorkerFiles
+)
 SupervisorFrame = (
     Welcome | Listing | Started | Output | Exited | Call | Refused | Waiting | PoolStatus
 )

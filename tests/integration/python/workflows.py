@@ -136,3 +136,13 @@ def stranded(note: str) -> int:
         time.sleep(120)
     jobd.sleep("1100ms")
     return len(large.result()) + tree.submit(0).result()
+
+
+@jobd.job(reuse=True)
+def pid_of_worker(_: int) -> int:
+    return os.getpid()
+
+
+@jobd.job(reuse=True, durable=True)
+def pids_of_children() -> list[int]:
+    return [pid_of_worker.submit(n).result() for n in range(3)]

@@ -29,7 +29,7 @@ from actors.backends.job_supervisor.spool import PASSABLE
 from actors.core.supervisor.supervisor_protocol import ExitReason
 from actors.limits import FORK_SERVERS
 
-_PER_ATTEMPT: Final = ("JOBD_", "CLOUD_RUN_", "TRACEPARENT")
+PER_ATTEMPT: Final = ("JOBD_", "CLOUD_RUN_", "TRACEPARENT")
 
 
 class Program(NamedTuple):
@@ -82,7 +82,7 @@ class Forked(Commands):
         shared: dict[str, str] = {}
         own: dict[str, str] = {}
         for name, value in waiting.plan.environment.items():
-            (own if name.startswith(_PER_ATTEMPT) else shared)[name] = value
+            (own if name.startswith(PER_ATTEMPT) else shared)[name] = value
         what = msgspec.json.encode(program.load)
         key = (program.argv, what, waiting.plan.command.user, *shared.items())
         server = self._servers.pop(key, None)
@@ -119,8 +119,9 @@ class Forked(Commands):
         """End an attempt, whether it has been forked or not."""
         for server in list(self._servers.values()):
             server.read()  # it may have started or exited just now
+        self._children.reap()
         if attempt.key in self._running:
-            super().terminate(attempt, cause, reason, grace_s)
+            self._terminate(attempt, cause, reason, grace_s)
         elif (waiting := self._waiting.get(attempt.key)) is not None:
             self._stops.setdefault(attempt.key, Stop(cause, reason, grace_s))
             if self._withdraw(waiting):
@@ -132,9 +133,12 @@ class Forked(Commands):
             super().signal(attempt, number)
 
     def _complete(self, process: Process) -> None:
-        if note := read_note(f"{process.attempt.directory}/output"):
-            process.attempt.note(note)
+        self._take_note(process.attempt)
         super()._complete(process)
+
+    def _take_note(self, attempt: Attempt) -> None:
+        if note := read_note(f"{attempt.directory}/output"):
+            attempt.note(note)
 
     def _failure_of(self, attempt: Attempt) -> Failure:
         return take_failure(f"{attempt.directory}/output", self._reasons)

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from pathlib import Path
-
 import msgspec
 
 from actors.backends.proc import read_proc
@@ -16,7 +14,7 @@ class _Note(msgspec.Struct):
     cluster: str
 
 
-def node_variables(data: Path) -> dict[str, str] | None:
+def node_variables(data: str) -> dict[str, str] | None:
     """Return the variables for the node of a data directory, or None while it is starting."""
     try:
         note = msgspec.json.decode(read_proc(f"{data}/run/node.json"), type=_Note)

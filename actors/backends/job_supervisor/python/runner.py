@@ -28,7 +28,7 @@ from actors.backends.job_supervisor.python.own_node import node_variables
 from actors.backends.python import REASONS
 from actors.core.python.durable import RECORDED_CALLS, REPLAY, SUSPENSIONS
 from actors.core.python.preload import PRELOAD
-from actors.core.python.variables import CONVERT, SETUP
+from actors.core.python.variables import CONVERT, SETUP, WORKER
 from actors.core.supervisor.log_record import STDERR
 from actors.limits import PYTHON_INSTALL_S
 
@@ -66,7 +66,7 @@ class Pythons(Forked):
             environment = environment_of(waiting.attempt, waiting.plan)
             if environment is None:
                 # A server doesn't outlive a change of the packages that it may have imported.
-                self._run(waiting, sys.executable, os.stat(_PACKAGES).st_mtime_ns)  # noqa: PTH116
+                self._run(waiting, sys.executable, packages_version())
             elif environment.use():
                 self._run(waiting, environment.interpreter)
             else:
@@ -87,6 +87,7 @@ class Pythons(Forked):
         load["durable"] = RECORDED_CALLS in launch.environment
         load["convert"] = CONVERT in launch.environment
         load["setup"] = SETUP in launch.environment
+        load["worker"] = WORKER in waiting.plan.environment
         call = (python.function, python.args, tuple(launch.secrets.by_variable))
         if launch.interactive:
             self._hold(waiting, interpreter, json.dumps([python.module, python.code, call]))
@@ -112,7 +113,7 @@ class Pythons(Forked):
         attempt, environment = waiting.attempt, waiting.plan.environment
         if not environment.keys().isdisjoint(_CHOSEN_NODE):
             return True
-        self._node = node_variables(Path(attempt.directory).parents[2]) or self._node
+        self._node = node_variables(attempt.directory.rsplit("/", 3)[0]) or self._node
         if self._node is None:
             return False
         for name, value in (self._node | {"JOBD_TOKEN": attempt.launch.token or _NO_TOKEN}).items():
@@ -189,6 +190,14 @@ class Pythons(Forked):
                     installation, f"installing the dependencies took more than {limit}; {remedy}"
                 )
         super().on_time(now)
+
+
+def packages_version() -> int:
+    """Return a number that changes with the packages of the node's interpreter."""
+    try:
+        return os.stat(_PACKAGES).st_mtime_ns  # noqa: PTH116 - hot path
+    except OSError:
+        return 0
 
 
 def _abort(installation: _Installation, why: str) -> None:

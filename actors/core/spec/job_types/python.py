@@ -212,7 +212,7 @@ PYTHON: Final = JobType(
     rules=None,
     launch=_launch,
     directory="python",
-    runner="actors.backends.job_supervisor.python.runner:Pythons",
+    runner="actors.backends.job_supervisor.python.reusing:ReusingPythons",
     starts_on_demand=True,
     has_token=True,
 )

@@ -1,0 +1,92 @@
+"""Hold the reused workers that have no call, and let them exit when they are no longer worth it."""
+
+from __future__ import annotations
+
+import os
+import time
+from collections.abc import Callable, Hashable
+from functools import partial
+from typing import Final
+
+from actors.backends.job_supervisor.attempt import NEVER
+from actors.backends.job_supervisor.commands.process_tree import kill_all
+from actors.backends.job_supervisor.poller import Poller
+from actors.backends.job_supervisor.python.spare_memory import spare_bytes
+from actors.backends.job_supervisor.python.worker import Worker
+from actors.core.supervisor.supervisor_protocol import Python
+from actors.limits import REUSED_WORKER_EXIT_S, REUSED_WORKER_IDLE_S, REUSED_WORKERS
+
+_LOOK_S: Final = 0.5
+_READ_BYTES: Final = 64 * 1024
+
+
+class IdleWorkers:
+    """The workers without a call. Their output belongs to no job, and is dropped."""
+
+    def __init__(self, poller: Poller, spare: Callable[[], int] = spare_bytes) -> None:
+        self.due_at = NEVER
+        self._poller = poller
+        self._spare_bytes = spare
+        self._since: dict[Worker, float] = {}  # the least recently used first
+        self._kill_at: dict[Worker, float] = {}  # of those that were asked to exit
+
+    def add(self, worker: Worker) -> None:
+        """Hold a worker whose pipes nobody watches."""
+        now = self._since[worker] = time.monotonic()
+        self.due_at = min(self.due_at, now + _LOOK_S)
+        for fd in worker.child[1:]:
+            self._poller.watch(fd, partial(self._drop_output, worker, fd))
+        if worker.is_spoiled:
+            self.dismiss(worker)
+        elif len(self._since) > REUSED_WORKERS:
+            self.dismiss(next(iter(self._since)))
+
+    def take(self, key: Hashable, python: Python) -> Worker | None:
+        """Hand over the most recently used worker that fits, so that surplus workers expire."""
+        for worker in reversed(list(self._since)):
+            if worker.key == key and worker.can_load(python):
+                for fd in worker.child[1:]:
+                    self._drop_output(worker, fd)
+                if not worker.is_spoiled:
+                    self.forget(worker)
+                    return worker
+        return None
+
+    def forget(self, worker: Worker) -> None:
+        """Stop holding a worker."""
+        self._since.pop(worker, None)
+        self._kill_at.pop(worker, None)
+        for fd in worker.child[1:]:
+            self._poller.forget(fd)
+
+    def dismiss(self, worker: Worker) -> None:
+        """Ask a worker to exit, and kill it later if it doesn't."""
+        worker.dismiss()
+        if self._since.pop(worker, None) is not None:
+            self._kill_at[worker] = time.monotonic() + REUSED_WORKER_EXIT_S
+
+    def make_room(self, wanted_bytes: int) -> None:
+        """Dismiss all workers unless that much memory is to spare."""
+        if self._since and self._spare_bytes() < wanted_bytes:
+            for worker in list(self._since):
+                self.dismiss(worker)
+
+    def on_time(self, now: float) -> None:
+        """Dismiss and kill the workers that are due."""
+        if now < self.due_at:
+            return
+        kill_all([worker.child.pid for worker, at in self._kill_at.items() if now >= at])
+        self.make_room(0)
+        for worker, since in list(self._since.items()):
+            if now >= since + REUSED_WORKER_IDLE_S:
+                self.dismiss(worker)
+        self.due_at = now + _LOOK_S if self._since or self._kill_at else NEVER
+
+    def _drop_output(self, worker: Worker, fd: int) -> None:
+        try:
+            if os.read(fd, _READ_BYTES):
+                return
+        except BlockingIOError:
+            return
+        self._poller.forget(fd)
+        self.dismiss(worker)

@@ -1,0 +1,249 @@
+"""Run Python jobs, and keep the process of a call with `reuse` as a worker for later calls.
+
+A worker is forked as the process of its first call. During each call it counts as that attempt's
+process, so limits, kills, shells and crashes need no code here.
+
+Invariants
+1. A worker has one call at a time, and its pipes are emptied between two calls.
+2. A worker that was sent a signal gets no further call.
+3. A call goes to a second worker only if the first has died without reading it.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Hashable
+from contextlib import suppress
+from functools import partial
+from resource import struct_rusage
+
+from actors.backends.fork_server.failure import Failure
+from actors.backends.job_supervisor.attempt import Attempt
+from actors.backends.job_supervisor.children import Children
+from actors.backends.job_supervisor.commands.process import Process
+from actors.backends.job_supervisor.commands.spawn import Child, Plan, SpawnError
+from actors.backends.job_supervisor.forked.server import Waiting
+from actors.backends.job_supervisor.poller import Poller
+from actors.backends.job_supervisor.python.idle_workers import IdleWorkers
+from actors.backends.job_supervisor.python.runner import Pythons, packages_version
+from actors.backends.job_supervisor.python.worker import Worker
+from actors.backends.job_supervisor.removal import spawn_removal
+from actors.backends.job_supervisor.shells.port import ShellListener
+from actors.core.python.worker_packets import CallEnd
+from actors.core.supervisor.supervisor_protocol import Exec, ExitReason, Python, Reuse, WorkerFiles
+from actors.limits import REUSED_WORKER_CALLS
+
+
+class ReusingPythons(Pythons):
+    """Implements `WorkerRunner`."""
+
+    def __init__(self, poller: Poller, children: Children) -> None:
+        super().__init__(poller, children)
+        self._idle = IdleWorkers(poller)
+        self._busy: dict[str, Worker] = {}  # by attempt
+        self._without_files: set[str] = set()  # the node is unpacking their workers' files
+
+    # -- finding a worker
+
+    def start(self, attempt: Attempt) -> None:
+        """Give an attempt to a worker, or fork a process for it."""
+        launch = attempt.launch
+        reuse = launch.python.reuse if launch.python is not None else None
+        if reuse is None or reuse.obstacle:
+            if reuse is not None:
+                attempt.log_note(f"the call gets a new process, because it uses {reuse.obstacle}")
+            if launch.memory_bytes:
+                self._idle.make_room(launch.memory_bytes)
+            super().start(attempt)
+            return
+        try:
+            plan = self._plan(attempt, None)
+        except SpawnError as error:
+            attempt.failed(str(error))
+        else:
+            self._place(attempt, plan)
+
+    def _place(self, attempt: Attempt, plan: Plan) -> None:
+        waiting, (python, reuse) = Waiting(attempt, plan, None), _parts(attempt)
+        self._connect(waiting)
+        while worker := self._idle.take(_key(reuse, plan), python):
+            try:
+                worker.send(attempt, plan)
+            except OSError:
+                worker.is_spoiled = True
+                self._idle.add(worker)
+            else:
+                self._busy[attempt.key] = worker
+                self._adopt(attempt, worker.placed(plan), worker.child, worker.group)
+                return
+        self._idle.make_room(attempt.launch.memory_bytes)
+        self._waiting[attempt.key] = waiting
+        if reuse.has_files:
+            self._without_files.add(attempt.key)
+            attempt.explain_wait("the files of a new worker")
+        else:
+            self._start_worker(waiting, "")
+
+    def take_files(self, frame: WorkerFiles) -> None:
+        """Start the worker for which the node has unpacked files."""
+        if frame.attempt in self._without_files:
+            self._without_files.remove(frame.attempt)
+            waiting = self._waiting[frame.attempt]
+            waiting.attempt.explain_wait("")
+            if frame.problem:
+                self.refused(waiting, frame.problem, "files")
+            else:
+                self._start_worker(waiting, frame.directory)
+
+    def _start_worker(self, waiting: Waiting, files: str) -> None:
+        attempt, plan, _ = waiting
+        _, reuse = _parts(attempt)
+        try:
+            worker = Worker(_key(reuse, plan), attempt, has_cwd=reuse.has_cwd)
+            self._busy[attempt.key] = worker
+            worker.make_folder(plan, files)
+            worker.group = self._make_group(attempt.key, attempt.launch)
+            worker.send(attempt, plan)
+        except (OSError, SpawnError) as error:
+            self.refused(waiting, f"the job's worker can't be started: {error}")
+        else:
+            self._spawn(attempt, worker.first_plan(plan), worker.group)
+
+    def forked(self, waiting: Waiting, child: Child) -> None:
+        """Treat a new child as a command, and listen to it if it is a worker."""
+        if worker := self._busy.get(waiting.attempt.key):
+            worker.child = child
+            worker.their_end.close()
+            self._poller.watch(worker.channel.fileno(), partial(self._listen, worker))
+            waiting = waiting._replace(plan=worker.placed(worker.call[1]))
+        super().forked(waiting, child)
+
+    def refused(self, waiting: Waiting, why: str, reason: str = "") -> None:
+        """End an attempt that never had a process."""
+        self._without_files.discard(waiting.attempt.key)
+        if worker := self._busy.pop(waiting.attempt.key, None):
+            self._clear_away(worker)
+        super().refused(waiting, why, reason)
+
+    def _withdraw(self, waiting: Waiting) -> bool:
+        return waiting.attempt.key in self._without_files or super()._withdraw(waiting)
+
+    # -- the end of a call
+
+    def terminate(self, attempt: Attempt, cause: ExitReason, reason: str, grace_s: float) -> None:
+        """End an attempt. A call that has just returned keeps its result."""
+        if attempt.key in self._running and (worker := self._busy.get(attempt.key)):
+            self._listen(worker)
+        super().terminate(attempt, cause, reason, grace_s)
+
+    def enter(self, attempt: Attempt, request: Exec, listener: ShellListener) -> None:
+        """Start a client's command beside an attempt."""
+        if attempt.key in self._running:
+            super().enter(attempt, request, listener)
+        else:
+            listener.refused("the job is moving to another worker; try again")
+
+    def signal(self, attempt: Attempt, number: int) -> None:
+        """Send a signal to an attempt's process group."""
+        if worker := self._busy.get(attempt.key):
+            worker.is_spoiled = True
+        super().signal(attempt, number)
+
+    def _listen(self, worker: Worker) -> None:
+        try:
+            end = worker.receive()
+        except BlockingIOError:
+            return
+        key = worker.call[0].key
+        process = self._running.get(key) if self._busy.get(key) is worker else None
+        if end is not None and process is not None and self._can_outlive(process):
+            self._returned(worker, process, end)
+        else:  # its exit will end its call
+            self._poller.forget(worker.channel.fileno())
+            self._idle.dismiss(worker)
+
+    def _can_outlive(self, process: Process) -> bool:
+        attempt, group = process.attempt, process.group
+        if attempt.is_ending or self._orphans.of(attempt.key) or len(process.pipes) < 2:
+            return False
+        return group is None or not group.out_of_memory()
+
+    def _returned(self, worker: Worker, process: Process, end: CallEnd) -> None:
+        attempt = process.attempt
+        del self._busy[attempt.key], self._running[attempt.key]
+        process.group = None  # the worker keeps it
+        process.leader_exited(end.code << 8, worker.usage_of_call(end.cpu_s, end.max_rss_kib))
+        self._take_note(attempt)
+        process.complete(self._failure_of(attempt) if end.code else Failure())
+        for fd in process.pipes:
+            self._poller.forget(fd)
+        self._children.watch(worker.child.pid, lambda *_: self._idle_ended(worker))
+        worker.is_spoiled |= worker.calls >= REUSED_WORKER_CALLS
+        self._idle.add(worker)
+
+    # -- the end of a worker
+
+    def _leader_ended(self, process: Process, status: int, usage: struct_rusage) -> None:
+        if worker := self._busy.get(process.attempt.key):
+            self._listen(worker)
+            if process.ended:  # the call had returned before
+                self._children.ended(worker.child.pid, status, usage)
+                return
+            if worker.has_unread_call and worker.calls > 1 and not process.attempt.is_ending:
+                self._pass_on(worker, process)
+                return
+            usage = worker.usage_of_call(usage.ru_utime + usage.ru_stime, usage.ru_maxrss)
+        super()._leader_ended(process, status, usage)
+
+    def _pass_on(self, worker: Worker, process: Process) -> None:
+        del self._busy[process.attempt.key], self._running[process.attempt.key]
+        for fd in process.pipes:
+            self._poller.forget(fd)
+            os.close(fd)
+        self._clear_away(worker)
+        self._place(*worker.call)
+
+    def _complete(self, process: Process) -> None:
+        super()._complete(process)
+        if worker := self._busy.pop(process.attempt.key, None):
+            self._clear_away(worker)
+
+    def _idle_ended(self, worker: Worker) -> None:
+        self._idle.forget(worker)
+        for fd in worker.child[1:]:
+            os.close(fd)
+        self._clear_away(worker)
+
+    def _clear_away(self, worker: Worker) -> None:
+        self._poller.forget(worker.channel.fileno())
+        worker.channel.close()
+        worker.their_end.close()
+        self._sweep_at = 0.0  # for the processes that its setup has started
+        if (group := worker.group) is not None:
+            group.kill()
+        with suppress(OSError):  # then the next job supervisor removes the folder
+            pid = spawn_removal(worker.folder)
+            self._children.watch(pid, lambda *_: group.remove() if group is not None else None)
+
+    # -- time
+
+    def due(self) -> float:
+        """Return when `on_time` has something to do."""
+        return min(super().due(), self._idle.due_at)
+
+    def on_time(self, now: float) -> None:
+        """Do what is due."""
+        self._idle.on_time(now)
+        super().on_time(now)
+
+
+def _parts(attempt: Attempt) -> tuple[Python, Reuse]:
+    python = attempt.launch.python
+    assert python is not None, "only Python jobs come here"
+    assert python.reuse is not None, "only calls with reuse have workers"
+    return python, python.reuse
+
+
+def _key(reuse: Reuse, plan: Plan) -> Hashable:
+    """A worker doesn't outlive a change of the node's packages, or of its addresses."""
+    return reuse.key, packages_version(), *map(plan.environment.get, ("JOBD_URL", "JOBD_ADDRESS"))

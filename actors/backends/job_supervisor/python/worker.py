@@ -1,0 +1,114 @@
+"""A job supervisor's handle on one reused worker. `actors/backends/python/worker.py` runs in it."""
+
+from __future__ import annotations
+
+import os
+import socket
+from collections.abc import Hashable
+from contextlib import suppress
+from pathlib import Path
+from resource import struct_rusage
+from typing import Final
+
+import msgspec
+
+from actors.backends.job_supervisor.attempt import Attempt
+from actors.backends.job_supervisor.commands.cgroup import Group
+from actors.backends.job_supervisor.commands.spawn import Child, Plan
+from actors.backends.job_supervisor.forked.runner import PER_ATTEMPT
+from actors.backends.job_supervisor.spool import PASSABLE, WORKERS
+from actors.core.files.work_port import FILES
+from actors.core.python.variables import WORKER
+from actors.core.python.worker_packets import CallEnd, WorkerCall
+from actors.core.supervisor.attempt_mark import mark_of
+from actors.core.supervisor.supervisor_protocol import Python
+
+_DECODER: Final = msgspec.msgpack.Decoder(CallEnd)
+_END_BYTES: Final = 64
+
+
+class Worker:
+    """A worker, from before it is forked for its first attempt. Raises OSError."""
+
+    child: Child  # once it has been forked
+    call: tuple[Attempt, Plan]  # the latest, with the plan that it would have without reuse
+
+    def __init__(self, key: Hashable, first: Attempt, *, has_cwd: bool) -> None:
+        self.key = key
+        self.folder = Path(first.directory).with_name(WORKERS) / os.urandom(8).hex()
+        self.group: Group | None = None
+        self.calls = 0
+        self.is_spoiled = False  # it must not get another call
+        self.has_unread_call = False
+        self.channel, self.their_end = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
+        self.channel.setblocking(False)
+        self._has_cwd = has_cwd
+        self._sources: dict[str, str | None] = {}  # by module
+        self._cpu_s = 0.0  # of its finished calls
+
+    def make_folder(self, plan: Plan, files: str) -> None:
+        """Create its folder, and move a directory of `files` into it. Raises OSError."""
+        self.folder.mkdir(0o700, parents=True)
+        self.folder.parent.chmod(PASSABLE)
+        if files:
+            Path(files).rename(self.folder / FILES)
+        else:
+            (self.folder / FILES).mkdir(0o700)
+        if plan.user is not None:
+            for each in (self.folder / FILES, self.folder):
+                os.lchown(each, plan.user.pw_uid, plan.user.pw_gid)
+
+    def placed(self, plan: Plan) -> Plan:
+        """Return a call's plan with the worker's directory and cgroup."""
+        return plan._replace(
+            cwd=plan.cwd if self._has_cwd else f"{self.folder}/{FILES}",
+            join_files=self.group.join_files if self.group is not None else (),
+        )
+
+    def first_plan(self, plan: Plan) -> Plan:
+        """Return the plan that starts the worker."""
+        environment = plan.environment | {WORKER: str(self.folder)}
+        return self.placed(plan)._replace(environment=environment, stdin=self.their_end.fileno())
+
+    def can_load(self, python: Python) -> bool:
+        """Return False if it has loaded another version of a module."""
+        return self._sources.get(python.module, python.code) == python.code
+
+    def send(self, attempt: Attempt, plan: Plan) -> None:
+        """Give it a call. Raises OSError."""
+        python = attempt.launch.python
+        assert python is not None, "only Python jobs come here"
+        call = WorkerCall(
+            module=python.module,
+            code=python.code if self.calls and python.module not in self._sources else None,
+            function=python.function or "",
+            args=python.args,
+            variables={k: v for k, v in plan.environment.items() if k.startswith(PER_ATTEMPT)},
+            secrets=tuple(attempt.launch.secrets.by_variable),
+            mark=mark_of(attempt.key),
+            folder="" if self._has_cwd else plan.cwd,
+        )
+        self.channel.send(msgspec.msgpack.encode(call))
+        self._sources.setdefault(python.module, python.code)
+        self.call, self.calls = (attempt, plan), self.calls + 1
+
+    def receive(self) -> CallEnd | None:
+        """Return the end of its call, or None if it will report none. Raises BlockingIOError."""
+        try:
+            return _DECODER.decode(self.channel.recv(_END_BYTES))
+        except ConnectionResetError:
+            self.has_unread_call = True
+        except msgspec.DecodeError:
+            pass
+        return None
+
+    def dismiss(self) -> None:
+        """Ask it to exit."""
+        self.is_spoiled = True
+        with suppress(OSError):
+            self.channel.shutdown(socket.SHUT_WR)
+
+    def usage_of_call(self, cpu_s: float, max_rss_kib: int) -> struct_rusage:
+        """Return the latest call's share of the worker's usage so far."""
+        before_s, self._cpu_s = self._cpu_s, cpu_s
+        return struct_rusage((max(0.0, cpu_s - before_s), 0.0, max_rss_kib, *[0] * 13))

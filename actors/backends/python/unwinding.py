@@ -1,0 +1,61 @@
+"""Turn SIGTERM into an exception, so that a function's `finally` blocks run.
+
+The process then still dies of that signal, even if the function has caught the exception. So the
+attempt ends as it would have without a handler.
+"""
+
+from __future__ import annotations
+
+import _signal  # type: ignore[import-not-found]  # `signal` would slow down each forked attempt
+import os
+import sys
+from contextlib import suppress
+
+from actors.backends.python.tracebacks import describe
+from actors.core.python.stop import Stopped, stop
+
+
+class Unwinding:
+    """A context manager for a call. A module that handles SIGTERM itself keeps its handler."""
+
+    def __enter__(self) -> None:
+        if _signal.getsignal(_signal.SIGTERM) == _signal.SIG_DFL:
+            stop.handler = _raise_stopped
+            _signal.signal(_signal.SIGTERM, _raise_stopped)
+
+    def __exit__(self, _kind: object, error: BaseException | None, _frames: object) -> None:
+        _remove_handler()
+        if stop.is_requested and isinstance(error, Exception):
+            sys.stderr.write(describe(error)[1])
+
+
+def die_if_stopped() -> None:
+    """End the process if its function has been unwound."""
+    if stop.is_requested:
+        flush_output()
+        _signal.signal(_signal.SIGTERM, _signal.SIG_DFL)
+        _signal.raise_signal(_signal.SIGTERM)
+
+
+def flush_output() -> None:
+    """Flush the standard streams, which the function may have closed or replaced."""
+    for stream in (sys.stdout, sys.stderr):
+        with suppress(Exception):
+            stream.flush()
+
+
+def _raise_stopped(number: int, _frame: object) -> None:
+    # Lightning and others call the handler that they replace, and then stop in their own time.
+    if _signal.getsignal(number) is _raise_stopped:
+        die_if_stopped()
+        stop.is_requested = True
+        raise Stopped(128 + number)
+
+
+def _remove_handler() -> None:
+    stop.handler = None
+    if _signal.getsignal(_signal.SIGTERM) is _raise_stopped:
+        _signal.signal(_signal.SIGTERM, _signal.SIG_DFL)
+
+
+os.register_at_fork(after_in_child=_remove_handler)

@@ -1,0 +1,152 @@
+"""Run one call after another in a reused worker, whose standard input is a packet socket.
+
+The job supervisor sends a `WorkerCall`, and the worker responds with a `CallEnd`. A worker that
+can't go on doesn't respond. It exits as a job without reuse does, and so ends its call.
+"""
+
+from __future__ import annotations
+
+import ctypes
+import os
+import resource
+import signal
+import socket
+import sys
+from contextlib import suppress
+from functools import partial
+from typing import Any, Final, NoReturn
+
+import msgspec
+
+from actors.backends.fork_server.server import PACKET_BYTES
+from actors.backends.python.calls import EventLoop, call_function
+from actors.backends.python.job_module import JobModule
+from actors.backends.python.remains import Remains, children
+from actors.backends.python.running import clean_up
+from actors.backends.python.unwinding import die_if_stopped, flush_output
+from actors.core.python.durable import running
+from actors.core.python.stop import stop
+from actors.core.python.worker_packets import CallEnd, WorkerCall
+from actors.limits import REUSED_WORKER_EXIT_S
+
+_DECODER: Final = msgspec.msgpack.Decoder(WorkerCall)
+_LIBC: Final = ctypes.CDLL(None)
+_LIBRARIES: Final = ("/site-packages/", "/dist-packages/", "/jobd/client/", "/jobd/transport/")
+
+
+def work(first: JobModule) -> NoReturn:
+    """Serve calls, the first of which is to this module, and exit."""
+    channel = socket.socket(fileno=os.dup(0))
+    os.dup2(null := os.open(os.devnull, os.O_RDONLY), 0)
+    os.close(null)
+    os.register_at_fork(after_in_child=channel.close)
+    worker, code = None, 0
+    while call := _receive(channel):
+        worker = worker or _Worker(first, has_cwd=not call.folder)
+        code, goes_on = worker.run(call)
+        if not goes_on:
+            break
+        with suppress(OSError):  # the next read notices that the job supervisor is gone
+            channel.send(msgspec.msgpack.encode(_end(code)))
+    else:
+        signal.signal(signal.SIGALRM, signal.SIG_DFL)
+        signal.alarm(REUSED_WORKER_EXIT_S)
+    if worker is not None:
+        worker.loop.close()
+    clean_up(first)
+    for pid in () if call else children():  # there may be no job supervisor to end them
+        with suppress(OSError):
+            os.kill(pid, signal.SIGKILL)
+    os._exit(code)
+
+
+def _receive(channel: socket.socket) -> WorkerCall | None:
+    with suppress(OSError):
+        if packet := channel.recv(PACKET_BYTES):
+            return _DECODER.decode(packet)
+    return None
+
+
+def _end(code: int) -> CallEnd:
+    both = list(map(resource.getrusage, (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN)))
+    cpu_s = sum(each.ru_utime + each.ru_stime for each in both)
+    return CallEnd(code, cpu_s, max(each.ru_maxrss for each in both))
+
+
+class _KeptLoop(EventLoop):
+    def __exit__(self, *_: object) -> None:
+        if stop.is_requested:
+            self.close()
+
+    @property
+    def has_own_tasks(self) -> bool:
+        """Whether tasks are left, other than those with which libraries keep their connections."""
+        tasks = sys.modules["asyncio"].all_tasks(self._runner.get_loop()) if self._runner else ()
+        codes = (getattr(task.get_coro(), "cr_code", None) for task in tasks)
+        files = (code.co_filename for code in codes if code)
+        return any(not any(folder in file for folder in _LIBRARIES) for file in files)
+
+
+class _Worker:
+    def __init__(self, first: JobModule, *, has_cwd: bool) -> None:
+        self.loop = _KeptLoop()
+        self._first = first
+        self._pid = os.getpid()
+        self._remains = Remains("" if has_cwd else os.getcwd())  # noqa: PTH109
+        self._modules: dict[str, JobModule] = {}
+        self._variables: dict[str, str] = {}
+        self._note_state()
+
+    def _note_state(self) -> None:
+        """Remember the state in which each call begins. A setup or an import may change it."""
+        self._directory = os.getcwd()  # noqa: PTH109
+        self._streams = sys.stdout, sys.stderr
+        self._on_term = signal.getsignal(signal.SIGTERM)
+
+    def run(self, call: WorkerCall) -> tuple[int, bool]:
+        """Return the exit code of a call, and whether another call may follow."""
+        self._begin(call)
+        code = call_function(partial(self._function, call), call.secrets, self.loop)
+        if os.getpid() != self._pid:  # the function has forked
+            return code, False
+        is_tidy = self._remains.move_files(call.folder)
+        die_if_stopped()
+        is_sound = is_tidy and call.module in self._modules and not self.loop.has_own_tasks
+        return code, is_sound and self._remains.are_harmless() and self._restore()
+
+    def _begin(self, call: WorkerCall) -> None:
+        for name in self._variables.keys() - call.variables.keys():
+            os.environ.pop(name, None)
+        self._variables = call.variables
+        os.environ.update(call.variables)
+        with suppress(ValueError):  # under a finite hard limit, no process has a mark
+            resource.setrlimit(resource.RLIMIT_RTTIME, (call.mark, resource.RLIM_INFINITY))
+        sys.argv = [call.module, *call.args]
+        running.attempt = None
+        stop.kept_calls.clear()
+
+    def _function(self, call: WorkerCall) -> Any:
+        if call.module not in self._modules:
+            with self._remains.importing():
+                if self._modules:
+                    module = JobModule(call.module, call.code)
+                    module.load_beside_others()
+                else:
+                    module = self._first
+                    module.load()
+            self._modules[call.module] = module
+            self._note_state()
+        return self._modules[call.module].function(call.function)
+
+    def _restore(self) -> bool:
+        flush_output()
+        _LIBC.fflush(None)
+        sys.stdout, sys.stderr = self._streams
+        signal.alarm(0)
+        if self._on_term is not None:
+            signal.signal(signal.SIGTERM, self._on_term)
+        try:
+            os.chdir(self._directory)
+        except OSError:
+            return False
+        return not any(getattr(stream, "closed", False) for stream in self._streams)

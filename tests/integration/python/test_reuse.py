@@ -1,0 +1,178 @@
+"""Calls with `reuse` share a worker, but each is still a job of its own."""
+
+from __future__ import annotations
+
+import copy
+import os
+import signal
+from pathlib import Path
+
+import pytest
+
+from actors.backends.job_supervisor.commands.cgroup import Cgroups
+from jobd.client import Client
+from tests.integration.node_process import until
+from tests.integration.python import workflows
+from tests.integration.python.jobs import log_of, submit_code
+from tests.support.parts import need
+
+pytestmark = pytest.mark.slow
+
+_EVALUATES = """
+import asyncio, concurrent.futures, os, subprocess, threading, time
+def run(text): return eval(text)
+def chatter():
+    while True:
+        print("chatter")
+        time.sleep(0.005)
+async def leave_task(): globals().update(task=asyncio.create_task(asyncio.sleep(60)))
+async def loop_id(): return id(asyncio.get_running_loop())
+POOL = concurrent.futures.ThreadPoolExecutor(1)
+"""
+
+
+class _Calls:
+    """Evaluates expressions in the workers of one test."""
+
+    def __init__(self, node, test):
+        self.node, self.keys = node, {"reuse": True, "environment": {"TEST": test}}
+
+    def submit(self, text, **keys):
+        return submit_code(self.node, _EVALUATES, input={"text": text}, **self.keys | keys)
+
+    def job(self, text, **keys):
+        return self.node.ended(self.submit(text, **keys))
+
+    def value(self, text="os.getpid()", **keys):
+        job = self.job(text, **keys)
+        assert job["state"] == "succeeded", (job, log_of(self.node, job["id"]))
+        return self.node.call("GET", f"/jobs/{job['id']}/output")
+
+    def log(self, text, **keys):
+        return log_of(self.node, self.job(text, **keys)["id"])
+
+
+@pytest.fixture
+def calls(node, request):
+    return _Calls(node, request.node.name)
+
+
+@pytest.fixture
+def client(node, monkeypatch):
+    monkeypatch.setenv("JOBD_DATA", str(node.data))
+    with Client() as made:
+        yield made
+
+
+def test_each_call_has_its_own_log_files_usage_and_outcome(calls):
+    pid = calls.value()
+    assert calls.log("print(1), os.system('echo 2')") == "1\n2\n"
+    assert calls.job("1 / 0")["detail"].startswith("ZeroDivisionError")
+    assert "these files: left" in calls.log("open('left', 'w').close(), os.chdir('/')")
+    assert calls.value("os.listdir()") == ["main.py"]
+    assert calls.value("loop_id()") == calls.value("loop_id()")
+    jobs = [calls.job(text)["id"] for text in ("sum(range(10**7))", "0")]
+    long, short = (calls.node.call("GET", f"/jobs/{each}/attempts")["items"][0] for each in jobs)
+    assert short["cpu_ms"] < long["cpu_ms"]
+    assert calls.value() == pid != calls.value(reuse=False)
+    assert "new process, because it uses artifacts" in calls.log("0", artifacts=["out"])
+
+
+def test_calls_with_another_submitter_variable_or_secret_revision_get_another_worker(calls, client):
+    calls.keys["secrets"], pids = {"KEY": "reused"}, []
+    for value in ("first-value", "second-value", "second-value"):
+        client.secrets.put("reused", value.encode())
+        pids.append(calls.value())
+        assert calls.value("os.environ['KEY'][:3], os.getpid()") == [value[:3], pids[-1]]
+    assert "value" not in calls.log("print(os.environ['KEY'])")
+    pids += calls.value(environment={"A": "1"}), calls.value(setup="os:getpid")
+    calls.node = copy.copy(calls.node)
+    made = calls.node.call("POST", "/tokens", {"name": "other", "scopes": ["admin"]})
+    calls.node.token = made["token"]
+    assert len({*pids, calls.value()}) == 6
+
+
+def test_threads_cost_no_worker_and_stay_out_of_other_logs(calls):
+    pid = calls.value()
+    calls.value("threading.Thread(target=chatter, daemon=True).start()")
+    for n in range(2):
+        assert calls.log(f"POOL.submit(print, {n}).result(), time.sleep(0.05)") == f"{n}\n"
+    assert calls.value() == pid
+
+
+def test_a_worker_is_replaced_after_leftovers_crashes_and_timeouts(calls):
+    pids = [calls.value()]
+    for text, keys, reason, log in [
+        ("bool(POOL.submit(lambda: time.sleep(0.4) or print(1)))", {}, "exit", "1\n"),
+        ("os.system('(sleep 0.2; echo 1) &')", {}, "exit", "1\n"),
+        ("leave_task()", {}, "exit", ""),
+        ("os.kill(os.getpid(), 9)", {}, "signal", ""),
+        ("time.sleep(60)", {"timeout": "100ms"}, "timeout", ""),
+    ]:
+        job = calls.job(text, **keys)
+        assert (job["reason"], log_of(calls.node, job["id"])) == (reason, log)
+        pids.append(calls.value())
+    assert len(set(pids)) == len(pids)
+
+
+def test_a_call_that_a_dying_worker_never_read_goes_to_another(calls):
+    pid, folder = calls.value("os.getpid(), os.getcwd()")
+    os.kill(pid, signal.SIGSTOP)
+    until(lambda: ") T" in Path(f"/proc/{pid}/stat").read_text())
+    job_id = calls.submit("1")
+    until(lambda: list(calls.node.data.glob(f"python/spool/{job_id}*/input.json")))
+    os.kill(pid, signal.SIGKILL)
+    assert calls.node.ended(job_id)["state"] == "succeeded"
+    until(lambda: not Path(folder).exists())
+
+
+def test_a_memory_limit_applies_to_the_worker(calls):
+    need("cgroup", Cgroups().mode != "none", "no cgroup is writable here")
+    calls.keys["resources"] = {"memory": "100Mi"}
+    assert calls.value() == calls.value()
+    assert calls.job("len(b'x' * 2**28)")["reason"] == "oom"
+
+
+def test_kept_clients_use_the_token_of_the_current_call(node):
+    code = """
+        import functools, os
+        from jobd.client import AsyncClient, Client
+        client, awaited = Client(), functools.cache(AsyncClient)
+        async def run():
+            client.get_job(own := os.environ["JOBD_JOB_ID"])
+            await awaited().get_job(own)
+            print(os.getpid(), own in client.token)
+    """
+    jobs = [node.ended(submit_code(node, code, reuse=True)) for _ in range(3)]
+    (log,) = {log_of(node, job["id"]) for job in jobs}
+    assert log.endswith(" True\n")
+
+
+@pytest.mark.parametrize("reuse", [False, True])
+def test_a_project_is_unpacked_and_set_up_once_for_each_process(client, tmp_path, reuse):
+    (tmp_path / "shop").mkdir()
+    (tmp_path / "shop/__init__.py").write_text("SEEN = []\ndef start(): SEEN.append('setup')")
+    for name in "ab":
+        code = f"import shop\nshop.SEEN.append('{name}')\ndef run(): return shop.SEEN"
+        (tmp_path / f"shop/{name}.py").write_text(code)
+    spec = {"name": "a", "type": "python", "function": "run", "reuse": reuse, "setup": "shop:start"}
+    spec["environment"] = {"JOBD_PROJECT": "=="}
+    spec["files"] = [{"source": str(tmp_path / "shop"), "target": "shop"}]
+
+    def seen(name):
+        return client.output(client.submit(spec | {"module": f"shop/{name}.py"}, wait=True))
+
+    assert seen("a") == seen("a") == ["setup", "a"]
+    assert seen("b") == (["setup", "a", "b"] if reuse else ["setup", "b"])
+    (tmp_path / "shop/new.py").touch()
+    assert seen("b") == ["setup", "b"]
+    for _ in range(2):
+        job = client.submit(spec | {"module": "shop/a.py", "setup": "shop:typo"}, wait=True)
+        assert "no attribute 'typo'" in job.detail
+
+
+def test_durable_functions_their_children_and_maps_run_in_workers(client):
+    parent = workflows.pids_of_children.options(client=client)
+    first, second = (parent.submit().result(60) for _ in range(2))
+    assert len({*first, *second}) == 1
+    assert first[0] in workflows.pid_of_worker.options(client=client).map(range(3))

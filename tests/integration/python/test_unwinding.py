@@ -1,0 +1,81 @@
+"""A function that is stopped runs its `finally` blocks, and its job ends as it would without."""
+
+from __future__ import annotations
+
+import signal
+
+import pytest
+
+from tests.integration.node_process import until
+from tests.integration.python.jobs import log_of, submit_code
+
+pytestmark = [pytest.mark.slow, pytest.mark.parametrize("reuse", [False, True])]
+
+_CODE = """
+import asyncio, threading, time, jobd
+def sleeps():
+    try:
+        print("ready")
+        time.sleep(60)
+    except Exception:
+        print("caught")
+    finally:
+        print("cleaned")
+def swallows():
+    try:
+        sleeps()
+    except BaseException:
+        return 1
+async def blocks(): sleeps()
+async def awaits():
+    try:
+        threading.Timer(0.05, print, ["ready"]).start()
+        await asyncio.sleep(60)
+    finally:
+        await asyncio.sleep(0.01)
+        print("cleaned")
+@jobd.job
+def child(): time.sleep(60)
+def parent():
+    call = child.submit()
+    try:
+        threading.Timer(0.1, print, [call.id]).start()
+        call.result()
+    finally:
+        print("cleaned")
+def submits():
+    try:
+        sleeps()
+    finally:
+        child.submit()
+"""
+
+
+def _cancelled(node, **keys):
+    job_id = submit_code(node, _CODE, **keys)
+    until(lambda: log_of(node, job_id).endswith("\n"))
+    node.call("POST", f"/jobs/{job_id}/cancel")
+    assert node.ended(job_id)["state"] == "cancelled"
+    assert node.call("GET", f"/jobs/{job_id}/attempts")["items"][0]["signal"] == signal.SIGTERM
+    return log_of(node, job_id)
+
+
+@pytest.mark.parametrize("function", ["sleeps", "swallows", "blocks", "awaits"])
+def test_a_cancelled_function_cleans_up(node, reuse, function):
+    assert _cancelled(node, function=function, reuse=reuse) == "ready\ncleaned\n"
+
+
+def test_a_function_that_swallows_its_timeout_still_fails(node, reuse):
+    job = node.ended(submit_code(node, _CODE, function="swallows", reuse=reuse, timeout="1s"))
+    assert (job["reason"], log_of(node, job["id"])) == ("timeout", "ready\ncleaned\n")
+
+
+def test_a_parent_also_cancels_the_child_that_it_awaits(node, reuse):
+    child, last = _cancelled(node, function="parent", reuse=reuse).split()
+    assert (node.ended(child)["state"], last) == ("cancelled", "cleaned")
+
+
+def test_a_stopped_durable_function_records_no_call_that_a_replay_would_lack(node, reuse):
+    log = _cancelled(node, function="submits", reuse=reuse, durable=True)
+    assert "cleaned\n" in log
+    assert "while it is stopped" in log
