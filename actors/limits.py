@@ -702,6 +702,8 @@ KEPT_FOLDERS: Final = 20
 FOLDER_READINGS: Final = 4
 # Redirects that a URL in `files` may have. A further redirect fails the attempt.
 DOWNLOAD_REDIRECTS: Final = 10
+# The Git URLs, refs and commits that a job or a run records. An attempt that needs more fails.
+GIT_COMMITS_BYTES: Final = 8 * 1024
 
 # -- file sets
 # A larger file is split into several chunks.

@@ -16,6 +16,7 @@ from typing import Final, Protocol
 
 from actors.backends.checkpoints import CheckpointDirectories
 from actors.backends.disk import refusing, sync_path
+from actors.backends.secret_files import delete_secret_files
 from actors.backends.work_directories import WorkDirectories
 from actors.core.files.kept import FolderSize, KeptFolder, Selection
 from actors.core.files.layout import CONTAINER_WORK
@@ -86,6 +87,7 @@ class KeptDirectories:
     def mark(self, folder: KeptFolder) -> None:
         """Write or replace a marker durably, unless the attempt has no directory."""
         directory = self._work.path(folder.attempt)
+        delete_secret_files(directory)
         with suppress(FileNotFoundError):
             (directory / f"{ARCHIVE}{PARTIAL}").unlink(missing_ok=True)
             if (earlier := self.marker(folder.attempt)) is not None:
@@ -108,6 +110,7 @@ class KeptDirectories:
             )
         attempt, patterns = selection.attempt, Patterns(selection.patterns)
         directory, names = self._work.path(attempt), self._names(attempt)
+        delete_secret_files(directory)
         if ARCHIVE in names and (selection.is_artifacts or names.isdisjoint((MOUNTED, IN_ENGINE))):
             return ArchiveInPlace(partial(_opened, directory / ARCHIVE), patterns, progress)
         if IN_ENGINE in names:

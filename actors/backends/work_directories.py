@@ -6,6 +6,7 @@
             worker/          the files of a new reused worker, until its job supervisor takes them
             entries          for a container: the files that its job supervisor copies into it
             artifacts.tar    for a container: the files that its job supervisor has copied out
+            secrets/         see `secret_files.py`
             ready            the id of the boot in which the attempt was allowed to start
             mounted/         for containerd: the container's files, if they are kept
             in-engine        for Docker and Podman: says that the engine keeps the work volume
@@ -21,7 +22,7 @@ from __future__ import annotations
 import logging
 import os
 import pwd
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Final
@@ -32,6 +33,11 @@ from actors.backends.disk import NO_ROOM, refusing, sync_path
 from actors.backends.job_supervisor.spool import PASSABLE, attempt_of, directory_name
 from actors.backends.job_supervisor.succession import boot_id
 from actors.backends.job_supervisor.work_files import write_files
+from actors.backends.secret_files import (
+    delete_secret_files,
+    write_mounted_secrets,
+    write_secret_files,
+)
 from actors.core.files.listing import FileEntry, Read
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import ARCHIVE, ENTRIES, FILES, FOR_WORKER, Check, Stage
@@ -77,12 +83,15 @@ class WorkDirectories:
         read: Read,
         check: Check = _go_on,
         add: Callable[[Path], None] = lambda _: None,
+        secrets: Mapping[str, str] = {},
     ) -> None:
         """Write an attempt's working directory, which belongs to `user`. `add` completes it."""
         files = self._begin(attempt, check) / FILES
         files.mkdir(0o700)
         write_files(entries, files, read, check)
         add(files)
+        if secrets:
+            write_secret_files(files.parent, secrets)
         if user is not None:
             _hand_over(files, user, check)
         self._finish(attempt)
@@ -101,9 +110,17 @@ class WorkDirectories:
             _hand_over(files, user, check)
 
     @refusing(_WHAT)
-    def describe(self, attempt: str, entries: Sequence[FileEntry]) -> None:
+    def describe(
+        self,
+        attempt: str,
+        entries: Sequence[FileEntry],
+        secrets: Mapping[str, str] = {},
+        user: str | None = None,
+    ) -> None:
         """Write the list of the files that an attempt's container gets."""
         (self._begin(attempt) / ENTRIES).write_bytes(msgspec.msgpack.encode(entries))
+        if secrets:
+            write_mounted_secrets(self.path(attempt), secrets, user)
         self._finish(attempt)
 
     @refusing(_WHAT)
@@ -114,6 +131,13 @@ class WorkDirectories:
             directory.chmod(0o700)
             (directory / "ready").touch()
             Path(source).rename(directory / FILES)
+
+    @refusing(_WHAT)
+    def scratch(self, attempt: str) -> Path:
+        """Return an empty folder that lasts until an attempt's directory is filled or deleted."""
+        folder = self._begin(attempt) / "scratch"
+        folder.mkdir(0o700)
+        return folder
 
     def _begin(self, attempt: str, check: Check = _go_on) -> Path:
         self.discard(attempt, check)  # an earlier try may have been interrupted
@@ -134,6 +158,7 @@ class WorkDirectories:
         self, attempt: str, cwd: str | None, patterns: Patterns, store: Store, check: Check
     ) -> Packed:
         """Read the artifacts in an attempt's working directory, or in its job's `cwd`."""
+        delete_secret_files(self.path(attempt))
         skipped: list[Skipped] = []
         found = artifacts_in(self._top(attempt, cwd), patterns, skipped, check)
         packed = pack(found, store=store, progress=lambda _: check(), strict=False)

@@ -57,7 +57,7 @@ class AttemptSecrets:
             return self._launched, True
         values = {secret_part(job_token(self._view, self._attempt))}
         is_complete = not has_newer_secret(self._view, self._attempt)
-        for name in self._spec.secrets.values():
+        for name in self._spec.secret_names:
             try:
                 values.add(self._open_secret(name))
             except JobdError:

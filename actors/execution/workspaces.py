@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import traceback
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from functools import partial
 from pathlib import Path, PurePosixPath
@@ -23,14 +23,15 @@ from actors.core.files.layout import CONTAINER_WORK, Part, lay_out, leaving_room
 from actors.core.files.listing import FileEntry, Read
 from actors.core.files.objects import OpenObjects
 from actors.core.files.patterns import Patterns
-from actors.core.files.work_port import FILES, FOR_WORKER, Check, Download, Stage
+from actors.core.files.work_port import FILES, FOR_WORKER, SECRETS, Check, Download, Stage
 from actors.core.job.artifacts import SKIPPED_TOLD, Collected, first_skipped, how_to_fetch
 from actors.core.job.launch import with_own_volume
 from actors.core.job.work import brief
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.supervisor.supervisor_protocol import Launch, Volume, Work, WorkerFiles
 from actors.core.text.sizes import size_text
-from actors.errors import Busy, Corrupt, JobdError, NodeUnreachable, NotFound, ReadOnly
+from actors.errors import Busy, Corrupt, JobdError, NodeUnreachable, NotFound, ReadOnly, Unavailable
+from actors.execution.git_files import GitFiles
 from actors.execution.kept_folders import KeptFolders
 from actors.execution.trees import Trees
 from actors.execution.uploads import Uploads
@@ -64,6 +65,7 @@ class WorkStore(Protocol):
         read: Read,
         check: Check,
         add: Callable[[Path], None] = ...,
+        secrets: Mapping[str, str] = ...,
     ) -> None:
         """Write an attempt's working directory, let `add` complete it, and make it ready."""
 
@@ -72,7 +74,13 @@ class WorkStore(Protocol):
     ) -> None:
         """Write the working directory of an attempt's new worker."""
 
-    def describe(self, attempt: str, entries: Sequence[FileEntry]) -> None:
+    def describe(
+        self,
+        attempt: str,
+        entries: Sequence[FileEntry],
+        secrets: Mapping[str, str],
+        user: str | None,
+    ) -> None:
         """Write the list of the files that an attempt's container gets, and make it ready."""
 
     def pack_directory(
@@ -103,7 +111,11 @@ class Workspaces:
         open_objects: OpenObjects,
         kept: KeptFolders,
         trees: Trees,
+        git: GitFiles,
+        open_secret: Callable[[str], str],
     ) -> None:
+        self._git = git
+        self._open_secret = open_secret
         self.kept = kept
         self._trees = trees
         self.store = store
@@ -148,15 +160,20 @@ class Workspaces:
         for source in spec.datasets:
             in_use.enter_context(files.using(source.set))
             await self._trees.enter(attempt, source, may_write=not _runs_apart(spec))
-        parts = await self._fetch(spec, in_use, files)
+        parts = await self._fetch(attempt, spec, in_use, files)
         await files.threads.run_long("disk", partial(self._write, attempt, spec, parts, files))
         if not _runs_apart(spec):  # else its supervisor has yet to read the chunks
             self._in_use.pop(attempt).close()
 
-    async def _fetch(self, spec: JobSpec, in_use: ExitStack, files: NodeFiles) -> list[Part]:
+    async def _fetch(
+        self, attempt: str, spec: JobSpec, in_use: ExitStack, files: NodeFiles
+    ) -> list[Part]:
         parts: list[Part] = []
         for source in _copied(spec):
-            digest = source.set or await self._urls.set_of(source, files)
+            if source.git:
+                digest = await self._git.set_of(attempt, source, files)
+            else:
+                digest = source.set or await self._urls.set_of(source, files)
             in_use.enter_context(files.using(digest))
             await files.fetch(digest)
             parts.append((replace(source, set=digest), await files.entries(digest)))
@@ -172,7 +189,7 @@ class Workspaces:
 
         async def prepare() -> None:
             with ExitStack() as in_use:
-                parts = await self._fetch(spec, in_use, files)
+                parts = await self._fetch(attempt, spec, in_use, files)
                 await files.threads.run_long("disk", partial(write, parts))
 
         try:
@@ -180,6 +197,16 @@ class Workspaces:
         except Exception as error:
             return WorkerFiles(attempt, "", _not_prepared(error))
         return WorkerFiles(attempt, str(self.store.path(attempt) / FOR_WORKER))
+
+    async def _secret(self, name: str) -> str:
+        """Open a secret. A node that has just joined may have to wait for the encryption key."""
+        for _ in range(int(limits.SECRETS_WAIT_S)):
+            with suppress(Unavailable):
+                return self._open_secret(name)
+            await asyncio.sleep(1)
+        raise NotFound(
+            f"the node has no key for secrets after {limits.SECRETS_WAIT_S:g} s (SECRETS_WAIT_S)"
+        )
 
     def _write(
         self, attempt: str, spec: JobSpec, parts: list[Part], files: NodeFiles, worker: Worker
@@ -190,15 +217,19 @@ class Workspaces:
             for source in spec.datasets:
                 self._trees.place(source, top, worker)
 
+        secrets = {
+            each.secret: worker.call(self._secret(each.secret)) for each in spec.secret_files
+        }
         work = CONTAINER_WORK if _runs_apart(spec) and _has_volume(spec) else ""
         entries = leaving_room(lay_out(parts, work), spec.datasets, work)
         if not _runs_apart(spec):
             worker.call(files.holdings.spare_disk(sum(entry.size_bytes for entry in entries)))
-            self.store.fill(attempt, entries, spec.user, read, worker.check, add_datasets)
+            by_path = {each.secret_path: secrets[each.secret] for each in spec.secret_files}
+            self.store.fill(attempt, entries, spec.user, read, worker.check, add_datasets, by_path)
             return
         for chunk in {chunk for entry in entries for chunk in entry.chunks}:
             read(chunk)  # the job supervisor could only refuse a damaged chunk
-        self.store.describe(attempt, entries)
+        self.store.describe(attempt, entries, secrets, spec.user)
 
     def given_to(self, launch: Launch, attempt: str, spec: JobSpec) -> Launch:
         """Return a launch that starts among the attempt's files."""
@@ -209,6 +240,10 @@ class Workspaces:
             tree = str(self._trees.store.path(source.set))
             target = str(PurePosixPath("/", CONTAINER_WORK, source.folder))
             launch = with_own_volume(launch, Volume(tree, target, read_only=True, is_own=True))
+        for source in spec.secret_files:
+            file = str(directory / SECRETS / source.secret)
+            target = str(PurePosixPath("/", CONTAINER_WORK, source.secret_path))
+            launch = with_own_volume(launch, Volume(file, target, read_only=True, is_own=True))
         if not (_has_volume(spec) or _copied(spec)):
             return launch
         first = CONTAINER_WORK if _has_volume(spec) else _copied(spec)[0].target.strip("/")
@@ -360,7 +395,7 @@ def _runs_apart(spec: JobSpec) -> bool:
 
 
 def _copied(spec: JobSpec) -> list[FileSource]:
-    return [source for source in spec.files if not source.dataset]
+    return [source for source in spec.files if not (source.dataset or source.secret)]
 
 
 def _has_volume(spec: JobSpec) -> bool:

@@ -133,7 +133,7 @@ class Holdings:
             summary = await self._threads.run(self._store.mark, digest)
             if summary is not None:
                 self.marked.add(digest)
-                await self._commit(partial(decide, summary))
+                await self.commit(partial(decide, summary))
             return summary
 
         return await self._in_turn(digest, change)
@@ -143,7 +143,7 @@ class Holdings:
         voters = self._peers.voters
         await self._in_turn(
             digest,
-            lambda: self._commit(lambda now: holders.promise(self._view, digest, voters(), now)),
+            lambda: self.commit(lambda now: holders.promise(self._view, digest, voters(), now)),
         )
 
     async def release(self, digest: str, why: Literal["room", "expired", "damaged"]) -> bool:
@@ -161,7 +161,7 @@ class Holdings:
             )
 
         async def change() -> bool:
-            if not await self._commit(decide):
+            if not await self.commit(decide):
                 return False
             self.marked.discard(digest)
             await self._threads.run(self._store.unmark, digest)
@@ -178,7 +178,7 @@ class Holdings:
             return holders.give_up(self._view, digest, self._peers.node, now_ms)
 
         await self.load()
-        await self._in_turn(digest, lambda: self._commit(decide))
+        await self._in_turn(digest, lambda: self.commit(decide))
 
     async def _in_turn(self, digest: str, change: Callable[[], Coroutine[Any, Any, T]]) -> T:
         """Run a change after the earlier changes of its set, even if the caller leaves (H2)."""
@@ -207,7 +207,7 @@ class Holdings:
                 )
         return task.result()
 
-    async def _commit(self, decide: Callable[[int], Txn | None]) -> bool:
+    async def commit(self, decide: Callable[[int], Txn | None]) -> bool:
         """Decide until a transaction commits. Return False if there is nothing to submit."""
         for tries in range(limits.RULES_RETRIES):
             txn = decide(self._now_ms())
@@ -314,7 +314,7 @@ class Holdings:
         return sizes
 
     async def _free_kept(self, digest: str, recorded: int) -> bool:
-        while await self._commit(lambda now_ms: Room(self._view, recorded, now_ms).free(digest)):
+        while await self.commit(lambda now_ms: Room(self._view, recorded, now_ms).free(digest)):
             pass
         if not await self.release(digest, "room"):
             return False

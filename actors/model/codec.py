@@ -63,6 +63,7 @@ _JOB_FIELDS_OF_7: Final = attrgetter(
     "released_ms",
     "timeout_ms",
     "resumes",
+    "commits",
 )
 
 # Which schema a noun needs that has fields of a later one than the first, by its type.
@@ -112,7 +113,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     RetentionPolicy: lambda _: 6,
     Run: lambda run: (
         7
-        if run.resumes or run.latest
+        if run.commits or run.resumes or run.latest
         else 6
         if run.caller or run.datasets or run.no_cache
         else 2

@@ -106,6 +106,7 @@ class Job(Progress, frozen=True, array_like=True, kw_only=True):
     displaced_by: str = ""  # the job for which it is interrupted, or `MACHINE_OWNER`
     unsaved: int = 0  # the interrupted attempts in a row that left its checkpoint unchanged
     metrics: tuple[Metric, ...] = ()  # of its finished attempts
+    commits: dict[str, str] | None = None  # like those of a run, if it is no step
 
 
 class Attempt(msgspec.Struct, frozen=True, array_like=True, gc=False):

@@ -2,22 +2,26 @@
 
 from __future__ import annotations
 
+import posixpath
+import re
 from typing import Annotated, Final
 
 import msgspec
-from msgspec.structs import replace
+from msgspec.structs import astuple, replace
 
 from actors.model.key_facts import Requires
 
 # Stands for the cluster's retention, unless `keeps_a_week` says that a spec asked for this age.
 # That mark needs no new schema: while a node could drop it, the cluster's retention is a week.
 KEEP_MS: Final = 7 * 24 * 3600 * 1000
+_COMMIT: Final = re.compile("[0-9a-f]{40}")
+_FIELDS_OF_6: Final = 11
 
 
 class FileSource(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     """One entry of a spec's `files`.
 
-    A stored spec has `set`, `url` or `dataset` in every entry. A client replaces a path with the
+    A stored spec has no entry with only a path or a step. A client replaces a path with the
     set that it has sent, a run replaces a `step` with its job, and a node adds that job's set.
     """
 
@@ -33,6 +37,20 @@ class FileSource(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     # a name; a job's spec also has the `set` that it had at acceptance
     dataset: Annotated[str, Requires(6)] = ""
     copy: bool = False  # the job gets a copy of the dataset that it may change
+    secret: Annotated[str, Requires(7, "secret_files")] = ""  # a name
+    git: Annotated[str, Requires(7)] = ""  # the URL of a repository
+    ref: str = ""
+
+    @property
+    def follows_ref(self) -> bool:
+        """Whether it names a Git branch or tag, which may move, instead of a commit."""
+        return bool(self.git) and not _COMMIT.fullmatch(self.ref)
+
+    @property
+    def secret_path(self) -> str:
+        """Where a secret appears."""
+        is_folder = posixpath.basename(self.target) in ("", ".")
+        return posixpath.normpath(posixpath.join(self.target, self.secret if is_folder else ""))
 
     @property
     def folder(self) -> str:
@@ -40,9 +58,13 @@ class FileSource(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
         return self.target or self.dataset
 
 
-def without_origins(files: tuple[FileSource, ...]) -> list[FileSource]:
-    """Return the entries with only their contents and their places in the job."""
-    return [replace(each, source="", step="", job="", task=None) for each in files]
+def without_origins(files: tuple[FileSource, ...]) -> list[object]:
+    """Return the entries with only their contents and their places in the job.
+
+    Unused newer fields are left out, so that cached results keep their keys.
+    """
+    bare = [replace(each, source="", step="", job="", task=None) for each in files]
+    return [each if each.secret or each.git else astuple(each)[:_FIELDS_OF_6] for each in bare]
 
 
 class Upload(msgspec.Struct, frozen=True, array_like=True):

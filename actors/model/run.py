@@ -55,6 +55,7 @@ class Run(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     datasets: dict[str, str] = {}  # the set that each name had when the run began
     resumes: str = ""  # the run whose checkpoints its steps take over
     latest: bool = False  # a rerun whose definition, inputs and datasets may be new
+    commits: dict[str, str] = {}  # of the Git repositories in its `files`, by URL#REF
 
 
 class Step(msgspec.Struct, frozen=True, array_like=True, kw_only=True):

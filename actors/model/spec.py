@@ -258,6 +258,16 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
         return self.files and tuple(source for source in self.files if source.dataset)
 
     @property
+    def secret_files(self) -> tuple[FileSource, ...]:
+        """The entries of `files` that name secrets."""
+        return self.files and tuple(source for source in self.files if source.secret)
+
+    @property
+    def secret_names(self) -> list[str]:
+        """The secrets that the job can read, in variables or in files."""
+        return [*self.secrets.values(), *(source.secret for source in self.secret_files)]
+
+    @property
     def needed(self) -> int:
         """How many tasks must succeed."""
         return self.min_success or self.tasks

@@ -28,6 +28,19 @@ class ExchangeFailed(InvalidInput):
     """A request failed because of the network or the server, so it may work later."""
 
 
+async def allowed_addresses(
+    host: str, port: int, allowed: Allowed, family: socket.AddressFamily = socket.AF_UNSPEC
+) -> list[str]:
+    """Resolve a name, all of whose addresses must be allowed. Raises InvalidInput, OSError."""
+    async with asyncio.timeout(_RESOLVE_S):
+        found = await asyncio.get_running_loop().getaddrinfo(
+            host, port, type=socket.SOCK_STREAM, family=family
+        )
+    addresses = list(dict.fromkeys(str(place[0]) for *_, place in found))
+    check_addresses(host, addresses, *allowed)
+    return addresses
+
+
 class _Judged(AbstractResolver):
     """Resolves names and refuses those of which one address is refused."""
 
@@ -38,12 +51,7 @@ class _Judged(AbstractResolver):
         self, host: str, port: int = 0, family: socket.AddressFamily = socket.AF_UNSPEC
     ) -> list[ResolveResult]:
         """Return the addresses that are connected to. Raises InvalidInput, OSError."""
-        async with asyncio.timeout(_RESOLVE_S):
-            found = await asyncio.get_running_loop().getaddrinfo(
-                host, port, type=socket.SOCK_STREAM, family=family
-            )
-        addresses = list(dict.fromkeys(str(place[0]) for *_, place in found))
-        check_addresses(host, addresses, *self._allowed)
+        addresses = await allowed_addresses(host, port, self._allowed, family)
         return [
             ResolveResult(
                 hostname=host,

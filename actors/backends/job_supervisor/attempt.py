@@ -368,7 +368,7 @@ def not_started(why: str) -> ExitRecord:
 
 def _secret_texts(launch: Launch) -> set[bytes]:
     """Return all forms of an attempt's secrets, to be masked. They are kept nowhere else."""
-    forms = {form for value in launch.secrets.by_variable.values() for form in forms_of(value)}
+    forms = {form for value in launch.secrets.to_mask for form in forms_of(value)}
     return forms | {secret_part(launch.token).encode()} if launch.token else forms
 
 

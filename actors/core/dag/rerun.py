@@ -95,6 +95,7 @@ def repeat_of(view: View, old_id: str, *, since: str, latest: bool, now_ms: int)
         labels=old.labels,
         no_cache=old.no_cache,
         latest=latest,
+        commits={} if latest else old.commits,
     )
 
 

@@ -16,10 +16,12 @@ from actors.core.dag.step_files import entries_of
 from actors.core.dag.template import Ref, read_ref, refs_in
 from actors.core.store.view import View
 from actors.model import keys
+from actors.model.job_files import FileSource
 from actors.model.pipeline import StepSpec
 from actors.model.run import Run
 
 FILES: Final = "`files`"
+GIT_REF: Final = "possibly its Git commit"  # which is known only once a step has fetched it
 MIN_SUCCESS: Final = "`min_success`"
 # These keys can't alter the result of a step that has succeeded.
 _HARMLESS: Final = frozenset(
@@ -75,11 +77,15 @@ class Changes:
         found = [f"`{key}`" for key in _differing(_keys(old), _keys(spec))]
         inputs = self._inputs_in([spec.job, spec.map and spec.map.over], node.condition)
         found += [f"the input {name}" for name in inputs]
-        found += self._of_datasets(spec)
+        found += self._of_contents(spec)
         found += self._of_sub_runs(self._earlier, spec, set())
         return list(dict.fromkeys(found))
 
-    def _of_datasets(self, spec: StepSpec) -> Iterator[str]:
+    def _of_contents(self, spec: StepSpec) -> Iterator[str]:
+        refs = dict(entries_of(spec.job, "ref"))
+        for i, url in entries_of(spec.job, "git"):
+            if FileSource(git=url, ref=refs.get(i, "")).follows_ref:
+                yield GIT_REF
         for _, named in entries_of(spec.job, "dataset"):
             is_any = any(refs_in(named))
             yield from (f"the dataset {name}" for name in self._datasets if is_any or name == named)
@@ -92,7 +98,7 @@ class Changes:
             if is_outdated(self._view, child):
                 yield f"the pipeline {child.pipeline}"
             for node in _nodes(self._view, child).values():
-                yield from self._of_datasets(node.spec)
+                yield from self._of_contents(node.spec)
                 yield from self._of_sub_runs(child_id, node.spec, seen)
 
 

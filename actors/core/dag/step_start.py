@@ -28,7 +28,7 @@ from actors.core.dag.run_datasets import with_datasets
 from actors.core.dag.spans import run_span
 from actors.core.dag.states import first_step, move_step
 from actors.core.dag.step_changes import Changes
-from actors.core.dag.step_files import with_jobs
+from actors.core.dag.step_files import entries_of, with_jobs
 from actors.core.dag.template import CODE, TemplateError, fill, refs_in
 from actors.core.dag.trigger import NotBegun, trigger
 from actors.core.dag.values import Values
@@ -208,6 +208,8 @@ def _work(draft: Draft, spec: StepSpec, values: Values) -> Step:
     resumes = _to_resume(draft, spec, values.index) if draft.run.resumes else ""
     if spec.pipeline:
         return _sub_run(draft, spec, given, resumes, values.index)
+    if dict(entries_of(mapping, "secret")).keys() - dict(entries_of(spec.job, "secret")).keys():
+        raise _Unstartable("files", "data can't add a secret to files; name it in the pipeline")
     _as_text(mapping, spec.job)
     _place_stored(mapping, spec.job)
     mapping |= {key: spec.job[key] for key in CODE if key in spec.job}

@@ -9,6 +9,7 @@ WORK_ROOT: Final = "work"  # in the data directory
 # The names in an attempt's directory, which the node shares with the job supervisor.
 FILES: Final = "files"
 FOR_WORKER: Final = "worker"
+SECRETS: Final = "secrets"  # the list of its secret files, and those that a container mounts
 ENTRIES: Final = "entries"
 ARCHIVE: Final = "artifacts.tar"
 MOUNTED: Final = "mounted"  # the kept files of a container of containerd

@@ -129,7 +129,7 @@ def store(
     spec, accepted = work.spec, view.get(keys.spec(work.job_id))
     assert accepted and spec.cache and spec.cache_lookup, "the job was looked up"
     parts = spec.cache_lookup.parts
-    if spec.secrets and parts_of(view, spec) != parts:
+    if spec.secret_names and parts_of(view, spec) != parts:
         return Change(), "a secret changed after the job was submitted"  # K3
     key, blob = key_of(parts), _blob(output)
     old = view.get(key)

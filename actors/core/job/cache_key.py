@@ -36,14 +36,14 @@ def parts_of(view: View, spec: JobSpec) -> dict[str, str]:
         values["input"] = spec.input_digest or hashlib.sha256(text).hexdigest()
     if spec.type == JS.name and spec.labels:  # only JavaScript can read them
         values["labels"] = spec.labels
-    if spec.secrets:
+    if spec.secret_names:
         values["secrets"] = (spec.secrets, secret_revisions(view, spec))
     return {part: _digest(value) for part, value in values.items()}
 
 
 def secret_revisions(view: View, spec: JobSpec) -> dict[str, int]:
     """Return the revision of each of a job's secrets that exists, by its key in the store."""
-    wanted = map(keys.secret, spec.secrets.values())
+    wanted = map(keys.secret, spec.secret_names)
     return {key: entry.revision for key in wanted if (entry := view.get(key)) is not None}
 
 

@@ -116,7 +116,7 @@ def numbered(source: FileSource, index: int) -> str:
 def _resolved(view: View, sources: tuple[FileSource, ...]) -> tuple[FileSource, ...]:
     found: list[FileSource] = []
     for i, source in enumerate(sources):
-        if source.set or source.url or source.dataset:
+        if source.set or source.url or source.dataset or source.git or source.secret:
             found.append(source)
         elif problem := _problem(view, source):
             raise InvalidSpec([Problem(f"$.files[{i}]", 0, 0, problem)])

@@ -186,7 +186,7 @@ def has_newer_secret(view: View, attempt: str) -> bool:
     work = load(view, *keys.attempt_parts(attempt)[:2])
     if work is None:
         return False
-    secrets = (view.get(keys.secret(name)) for name in work.spec.secrets.values())
+    secrets = (view.get(keys.secret(name)) for name in work.spec.secret_names)
     return any(each is None or each.noun.updated_ms > work.record.since_ms for each in secrets)
 
 
@@ -212,7 +212,7 @@ def _opened(spec: JobSpec, open_secret: Callable[[str], str]) -> SecretValues:
         raise TooLarge(
             f"the job's secrets total {size} bytes; the limit is {limits.ENV_BYTES} (ENV_BYTES)"
         )
-    return SecretValues(values)
+    return SecretValues(values, tuple([open_secret(each.secret) for each in spec.secret_files]))
 
 
 def _environment(

@@ -55,6 +55,8 @@ def _obstacle(spec: JobSpec) -> str:
         return "artifacts"
     if spec.datasets:
         return "a dataset"
+    if any(each.git or each.secret for each in spec.files):
+        return "files from Git or a secret"
     if any(each.url and not each.sha256 for each in spec.files):
         return "a URL without sha256"
     return "stdin" if spec.stdin == "input" else ""

@@ -20,6 +20,7 @@ from actors.core.dag.expression import ExpressionError, names_in, parse_expressi
 from actors.core.dag.graph import Mention, cycle, mentions
 from actors.core.dag.path import Path as DataPath
 from actors.core.dag.path import read_path
+from actors.core.dag.step_files import entries_of
 from actors.core.dag.template import (
     CODE,
     Ref,
@@ -210,8 +211,11 @@ class _Reader:
                 yield (*self._where[step.name], "pipeline"), step.pipeline
 
     def secrets(self, steps: Iterable[StepSpec]) -> Iterator[tuple[Path, str]]:
-        """Yield where steps name the secrets of their environments."""
+        """Yield where steps name the secrets of their environments and files."""
         for step in steps:
+            for _, name in entries_of(step.job, "secret"):
+                if "${" not in name:
+                    yield (*self._where[step.name], "files"), name
             given = step.job.get("environment")
             for variable, value in given.items() if isinstance(given, dict) else ():
                 if isinstance(value, dict) and "${" not in value["secret"]:

@@ -225,7 +225,7 @@ def _fetching(view: View, work: Work) -> Iterable[dict[str, Any]]:
 
 def _no_more_sets(view: View, spec: JobSpec) -> Iterable[dict[str, Any]]:
     """The limit on file sets, if it has been reached and the job needs a new set."""
-    needs_set = spec.artifacts is not None or any(source.url for source in spec.files)
+    needs_set = spec.artifacts is not None or any(each.url or each.git for each in spec.files)
     if needs_set and view.count("fileset") >= limits.FILE_SETS:
         text = (
             f"the cluster already has {limits.FILE_SETS} file sets (FILE_SETS), so the job's "

@@ -35,7 +35,7 @@ _CODES: Final = frozenset(
 def secrets_of(launch: Launch) -> set[str]:
     """Return the values that an attempt's records must not show."""
     password = launch.container.login.by_variable.get("password", "") if launch.container else ""
-    return {*launch.secrets.by_variable.values(), secret_part(launch.token), password} - {""}
+    return {*launch.secrets.to_mask, secret_part(launch.token), password} - {""}
 
 
 def secret_part(token: str) -> str:

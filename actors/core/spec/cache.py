@@ -95,6 +95,8 @@ def unseen_inputs(values: Values) -> Iterator[str]:
         yield "the content of cwd"
     if any(each and each.url and not each.sha256 for each in values.get("files") or ()):
         yield "a URL without sha256"
+    if any(each and each.follows_ref for each in values.get("files") or ()):
+        yield "a Git repository whose ref isn't a commit"
     if any("@" in str(each) and "#sha256=" not in each for each in own.get("dependencies", ())):
         yield "a dependency's URL without #sha256"
     if (artifacts := values.get("artifacts")) is not None and artifacts.uploads:

@@ -10,6 +10,7 @@ from pathlib import PurePosixPath
 from typing import Any, Final
 
 from actors.core.python.variables import OWN_PACKAGE
+from actors.core.security.git_url import parse_git_url
 from actors.core.security.url_policy import parse_url
 from actors.core.spec.job_types import JobType
 from actors.core.spec.kinds import (
@@ -31,6 +32,9 @@ from actors.limits import ARTIFACT_PATTERNS, FILE_SOURCES, TASKS
 from actors.model.ids import ID_RE, NAME_RE
 from actors.model.job_files import KEEP_MS, Artifacts, FileSource, Upload
 
+ONLY_AS_VARIABLE: Final = (
+    "JavaScript jobs and jobs in pools can't get a secret as a file; put it in `environment`"
+)
 _PATH_CHARS: Final = 256
 _NO_PARENT: Final = r"(?!(.*/)?\.\.(/|$))"
 _DIGEST: Final = text(r"[0-9a-f]{64}", "a SHA-256 digest of 64 lower-case hexadecimal digits")
@@ -58,6 +62,18 @@ _SOURCE: Final = {
     "copy": Field(
         "copy", BOOLEAN, "give the job a copy of the dataset that it may change", "false"
     ),
+    "git": Field("git", LINE, "the HTTP, HTTPS or SSH URL of a Git repository"),
+    "ref": Field(
+        "ref",
+        text(r"[^-+\s:*?^~][^\s:*?^~]*", "a branch, a tag or a commit", most=_PATH_CHARS),
+        "a branch, a tag or a full commit hash, which is resolved once for each job or run",
+        "the default branch",
+    ),
+    "secret": Field(
+        "secret",
+        text(NAME_RE.pattern, "the name of a secret"),
+        "a secret, as a file that is deleted when the attempt ends; its default target is its name",
+    ),
     "target": Field(
         "target",
         text(rf"{_NO_PARENT}.+", "a path without `..`", most=_PATH_CHARS),
@@ -73,6 +89,8 @@ _ORIGINS: Final = {
     "job": ("task", "artifact"),
     "url": ("sha256",),
     "dataset": ("copy",),
+    "git": ("ref",),
+    "secret": (),
 }
 
 
@@ -89,6 +107,8 @@ def _source() -> Kind:
         _check_origin(given, path, problems)
         if source.url:
             _check_url(source.url, "sha256" in given, path, problems)
+        if source.git:
+            _check_git(source.git, path, problems)
         return source
 
     return either(
@@ -101,7 +121,9 @@ def _check_origin(given: list[str], path: Path, problems: Problems) -> None:
     origin = next((key for key in _ORIGINS if key in given), None)
     if origin is None:
         problems.add(
-            path, "say where the files come from, with source, set, step, job, url or dataset"
+            path,
+            "say where the files come from, with source, set, step, job, url, dataset, git "
+            "or secret",
         )
         return
     for key in given:
@@ -119,6 +141,13 @@ def _check_url(url: str, has_sha256: bool, path: Path, problems: Problems) -> No
             problems.add((*path, "sha256"), "sha256 is for one file, but this URL names a folder")
     except InvalidInput as error:
         problems.add((*path, "url"), error.message)
+
+
+def _check_git(url: str, path: Path, problems: Problems) -> None:
+    try:
+        parse_git_url(url)
+    except InvalidInput as error:
+        problems.add((*path, "git"), error.message)
 
 
 def _read_destination(value: Any, path: Path, problems: Problems) -> str | None:
@@ -227,7 +256,7 @@ def check_files(values: dict[str, Any], job_type: JobType[Any, Any], problems: P
                 "only a container can have an absolute target; give a path inside the working "
                 "directory",
             )
-    _check_datasets(values, job_type, problems)
+    _check_datasets_and_secrets(values, job_type, problems)
 
 
 def _is_dispensable(source: FileSource | None, cwd: str | None) -> bool:
@@ -237,13 +266,15 @@ def _is_dispensable(source: FileSource | None, cwd: str | None) -> bool:
     return cwd is not None or not source.set
 
 
-def _check_datasets(
+def _check_datasets_and_secrets(
     values: dict[str, Any], job_type: JobType[Any, Any], problems: Problems
 ) -> None:
     sources = {i: each for i, each in enumerate(values.get("files", ())) if each is not None}
     folders = {i: PurePosixPath(each.folder) for i, each in sources.items() if each.folder}
     is_in_pool = getattr(values.get("placement"), "pool", None) is not None
     for i, source in sources.items():
+        if source.secret and (is_in_pool or job_type.files == "modules"):
+            problems.add(("files", i), ONLY_AS_VARIABLE)
         if not source.dataset:
             continue
         if is_in_pool:

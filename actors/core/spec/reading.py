@@ -71,7 +71,8 @@ class Reading:
         own = self.own(path)
         is_label = path[:1] == ("labels",) or own[:2] == ("placement", "labels")
         is_label = is_label or path[:3] in _TARGETS
-        return is_label or (bool(own) and own[0] in self.as_written)
+        is_ref = path[-1:] == ("ref",) and ("files",) in (own[:-2], path[:-2])
+        return is_label or is_ref or (bool(own) and own[0] in self.as_written)
 
     def mark(self, path: Path, offset: int) -> None:
         """Note where a value stands: at its key in a mapping, else at its first character."""

@@ -54,6 +54,7 @@ CAPABILITIES: Final = (
     "set_timeout",
     "text_output",
     "retry_for",
+    "secret_files",
     "setup",
     "reuse",
 )
@@ -78,6 +79,12 @@ class SecretValues(msgspec.Struct, frozen=True, array_like=True):
     """
 
     by_variable: dict[str, str] = {}
+    in_files: tuple[str, ...] = ()  # only to be masked, because the node writes these files
+
+    @property
+    def to_mask(self) -> tuple[str, ...]:
+        """All values that the job can read."""
+        return (*self.by_variable.values(), *self.in_files)
 
     def __repr__(self) -> str:
         """Show only the variables' names, because the text may end up in a log."""

@@ -95,6 +95,7 @@ class Secrets:
         named = [
             (name, (f"$.environment.{variable}", 0, 0)) for variable, name in spec.secrets.items()
         ]
+        named += [(source.secret, ("$.files", 0, 0)) for source in spec.secret_files]
         if spec.registry_secret:
             named.append((spec.registry_secret, ("$.registry_auth", 0, 0)))
         return check_known(self._state, "secret", named)

@@ -104,6 +104,7 @@ def run_detail(view: View, summary: RunSummary) -> RunDetail:
         definition=run.definition,
         pipeline_revision=run.pipeline_revision,
         graph=graph,
+        commits=run.commits,
         checkpoints=steps_with_checkpoints(view, summary.id) if has_failures else [],
         outdated=is_outdated(view, run),
     )

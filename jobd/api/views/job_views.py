@@ -116,6 +116,8 @@ class JobDetail(JobView, frozen=True, kw_only=True):
 
     `checkpoints` are those that no attempt is using. You can download them and, once the job has
     finished, resume it. `resumed_by` is the job that has taken them over.
+
+    `commits` has the commit of each Git URL#REF in `files`. A step's commits are in its run.
     """
 
     spec: dict[str, Any]
@@ -124,6 +126,7 @@ class JobDetail(JobView, frozen=True, kw_only=True):
     failed_task: int | None = None
     checkpoints: list[CheckpointView] = []
     resumed_by: str | None = None
+    commits: dict[str, str] = {}
 
 
 class AttemptView(msgspec.Struct, frozen=True, kw_only=True):

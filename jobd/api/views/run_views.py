@@ -116,7 +116,7 @@ class RunDetail(RunView, frozen=True, kw_only=True):
     """A run with its inputs, outputs and steps. The steps are in the same order as in the spec.
 
     `checkpoints` lists the steps of a finished run that a rerun can resume. `outdated` is true if
-    the pipeline has a newer definition than the run.
+    the pipeline has a newer definition than the run. `commits` has the commit of each Git URL#REF.
     """
 
     inputs: dict[str, Any]
@@ -126,6 +126,7 @@ class RunDetail(RunView, frozen=True, kw_only=True):
     graph: list[StepView]
     checkpoints: list[str] = []
     outdated: bool = False
+    commits: dict[str, str] = {}
 
 
 class PipelinePut(msgspec.Struct, frozen=True, kw_only=True):

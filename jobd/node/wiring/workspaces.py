@@ -15,6 +15,7 @@ from actors.backends.checkpoints import CheckpointDirectories
 from actors.backends.container_engine import engine_sockets, find_engine, measure_engine
 from actors.backends.engine_address import is_cri
 from actors.backends.fetch.downloads import download
+from actors.backends.fetch.git import fetch_commit
 from actors.backends.fetch.session import Allowed
 from actors.backends.kept_directories import KeptDirectories, KeptVolumes
 from actors.backends.s3 import S3Objects
@@ -26,6 +27,7 @@ from actors.core.security.url_policy import parse_networks
 from actors.core.store.view import View
 from actors.errors import InvalidInput, NotFound, Unavailable
 from actors.execution.folder_keeper import FolderKeeper
+from actors.execution.git_files import GitFiles
 from actors.execution.kept_folders import KeptFolders
 from actors.execution.trees import Trees
 from actors.execution.workspaces import Workspaces
@@ -80,8 +82,16 @@ def start_workspaces(
     actors.spawn(addresses.FOLDERS, lambda: FolderKeeper(kept))
     allowed = Allowed(parse_networks(settings.download_networks), _KEY)
     open_objects = partial(_open_objects, settings.s3, vault)
+    git = GitFiles(view, partial(fetch_commit, allowed), directories.scratch)
     return Workspaces(
-        directories, data / FILES, partial(download, allowed), open_objects, kept, trees
+        directories,
+        data / FILES,
+        partial(download, allowed),
+        open_objects,
+        kept,
+        trees,
+        git,
+        vault.open,
     )
 
 

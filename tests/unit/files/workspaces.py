@@ -3,10 +3,14 @@
 import asyncio
 import threading
 from contextlib import asynccontextmanager
+from functools import partial
 
+from actors.backends.fetch.git import fetch_commit
+from actors.backends.fetch.session import Allowed
 from actors.backends.tree_directories import TreeDirectories
 from actors.backends.work_directories import WorkDirectories
 from actors.core.files.listing import digest_of
+from actors.execution.git_files import GitFiles
 from actors.execution.trees import Trees
 from actors.execution.workspaces import Workspaces
 from actors.folders.packing import Packed
@@ -65,6 +69,8 @@ class Bench:
             lambda _: self.network,
             self.kept,
             Trees(TreeDirectories(directory / "trees"), node.state, node.name, node.files),
+            GitFiles(node.state, partial(fetch_commit, Allowed((), "")), self.directories.scratch),
+            {}.__getitem__,
         )
 
     def prepare(self, number, spec):

@@ -37,6 +37,7 @@ def test_a_value_gets_its_type_where_it_is_used():
     assert (spec.environment, spec.input) == ({"V": "1.10"}, {"V": 1.1})
 
 
+@pytest.mark.limits("SPEC_REPEATED_BYTES")
 @pytest.mark.parametrize(
     ("text", "line", "message"),
     [

@@ -35,7 +35,7 @@ def first_directory(container: Container) -> str | None:
 
 
 def has_dataset_in_work(launch: Launch) -> bool:
-    """Return whether a dataset is mounted inside a container's working directory."""
+    """Return whether a dataset or a secret is mounted inside a container's working directory."""
     volumes = launch.container.volumes if launch.container is not None else ()
     return any(_is_dataset(each) and each.target.startswith(f"{WORK}/") for each in volumes)
 

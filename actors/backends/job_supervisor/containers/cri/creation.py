@@ -109,7 +109,7 @@ def _labels(launch: Launch, image: Image, program: Program) -> dict[str, str]:
         SHELL_LABEL: program.shell,
         SIGNAL_LABEL: str(program.stop_signal),
     }
-    if launch.secrets.by_variable or launch.token:
+    if launch.secrets.to_mask or launch.token:
         labels[SECRETS_LABEL] = "1"
     if program.stop_signal != stop_signal(image.stop_signal):
         labels[OWN_SIGNAL_LABEL] = "1"

@@ -116,5 +116,5 @@ def _host(launch: Launch, container: Container, gpus: Gpus) -> dict[str, Any]:
         "MemorySwap": launch.memory_bytes,
         "PidsLimit": launch.nproc,
         "Ulimits": [*gpus.ulimits, *limits],
-        "LogConfig": _NOT_KEPT if launch.secrets.by_variable else _KEPT,
+        "LogConfig": _NOT_KEPT if launch.secrets.to_mask else _KEPT,
     }

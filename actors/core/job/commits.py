@@ -1,0 +1,59 @@
+"""Give all attempts of a job, and all steps of a run, the same commit of each Git ref.
+
+Only a node that runs an attempt needs access to the repository. So the first attempt resolves the
+ref, and records the commit in its outermost run, or else in its job. The first record wins.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from msgspec.structs import replace
+
+from actors import limits
+from actors.core.store.txn import Txn, at
+from actors.core.store.view import Entry, View
+from actors.errors import NotFound, TooLarge
+from actors.model import keys
+from actors.model.codec import encode
+from actors.model.job_files import FileSource
+
+
+def commit_of(view: View, job_id: str, source: FileSource) -> str:
+    """Return the commit that a job must get, or "" if it is undecided. Raises NotFound."""
+    if not source.follows_ref:
+        return source.ref
+    commits: dict[str, str] = _owner(view, job_id)[1].noun.commits or {}
+    return commits.get(_name(source), "")
+
+
+def pin_commit(view: View, job_id: str, source: FileSource, commit: str, now_ms: int) -> Txn | None:
+    """Return the transaction that records a ref's first commit. Raises NotFound, TooLarge."""
+    if commit_of(view, job_id, source):
+        return None
+    key, entry = _owner(view, job_id)
+    commits = (entry.noun.commits or {}) | {_name(source): commit}
+    if len(encode(commits)) > limits.GIT_COMMITS_BYTES:
+        raise TooLarge(
+            f"the Git refs of a job or a run can have {limits.GIT_COMMITS_BYTES} bytes in total "
+            "(GIT_COMMITS_BYTES); name commits instead, or clone in your script"
+        )
+    pinned = encode(replace(entry.noun, commits=commits))
+    return Txn((at(key, entry.revision),), ((key, pinned),), now_ms=now_ms)
+
+
+def _name(source: FileSource) -> str:
+    return f"{source.git}#{source.ref or 'HEAD'}"
+
+
+def _owner(view: View, job_id: str) -> tuple[str, Entry[Any]]:
+    job = view.get(keys.job(job_id))
+    if job is None:
+        raise NotFound(f"job {job_id} has been deleted")
+    if job.noun.parent and view.get(keys.job(job.noun.parent)):
+        return _owner(view, job.noun.parent)
+    owner: tuple[str, Entry[Any]] = keys.job(job_id), job
+    run_id = job.noun.run
+    while run_id and (run := view.get(keys.run(run_id))):
+        owner, run_id = (keys.run(run_id), run), run.noun.of_run
+    return owner

@@ -1,0 +1,82 @@
+"""A job's `files` can come from a Git repository."""
+
+from __future__ import annotations
+
+import tempfile
+from pathlib import Path
+
+import pytest
+
+from actors.backends.fetch.git import fetch_commit
+from actors.backends.fetch.session import Allowed
+from actors.core.security.url_policy import parse_networks
+from actors.errors import InvalidInput
+from tests.integration.job_files.repository import served_repository
+from tests.integration.node_process import running, until
+
+LOOPBACK = ("127.0.0.1/32", "::1/128")
+
+
+@pytest.fixture
+def repository(tmp_path):
+    with served_repository(tmp_path / "app") as served:
+        yield served
+
+
+def fetched(url, ref="HEAD", networks=LOOPBACK):
+    allowed, chunks = Allowed(parse_networks(networks), "download_networks"), {}
+    with tempfile.TemporaryDirectory() as folder:
+        commit, packed = fetch_commit(allowed, url, ref, Path(folder), chunks.__setitem__, bool)
+    return commit, {each.path: chunks[each.chunks[0]] for each in packed.entries}
+
+
+def test_a_tag_or_an_older_commit_has_all_of_its_files(repository):
+    first = repository.commit({"a": "1", ".gitattributes": "a export-ignore"})
+    repository.git("tag", "-am", "Release", "v1")
+    repository.commit({"a": "2"})
+    for ref in ("v1", first):
+        commit, files = fetched(repository.url, ref)
+        assert (commit, files["a"]) == (first, b"1")
+
+
+def test_the_rules_for_downloads_apply(repository):
+    for url in (repository.url, repository.url.replace("http", "ssh")):
+        with pytest.raises(InvalidInput, match="loopback address"):
+            fetched(url, networks=())
+    with pytest.raises(InvalidInput, match="expected a Git URL"):
+        fetched(repository.folder.as_uri())
+    with pytest.raises(InvalidInput, match="301"):
+        fetched(repository.url.replace("/.git", "/moved/.git"))
+    assert repository.requests == 1
+
+
+def test_files_are_never_missing_silently(repository):
+    first = repository.commit({".gitattributes": "*.pt filter=lfs"})
+    with pytest.raises(InvalidInput, match="LFS"):
+        fetched(repository.url)
+    repository.git("update-index", "--add", "--cacheinfo", f"160000,{first},vendor/lib")
+    repository.commit({".gitattributes": "#"})
+    with pytest.raises(InvalidInput, match="submodules"):
+        fetched(repository.url)
+
+
+@pytest.mark.slow
+def test_a_run_keeps_its_commit_across_a_push_and_a_restart(repository, tmp_path):
+    first, seen = repository.commit({"a": "1"}), tmp_path / "seen"
+    step = {"type": "command", "shell": f"cat a >> {seen}"}
+    jobs = {"one": step, "ask": {"gate": {}, "needs": "one"}, "two": step | {"needs": "ask"}}
+    url = repository.url.replace("localhost", "127.0.0.1")
+    files = [{"git": url, "ref": "main"}]
+    allowed = {"JOBD_CFG_EXECUTION__DOWNLOAD_NETWORKS": LOOPBACK[0]}
+    with running(tmp_path / "data", environment=allowed) as node:
+        node.call("PUT", "/pipelines/p", {"name": "p", "files": files, "jobs": jobs})
+        run = "/runs/" + node.call("POST", "/pipelines/p/trigger", {})["run_id"]
+        until(lambda: node.call("GET", run)["gates"])
+        second = repository.commit({"a": "2"})
+        node.stop()
+        node.start()
+        node.call("POST", f"{run}/gates/ask", {"approve": True})
+        until(lambda: node.call("GET", run)["state"] == "succeeded")
+        assert node.call("GET", run)["commits"] == {f"{url}#main": first}
+        assert node.ended(node.submit(**step, files=files))["commits"] == {f"{url}#main": second}
+    assert seen.read_text() == "112"
