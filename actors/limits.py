@@ -451,6 +451,18 @@ BROADCAST_REDUCE_S: Final = 300
 # Finished broadcasts that are kept. The oldest are deleted first.
 TERMINAL_KEEP_BROADCASTS: Final = 500
 
+# -- health and alerts
+# Work that no node can run is unhealthy after this time.
+HEALTH_UNPLACED_S: Final = 30
+# Work that waits for a node that is away is unhealthy after this time.
+HEALTH_AWAY_S: Final = 24 * 3600
+# A voter is unhealthy once it has been away for this time, and for its `wait_when_away`.
+HEALTH_VOTER_AWAY_S: Final = 120
+# A schedule stays healthy after an outage if its next run is due within this time.
+HEALTH_NEXT_RUN_S: Final = 3600
+# The length of a problem's description. The rest is cut off.
+HEALTH_DETAIL_CHARS: Final = 300
+
 # -- hooks and webhooks
 # Hooks in a cluster. A further hook is rejected with Busy (429).
 HOOKS: Final = 200

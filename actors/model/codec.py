@@ -23,6 +23,7 @@ from actors.model.client_key import ClientKey
 from actors.model.content import Content
 from actors.model.dataset import Dataset
 from actors.model.file_set import FileSet
+from actors.model.health import HEALTH_SCHEMA, HealthRecord
 from actors.model.hook import Delivery, HookRecord
 from actors.model.idempotency import IdempotencyKey
 from actors.model.invite import Invite
@@ -96,6 +97,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Group: lambda group: max(
         [6 if each.seat.rejoin_ms else 5 for each in group.members if each.seat], default=4
     ),
+    HealthRecord: lambda _: HEALTH_SCHEMA,
     Job: lambda job: 7 if any(_JOB_FIELDS_OF_7(job)) else 6 if job.parent or job.awaits else 1,
     ArtifactRecord: lambda _: 5,
     Invite: lambda invite: 6 if invite.only else 5,
@@ -149,6 +151,7 @@ NOUNS: Final[dict[str, Any]] = {
     "fileref": bool,
     "fileset": FileSet,
     "group": Group,
+    "health": HealthRecord,
     "hook": HookRecord,
     "idempotency": IdempotencyKey,
     "invite": Invite,

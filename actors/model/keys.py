@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from actors.model.content import Content
     from actors.model.dataset import Dataset
     from actors.model.file_set import FileSet
+    from actors.model.health import HealthRecord
     from actors.model.hook import Delivery, HookRecord
     from actors.model.idempotency import IdempotencyKey
     from actors.model.invite import Invite
@@ -83,6 +84,7 @@ DELIVERIES: Final[Key[Delivery]] = "delivery/"
 FILE_REFERENCES: Final[Key[bool]] = "fileref/"
 FILE_SETS: Final[Key[FileSet]] = "fileset/"
 GROUPS: Final[Key[Group]] = "group/"
+HEALTH: Final[Key[HealthRecord]] = "health/"
 HOOKS: Final[Key[HookRecord]] = "hook/"
 IDEMPOTENCY_KEYS: Final[Key[IdempotencyKey]] = "idempotency/"
 INVITES: Final[Key[Invite]] = "invite/"
@@ -434,6 +436,11 @@ def webhook(path: str) -> Key[str]:
 def consumer(topic_name: str, group_name: str) -> Key[str]:
     """The name of a group's trigger; without a group, the prefix of all of a topic."""
     return f"consumer/{topic_name}/{group_name}"
+
+
+def health(subject: str) -> Key[HealthRecord]:
+    """The health of a subject, such as `schedule/backup`."""
+    return f"health/{subject}"
 
 
 def hook(name: str) -> Key[HookRecord]:

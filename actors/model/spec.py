@@ -225,6 +225,8 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
     durable: Annotated[bool, Requires(6, "durable")] = False
     output_format: Annotated[Literal["json", "text"] | None, Requires(7, "text_output")] = None
     preempt: Annotated[bool, Requires(7), UNCACHED] = False
+    warn_after_ms: Annotated[int, Requires(7), UNCACHED] = 0
+    notify: Annotated[bool, Requires(7), UNCACHED] = False
 
     @property
     def executor(self) -> str:

@@ -51,6 +51,7 @@ from jobd.api.views.group_views import (
     MemberView,
     Redriven,
 )
+from jobd.api.views.health_views import WorkHealth
 from jobd.api.views.hook_views import DeliveryView, HookDetail, HookPut, HookView, Redelivered
 from jobd.api.views.job_views import (
     Accepted,
@@ -309,4 +310,5 @@ __all__ = [
     "VerdictView",
     "WaitingGate",
     "WebhookView",
+    "WorkHealth",
 ]

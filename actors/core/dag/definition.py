@@ -59,7 +59,7 @@ def define(spec: PipelineSpec) -> tuple[str, tuple[Op, ...]]:
     is_packed = size > _PLAIN_BYTES
     chunks = tuple(content.chunked(key, zlib.compress(data, 1) if is_packed else data))
     schema = max(map(schema_of_step, spec.steps), default=1)
-    if spec.concurrency is not None and spec.concurrency.shared:
+    if spec.warn_after_ms or (spec.concurrency is not None and spec.concurrency.shared):
         schema = max(schema, 7)
     head = Definition(spec.name, len(chunks), size, is_packed, schema=schema)
     return digest, ((key, encode(head)), *chunks)
@@ -75,7 +75,8 @@ def _encoded(spec: PipelineSpec) -> bytes:
     ]
     if (limit := spec.concurrency) is not None and not limit.shared:
         spec = replace(spec, concurrency=(limit.max, limit.key, limit.on_limit))
-    return _ENCODER.encode(replace(spec, steps=tuple(steps)))
+    fields = msgspec.structs.astuple(replace(spec, steps=tuple(steps)))
+    return _ENCODER.encode(fields if spec.warn_after_ms else fields[:-1])
 
 
 def refer(view: View, digest: str) -> tuple[Check, Op] | None:

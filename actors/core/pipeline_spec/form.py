@@ -178,6 +178,9 @@ PIPELINE: Final[dict[str, Field]] = {
         "any",
     ),
     **durations("timeout", "timeout_ms", "time limit of a run, not counting `finally`"),
+    **durations(
+        "warn_after", "warn_after_ms", "the pipeline is unhealthy while a run takes longer"
+    ),
 }
 STEP: Final[dict[str, Field]] = {
     "needs": Field("needs", _needs(), "steps that must succeed first", "[]"),

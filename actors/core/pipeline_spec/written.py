@@ -19,6 +19,8 @@ def written_form(spec: PipelineSpec) -> dict[str, Any]:
         whole["labels"] = spec.labels
     if spec.inputs is not None:
         whole["inputs"] = spec.inputs
+    if spec.warn_after_ms:
+        whole["warn_after_ms"] = spec.warn_after_ms
     if spec.timeout_ms:
         whole["timeout_ms"] = spec.timeout_ms
     if spec.concurrency is not None:

@@ -258,6 +258,12 @@ COMMON: Final[dict[str, Field]] = {
     **durations(
         "idle_timeout", "idle_timeout_ms", "how long an attempt may run without writing any output"
     ),
+    **durations(
+        "warn_after",
+        "warn_after_ms",
+        "the job is unhealthy if it takes longer, including its waiting time",
+    ),
+    "notify": Field("notify", BOOLEAN, "whether your alerts report the end of the job", "false"),
     **durations("expires", "expires_ms", "the job expires if it has not started by then"),
     "retry": Field("retry", record(_RETRY, _retry), "how failures are retried"),
     "on_failure": Field("retry", record(_ON_FAILURE, _retry, ("type",)), "a short form of `retry`"),

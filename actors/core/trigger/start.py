@@ -36,6 +36,7 @@ from actors.model.run import RUN_TERMINAL
 from actors.model.spec import JobSpec
 from actors.model.target import Target
 
+NEXT_ONE_STARTS: Final = "the next one starts"  # the reason of `cancel_previous`
 _NOWHERE: Final = (0, 0)
 
 
@@ -144,10 +145,9 @@ def is_open(view: View, target: Target, started: str) -> bool:
 
 def end(view: View, target: Target, started: str, now_ms: int) -> Txn | None:
     """Return what asks for the end of a job or run that a target started, None when it has."""
-    reason = "the next one starts"
     if target.kind == "pipeline":
-        return stop(view, started, reason, now_ms)
-    return cancel(view, started, reason, now_ms)
+        return stop(view, started, NEXT_ONE_STARTS, now_ms)
+    return cancel(view, started, NEXT_ONE_STARTS, now_ms)
 
 
 def _with_input(template: JobSpec, given: Any) -> JobSpec | Refused:

@@ -48,12 +48,12 @@ def node_view(
     role: Role = "voter",
     executed: int = 0,
     conditions: tuple[str, ...] = (),
-    of_disks: Mapping[str, str] = {},
+    reported: Mapping[str, str] = {},
 ) -> NodeView:
     """Return the view of the node with this capacity; `waits_for` is why it takes no work yet."""
     entry = view.get(keys.session(capacity.node))
     session = entry.noun if entry is not None and entry.noun.incarnation == incarnation else None
-    details = condition_details(waits_for, read_only, of_disks)
+    details = condition_details(waits_for, read_only, reported)
     return NodeView(
         **_placed(view, capacity.node, session, capacity),
         version=__version__,
@@ -68,10 +68,10 @@ def node_view(
 
 
 def condition_details(
-    waits_for: str, read_only: str | None, of_disks: Mapping[str, str]
+    waits_for: str, read_only: str | None, reported: Mapping[str, str]
 ) -> dict[str, str]:
     """Return the conditions whose messages only the node itself can write."""
-    found = {NOT_READY: waits_for and _WAITS_FOR + waits_for, **of_disks, READ_ONLY: read_only}
+    found = {NOT_READY: waits_for and _WAITS_FOR + waits_for, **reported, READ_ONLY: read_only}
     return {name: message for name, message in found.items() if message}
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from functools import partial
 from typing import Any, Final
 
 import msgspec
@@ -119,7 +120,7 @@ async def validate_pipeline(call: Call[ReadQuery, bytes]) -> Reply:
 
 async def list_pipelines(call: Call[ListQuery, None]) -> Reply:
     """List pipelines, sorted by name."""
-    page = page_of(call, keys.pipeline(""), pipeline_view)
+    page = page_of(call, keys.pipeline(""), partial(pipeline_view, call.gateway.view))
     return Reply(PipelinePage(*page))
 
 

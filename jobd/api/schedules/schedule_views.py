@@ -8,16 +8,18 @@ from actors.core.recurrence.times import due_ms
 from actors.core.registration import registered_by
 from actors.core.schedule.preview import reasons
 from actors.core.store.view import Entry, View
+from actors.core.trigger.start import is_open
 from actors.model import keys
 from actors.model.schedule import Fire, Schedule
 from jobd.api.base.stamp import stamp, stamp_or_none
+from jobd.api.view_builders.health import health_view, state_of_started
 from jobd.api.view_builders.jobs import normal_form
 from jobd.api.views.schedule_views import BackfillView, FireView, ScheduleDetail, ScheduleView
 
 
-def view_of(name: str, entry: Entry[Schedule]) -> ScheduleView:
+def view_of(view: View, name: str, entry: Entry[Schedule]) -> ScheduleView:
     """Return a schedule as it is listed."""
-    return ScheduleView(**_fields(name, entry))
+    return ScheduleView(**_fields(view, name, entry))
 
 
 def detail_of(view: View, name: str, entry: Entry[Schedule], now_ms: int) -> ScheduleDetail:
@@ -25,10 +27,10 @@ def detail_of(view: View, name: str, entry: Entry[Schedule], now_ms: int) -> Sch
     schedule = entry.noun
     template = view.get(keys.template(name)) if schedule.target.kind == "job" else None
     return ScheduleDetail(
-        **_fields(name, entry),
+        **_fields(view, name, entry),
         recurrence=normal_form(schedule.recurrence),
         spec=normal_form(template.noun) if template is not None else None,
-        recent=[_fire(fire) for fire in reversed(schedule.recent)],
+        recent=[_fire(view, name, fire) for fire in reversed(schedule.recent)],
         backfills=[
             BackfillView(
                 id=each.id,
@@ -45,7 +47,7 @@ def detail_of(view: View, name: str, entry: Entry[Schedule], now_ms: int) -> Sch
     )
 
 
-def _fields(name: str, entry: Entry[Schedule]) -> dict[str, Any]:
+def _fields(view: View, name: str, entry: Entry[Schedule]) -> dict[str, Any]:
     schedule = entry.noun
     recurrence, next_ms = schedule.recurrence, 0 if schedule.paused else schedule.next_ms
     state = "paused" if schedule.paused else "active" if next_ms else "finished"
@@ -60,19 +62,20 @@ def _fields(name: str, entry: Entry[Schedule]) -> dict[str, Any]:
         "timezone": recurrence.timezone,
         "next_at": stamp_or_none(next_ms),
         "due_at": stamp(due_ms(recurrence, name, next_ms)) if next_ms else None,
-        "last": _fire(schedule.recent[-1]) if schedule.recent else None,
+        "last": _fire(view, name, schedule.recent[-1]) if schedule.recent else None,
         "fires": schedule.fires,
         "missed": schedule.missed,
         "skipped": schedule.skipped,
         "last_missed_at": stamp(misses_ms[-1]) if misses_ms else None,
-        "running": list(schedule.running),
+        "running": [each for each in schedule.running if is_open(view, schedule.target, each)],
+        "health": health_view(view, keys.schedule(name)),
         "queued": len(schedule.queued),
         "created_at": stamp(schedule.created_ms),
         "revision": entry.revision,
     }
 
 
-def _fire(fire: Fire) -> FireView:
+def _fire(view: View, name: str, fire: Fire) -> FireView:
     return FireView(
         nominal=stamp(fire.nominal_ms),
         until=stamp_or_none(fire.until_ms),
@@ -82,4 +85,5 @@ def _fire(fire: Fire) -> FireView:
         count=fire.count,
         started=fire.started or None,
         detail=fire.detail,
+        result=state_of_started(view, keys.schedule(name), fire.started),
     )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterable
+from functools import partial
 from typing import Any, Final
 
 import msgspec
@@ -64,7 +65,12 @@ class BackfillBody(
 
 async def list_schedules(call: Call[ScheduleQuery, None]) -> Reply:
     """List schedules, sorted by name."""
-    page = page_of(call, keys.schedule(call.query.prefix), view_of, root=keys.SCHEDULES)
+    page = page_of(
+        call,
+        keys.schedule(call.query.prefix),
+        partial(view_of, call.gateway.view),
+        root=keys.SCHEDULES,
+    )
     return Reply(SchedulePage(*page))
 
 

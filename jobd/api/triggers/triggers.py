@@ -28,6 +28,7 @@ from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.routing.route import JSON, Route
 from jobd.api.triggers.servers import server_view
 from jobd.api.triggers.source_warnings import source_warnings, with_pipeline_warnings
+from jobd.api.view_builders.health import health_view
 from jobd.api.view_builders.jobs import normal_form
 from jobd.api.views.trigger_views import (
     SourceView,
@@ -139,6 +140,7 @@ def _fields(gateway: Gateway, name: str, entry: Entry[TriggerRecord]) -> dict[st
         ),
         "starts": f"{target.kind}/{target.name}" if target is not None else None,
         "emits": record.emits or None,
+        "health": health_view(gateway.view, keys.trigger(name)),
         "fires": record.fires,
         "refused": record.refused,
         "refusal": record.refusal or None,

@@ -19,6 +19,7 @@ from actors.model import keys
 from actors.model.pipeline import Pipeline
 from actors.model.run import RUN_TERMINAL, STEP_TERMINAL, Run, RunSummary, Step, StepSummary
 from jobd.api.base.stamp import stamp, stamp_or_none
+from jobd.api.view_builders.health import health_view
 from jobd.api.views.run_views import (
     PipelineDetail,
     PipelineView,
@@ -49,19 +50,19 @@ def find_pipeline(view: View, name: str) -> Entry[Pipeline]:
     return entry
 
 
-def pipeline_view(name: str, entry: Entry[Pipeline]) -> PipelineView:
+def pipeline_view(view: View, name: str, entry: Entry[Pipeline]) -> PipelineView:
     """Return a pipeline as it is listed."""
-    return PipelineView(**_pipeline(name, entry))
+    return PipelineView(**_pipeline(view, name, entry))
 
 
 def pipeline_detail(view: View, name: str, entry: Entry[Pipeline]) -> PipelineDetail:
     """Return a pipeline with its spec."""
     plan = dag.plan_of(view, entry.noun.definition)
     assert plan is not None, "a pipeline keeps its definition"
-    return PipelineDetail(**_pipeline(name, entry), spec=written_form(plan.spec))
+    return PipelineDetail(**_pipeline(view, name, entry), spec=written_form(plan.spec))
 
 
-def _pipeline(name: str, entry: Entry[Pipeline]) -> dict[str, Any]:
+def _pipeline(view: View, name: str, entry: Entry[Pipeline]) -> dict[str, Any]:
     record = entry.noun
     return {
         "name": name,
@@ -73,6 +74,7 @@ def _pipeline(name: str, entry: Entry[Pipeline]) -> dict[str, Any]:
         "updated_at": stamp(record.updated_ms),
         "updated_by": record.principal,
         "warnings": list(record.warnings),
+        "health": health_view(view, keys.pipeline(name)),
     }
 
 

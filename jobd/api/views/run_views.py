@@ -10,6 +10,7 @@ from actors.model.run import RunState, StepKind
 from jobd.api.base.problem import Place
 from jobd.api.base.stamp import Stamp
 from jobd.api.views.fire_views import CronPreview
+from jobd.api.views.health_views import WorkHealth
 from jobd.api.views.page import Page
 
 ShownState = Literal[
@@ -36,6 +37,7 @@ class PipelineView(msgspec.Struct, frozen=True, kw_only=True):
     updated_at: Stamp
     updated_by: str
     warnings: list[str]
+    health: WorkHealth | None = None
 
 
 class PipelineDetail(PipelineView, frozen=True, kw_only=True):

@@ -9,6 +9,7 @@ import msgspec
 from actors.model.schedule import FireOutcome
 from jobd.api.base.problem import Place
 from jobd.api.base.stamp import Stamp
+from jobd.api.views.health_views import WorkHealth
 from jobd.api.views.page import Page
 
 
@@ -16,7 +17,8 @@ class FireView(msgspec.Struct, frozen=True, kw_only=True):
     """The outcome of one scheduled time, or of `count` consecutive times.
 
     A `count` of 0 means that there were too many to count. `started` is the job or run that was
-    started. If the run was skipped, `detail` identifies the work that was still running.
+    started, and `result` is its state. If the run was skipped, `detail` identifies the work that
+    was still running.
     """
 
     nominal: Stamp
@@ -27,6 +29,7 @@ class FireView(msgspec.Struct, frozen=True, kw_only=True):
     count: int
     started: str | None
     detail: str
+    result: str | None = None
 
 
 class BackfillView(msgspec.Struct, frozen=True, kw_only=True):
@@ -67,6 +70,7 @@ class ScheduleView(msgspec.Struct, frozen=True, kw_only=True):
     created_at: Stamp
     revision: int
     last_missed_at: Stamp | None = None
+    health: WorkHealth | None = None
 
 
 class ScheduleDetail(ScheduleView, frozen=True, kw_only=True):

@@ -9,6 +9,7 @@ import msgspec
 from actors.model.trigger import ServerState
 from jobd.api.base.problem import Place
 from jobd.api.base.stamp import Stamp
+from jobd.api.views.health_views import WorkHealth
 from jobd.api.views.page import Page
 
 
@@ -100,6 +101,7 @@ class TriggerView(msgspec.Struct, frozen=True, kw_only=True):
     stream: StreamView | None = None
     serve: ServerView | None = None
     waits: str | None = None
+    health: WorkHealth | None = None
 
 
 class TriggerDetail(TriggerView, frozen=True, kw_only=True):

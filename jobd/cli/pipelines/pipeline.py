@@ -13,6 +13,7 @@ from jobd.cli.apply.apply import each_of, print_applied
 from jobd.cli.apply.apply_pipeline import apply_pipeline
 from jobd.cli.base.complete import PIPELINE
 from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure
+from jobd.cli.base.health_columns import HEALTH_COLUMNS
 from jobd.cli.base.options import (
     cursor_option,
     limit_option,
@@ -42,6 +43,7 @@ _COLUMNS: Final[tuple[Column, ...]] = (
     ("STEPS", lambda item: str(item["steps"])),
     ("REVISION", lambda item: str(item["revision"])),
     ("UPDATED", lambda item: age(item["updated_at"])),
+    *HEALTH_COLUMNS,
 )
 _WIDE: Final[tuple[Column, ...]] = (
     ("LABELS", lambda item: ",".join(f"{k}={v}" for k, v in item["labels"].items())),

@@ -7,6 +7,7 @@ from typing import Any, Final
 import click
 
 from jobd.cli.base.complete import SCHEDULE
+from jobd.cli.base.health_columns import HEALTH_COLUMNS
 from jobd.cli.base.options import (
     create_option,
     cursor_option,
@@ -40,6 +41,7 @@ _COLUMNS: Final[tuple[Column, ...]] = (
     ("LAST", lambda item: _last(item)),
     ("FIRES", lambda item: str(item["fires"])),
     ("MISSED", lambda item: str(item["missed"] + item["skipped"])),
+    *HEALTH_COLUMNS,
 )
 _WIDE: Final[tuple[Column, ...]] = (
     ("STARTS", lambda item: item["starts"]),
@@ -59,7 +61,7 @@ _PREVIEW: Final[tuple[Column, ...]] = (
 )
 _FIRES: Final[tuple[Column, ...]] = (
     ("NOMINAL", lambda item: item["nominal"]),
-    ("OUTCOME", lambda item: item["outcome"]),
+    ("OUTCOME", lambda item: _outcome(item)),
     ("REASON", lambda item: item["reason"]),
     ("COUNT", lambda item: str(item["count"]) if item["count"] else "many"),
     ("STARTED", lambda item: item["started"] or ""),
@@ -279,9 +281,13 @@ def when(item: dict[str, Any]) -> str:
     return text if item["timezone"] == "UTC" else f"{text} {item['timezone']}"
 
 
+def _outcome(fire: dict[str, Any]) -> str:
+    return str(fire.get("result") or fire["outcome"])
+
+
 def _last(item: dict[str, Any]) -> str:
     last = item["last"]
-    return f"{last['outcome']} {age(last['at'])} ago" if last is not None else ""
+    return f"{_outcome(last)} {age(last['at'])} ago" if last is not None else ""
 
 
 def _print_made(form: str, made: dict[str, Any], kind: str) -> None:

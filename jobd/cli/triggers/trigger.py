@@ -7,6 +7,7 @@ from typing import Any, Final
 import click
 
 from jobd.cli.base.complete import TRIGGER
+from jobd.cli.base.health_columns import HEALTH_COLUMNS
 from jobd.cli.base.output import (
     Column,
     age,
@@ -46,6 +47,7 @@ _TRIGGERS: Final[tuple[Column, ...]] = (
     ("NAME", lambda item: item["name"]),
     ("WAITS FOR", _waits_for),
     ("DOES", lambda item: item["starts"] or f"emits {item['emits']}"),
+    *HEALTH_COLUMNS,
     ("FIRES", lambda item: str(item["fires"])),
     ("LAST", lambda item: age(item["last_at"])),
     ("REFUSED", _refused),

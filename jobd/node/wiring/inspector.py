@@ -57,6 +57,7 @@ class NodeInspector:
         self._behind_ms = limits.BEHIND_S * 1000 + config.cluster.heartbeat_interval_ms
         self._began = time.monotonic()
         self.addresses: dict[str, str] = {}
+        self.conditions: dict[str, str] = {}
 
     @property
     def scheduler(self) -> Scheduler:
@@ -108,13 +109,16 @@ class NodeInspector:
             role="voter" if peers.node in group.epoch.nodes else "worker",
             executed=group.index,
             conditions=(*peers.conditions(peers.node), *self.scheduler.conditions),
-            of_disks=self.scheduler.room.conditions,
+            reported=self._reported(),
         )
 
     def details(self) -> dict[str, str]:
         """Return the `details` for this node's heartbeats."""
         agent, replica = self._actors[addresses.AGENT], self._actors[addresses.REPLICA]
-        return condition_details(agent.waits_for, replica.read_only, self.scheduler.room.conditions)
+        return condition_details(agent.waits_for, replica.read_only, self._reported())
+
+    def _reported(self) -> dict[str, str]:
+        return {**self.scheduler.room.conditions, **self.conditions}
 
     def load(self) -> Load:
         """Return how busy the cluster is."""

@@ -50,6 +50,7 @@ from actors.history.audit_trail import AuditTrail
 from actors.history.load_series import LoadSeries
 from actors.history.recorder import History
 from actors.homes.evictor import Evictor
+from actors.homes.health import HealthWatch
 from actors.homes.jobs import JobHome
 from actors.homes.schedules import ScheduleHome
 from actors.homes.task_set import TaskSet
@@ -82,6 +83,7 @@ from jobd.node.telemetry.disk_metrics import DiskMetrics
 from jobd.node.telemetry.file_metrics import FileMetrics
 from jobd.node.telemetry.gpu_metrics import GpuMetrics
 from jobd.node.telemetry.group_metrics import GroupMetrics
+from jobd.node.telemetry.health_metrics import HealthMetrics
 from jobd.node.telemetry.history_metrics import HistoryMetrics
 from jobd.node.telemetry.hook_metrics import HookMetrics
 from jobd.node.telemetry.job_traces import JobTraces
@@ -228,6 +230,11 @@ class Node:
         """Where it is reached, by door; who opens one enters it."""
         return self._inspector.addresses
 
+    @property
+    def conditions(self) -> dict[str, str]:
+        """Messages by condition. Add an entry to make the node unhealthy, and remove it later."""
+        return self._inspector.conditions
+
     # -- the actors
 
     def start(self) -> None:
@@ -311,6 +318,11 @@ class Node:
         actors.spawn(
             addresses.SCHEDULES,
             lambda: ScheduleHome(state, self.peers, self.metrics.schedules.observe_lateness),
+        )
+        own = self._inspector
+        actors.spawn(
+            addresses.HEALTH,
+            lambda: HealthWatch(state, self.peers, lambda: own.scheduler.rooms, own.details),
         )
         self._start_topics()
         start_files(actors, self.host, state, self.peers, self.files)
@@ -445,6 +457,7 @@ class Node:
             )
         )
         register(HookMetrics(actors.present, self.gateway.webhooks.outcomes))
+        register(HealthMetrics(self.state))
         register(PoolMetrics(self._inspector.pools))
         register(FileMetrics(self.files))
         register(GroupMetrics(lambda: actors[addresses.GROUP_LAGS].lags))

@@ -1,5 +1,4 @@
 import { count, number } from "@/lib/format";
-import { useApi } from "@/lib/queries";
 import type { ScheduleView } from "@/lib/schema";
 import { State } from "./state";
 
@@ -14,16 +13,14 @@ function misses({ fires, missed, skipped }: ScheduleView) {
 
 /** A schedule's state, with a failure of its last run and any recent misses. */
 export function ScheduleState({ schedule }: { schedule: ScheduleView }) {
-  const { state, last, last_missed_at } = schedule;
-  const started = useApi(
-    `/${startedKind(schedule)}s`,
-    { id_prefix: last?.started, limit: 1 },
-    { enabled: Boolean(last?.started) },
-  ).data?.items[0];
-  const hasFailed = started?.state === "failed" || started?.state === "expired";
-  const facts = [state, hasFailed && "last run failed", last_missed_at && misses(schedule)];
+  const { state, last, last_missed_at, health } = schedule;
+  const result = health?.state ?? last?.result;
+  const hasFailed = result === "failed" || result === "expired";
+  const delay = (result === "stuck" || result === "overdue") && result;
+  const isUnhealthy = health ? result !== "healthy" : last_missed_at;
+  const facts = [state, hasFailed && "last run failed", delay, last_missed_at && misses(schedule)];
   return (
-    <State state={hasFailed ? "failed" : last_missed_at ? "degraded" : state}>
+    <State state={hasFailed ? "failed" : isUnhealthy ? "degraded" : state}>
       {facts.filter(Boolean).join(", ")}
     </State>
   );

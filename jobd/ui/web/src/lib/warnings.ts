@@ -8,7 +8,7 @@ import { count, sentence } from "./format";
 import { latestMaps, stateOfMap } from "./maps";
 import { troubleOf } from "./pools";
 import { cache } from "./queries";
-import type { TopicView } from "./schema";
+import type { TopicView, WorkHealth } from "./schema";
 import { readQueue, unplaceableJobs } from "./waiting";
 
 const REST_MS = 10_000;
@@ -106,9 +106,30 @@ async function hooks(): Promise<Warning[]> {
     }));
 }
 
-async function schedules(sinceMs: number): Promise<Warning[]> {
+/** A pipeline shares its health with its schedule or trigger, so only the pipeline is listed. */
+async function unhealthy(kind: "schedule" | "trigger" | "pipeline"): Promise<Warning[]> {
+  const items: { name: string; starts?: string | null; health?: WorkHealth | null }[] = (
+    await get(`/${kind}s`, ALL)
+  ).items;
+  return items.flatMap(({ name, starts, health }) =>
+    health && health.state !== "healthy" && !starts?.startsWith("pipeline")
+      ? {
+          name,
+          href: pageOf(kind, name),
+          state: "failing",
+          text: `${kind} is unhealthy`,
+          detail: health.problem,
+          at: health.since,
+        }
+      : [],
+  );
+}
+
+/** A cluster that still has older nodes records no health. */
+async function misses(sinceMs: number): Promise<Warning[]> {
   const { items } = await get("/schedules", ALL);
   return items
+    .filter(({ health }) => !health)
     .filter(({ last_missed_at }) => Date.now() - Date.parse(last_missed_at ?? "") < sinceMs)
     .map(({ name, last_missed_at }) => ({
       name,
@@ -163,7 +184,10 @@ export async function readWarnings(sinceMs: number) {
     checked("Hooks", "/hooks", hooks()),
     checked("Pending jobs", "/jobs?state=pending", queue()),
     checked("Queue", "/queue", interruptions()),
-    checked("Schedules", "/schedules", schedules(sinceMs)),
+    checked("Schedules", "/schedules", unhealthy("schedule")),
+    checked("Missed runs", "/schedules", misses(sinceMs)),
+    checked("Triggers", "/triggers", unhealthy("trigger")),
+    checked("Pipelines", "/pipelines", unhealthy("pipeline")),
   ]);
   return found.flat();
 }

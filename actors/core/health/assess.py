@@ -1,0 +1,145 @@
+"""Derive the health of a schedule, a trigger, a pipeline or a watched job.
+
+Rules:
+H1  Each finished job or run counts once, in the order of the commits. Steps don't count, and a
+    cancel neither breaks nor repairs anything.
+H2  A skipped run counts as a failure, unless the earlier run was held up by a node that slept.
+H3  A run that couldn't start counts as a failure. A run that was missed during an outage counts
+    only if no other run has taken its place, or will within `HEALTH_NEXT_RUN_S`.
+H4  A failure is a problem until the next success. A delay is a problem while it lasts.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import pairwise
+from operator import attrgetter
+from typing import Final
+
+from msgspec.structs import replace
+
+from actors import limits
+from actors.core.health.delays import delay_of, has_slept
+from actors.core.health.results import result_of, with_log
+from actors.core.health.subjects import subject_of
+from actors.core.health.work_index import SubjectWork
+from actors.core.placement import NodeRoom
+from actors.core.store.view import View
+from actors.model import keys
+from actors.model.health import Finding, HealthRecord
+from actors.model.job import Job
+from actors.model.schedule import Schedule
+from actors.model.trigger import TriggerRecord
+
+FAILURES: Final = frozenset(("failed", "expired", "missed", "skipped"))
+_INTENDED: Final = ("paused", "changed", "duplicate")
+_LATE: Final = ("catchup", "starting_deadline")
+
+
+def assess(
+    view: View, rooms: Sequence[NodeRoom], subject: str, work: SubjectWork, now_ms: int
+) -> HealthRecord | None:
+    """Return a subject's health, or None if there is nothing to record."""
+    defined, stored = view.get(subject), view.get(keys.health(subject))
+    if defined is None:
+        return None
+    health = blank = HealthRecord(created_ms=getattr(defined.noun, "created_ms", 0))
+    if stored is not None and stored.noun.created_ms == blank.created_ms:
+        health = stored.noun
+    health, results = _new_results(view, health, work)
+    after_ms = health.unstarted_ms
+    if unstarted := list(_unstarted(view, rooms, subject, work, after_ms)):
+        health = replace(health, unstarted_ms=max(each.at_ms for each in unstarted))
+        results = sorted(results + unstarted, key=attrgetter("at_ms"))
+    health = _counted(health, results)
+    is_serving = isinstance(defined.noun, TriggerRecord) and defined.noun.is_ready and work.open
+    if is_serving or isinstance(defined.noun, Job):
+        health = replace(health, failures=0)
+    delays = (delay_of(view, rooms, key, each, now_ms) for key, each in work.open.items())
+    if delay := next(filter(None, delays), None):
+        health = with_problem(health, with_log(view, delay), now_ms)
+    else:
+        health = with_problem(health, health.last if health.failures else None, now_ms)
+    return None if health == blank else health
+
+
+def with_problem(health: HealthRecord, problem: Finding | None, now_ms: int) -> HealthRecord:
+    """Set or clear the problem, and note the time of a break or a recovery."""
+    has_turned = (problem is None) != (health.problem is None)
+    since_ms = now_ms if has_turned else health.since_ms
+    return replace(health, problem=_shortened(problem) if problem else None, since_ms=since_ms)
+
+
+def _shortened(finding: Finding) -> Finding:
+    if len(finding.detail) <= limits.HEALTH_DETAIL_CHARS:
+        return finding
+    return replace(finding, detail=finding.detail[: limits.HEALTH_DETAIL_CHARS - 1] + "…")
+
+
+def _new_results(
+    view: View, health: HealthRecord, work: SubjectWork
+) -> tuple[HealthRecord, list[Finding]]:
+    """Take the uncounted results. A revision can't tell alone, since a rerun rewrites its run."""
+    known = {each.work for each in health.recent}
+    from_ms = health.created_ms
+    if len(known) == limits.SCHEDULE_RECENT:
+        from_ms = min(each.at_ms for each in health.recent)
+    new = {
+        key: entry
+        for key, entry in work.finished.items()
+        if entry.revision > health.counted and key not in known and entry.noun.since_ms >= from_ms
+    }
+    results = [result_of(view, key, entry.noun) for key, entry in new.items()]
+    recent = (
+        *health.recent,
+        *(Finding(each.state, each.at_ms, work=each.work) for each in results),
+    )
+    counted = max((entry.revision for entry in new.values()), default=health.counted)
+    return replace(health, recent=recent[-limits.SCHEDULE_RECENT :], counted=counted), results
+
+
+def _counted(health: HealthRecord, results: Iterable[Finding]) -> HealthRecord:
+    for result in map(_shortened, results):
+        if result.state in FAILURES:
+            health = replace(health, last=result, failures=health.failures + 1)
+        elif result.state == "succeeded":
+            health = replace(health, last=result, failures=0, success_ms=result.at_ms)
+        elif not health.failures:
+            health = replace(health, last=result)
+    return health
+
+
+def _unstarted(
+    view: View, rooms: Sequence[NodeRoom], subject: str, work: SubjectWork, after_ms: int
+) -> Iterator[Finding]:
+    """Yield the runs after a time that should have started, but didn't (H2, H3)."""
+    name = keys.last(subject)
+    trigger, schedule = view.get(keys.trigger(name)), view.get(keys.schedule(name))
+    if trigger and trigger.noun.events and subject_of(view, keys.trigger(name)) == subject:
+        refusal, at_ms = trigger.noun.refusal, trigger.noun.refused_ms
+        if at_ms > after_ms and not refusal.startswith(_INTENDED):
+            yield Finding("missed", at_ms, f"an event could not start a run ({refusal})")
+    if schedule is None or subject_of(view, keys.schedule(name)) != subject:
+        return
+    yield from (each for each in _missed(schedule.noun) if each.at_ms > after_ms)
+    running, fires = {keys.last(key): key for key in work.open}, schedule.noun.recent
+    for before, fire in pairwise(fires):
+        if (
+            fire.outcome == "skipped_overlap"
+            and fire.at_ms > after_ms
+            and fire.detail in running
+            and "catchup" not in before.reason
+            and not any(has_slept(view, rooms, key, before.at_ms) for key in work.open)
+        ):
+            detail = "a run was skipped, because an earlier run has not finished"
+            yield with_log(view, Finding("skipped", fire.at_ms, detail, running[fire.detail]))
+
+
+def _missed(schedule: Schedule) -> Iterator[Finding]:
+    for fire in schedule.recent:
+        if fire.outcome != "missed" or fire.reason in _INTENDED:
+            continue
+        runs_soon = 0 < schedule.next_ms <= fire.at_ms + limits.HEALTH_NEXT_RUN_S * 1000
+        is_replaced = fire is not schedule.recent[-1] or schedule.queued or runs_soon
+        if not (fire.reason.startswith(_LATE) and is_replaced):
+            yield Finding("missed", fire.at_ms, f"a run was missed ({fire.detail or fire.reason})")

@@ -1,0 +1,65 @@
+"""Describe how a job or a run has ended."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+
+from msgspec.structs import replace
+
+from actors.core.cluster.node_names import name_of
+from actors.core.store.view import View
+from actors.core.trigger.start import NEXT_ONE_STARTS
+from actors.model import keys
+from actors.model.health import Finding
+from actors.model.job import Job, Progress
+from actors.model.run import RUN_SUCCEEDED, Run
+
+
+def result_of(view: View, key: str, work: Job | Run) -> Finding:
+    """Return the result of finished work. Work that its next run had to cancel has failed."""
+    state: str = "succeeded" if work.state in RUN_SUCCEEDED else work.state
+    detail = work.detail or work.reason
+    if state == "succeeded":
+        took_s = max(0, work.since_ms - (work.started_ms or work.since_ms)) // 1000
+        detail = f"it took {timedelta(seconds=took_s)}"
+    elif state == "cancelled" and NEXT_ONE_STARTS in detail:
+        state, detail = "failed", "it was still unfinished when the next run was due"
+    elif isinstance(work, Job) and detail == "exit" and work.last:
+        detail = f"exit code {work.last[-1].exit_code}"
+    return with_log(view, Finding(state, work.since_ms, detail, key))
+
+
+def with_log(view: View, finding: Finding) -> Finding:
+    """Add the job, the task and the node that best explain a finding."""
+    job_id = _job_of(view, finding.work)
+    job = view.get(keys.job(job_id))
+    if job is None:
+        return finding
+    progress: Progress = job.noun
+    task = 0
+    for key, entry in view.scan(keys.tasks_of(job_id)):
+        if entry.noun.state == job.noun.state:
+            task, progress = int(keys.last(key)), entry.noun
+            break
+    attempt = view.get(keys.attempt(job_id, task, progress.n))
+    node = attempt.noun.node if attempt else progress.last[-1].node if progress.last else ""
+    return replace(finding, job=job_id, task=task, node=name_of(view, node))
+
+
+def _job_of(view: View, key: str) -> str:
+    """Return a job's id, or the job of the step at which a run has failed or stands."""
+    run = view.get(key) if keys.is_under(key, keys.RUNS) else None
+    if run is None:
+        return keys.last(key)
+    if run.noun.state in RUN_SUCCEEDED:
+        return ""
+    named = run.noun.detail.partition(" ")[0]
+    steps = [
+        (keys.step_parts(at)[1] == named, step.state == run.noun.state, step.job, step.run)
+        for at, entry in view.scan(keys.steps_of(keys.last(key)))
+        if (step := entry.noun).state != "succeeded" and (step.job or step.run)
+    ]
+    if not steps:
+        return ""
+    _, _, job_id, child = max(steps)
+    return job_id or _job_of(view, keys.run(child))

@@ -1,0 +1,71 @@
+"""Find the subjects whose health a job or a run affects."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from actors import limits
+from actors.core.cluster.node_names import name_of
+from actors.core.store.view import View
+from actors.model import keys
+from actors.model.cause import Cause
+from actors.model.job import Job
+from actors.model.run import Run
+from actors.model.schedule import Schedule
+from actors.model.spec import JobSpec
+from actors.model.trigger import TriggerRecord
+
+DEFINED_KINDS: Final = ("schedule", "trigger", "pipeline")
+
+
+def subject_of(view: View, key: str) -> str:
+    """Return a definition's subject. A pipeline shares its health with its schedule or trigger."""
+    entry = view.get(key)
+    if entry is not None and isinstance(entry.noun, Schedule | TriggerRecord):
+        target = entry.noun.target
+        if target is not None and target.kind == "pipeline":
+            return keys.pipeline(target.name)
+    return key
+
+
+def subject_name(view: View, subject: str) -> str:
+    """Return the name by which users know a subject."""
+    if keys.is_under(subject, keys.JOBS) and (job := view.get(subject)):
+        return job.noun.name
+    name = subject.split("/")[1]
+    return name_of(view, name) if subject.startswith(keys.NODES) else name
+
+
+def subjects_of_job(view: View, key: str, job: Job, spec: JobSpec) -> tuple[str, ...]:
+    """Return a job's subjects. An ordinary one-off job has none."""
+    run = view.get(keys.run(job.run)) if job.run else None
+    starter = subject_of_run(view, run.noun) if run else _starter(view, job.cause)
+    own = (key,) if spec.notify or (spec.warn_after_ms and not starter) else ()
+    return (starter, *own) if starter else own
+
+
+def subject_of_run(view: View, run: Run) -> str:
+    """Return the outermost pipeline of a run."""
+    while run.of_run and (parent := view.get(keys.run(run.of_run))):
+        run = parent.noun
+    return keys.pipeline(run.pipeline)
+
+
+def _starter(view: View, cause: Cause | None) -> str:
+    """Return the schedule or trigger that started a job, or the job that it retries."""
+    for _ in range(limits.CAUSE_DEPTH):
+        match cause:
+            case Cause("schedule" | "backfill", fire):
+                return keys.schedule(fire.rpartition("@")[0])
+            case Cause("event" | "stream", via=(*_, trigger)):
+                return trigger
+            case Cause("request", server) if server.startswith(keys.TRIGGERS):
+                return server
+            case Cause("webhook", request):
+                owner = view.get(keys.webhook(request.partition("/")[0]))
+                return keys.trigger(owner.noun) if owner else ""
+            case Cause("retry", job_id) if original := view.get(keys.job(job_id)):
+                cause = original.noun.cause
+            case _:
+                break
+    return ""

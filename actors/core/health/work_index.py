@@ -1,0 +1,101 @@
+"""An index of each subject's unfinished work, and of its results that may still have to count."""
+
+from __future__ import annotations
+
+from itertools import islice
+from typing import Final, NamedTuple
+
+from actors.core.health.subjects import subject_of_run, subjects_of_job
+from actors.core.job.work import peek_spec
+from actors.core.store.state import State
+from actors.core.store.view import Entry
+from actors.model import keys
+from actors.model.job import TERMINAL, Job
+from actors.model.run import RUN_TERMINAL, Run
+
+_ENDED: Final = TERMINAL | RUN_TERMINAL
+_OLDEST: Final = 32  # of a subject's unfinished jobs and runs are checked for delays
+_RESULTS: Final = 256  # are counted at once, with all others of the last one's commit
+
+
+class SubjectWork(NamedTuple):
+    """A subject's oldest unfinished work, and its next results in the order of their commits."""
+
+    open: dict[str, Job | Run]
+    finished: dict[str, Entry[Job | Run]]
+
+
+class WorkIndex:
+    """Holds only keys and revisions. Jobs without a subject leave no trace in it."""
+
+    def __init__(self, state: State) -> None:
+        self._state = state
+        self._subjects: dict[str, tuple[str, ...]] = {}  # of unfinished work
+        self._open: dict[str, dict[str, None]] = {}
+        self._finished: dict[str, dict[str, int]] = {}
+
+    def is_open(self, key: str) -> bool:
+        """Return whether a job or run was unfinished when it was last read."""
+        return key in self._subjects
+
+    def has_work(self, subject: str) -> bool:
+        """Return whether a subject has unfinished work or uncounted results."""
+        return subject in self._open or subject in self._finished
+
+    def read(self, key: str) -> tuple[str, ...]:
+        """Read a new or changed job or run, and return its subjects."""
+        entry = self._peek(key)
+        subjects = self._subjects.pop(key, ()) or (self._find(key, entry.noun) if entry else ())
+        for subject in subjects:
+            unfinished = self._open.setdefault(subject, {})
+            if entry is not None and entry.noun.state not in _ENDED:
+                self._subjects[key], unfinished[key] = subjects, None
+                continue
+            unfinished.pop(key, None)
+            if not unfinished:
+                del self._open[subject]
+            if entry is not None and (subject == key or not _is_step(entry.noun)):
+                self._finished.setdefault(subject, {})[key] = entry.revision
+        return subjects
+
+    def work_of(self, subject: str) -> SubjectWork:
+        """Return the records from which to assess a subject."""
+        oldest = islice(self._open.get(subject, ()), _OLDEST)
+        return SubjectWork(
+            {key: entry.noun for key in oldest if (entry := self._peek(key))},
+            {
+                key: Entry(revision, entry.noun)
+                for revision, key in self._next_results(subject)
+                if (entry := self._peek(key))
+            },
+        )
+
+    def forget(self, subject: str, upto: int) -> None:
+        """Drop a subject's results up to a revision, once they have been counted."""
+        if left := {key: at for key, at in self._finished.pop(subject, {}).items() if at > upto}:
+            self._finished[subject] = left
+
+    def reach(self, subject: str) -> int:
+        """Return the revision up to which `work_of` returns a subject's results."""
+        return max(sorted(self._finished.get(subject, {}).values())[:_RESULTS], default=0)
+
+    def _next_results(self, subject: str) -> list[tuple[int, str]]:
+        upto = self.reach(subject)
+        return sorted(
+            (at, key) for key, at in self._finished.get(subject, {}).items() if at <= upto
+        )
+
+    def _peek(self, key: str) -> Entry[Job | Run] | None:
+        if keys.is_under(key, keys.JOBS):
+            return self._state.peek(key)
+        return self._state.peek(keys.run(keys.last(key)))
+
+    def _find(self, key: str, work: Job | Run) -> tuple[str, ...]:
+        if isinstance(work, Run):
+            return (subject_of_run(self._state, work),)
+        spec = peek_spec(self._state, keys.job(keys.last(key)))
+        return subjects_of_job(self._state, key, work, spec)
+
+
+def _is_step(work: Job | Run) -> bool:
+    return bool(work.run if isinstance(work, Job) else work.of_run)

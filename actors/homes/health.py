@@ -1,0 +1,193 @@
+"""The actor that records the health of recurring work and nodes (`actors/core/health`).
+
+One voter does this for the whole cluster. It reads the change feed on a timer, so the commits of
+jobs don't wake it, and it writes many subjects in one transaction.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from itertools import islice
+from typing import ClassVar, Final
+
+import msgspec
+
+from actors.core.cluster.heartbeat import CLOCK_SKEW
+from actors.core.cluster.peers import Peers
+from actors.core.health.assess import assess
+from actors.core.health.nodes import assess_node, node_problems
+from actors.core.health.record import record_health
+from actors.core.health.subjects import DEFINED_KINDS, subject_of
+from actors.core.health.work_index import WorkIndex
+from actors.core.ownership.homes import ranks
+from actors.core.placement import NodeRoom
+from actors.core.store.level import level_of
+from actors.core.store.state import State
+from actors.core.store.txn import Committed, Result
+from actors.core.store.view import Change
+from actors.core.timing.due import DueIndex
+from actors.model import keys
+from actors.model.health import HEALTH_SCHEMA, HealthRecord
+from actors.runtime import After, Context, Effect, Effects, handles
+from actors.store.store_actor import RETRY_FAILED_MS, StoreActor
+
+_LOOK_S: Final = 1.0
+_IDLE_S: Final = 5.0  # while nothing recurs
+_PAUSE_S: Final = 0.004  # between two turns of a long look
+_READ_PER_TURN: Final = 128
+_SUBJECTS_PER_TURN: Final = 32
+_RECHECK_MS: Final = 2_000  # of a subject with unfinished work
+_DEFINED: Final = tuple(f"{kind}/" for kind in DEFINED_KINDS)
+
+
+class _Look(msgspec.Struct, frozen=True):
+    pass
+
+
+class HealthWatch(StoreActor):
+    """One per node. `rooms` returns the live nodes, and `conditions` this node's conditions."""
+
+    follows: ClassVar = ("health", "session", "cluster")
+
+    def __init__(
+        self,
+        state: State,
+        peers: Peers,
+        rooms: Callable[[], Sequence[NodeRoom]],
+        conditions: Callable[[], Mapping[str, str]],
+    ) -> None:
+        super().__init__(state)
+        self._state = state
+        self._peers = peers
+        self._rooms = rooms
+        self._conditions = conditions
+        self._is_owner = False
+        self._submitted: dict[str, int] = {}  # subject → the revision of its last counted result
+
+    def on_start(self) -> Iterator[Effect]:
+        """Follow the feed, and plan the first look."""
+        yield from super().on_start()
+        yield After(_LOOK_S, _Look(), key="look")
+
+    def needed(self) -> tuple[str, ...]:
+        """Read more kinds than those that wake the actor."""
+        return (*self.follows, *DEFINED_KINDS, "job", "run") if self._is_owner else self.follows
+
+    def rescan(self) -> None:
+        """Start a new index, which reads the state over the next turns."""
+        self._index, self._due = WorkIndex(self._state), DueIndex()
+        self._unscanned, self._unread = self._stored_keys(), deque[str]()
+        self._node_problems: dict[str, str] = {}
+
+    def _stored_keys(self) -> Iterator[str]:
+        for prefix in (keys.HEALTH, keys.SCHEDULES, keys.TRIGGERS, keys.RUNS):
+            after = ""
+            while row := next(self.view.scan(str(prefix), after), None):
+                yield (after := row[0])
+        yield from self._state.jobs.unfinished()
+        yield from [key for _, key in self._state.jobs.finished()]
+
+    def changed(self, change: Change) -> None:
+        """Note the keys to read. A job without a subject is read only once, when it is new."""
+        key = change.key
+        if not self._is_owner:
+            return
+        if self._index.is_open(key) or key.startswith((keys.RUNS, *_DEFINED)):
+            self._unread.append(key)
+        elif key.startswith(keys.SPECS):
+            job = keys.job(keys.last(key))
+            if not change.deleted:
+                self._unread.append(job)
+            elif self.view.get(keys.health(job)) is not None:
+                self._due.set(job, 0)
+
+    def decide(self) -> None:
+        """Leave all decisions to the next look."""
+
+    @handles(_Look)
+    def look(self, message: _Look, context: Context) -> Iterator[Effect]:
+        """Catch up with the state, and then assess the subjects that are due."""
+        if self._is_owner != self._should_own():
+            self._is_owner = not self._is_owner
+            self.rescan()
+        yield from self.read_feed()
+        is_busy = self._is_owner and not self._catch_up()
+        if self._is_owner and not is_busy and not self.undecided(keys.HEALTH):
+            subjects = self._due_subjects(self.clock.now_ms())
+            yield from self._record(subjects, self.clock.now_ms())
+            is_busy = len(subjects) == _SUBJECTS_PER_TURN
+        recurs = any(map(self.view.count, DEFINED_KINDS))
+        yield After(_PAUSE_S if is_busy else _LOOK_S if recurs else _IDLE_S, _Look(), key="look")
+
+    def _should_own(self) -> bool:
+        peers = self._peers
+        voters = ranks(self.view, peers.voters(), keys.HEALTH)
+        first = next((node for node in voters if CLOCK_SKEW not in peers.conditions(node)), None)
+        return first == peers.node and peers.in_contact and level_of(self.view) >= HEALTH_SCHEMA
+
+    def _catch_up(self) -> bool:
+        """Read some keys, and return whether the index is up to date."""
+        batch = list(islice(self._unscanned, _READ_PER_TURN))
+        while self._unread and len(batch) < _READ_PER_TURN:
+            batch.append(self._unread.popleft())
+        for key in batch:
+            if key.startswith((keys.JOBS, keys.RUNS)):
+                for subject in self._index.read(key):
+                    self._due.set(subject, 0)
+            else:
+                self._due.set(subject_of(self.view, key.removeprefix(keys.HEALTH)), 0)
+        return len(batch) < _READ_PER_TURN and self._cursor == self.view.revision
+
+    def _due_subjects(self, now_ms: int) -> list[str]:
+        problems = node_problems(self.view, self._peers, self._conditions(), now_ms)
+        for subject in problems.keys() ^ self._node_problems.keys():
+            self._due.set(subject, 0)
+        self._node_problems = problems
+        return self._due.pop(now_ms, _SUBJECTS_PER_TURN)
+
+    def _record(self, subjects: list[str], now_ms: int) -> Iterator[Effect]:
+        rooms = self._rooms() if subjects else ()
+        found: dict[str, HealthRecord | None] = {}
+        for subject in subjects:
+            try:
+                found[subject] = self._assess(subject, rooms, now_ms)
+            except Exception as error:
+                self.report_failure(subject, error)
+                self._due.set(subject, now_ms + RETRY_FAILED_MS)
+        self._submitted = {subject: self._index.reach(subject) for subject in found}
+        txn = record_health(self.view, found, now_ms)
+        if txn is None:
+            self._settle()
+        yield from self.submit(keys.HEALTH, txn)
+
+    def _assess(self, subject: str, rooms: Sequence[NodeRoom], now_ms: int) -> HealthRecord | None:
+        if subject.startswith(keys.NODES):
+            return assess_node(self.view, subject, self._node_problems.get(subject, ""), now_ms)
+        return assess(self.view, rooms, subject, self._index.work_of(subject), now_ms)
+
+    def _settle(self) -> None:
+        """Forget the results that have been counted, and plan each subject's next check."""
+        now_ms = self.clock.now_ms()
+        for subject, revision in self._submitted.items():
+            self._index.forget(subject, revision)
+            if self._index.reach(subject) or self._due.get(subject) is not None:
+                self._due.set(subject, now_ms)
+            elif self._index.has_work(subject):
+                self._due.set(subject, now_ms + _RECHECK_MS)
+
+    def decided(self, entity: str, result: Result) -> Effects:
+        """Continue at once if more subjects may be due."""
+        if not isinstance(result, Committed):
+            self.refused(entity)
+            return None
+        self._settle()
+        is_behind = any(map(self._index.reach, self._submitted))
+        if is_behind or len(self._submitted) == _SUBJECTS_PER_TURN:
+            return [After(_PAUSE_S, _Look(), key="look")]
+        return None
+
+    def refused(self, entity: str) -> None:
+        """Assess the subjects again in the next look."""
+        for subject in self._submitted:
+            self._due.set(subject, 0)

@@ -1,0 +1,38 @@
+"""Build the views of health from the stored records."""
+
+from __future__ import annotations
+
+from actors.core.health.subjects import subject_of
+from actors.core.store.view import View
+from actors.model import keys
+from jobd.api.base.stamp import stamp, stamp_or_none
+from jobd.api.views.health_views import WorkHealth
+
+
+def health_view(view: View, key: str) -> WorkHealth | None:
+    """Return the health of a schedule, a trigger or a pipeline, or None if it isn't known yet."""
+    entry = view.get(keys.health(subject_of(view, key)))
+    if entry is None:
+        return None
+    health, problem, last = entry.noun, entry.noun.problem, entry.noun.last
+    return WorkHealth(
+        state=problem.state if problem else "healthy",
+        problem=problem.detail if problem else None,
+        work=problem.work or None if problem else None,
+        since=stamp_or_none(health.since_ms),
+        last_result=last.state if last else None,
+        last_result_at=stamp(last.at_ms) if last else None,
+        last_success_at=stamp_or_none(health.success_ms),
+        failures=health.failures,
+    )
+
+
+def state_of_started(view: View, key: str, started: str) -> str | None:
+    """Return the state of a job or run that a schedule started, even after its eviction."""
+    if job := view.get(keys.job(started)):
+        return job.noun.state
+    if run := view.get(keys.run(started)):
+        return run.noun.state
+    health = view.get(keys.health(subject_of(view, key)))
+    recent = health.noun.recent if health else ()
+    return next((each.state for each in recent if keys.last(each.work) == started), None)

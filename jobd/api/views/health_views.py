@@ -1,0 +1,25 @@
+"""The health of schedules, triggers and pipelines as the API returns it."""
+
+from __future__ import annotations
+
+import msgspec
+
+from jobd.api.base.stamp import Stamp
+
+
+class WorkHealth(msgspec.Struct, frozen=True, kw_only=True):
+    """The health of a schedule, a trigger or a pipeline.
+
+    `state` is `healthy`, `failed`, `expired`, `missed`, `skipped`, `stuck` or `overdue`. Unless it
+    is `healthy`, `problem` gives the cause and `work` the job or run, as in `job/ID`. `since` is
+    the last break or recovery, and `failures` counts the failed, missed and skipped runs in a row.
+    """
+
+    state: str
+    problem: str | None
+    work: str | None
+    since: Stamp | None
+    last_result: str | None
+    last_result_at: Stamp | None
+    last_success_at: Stamp | None
+    failures: int

@@ -1,0 +1,23 @@
+"""The columns that show the health of schedules, triggers and pipelines."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from jobd.cli.base.output import Column, age
+
+
+def _state(item: dict[str, Any]) -> str:
+    health = item.get("health")
+    if not health:
+        return ""
+    state, failures = str(health["state"]), health["failures"]
+    return f"{state} ({failures} in a row)" if failures > 1 else state
+
+
+def _last_success(item: dict[str, Any]) -> str:
+    at = (item.get("health") or {}).get("last_success_at")
+    return f"{age(at)} ago" if at else ""
+
+
+HEALTH_COLUMNS: Final[tuple[Column, ...]] = (("HEALTH", _state), ("SUCCEEDED", _last_success))

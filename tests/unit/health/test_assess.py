@@ -1,0 +1,116 @@
+"""Which work and which nodes are unhealthy."""
+
+from __future__ import annotations
+
+import pytest
+
+from actors import limits
+from actors.core import job
+from actors.core.cluster.peers import Peers
+from actors.core.health.nodes import node_problems
+from actors.core.health.work_index import WorkIndex
+from actors.core.store.txn import Txn
+from actors.model import keys
+from actors.model.spec import Placement
+from jobd.api.schedules.schedule_views import detail_of
+from tests.unit.health.watched import HOUR_MS, Watched
+from tests.unit.jobs.given import NODE
+from tests.unit.schedule.scheduled import KEY, NAME
+
+
+def test_failures_are_counted_once_until_the_next_success() -> None:
+    world = Watched()
+    success_ms = world.run(0).success_ms
+    health = world.run(*[11] * 20)
+    assert (health.failures, health.success_ms) == (20, success_ms)
+    assert health.problem is not None
+    assert (health.problem.detail, health.problem.node) == ("exit code 11", "pc")
+    for rewritten in (world.jobs[0], world.jobs[-1]):
+        world.put_job(rewritten, priority=1)
+    assert world.look() == health
+    assert (world.run(0).failures, world.wait()) == (0, "")
+
+
+def test_the_api_shows_a_failure_after_its_job_is_gone() -> None:
+    world = Watched()
+    world.run(0, 1)
+    world.commit(Txn((), tuple((keys.job(each), None) for each in world.jobs)))
+    world.look()
+    entry = world.state.get(KEY)
+    assert entry is not None
+    shown = detail_of(world.state, NAME, entry, world.now)
+    assert ([fire.result for fire in shown.recent], shown.running) == (["failed", "succeeded"], [])
+    assert shown.health is not None
+    assert shown.health.state == "failed"
+
+
+def test_a_cancel_repairs_nothing() -> None:
+    world = Watched()
+    world.run(1)
+    world.wait()
+    world.commit(job.cancel(world.state, world.jobs[-1], "", world.now))
+    assert world.wait(0) == "failed: exit code 1"
+
+
+@pytest.mark.parametrize(("overlap", "state"), [("skip", "skipped"), ("cancel_previous", "failed")])
+def test_work_that_outlasts_its_period_is_unhealthy(overlap: str, state: str) -> None:
+    world = Watched(overlap=overlap)
+    assert not world.wait()
+    assert world.wait().startswith(state)
+
+
+def test_work_that_no_node_can_run_is_stuck() -> None:
+    world = Watched({"placement": Placement(labels={"disk": "large"})})
+    assert not world.wait()
+    assert world.wait(limits.HEALTH_UNPLACED_S * 1000).startswith("stuck: no node can run it: ")
+
+
+def test_waiting_counts_for_warn_after_and_the_job_continues() -> None:
+    world = Watched({"warn_after_ms": 60_000})
+    assert not world.wait()
+    assert world.wait(60_000) == "overdue: it has not finished within 1m (warn_after)"
+    world.end(world.jobs[0])
+    assert not world.wait(0)
+
+
+def test_a_node_may_sleep_for_a_night_but_not_for_days() -> None:
+    world = Watched()
+    world.lose_node()
+    assert not any(world.wait() for _ in range(9))
+    world.now += HOUR_MS - 1000
+    world.wake()
+    attempt = world.claim(world.jobs[0])
+    assert not world.wait(1000)
+    world.finish(attempt)
+    world.lose_node()
+    assert not any(world.wait() for _ in range(24))
+    assert world.wait() == "stuck: it has waited 1d for a node that is away"
+
+
+@pytest.mark.parametrize(("mode", "is_broken"), [("last", False), ("none", True)])
+def test_a_run_that_an_outage_has_cost_is_a_failure(mode: str, is_broken: bool) -> None:
+    world = Watched(cron=("0 2 * * *",), catchup=(mode, 72 * HOUR_MS))
+    assert bool(world.wait(44 * HOUR_MS)) == is_broken
+
+
+@pytest.mark.limits("HEALTH_DETAIL_CHARS")
+def test_a_long_cause_is_cut() -> None:
+    world = Watched()
+    world.wait()
+    world.finish(world.claim(world.jobs[0]), "failed", detail="x" * 1000)
+    assert len(world.wait(0).removeprefix("failed: ")) == limits.HEALTH_DETAIL_CHARS
+
+
+def test_an_ordinary_job_has_no_subject() -> None:
+    world = Watched()
+    assert WorkIndex(world.state).read(keys.job(world.accept(name=NAME))) == ()
+
+
+def test_a_node_is_unhealthy_by_its_conditions_or_as_a_lost_voter() -> None:
+    world, peers = Watched(), Peers(NODE)
+    world.lose_node()
+    own = {"disk_low": "low", "certificate": "it can't be renewed"}
+    assert list(node_problems(world.state, peers, own, world.now)) == [f"node/{NODE}/certificate"]
+    later_ms = world.now + limits.HEALTH_VOTER_AWAY_S * 1000
+    assert list(node_problems(world.state, peers, {}, later_ms)) == [f"node/{NODE}/lost"]
+    assert not node_problems(world.state, Peers("the only voter"), {}, later_ms)
