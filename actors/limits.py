@@ -87,6 +87,11 @@ KEY_BYTES: Final = 512
 VALUE_BYTES: Final = 64 * 1024
 # The size of a job spec without its input. A larger spec is rejected with TooLarge (413).
 SPEC_BYTES: Final = 48 * 1024
+# The module of a submitted Python function, as JSON. It doesn't count toward SPEC_BYTES. The
+# library sends a larger module as a file.
+CODE_BYTES: Final = 96 * 1024
+# The specs that a node keeps parsed. Beyond that, it forgets the spec that was unused for longest.
+KNOWN_SPECS: Final = 128
 # The size of a job's input. A larger input is rejected with TooLarge (413).
 CONTENT_BYTES: Final = 1024 * 1024
 # All large inputs, outputs and modules in the store. Beyond that, requests get Busy (429) and

@@ -195,7 +195,7 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
         GpuRequest | None, Requires(3, "gpu"), CachePart("number of GPUs", attrgetter("count"))
     ] = None
     checkpoint: Annotated[Checkpoint | None, Requires(3, "checkpoint"), UNCACHED] = None
-    # of a stored module, as it was when the job was accepted
+    # of a stored module, as it was when the job was accepted, or of a Python function's code
     module_digest: Annotated[str, Requires(3), CachePart("stored module")] = ""
     # the YAML text that it was read from, if that is kept
     source: Annotated[str, Requires(3), UNCACHED] = ""
@@ -248,6 +248,12 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
     def fanned_out(self) -> bool:
         """Whether the job has more than one task."""
         return self.tasks > 1
+
+    @property
+    def function_code(self) -> str:
+        """The text of a Python function's module, or "" if the spec has none."""
+        is_call = self.type == "python" and "function" in self.backend
+        return str(self.backend.get("code", "")) if is_call else ""
 
     @property
     def registry_secret(self) -> str:

@@ -31,3 +31,13 @@ def without_large_code(spec: dict[str, Any], file: Path) -> dict[str, Any]:
     if isinstance(files := spec.get("files") or (), list | tuple):
         keys["files"] = [*files, {"source": str(file.absolute()), "target": spec["module"]}]
     return keys
+
+
+def with_large_code(spec: dict[str, Any], code: str) -> dict[str, Any]:
+    """Move a module from `files` back to `code`, for a node that stores code outside the spec."""
+    others = [
+        each
+        for each in spec["files"]
+        if not (isinstance(each, dict) and each.get("target") == spec["module"])
+    ]
+    return spec | {"code": code, "files": others}

@@ -7,6 +7,7 @@ import inspect
 import logging
 import os
 from collections.abc import Callable
+from contextlib import suppress
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Final
 
@@ -16,10 +17,13 @@ from actors.core.python.durable import refuse
 from actors.core.python.public_methods import public_methods
 from actors.core.python.unset_fields import Form
 from actors.core.python.variables import MARK_UNSET
+from actors.errors import TooLarge
+from actors.limits import CODE_BYTES
 from jobd.client import Accepted, Client
 from jobd.client.durations import with_durations
+from jobd.client.repeated_spec import RepeatedSpec
 from jobd.client.sent_files import sent_values
-from jobd.files.large_module import without_large_code
+from jobd.files.large_module import with_large_code, without_large_code
 from jobd.files.project import with_defaults, with_script_lock
 from jobd.files.sources import with_absolute_paths
 from jobd.functions.app_keys import APP
@@ -88,6 +92,9 @@ class Definition:
         self._file = source.root / source.path
         spec = with_script_lock(with_own_code(spec, source), self._file)
         self._keys = without_large_code(spec, self._file)
+        is_file = "code" not in self._keys and isinstance(self._keys["files"], list)
+        self._tries_large_code = is_file and len(self.code) <= CODE_BYTES and "trigger" not in keys
+        self._repeated = RepeatedSpec()
         self._schemas = _given(
             input_schema=self.signature.input_schema(accepts_whole=False),
             output_schema=self.signature.output_schema(),
@@ -109,9 +116,18 @@ class Definition:
     def submit(self, spec: dict[str, Any]) -> Accepted:
         """Submit a spec of the function, and log the node's warnings."""
         with naming_arguments():
-            accepted = self.client.submit(self.prepared(spec))
+            accepted = self._send(spec)
         for warning in accepted.warnings:
             (_warn if accepted.defined else _warn_once)("%s: %s", self.name, warning.message)
+        return accepted
+
+    def _send(self, spec: dict[str, Any]) -> Accepted:
+        if self._tries_large_code:
+            with suppress(TooLarge):  # as in a cluster with older nodes
+                whole = self.prepared(with_large_code(spec, self.code))
+                return self.client.run(self._repeated.submit(whole))
+        accepted = self.client.run(self._repeated.submit(self.prepared(spec)))
+        self._tries_large_code = False
         return accepted
 
     def owner_label(self, *, of_attempt: bool) -> dict[str, str]:

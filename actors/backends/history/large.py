@@ -51,7 +51,7 @@ class LargeValues:
                 if len(data) > _ROW_BYTES:
                     days.add(self._put(item.job.since_ms, item.id, data))
                     spec = replace(spec, input=None, input_digest=_IN_FILE)
-                    return replace(item, spec=spec, content=b"")
+                    return replace(item, spec=spec, content=b"", code=b"")
             case RunSummary(run=run):
                 data = _ENCODER.encode(item)
                 if len(data) > limits.VALUE_BYTES:

@@ -53,7 +53,7 @@ class TaskTotals(msgspec.Struct, frozen=True, array_like=True):
 class EndedJob(msgspec.Struct, frozen=True, array_like=True, tag="job"):
     """A terminal job. `tasks` sums up a fan-out; `output` is of a job without one.
 
-    `content` is an input that is larger than a record, as it is kept.
+    `content` is the compressed blob of a large input, and `code` that of a Python function.
     """
 
     id: str
@@ -63,6 +63,7 @@ class EndedJob(msgspec.Struct, frozen=True, array_like=True, tag="job"):
     tasks: TaskTotals | None
     output: Output | None
     content: bytes = b""
+    code: bytes = b""
 
 
 class EndedTask(msgspec.Struct, frozen=True, array_like=True, tag="task"):

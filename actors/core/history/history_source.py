@@ -23,6 +23,7 @@ from actors.core.history.history import (
     TaskTotals,
     batch_of,
 )
+from actors.core.job.shared_code import has_shared_code
 from actors.core.records.content import joined
 from actors.core.store.state import State
 from actors.model import keys
@@ -79,7 +80,8 @@ def _of_job(
         output = _output(state, job_id, 0) if job.tasks == 1 else None
         kept = _without_secrets(spec.noun)
         content = joined(state, keys.content(kept.input_digest)) if kept.input_digest else b""
-        yield behind, EndedJob(job_id, entry.revision, job, kept, totals, output, content)
+        code = joined(state, keys.content(kept.module_digest)) if has_shared_code(kept) else b""
+        yield behind, EndedJob(job_id, entry.revision, job, kept, totals, output, content, code)
 
 
 def _totals(members: list[Task]) -> TaskTotals:

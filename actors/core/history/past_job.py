@@ -8,6 +8,7 @@ from typing import Any
 from actors.core.history.history import EndedJob, EndedTask
 from actors.core.store.view import Change, Entry
 from actors.model import keys
+from actors.model.content import Content
 
 
 class PastJob:
@@ -22,6 +23,10 @@ class PastJob:
         if ended.content:
             content = keys.content(ended.spec.input_digest)
             self._entries[keys.chunk(content, 0)] = Entry(revision, ended.content)
+        if ended.code:
+            code = keys.content(ended.spec.module_digest)
+            self._entries[code] = Entry(revision, Content(len(ended.code)))
+            self._entries[keys.chunk(code, 0)] = Entry(revision, ended.code)
         if ended.output is not None:
             self._entries[keys.output(ended.id, 0)] = Entry(revision, ended.output)
         for task in tasks:

@@ -5,7 +5,7 @@ A1  The job and both buckets of its id must be `absent`, so an id is accepted on
 A2  The same transaction writes the client's idempotency key. The key must be `absent` or, if its
     earlier use has expired, still at the revision that was read.
 A3  An input too large for a record is written as a blob, together with the job. A stored module is
-    also a blob, and the job refers to its current version.
+    also a blob, and the job refers to its current version. So is a Python function's code.
 A4  The same transaction refers to the file sets of the job's `files` (see `files.py`).
 A5  A job whose result is cached is created as `succeeded`, without an attempt (see `cache.py`).
 """
@@ -23,6 +23,7 @@ from actors.core.job.files import keep_files
 from actors.core.job.input import keep_input
 from actors.core.job.modules import keep_module
 from actors.core.job.resume import take_checkpoint, with_updates
+from actors.core.job.shared_code import share_code
 from actors.core.job.states import first
 from actors.core.job.work import Work, event, pipeline_of, put
 from actors.core.records import buckets
@@ -78,6 +79,7 @@ def accept(
     """
     if busy := rates.lack_of_permits(view, spec):
         raise busy
+    code = spec.function_code
     spec, held = keep_content(view, job_id, spec, is_step=bool(run or parent))
     directory = ""
     if resumes:
@@ -107,16 +109,22 @@ def accept(
         parent=parent,
         resumes=directory,
     )
-    return _stored(view, job_id, spec, record, held, idempotency)
+    return _stored(view, job_id, spec, record, held, idempotency, code)
 
 
 def _stored(
-    view: View, job_id: str, spec: JobSpec, record: Job, held: Change, idempotency: Sequence[KeyUse]
+    view: View,
+    job_id: str,
+    spec: JobSpec,
+    record: Job,
+    held: Change,
+    idempotency: Sequence[KeyUse],
+    code: str,
 ) -> Txn:
     """Return the transaction that writes a new job (A1, A2, A5)."""
     job_key, now_ms = keys.job(job_id), record.submitted_ms
     if spec.cache is not None:
-        spec, record, held = _through_cache(view, job_id, spec, record, held)
+        spec, record, held = _through_cache(view, job_id, spec, record, held, code)
     if record.cause is not None and (added := add_to_ancestors(view, spec, record)).ops:
         held = combined(held, added)
     fine, hour = buckets.buckets_of(job_id)
@@ -143,11 +151,15 @@ def _events(view: View, job_id: str, spec: JobSpec, record: Job) -> Events:
 
 
 def _through_cache(
-    view: View, job_id: str, spec: JobSpec, record: Job, held: Change
+    view: View, job_id: str, spec: JobSpec, record: Job, held: Change, code: str
 ) -> tuple[JobSpec, Job, Change]:
     """Add the lookup to a new job's spec. After a hit, also give the job its result (A5)."""
     now_ms = record.submitted_ms
-    lookup = cache.look_up(view, spec, record)
+    keyed = spec
+    if code:  # its blob may not be in the view yet
+        backend = spec.backend | {"code": code}
+        keyed = msgspec.structs.replace(spec, backend=backend, module_digest="")
+    lookup = cache.look_up(view, keyed, record)
     spec = msgspec.structs.replace(spec, cache_lookup=lookup)
     if not lookup.origin:
         return spec, record, held
@@ -166,7 +178,7 @@ def keep_content(
     view: View, job_id: str, spec: JobSpec, *, is_step: bool = False
 ) -> tuple[JobSpec, Change]:
     """Return the spec to store, and the change that stores or refers to its content (A3, A4)."""
-    spec, module = keep_module(view, job_id, spec)
+    spec, module = (share_code if spec.type == "python" else keep_module)(view, job_id, spec)
     spec, files = keep_files(view, keys.spec(job_id), spec)
     spec, large = keep_input(view, job_id, spec, is_step=is_step)
     checks = files.checks + large.checks + module.checks

@@ -12,6 +12,7 @@ from typing import Any, Final
 
 import msgspec
 
+from actors.core.job.shared_code import with_shared_code
 from actors.core.spec.job_types.js import JS
 from actors.core.store.view import View
 from actors.model import keys
@@ -25,6 +26,7 @@ _ENCODER: Final = msgspec.json.Encoder(order="deterministic")
 
 def parts_of(view: View, spec: JobSpec) -> dict[str, str]:
     """Return the parts of the key of a spec whose files and module have been resolved."""
+    spec = with_shared_code(view, spec)
     values: dict[str, Any] = {}
     for field, key in declared_keys(JobSpec).items():
         part, relevant = key.cache

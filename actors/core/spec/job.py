@@ -6,8 +6,8 @@ Rules of this file:
 2. Nothing is parsed twice: a `JobSpec` holds milliseconds, bytes and resolved keys.
 
 Invariants of every resulting `JobSpec`:
-I1  `encode(spec)` is at most `SPEC_BYTES`, not counting the job's input, and decodes to an equal
-    spec.
+I1  `encode(spec)` is at most `SPEC_BYTES`, not counting the job's input and shared code, and
+    decodes to an equal spec.
 I2  A command has an argv of at least one item. The argv and the environment are within their
     limits.
 I3  The input satisfies the input schema, and both schemas are usable.
@@ -16,6 +16,7 @@ I4  `needed` is between 1 and `tasks`.
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterator
 from itertools import chain
 from typing import Any, Final
@@ -49,8 +50,8 @@ from actors.core.spec.stream import BATCH_RETRY, with_name
 from actors.core.spec.template import fill
 from actors.core.spec.unexpanded_values import unexpanded_values
 from actors.core.spec.unfilled_templates import may_have_templates, unfilled_in_job
-from actors.errors import Problem, TooLarge
-from actors.limits import DURATION_MS, ENV_BYTES, SPEC_BYTES
+from actors.errors import InvalidSpec, Problem, TooLarge
+from actors.limits import CODE_BYTES, DURATION_MS, ENV_BYTES, SPEC_BYTES
 from actors.model.codec import encode
 from actors.model.gpu import GpuRequest
 from actors.model.resources import Resources
@@ -78,16 +79,27 @@ _AT_ONCE: Final = Trigger()
 
 
 def parse_job(
-    source: bytes, *, now_ms: int, filename: str = "", warnings: list[Problem] | None = None
+    source: bytes,
+    *,
+    now_ms: int,
+    filename: str = "",
+    warnings: list[Problem] | None = None,
+    shares_code: bool = False,
 ) -> JobSpec:
     """Read a job spec from YAML or JSON text. A filename that ends in `.json` means JSON.
 
     Settings that are valid but probably mistakes are appended to `warnings`. Raises InvalidSpec
-    with all problems and their positions, or TooLarge.
+    with all problems and their positions, or TooLarge. `shares_code` says that the code of a
+    function will be stored outside its spec.
     """
     document = read_document(source, filename, AS_WRITTEN)
     reading = document.reading
     spec = _accept(document.value, reading.problems, reading.place, now_ms)
+    code = spec.function_code if shares_code and not spec.trigger.defines else ""
+    if code and len(json.dumps(code)) <= CODE_BYTES:  # in the form that a fork server gets
+        check_size(msgspec.structs.replace(spec, backend=spec.backend | {"code": ""}))
+    else:
+        check_size(spec)
     if warnings is not None:
         holes = unfilled_in_job(document.value) if may_have_templates(source) else ()
         events = trigger_warnings(document.value.get("trigger"), ("trigger",))
@@ -102,7 +114,25 @@ def job_from_mapping(obj: dict[str, Any], *, now_ms: int, is_stored: bool = Fals
     With `is_stored`, the spec has been accepted before, so checks that older versions lacked are
     skipped. Raises InvalidSpec with all problems (at line and column 0), or TooLarge.
     """
-    return _accept(obj, Problems(), lambda path: (0, 0), now_ms, is_stored=is_stored)
+    spec = _accept(obj, Problems(), lambda path: (0, 0), now_ms, is_stored=is_stored)
+    check_size(spec)
+    return spec
+
+
+def with_other_input(spec: JobSpec, text: bytes) -> JobSpec | None:
+    """Return a job's spec with this JSON as its input, or None if `parse_job` must judge it.
+
+    The spec's keys must have no templates.
+    """
+    try:
+        document = read_document(b'{"input":%s}' % text, "input.json", AS_WRITTEN)
+        value, problems = document.value["input"], document.reading.problems
+        value = COMMON["input"].kind.read(value, ("input",), problems)
+    except (InvalidSpec, TooLarge, TooManyProblemsError):
+        return None
+    if problems or (spec.input_schema is not None and value_problems(spec.input_schema, value)):
+        return None
+    return msgspec.structs.replace(spec, input=value)
 
 
 def _accept(
@@ -118,7 +148,6 @@ def _accept(
         spec = None  # those that were found are enough
     problems.raise_if_any(place, "job")
     assert spec is not None, "without a problem there is a spec"
-    check_size(spec)
     return spec
 
 

@@ -23,6 +23,7 @@ from actors.core.spec.bounded_validator import (
 )
 from actors.core.spec.effort import Effort, TooManyStepsError, take
 from actors.core.spec.long_check import known_or_short
+from actors.core.spec.plain_check import PlainCheck
 from actors.core.spec.problems import Path, shown
 from actors.limits import CHECK_STEPS
 
@@ -60,6 +61,10 @@ def value_problems(schema: dict[str, Any], value: Any, most: int = _LISTED) -> F
 
     Raises LongCheckError within a decision that is to be short.
     """
+    with suppress(Exception):  # rules 2 and 3: the full check reports it
+        if (check := PlainCheck()).accepts(schema, value):
+            take(check.steps)
+            return []
     return known_or_short(
         lambda: _collect(lambda: value_validator(schema).iter_errors(value), most),
         schema,

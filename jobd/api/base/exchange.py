@@ -12,6 +12,7 @@ from urllib.parse import quote, urlencode
 from actors.errors import InvalidInput, NotFound
 
 PREFIX: Final = "/api/v1"
+BASE_HEADER: Final = "JobD-Base"  # the digest by which a node knows a submitted spec
 PATH_PARAMETER: Final = re.compile(r"{(\w+)(:[^}]*)?}")  # with a pattern, it may contain slashes
 
 

@@ -27,6 +27,7 @@ from actors.model.spec import JobSpec
 from actors.runtime.messages.trace import CURRENT
 from jobd.api.gateway import Submitted
 from jobd.api.gateway.eviction import evict_now
+from jobd.api.gateway.known_specs import KnownSpecs
 from jobd.api.gateway.repeats import Repeats, check_body, check_room, is_recent_id, ttl_s_of
 from jobd.api.gateway.secrets import SpecCheck
 from jobd.api.gateway.writer import check_match
@@ -53,6 +54,7 @@ class Jobs:
         self._clock = repeats.clock
         self._new_id = repeats.new_id
         self._check = check
+        self.specs = KnownSpecs(repeats.state)
 
     async def submit(
         self,

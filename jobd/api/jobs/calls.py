@@ -19,7 +19,7 @@ from actors.model.job import TERMINAL
 from actors.model.spec import JobSpec
 from jobd.api.base.stamp import stamp
 from jobd.api.history.past_jobs import view_of
-from jobd.api.jobs.jobs import EXAMPLE, read_spec
+from jobd.api.jobs.jobs import EXAMPLE
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import make_cursor, read_number
 from jobd.api.routing.principal import LOCAL
@@ -88,7 +88,8 @@ async def _action(call: Call[ChangeQuery, CallBody]) -> JobSpec | CallRecord | i
 
 
 async def _child(call: Call[Any, Any], written: dict[str, Any]) -> JobSpec:
-    spec = await read_spec(msgspec.json.encode(written), call.clock())
+    body = msgspec.json.encode(written)
+    spec = (await call.gateway.jobs.specs.read(call.principal.token_id, body, call.clock())).spec
     if spec.trigger.defines:
         text = "a call of a durable function can't create a schedule or a trigger"
         raise InvalidSpec([Problem("$.trigger", 0, 0, text)])

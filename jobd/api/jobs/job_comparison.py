@@ -13,6 +13,7 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.job import output_of
+from actors.core.job.shared_code import with_shared_code
 from actors.core.python.groups import ERRORS, FIRST, ITEMS, VALUES
 from actors.core.python.map_progress import RANGE, REPEATS, TOTAL
 from actors.core.scheduling.waiting import spec_of
@@ -107,7 +108,7 @@ def _is_only_item(view: View, row: ComparedJob) -> bool:
 
 
 def _rows(view: View, job_id: str, warnings: set[str]) -> Iterator[ComparedJob]:
-    job, spec = find_job(view, job_id).noun, spec_of(view, job_id)
+    job, spec = find_job(view, job_id).noun, with_shared_code(view, spec_of(view, job_id))
     labels = {k: v for k, v in spec.labels.items() if k not in (RANGE, REPEATS, TOTAL)}
     written = written_job(replace(spec, labels=labels))
     parameters = parameters_of(written)

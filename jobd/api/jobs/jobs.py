@@ -21,9 +21,11 @@ from actors.core.spec import job_schema, parse_job
 from actors.core.store.view import View
 from actors.errors import Conflict, Forbidden, IdempotencyMismatch, InvalidSpec, JobdError, Problem
 from actors.model.spec import JobSpec
+from jobd.api.base.exchange import BASE_HEADER
 from jobd.api.base.problem import Place, problem_of
 from jobd.api.base.reading import read_text
 from jobd.api.gateway import Submitted
+from jobd.api.gateway.known_specs import ReadSpec
 from jobd.api.history.callers import own_job, own_steps
 from jobd.api.history.past_jobs import check_present, merged_jobs, view_of
 from jobd.api.jobs.fit import fit_warnings
@@ -57,6 +59,7 @@ class SubmitQuery(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_only=
     """With `resume`, the new job takes over the checkpoint of the finished job with that id."""
 
     resume: Annotated[str, Meta(min_length=1, max_length=64)] | None = None
+    base: Annotated[str, Meta(min_length=1, max_length=64)] | None = None
 
 
 class RetryQuery(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -84,27 +87,39 @@ async def submit_job(call: Call[SubmitQuery, bytes]) -> Reply:
     instead, and the response is 201. With `resume`, the job continues from the checkpoint of the
     finished job with that id.
 
+    If the response has a `JobD-Base` header, you can submit the same spec again by passing that
+    value as `base`, with only `input` in the body. After a 404, send the whole spec.
+
     When you call the API from inside a job, send the value of `JOBD_JOB_ID` in the `JobD-Job`
     header. Your job is then recorded as the cause of the jobs, runs and events that the request
     creates. jobctl and the Python client do this automatically.
     """
-    found: list[Problem] = []
-    spec = await read_spec(call.body, call.clock(), found)
+    spec, found, body_hash, base = await _read(call)
     spec = with_source(call.gateway.view, spec, call.body)
     warnings = [Place(*warning) for warning in found + fit_warnings(call.gateway, spec)]
     if spec.trigger.defines:
         return await _define(call, spec, warnings)
     if resumes := call.query.resume or "":
         await check_present(call.gateway, resumes)
+        body_hash = hashlib.sha256(resumes.encode() + call.body).hexdigest()
     made = await call.gateway.jobs.submit(
         spec,
         principal=call.principal.token_id,
         idempotency_key=call.idempotency_key,
-        body_hash=hashlib.sha256(resumes.encode() + call.body).hexdigest(),
+        body_hash=body_hash,
         resumes=resumes,
         cause=await submitter_of(call),
     )
-    return _accepted(made, warnings)
+    return _accepted(made, warnings, base)
+
+
+async def _read(call: Call[SubmitQuery, bytes]) -> ReadSpec:
+    specs, token_id = call.gateway.jobs.specs, call.principal.token_id
+    if call.query.base is None:
+        return await specs.read(token_id, call.body, call.clock())
+    if call.query.resume:
+        raise Conflict("`resume` needs the whole spec", remedy="leave `base` out")
+    return await specs.read_input(token_id, call.query.base, call.body, call.clock())
 
 
 async def submit_batch(call: Call[ChangeQuery, BatchBody]) -> Reply:
@@ -248,9 +263,9 @@ async def _define(call: Call[SubmitQuery, bytes], spec: JobSpec, warnings: list[
     return reply if written.replayed else replace(reply, status=201)
 
 
-def _accepted(made: Submitted, warnings: Sequence[Place] = ()) -> Reply:
-    location = {"Location": f"/api/v1/jobs/{made.job_id}"}
-    return once(made, Accepted(made.job_id, made.key, warnings=list(warnings)), headers=location)
+def _accepted(made: Submitted, warnings: Sequence[Place] = (), base: str = "") -> Reply:
+    headers = {"Location": f"/api/v1/jobs/{made.job_id}"} | ({BASE_HEADER: base} if base else {})
+    return once(made, Accepted(made.job_id, made.key, warnings=list(warnings)), headers=headers)
 
 
 async def read_spec(body: bytes, now_ms: int, warnings: list[Problem] | None = None) -> JobSpec:

@@ -10,6 +10,7 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from actors.core.job import whole
+from actors.core.job.shared_code import with_shared_code
 from actors.errors import NotFound
 from actors.model import keys
 from actors.model.spec import Trigger
@@ -36,7 +37,7 @@ async def get_job_source(call: Call[ReadQuery, None]) -> Reply:
     view = await view_of(call.gateway, call.path("id"))
     entry = view.get(keys.spec(call.path("id")))
     assert entry is not None, "a job has its spec"
-    spec = entry.noun
+    spec = with_shared_code(view, entry.noun)
     if spec.source:
         return Reply(Source(spec.source, entry.revision))
     written, note = written_job(whole(view, replace(spec, module_digest=""))), ""

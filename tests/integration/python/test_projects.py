@@ -59,9 +59,10 @@ def test_a_function_in_a_package_brings_its_project_from_any_directory(run):
     assert done.stdout == "6 7\n", done.stderr
 
 
-def test_a_large_module_travels_as_a_file(run):
+@pytest.mark.parametrize("size", [1, 2], ids=["as shared code", "as a file"])
+def test_a_large_module_travels(run, size):
     code = "import jobd\n@jobd.job\ndef one(): return 1\nprint(one.submit().result())\n"
-    done = run({"large.py": _PADDING + code}, "large.py")
+    done = run({"large.py": _PADDING * size + code}, "large.py")
     assert done.stdout == "1\n", done.stderr
 
 

@@ -85,7 +85,7 @@ def test_the_first_three_problems_are_told() -> None:
 
 def test_each_check_has_steps_of_its_own(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(json_schema, "CHECK_STEPS", 100)
-    schema = {"items": {"type": "integer"}}
+    schema = {"items": {"minimum": 0}}
     for _ in range(3):
         assert json_schema.value_problems(schema, [1] * 30) == []
     assert json_schema.value_problems(schema, [1] * 60) == [
