@@ -159,6 +159,20 @@ def test_a_slow_answer_and_an_error_say_what_to_do(tab: Tab) -> None:
     expect(paragraphs).to_have_text(said, ignore_case=True)
 
 
+def test_the_palette_finds_secrets_tokens_and_namespaces_and_prefers_an_exact_name(tab):
+    tab.node.call("PUT", "/secrets/hub-key", b"x", {"Content-Type": "application/octet-stream"})
+    tab.node.call("POST", "/tokens", {"name": "laptop", "scopes": ["read"]})
+    for name in ("scores", *(f"old-scores-{n}" for n in range(12))):
+        tab.node.call("PUT", f"/kv/{name}/best", 1)
+    tab.log_in()
+    tab.page.keyboard.press("Control+k")
+    for name, kind in {"hub-key": "secret", "laptop": "token", "scores": "namespace"}.items():
+        tab.dialog.get_by_role("combobox").fill(name)
+        expect(tab.dialog.get_by_role("option").first).to_have_text(name + kind)
+    tab.page.keyboard.press("Enter")
+    expect(tab.page).to_have_url("/kv?namespace=scores")
+
+
 def test_unused_screens_are_under_more_and_names_are_found(memory_tab):
     tab = memory_tab
     tab.node.call("PUT", "/modules/resize.js", {"code": "export const run = () => 1;"})

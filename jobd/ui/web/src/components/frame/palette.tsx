@@ -2,8 +2,10 @@
 
 import { useState, type KeyboardEvent, type ReactNode } from "react";
 import { hasPage, pageOf } from "@/lib/address";
+import { url } from "@/lib/api";
 import { useDebounced } from "@/lib/debounce";
-import { useApi } from "@/lib/queries";
+import { useApi, useWholeList } from "@/lib/queries";
+import { useMissingScope } from "@/lib/session";
 import { Dialog } from "../dialog";
 import { mayNavigate, useGo } from "../link";
 import { JobState } from "../job/state";
@@ -13,12 +15,13 @@ import { SCREENS } from "./screens";
 const SHOWN = 12;
 const STILL = { live: false };
 
-type NamedList =
-  `/${"pipeline" | "schedule" | "stream" | "trigger" | "hook" | "module" | "dataset" | "server"}s`;
-
-/** An object without a page of its own leads to its list. */
-function useNames(path: NamedList, kind: string) {
-  const items: { name: string }[] = useApi(path, { limit: 500 }, STILL).data?.items ?? [];
+/** Return all objects of a list. An object without a page of its own leads to the list's screen. */
+function useNames(
+  path: `/${"pipeline" | "schedule" | "stream" | "trigger" | "hook" | "module" | "dataset" | "server" | "secret"}s`,
+  kind: string,
+  enabled = true,
+) {
+  const items: { name: string }[] = useWholeList(path, {}, { ...STILL, enabled }).data ?? [];
   return items.map(({ name }) => ({
     label: name,
     href: hasPage(kind) ? pageOf(kind, name) : path,
@@ -26,10 +29,21 @@ function useNames(path: NamedList, kind: string) {
   }));
 }
 
+/** Return the entries that contain a text. The shortest come first, so an exact name always shows. */
+const closest = <Entry extends { label: string }>(entries: Entry[], text: string) =>
+  entries
+    .filter(({ label }) => label.toLowerCase().includes(text.toLowerCase()))
+    .toSorted((a, b) => (text ? a.label.length - b.label.length : 0));
+
 function useMatches(text: string): { label: string; href: string; hint: ReactNode }[] {
   const q = useDebounced(text);
   const nodes = useApi("/nodes", {}, STILL).data?.items ?? [];
   const pools = useApi("/pools", {}, STILL).data?.items ?? [];
+  const isAdmin = !useMissingScope(["admin"]);
+  const tokens = useApi("/tokens", {}, { ...STILL, enabled: isAdmin }).data?.items ?? [];
+  const gpus = useApi("/gpus", {}, STILL).data?.items ?? [];
+  const namespaces = useWholeList("/kv", {}, STILL).data ?? [];
+  const broadcasts = useApi("/broadcast", { limit: 500 }, STILL).data?.items ?? [];
   const jobs =
     useApi("/jobs", { q, limit: SHOWN }, { ...STILL, enabled: q !== "" }).data?.items ?? [];
   const named = [
@@ -46,9 +60,22 @@ function useMatches(text: string): { label: string; href: string; hint: ReactNod
     ...useNames("/servers", "server"),
     ...nodes.map(({ id, name }) => ({ label: name, href: pageOf("node", id), hint: "node" })),
     ...pools.map(({ name }) => ({ label: name, href: "/pools", hint: "pool" })),
+    ...useNames("/secrets", "secret", isAdmin),
+    ...tokens.map(({ name }) => ({ label: name, href: "/tokens", hint: "token" })),
+    ...gpus.map(({ name }) => ({ label: name, href: "/gpus", hint: "GPU" })),
+    ...namespaces.map(({ name }) => ({
+      label: name,
+      href: url("/kv", { namespace: name }),
+      hint: "namespace",
+    })),
+    ...broadcasts.map(({ group_id, name }) => ({
+      label: name,
+      href: pageOf("broadcast", group_id),
+      hint: "broadcast",
+    })),
   ];
   return [
-    ...named.filter(({ label }) => label.toLowerCase().includes(text.toLowerCase())),
+    ...closest(named, text).slice(0, SHOWN - Math.min(jobs.length, SHOWN / 2)),
     ...(q === text ? jobs : []).map((job) => ({
       label: job.name,
       href: pageOf("job", job.id),
@@ -98,7 +125,7 @@ export function Palette({ onClose }: { onClose: () => void }) {
       <div id="matches" role="listbox" aria-label="Matches">
         {matches.map(({ label, href, hint }, index) => (
           <div
-            key={href + label}
+            key={index}
             id={`match-${index}`}
             role="option"
             aria-selected={index === chosen}
