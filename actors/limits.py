@@ -717,6 +717,12 @@ UNCOLLECTED_KEEP_S: Final = 24 * 3600
 KEPT_FOLDERS: Final = 20
 # Kept folders that one node hashes at once. A request for a further folder gets Busy (429).
 FOLDER_READINGS: Final = 4
+# A file that you view while its job runs. Copy a larger file with `jobctl job exec`.
+LIVE_FILE_BYTES: Final = 16 * 1024 * 1024
+# The names and sizes in one folder of a running job. A longer listing is marked as truncated.
+LIVE_LISTING_BYTES: Final = 256 * 1024
+# The time in which a running job must send a file or a listing. After that, the request fails.
+LIVE_READ_S: Final = 100
 # Redirects that a URL in `files` may have. A further redirect fails the attempt.
 DOWNLOAD_REDIRECTS: Final = 10
 # The Git URLs, refs and commits that a job or a run records. An attempt that needs more fails.

@@ -117,6 +117,8 @@ class Ops:
     list_folder_files = Endpoint("GET /jobs/{id}/folder/files", "read")
     get_folder_archive = Endpoint("GET /jobs/{id}/folder/archive", "read")
     read_folder_chunks = Endpoint("POST /jobs/{id}/folder/chunks", "read")
+    list_live_folder = Endpoint("GET /jobs/{id}/live/folder", "read")
+    get_live_file = Endpoint("GET /jobs/{id}/live/file", "read")
 
     read_logs = Endpoint("GET /jobs/{id}/logs", "read")
     stream_logs = Endpoint("GET /jobs/{id}/logs/stream", "safe")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import AbstractAsyncContextManager
 from functools import partial
 from typing import Annotated, Any, Final
 
@@ -16,6 +17,7 @@ from jobd.api.routing.call import Call, Tunnel
 from jobd.api.routing.query import NoQuery, ReadQuery, TaskIndex
 from jobd.api.routing.route import WEBSOCKET, Route
 from jobd.tunnel import MEETING_PATH, TICKET_HEADER
+from jobd.tunnel.ends import End
 from jobd.tunnel.legs import serve
 
 _PORTS: Final = range(1, 65_536)
@@ -63,13 +65,17 @@ async def exec_in_job(call: Call[ExecQuery, None]) -> Tunnel:
     query = call.query
     if any("\0" in text for text in (*query.command, query.terminal or "")):
         raise InvalidInput("a command and the name of its terminal can't contain a null character")
+    terminal = Terminal(query.terminal, query.rows, query.columns) if query.terminal else None
+    return Tunnel(partial(serve, opening=await shell_in_job(call, Shell(query.command, terminal))))
+
+
+async def shell_in_job(call: Call[Any, None], shell: Shell) -> AbstractAsyncContextManager[End]:
+    """Check that a request's job can run a shell. Entering the result starts that shell."""
     attempt = await _attempt_of(call)
     supervisor_for_shell(call.gateway.view, attempt)
-    terminal = Terminal(query.terminal, query.rows, query.columns) if query.terminal else None
     # Shells have their own share, so that you can look into a job that you have overloaded.
     holders = tuple(f"the shells of {each}" for each in _holders(call))
-    opening = call.gateway.tunnels.open(attempt, Shell(query.command, terminal), holders)
-    return Tunnel(partial(serve, opening=opening))
+    return call.gateway.tunnels.open(attempt, shell, holders)
 
 
 def _holders(call: Call[Any, None]) -> Holders:

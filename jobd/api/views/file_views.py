@@ -66,6 +66,13 @@ class JobFilePage(Page[JobFileView], frozen=True):
     """A page of a job's files, sorted by path."""
 
 
+class LiveFolderView(msgspec.Struct, frozen=True):
+    """One folder of a running job. If it is `truncated`, it has too many entries to list all."""
+
+    entries: list[JobFileView]
+    truncated: bool
+
+
 class FolderView(msgspec.Struct, frozen=True, kw_only=True):
     """The working directory that a node keeps of an attempt.
 

@@ -144,6 +144,9 @@ class Cell:
     def exec(self):
         job_id = self.started("sleep")
         assert self.shell(job_id, "sh", "-c", "echo $JOBD_JOB_ID") == f"{job_id}\n"
+        self.shell(job_id, "sh", "-c", "mkdir live && echo 42 > live/n")
+        (entry,) = self.node.call("GET", f"/jobs/{job_id}/live/folder?path=live")["entries"]
+        assert self.node.call("GET", f"/jobs/{job_id}/live/file?path={entry['path']}") == 42
         self.cancelled(job_id)
 
     def interactive(self):

@@ -129,6 +129,7 @@ SCOPE_OF: Final = {
         "forward_port",
         "forward_server",
         *(f"{method}_at_server" for method in ("get", "post", "put", "patch", "delete")),
+        *("get_live_file", "list_live_folder"),
         *("get_folder_archive", "list_folder_files", "open_job_folder", "read_folder_chunks"),
         *("begin_push", "offer_chunks", "push_chunks", "finish_push"),
         *("put_dataset", "delete_dataset", "read_dataset_chunks"),

@@ -108,6 +108,12 @@ def test_a_shell_reaches_a_worker_without_a_public_listener(nodes, jobs):
     check_pipes(Jobctl(nodes["nas"].data), "run", "--interactive", "--node=pc")
 
 
+def test_a_live_file_comes_from_a_worker_without_a_public_listener(nodes, jobs):
+    job, cloud = jobs["pc"].job, nodes["cloud"]
+    Jobctl(cloud.data)("job", "exec", job, "printf %3000000s 42 > padded")
+    assert cloud.call("GET", f"/jobs/{job}/live/file?path=padded") == 42
+
+
 def test_the_last_bytes_of_a_job_pass_three_nodes_to_a_slow_reader(nodes):
     cloud = nodes["cloud"]
     job = start_server(cloud, placement={"node": "pc"})

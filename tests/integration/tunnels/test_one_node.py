@@ -40,7 +40,7 @@ pytestmark = pytest.mark.limits(TUNNEL_PING_S=0.1)
 def node(tmp_path_factory):
     made = NodeProcess(tmp_path_factory.mktemp("tunnels") / "node", "--name=pc", "--slots=8")
     lowered = f"TUNNELS=8, TUNNEL_PING_S=0.1, TUNNEL_SILENCE_S={SILENCE_S}, STALLED_S=0.5"
-    patch(made, f"vars(limits).update({lowered}, HEAD_TIMEOUT_S=1)")
+    patch(made, f"vars(limits).update({lowered}, HEAD_TIMEOUT_S=1, LIVE_READ_S=0.3)")
     try:
         yield made.start()
         assert "Traceback" not in made.log()
@@ -271,3 +271,18 @@ def test_a_python_job_that_listens_on_ipv6_is_reached(node):
         assert local.works()
         local.connect("last_words 0").close()
         node.ended(job)
+
+
+def test_a_live_file_that_never_arrives_times_out(node, tmp_path):
+    (tmp_path / "head").write_text("#!/bin/sh\nexec sleep 600")
+    (tmp_path / "head").chmod(0o755)
+    job = node.submit(
+        shell="echo up; sleep 600",
+        cwd=str(tmp_path),
+        environment={"PATH": f"{tmp_path}:/usr/bin:/bin"},
+    )
+    until(lambda: node.logs(job))
+    with pytest.raises(Refused, match="LIVE_READ_S"):
+        node.call("GET", f"/jobs/{job}/live/file?path=head")
+    node.call("POST", f"/jobs/{job}/cancel")
+    node.ended(job)

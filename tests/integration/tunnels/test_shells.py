@@ -12,6 +12,7 @@ import pytest
 from actors import limits
 from actors.errors import JobdError
 from jobd.client.endpoints import Ops
+from jobd.client.operation import body_of
 from jobd.client.tunnels import open_tunnel
 from tests.integration.doors.conftest import Jobctl, Laptop
 from tests.integration.node_process import running, until
@@ -249,3 +250,42 @@ def test_a_lost_node_or_supervisor_means_exit_code_255(node, jobctl):
 
 def test_job_create_can_be_interactive_too(jobctl):
     check_pipes(jobctl, "job", "create", "piped", "--interactive")
+
+
+def live_file(client, job, **query):
+    return client.call(Ops.get_live_file(job, **query).reading(body_of))
+
+
+def test_live_files_are_current_whatever_their_names(node, tmp_path):
+    job = sleeping(node, shell=SLEEP, cwd=str(tmp_path))
+    names = ["-n", ".hidden", "a 'b' $HOME [1]*", "two\nlines", "ü"]
+    (tmp_path / "out").mkdir()
+    (tmp_path / "latest").symlink_to("out")
+    (tmp_path / "lost").symlink_to("nowhere")
+    os.mkfifo(tmp_path / "pipe")
+    client = client_of(node)
+    for name in names:
+        for data in (b"", b"\r\n\0\xff"):
+            (tmp_path / "out" / name).write_bytes(data)
+            assert live_file(client, job, path=f"out/{name}") == data
+    for folder, expected in {
+        "": [("latest", "folder", 0), ("lost", "link", 0), ("out", "folder", 0)],
+        "latest": [(f"latest/{name}", "file", 4) for name in names],
+    }.items():
+        entries = client.call(Ops.list_live_folder(job, path=folder))["entries"]
+        assert [(each["path"], each["type"], each["size_bytes"]) for each in entries] == expected
+    for path in ("out", "pipe", "\0", f"../{tmp_path.name}/out/-n", f"{tmp_path}/out/-n"):
+        with pytest.raises(JobdError, match="has no file"):
+            live_file(client, job, path=path)
+
+
+def test_live_files_and_listings_are_bounded(node, tmp_path):
+    job = sleeping(node, shell=SLEEP, cwd=str(tmp_path))
+    (tmp_path / "model").write_bytes(bytes(limits.LIVE_FILE_BYTES + 1))
+    for n in range(limits.LIVE_LISTING_BYTES // 250):
+        (tmp_path / f"{n:0250}").touch()
+    client = client_of(node)
+    assert client.call(Ops.list_live_folder(job))["truncated"]
+    assert live_file(client, job, path="model", head=3) == bytes(3)
+    with pytest.raises(JobdError, match="LIVE_FILE_BYTES"):
+        live_file(client, job, path="model")
