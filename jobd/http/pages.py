@@ -22,6 +22,7 @@ from aiohttp import web
 
 from jobd.http.compression import choose_coding
 from jobd.http.front import SAFE
+from jobd.http.sandbox_page import SANDBOX_PATH, sandbox_page
 
 _HASHED: Final = "/_next/static/"  # the names of these files change with their content
 _CACHED_FILES: Final = 1_024
@@ -29,8 +30,8 @@ _INLINE_SCRIPT: Final = re.compile(rb"<script\b[^>]*>(.*?)</script>", re.DOTALL)
 # The editor and the graph set styles inline.
 _POLICY: Final = (
     "default-src 'none'; script-src 'self'{hashes}; style-src 'self' 'unsafe-inline'; "
-    "img-src 'self' data: blob:; font-src 'self'; connect-src 'self'; manifest-src 'self'; "
-    "base-uri 'self'; form-action 'none'; frame-ancestors 'none'"
+    "img-src 'self' data:; font-src 'self'; connect-src 'self'; manifest-src 'self'; "
+    "media-src data:; frame-src 'self'; base-uri 'self'; form-action 'none'; frame-ancestors 'none'"
 )
 _NOT_BUILT: Final = (
     "JobD is running, but its admin UI is not built.\n"
@@ -49,6 +50,8 @@ async def page_for(request: web.Request, export: Path) -> web.Response | None:
     unrouted = isinstance(request.match_info.http_exception, web.HTTPNotFound)
     if not unrouted or request.method not in SAFE or request.path.startswith("/api/"):
         return None
+    if request.path == SANDBOX_PATH:
+        return sandbox_page()
     depth = request.rel_url.raw_path.count("/") - 1
     if file := await asyncio.to_thread(_read, export, request.path, depth):
         return _respond(request, file, 200)

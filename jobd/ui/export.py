@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import hashlib
 import os
+import re
 import shutil
 import sys
 from collections.abc import Iterator
@@ -21,6 +22,7 @@ from jobd.ui import STATIC, WEB
 from jobd.ui.npm import Npm
 
 _SOURCES: Final = ("*.json", "*.mjs", ".npmrc", "src/**/*")  # as in pyproject.toml
+_LICENCE: Final = re.compile(r"(?i:licen[cs]e|notice)|LICENSE_\w+")
 _STAMP: Final = "sources.sha256"
 _CACHED_EXPORTS: Final = 5
 
@@ -92,7 +94,7 @@ def _build(web: Path, sources: list[Path], scratch: Path) -> Path:
 def _licences(packages: Path) -> Iterator[bytes]:
     """Yield the licence files of all packages, including those that they bundle."""
     for path in sorted(packages.rglob("*")):
-        if path.stem.lower() in ("license", "licence", "notice") and path.is_file():
+        if _LICENCE.fullmatch(path.stem) and path.is_file():
             yield f"==== {path.parent.relative_to(packages)}\n\n".encode() + path.read_bytes()
 
 

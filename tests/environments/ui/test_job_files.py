@@ -52,13 +52,13 @@ def test_files_are_listed_and_downloaded(tab, job):
         assert sum(member.isreg() for member in archive) == 5
 
 
-def test_previews_are_bounded_and_never_render_markup(tab, job):
+def test_previews_are_bounded_and_distrust_the_names_of_images(tab, job):
     tab.log_in(f"/job?id={job}&tab=files")
     tab.button("out/loss #1.png").click()
     expect(tab.dialog.get_by_role("img")).to_have_js_property("naturalWidth", 400)
     for name, text in {
         "disguised.png": SVG,
-        "huge.png": "this image is larger than 16 MiB",
+        "huge.png": "this file is larger than 16 MiB",
         "model.bin": "this file is not text",
         "long.txt": "Only the first 256 KiB are shown",
     }.items():

@@ -3,6 +3,7 @@ import { App } from "@/components/frame/app";
 import "@/styles/base.css";
 import "@/styles/frame.css";
 import "@/styles/components.css";
+import "@/styles/preview.css";
 
 // Runs before the first paint.
 const SET_THEME = `document.documentElement.dataset.theme = localStorage.getItem("jobd.theme") ?? ""`;

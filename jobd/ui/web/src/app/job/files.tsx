@@ -1,82 +1,31 @@
-// The files that a job has left as artifacts.
+// A job's artifacts, or its working directory while it runs.
 
-import { useState } from "react";
-import { Dialog } from "@/components/dialog";
 import { Download } from "@/components/download";
 import { Empty, Loaded } from "@/components/feedback";
 import { Choice } from "@/components/filters";
-import { actionColumn, ListTable } from "@/components/table";
-import { Cut, Snippet, Time } from "@/components/text";
+import { Snippet, Time } from "@/components/text";
 import { useParams } from "@/lib/address";
 import { url } from "@/lib/api";
 import { asJobctl } from "@/lib/command";
 import { bytes, count, shortId } from "@/lib/format";
 import { rowsOf, useApi, useList, useWholeList } from "@/lib/queries";
-import type { JobDetail, JobFileView, ResultView } from "@/lib/schema";
+import type { JobDetail, ResultView } from "@/lib/schema";
 import { DOWNLOAD_BYTES, DownloadCommand, type Place } from "./download-command";
-import { FilePreview } from "./preview";
+import { FileTable } from "./file-table";
+import { hasLiveFolder, LiveFolder } from "./live-folder";
 
-const routeOf = (place: Place, { path }: JobFileView) =>
-  url("/jobs/{id}/files/{path}", { ...place, path });
+export const hasFiles = (job: JobDetail) => Boolean(job.spec.artifacts) || hasLiveFolder(job);
 
-function DownloadFile({ place, file }: { place: Place; file: JobFileView }) {
-  if (file.type !== "file" || file.size_bytes > DOWNLOAD_BYTES) return null;
-  return <Download name={file.path.replace(/^.*\//, "")} path={routeOf(place, file)} />;
-}
-
-function FileTable({ place }: { place: Place }) {
+function Artifacts({ place }: { place: Place }) {
   const list = useList("/jobs/{id}/files", place, { live: false });
-  const [opened, setOpened] = useState<JobFileView>();
-  const close = () => setOpened(undefined);
   const files = rowsOf(list, (rows) => rows.filter((row) => row.type !== "folder"));
   return (
-    <>
-      <ListTable<JobFileView>
-        label="Files"
-        list={{ ...files, loadMore: list.loadMore }}
-        keyOf={(file) => file.path}
-        empty={null}
-        columns={[
-          {
-            title: "Path",
-            cell: (file) =>
-              file.type === "link" ? (
-                <Cut text={`${file.path} → ${file.target}`} />
-              ) : (
-                <button
-                  className="plain link"
-                  aria-label={file.path}
-                  onClick={() => setOpened(file)}
-                >
-                  <Cut text={file.path} />
-                </button>
-              ),
-          },
-          {
-            title: "Size",
-            width: 88,
-            right: true,
-            cell: (file) => (file.type === "link" ? "link" : bytes(file.size_bytes)),
-          },
-          actionColumn((file) => <DownloadFile place={place} file={file} />, 112),
-        ]}
-      />
-      {opened && (
-        <Dialog label={opened.path} onClose={close}>
-          <div className="row spread">
-            <h2>{opened.path}</h2>
-            <div className="row">
-              <DownloadFile place={place} file={opened} />
-              <button onClick={close}>Close</button>
-            </div>
-          </div>
-          <FilePreview path={routeOf(place, opened)} size={opened.size_bytes} />
-          {opened.size_bytes > DOWNLOAD_BYTES && (
-            <DownloadCommand place={place} size={opened.size_bytes} path={opened.path} />
-          )}
-        </Dialog>
-      )}
-    </>
+    <FileTable
+      list={{ ...files, loadMore: list.loadMore }}
+      routeOf={(path) => url("/jobs/{id}/files/{path}", { ...place, path })}
+      downloadBytes={DOWNLOAD_BYTES}
+      command={(file) => <DownloadCommand place={place} size={file.size_bytes} path={file.path} />}
+    />
   );
 }
 
@@ -100,7 +49,7 @@ function TaskFiles({ job, record }: { job: JobDetail; record: ResultView }) {
           {skipped.length > 0 && <p>Not kept: {skipped.join(", ")}</p>}
         </div>
       )}
-      <FileTable key={record.set} place={place} />
+      <Artifacts key={record.set} place={place} />
       {files > 0 && <DownloadCommand place={place} size={size_bytes} />}
     </>
   );
@@ -121,17 +70,35 @@ function KeptFolder({ id }: { id: string }) {
 }
 
 function ChosenTask({ job, records }: { job: JobDetail; records: ResultView[] }) {
-  const { task = records[0]?.task } = useParams();
-  const record = records.find((each) => each.task === Number(task));
-  const tasks = records.map(({ task }) => [task, `Task ${task}`]);
+  const isLive = hasLiveFolder(job);
+  const indexes = isLive ? [...Array(job.tasks).keys()] : records.map(({ task }) => task);
+  const params = useParams();
+  const task = Number(params.task ?? indexes[0]);
+  const record = records.find((each) => each.task === task);
+  const tasks = indexes.map((index) => [index, `Task ${index}`]);
+  const showsFolder = isLive && (!record || params.source === "folder");
   return (
     <div className="stack">
-      {job.tasks > 1 && records.length > 0 && (
+      {job.tasks > 1 && tasks.length > 0 && (
         <div>
           <Choice name="task" label="Task" options={Object.fromEntries(tasks)} />
         </div>
       )}
-      {record ? (
+      {isLive && record && (
+        <div>
+          <Choice
+            name="source"
+            label="Source"
+            options={{
+              artifacts: `Artifacts of attempt ${record.attempt}`,
+              folder: "Working directory",
+            }}
+          />
+        </div>
+      )}
+      {showsFolder ? (
+        <LiveFolder place={{ id: job.id, task }} />
+      ) : record ? (
         <TaskFiles job={job} record={record} />
       ) : (
         <Empty>

@@ -25,7 +25,7 @@ import { Attempts } from "./attempts";
 import { Calls } from "./calls";
 import { Checkpoint } from "./checkpoint";
 import { Data } from "./data";
-import { Files } from "./files";
+import { Files, hasFiles } from "./files";
 import { Training, useUsage } from "./training";
 
 function Actions({ job }: { job: JobDetail }) {
@@ -160,7 +160,7 @@ export default function Job() {
               Calls: Boolean(job.spec.durable) && <Calls job={job} />,
               Attempts: <Attempts job={job} />,
               "Input and output": <Data job={job} />,
-              Files: Boolean(job.spec.artifacts) && <Files job={job} />,
+              Files: hasFiles(job) && <Files job={job} />,
               Checkpoint: hasCheckpoint(job) && <Checkpoint job={job} />,
               Spec: <Spec id={job.id} />,
               Trend: <Trend of="job" name={job.name} kind="job" />,
