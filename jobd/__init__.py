@@ -47,6 +47,7 @@ __all__ = [
     "server",
     "sleep",
     "step",
+    "testing",
 ]
 
 _PLACES: Final = {
@@ -71,6 +72,7 @@ _PLACES: Final = {
 if TYPE_CHECKING:
     from actors.core.python.failures import Fatal
     from actors.core.python.plain_json import NotJson
+    from jobd import testing
     from jobd.functions.app import App
     from jobd.functions.call import Call
     from jobd.functions.failure import JobFailed, Retry, ServerUnavailable
@@ -88,6 +90,8 @@ else:
             from importlib.metadata import version
 
             return version("jobd-cluster")
+        if name == "testing":
+            return importlib.import_module("jobd.testing")
         if name not in _PLACES:
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
         value = globals()[name] = getattr(importlib.import_module(_PLACES[name]), name)

@@ -10,6 +10,7 @@ import re
 from collections.abc import Callable, Coroutine, Mapping
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar, overload
 
+from actors.core.python.inlined import inlined
 from actors.core.python.loading import loading
 from jobd.functions.app_keys import APP, APP_VARIABLE, AppKeys
 from jobd.functions.function import JobDecorator, JobFunction
@@ -110,6 +111,10 @@ class App:
         outdated. Raises Conflict if a name is taken, and the errors of `Client.submit`.
         """
         if loading.is_active or os.environ.get(APP_VARIABLE) == self.name:
+            return []
+        if inlined.cluster is not None:
+            for name, cls in self._servers.items():
+                inlined.cluster.server(name, cls)
             return []
         from jobd.functions.app_deployment import deploy_app
 

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import Any, Final
 
+from actors.core.python.inlined import inlined
 from actors.errors import AskTimeout, ConfigError, Conflict, NotFound
 from jobd.client import Client
 from jobd.functions.changed_constants import warn_of_changed_constants
@@ -37,6 +38,8 @@ def deploy(
         ) from None
     definition = Definition(cls, loaded, _nested(keys), None)
     warn_of_changed_constants(loaded.module, definition.code)
+    if inlined.cluster is not None:
+        return
     called, url = channel.cluster()
     client, name = definition.client, keys["name"]
     if client.cluster().cluster != called:

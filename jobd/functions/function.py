@@ -5,7 +5,17 @@ from __future__ import annotations
 import functools
 import types
 from collections.abc import Callable, Coroutine, Generator, Iterable
-from typing import TYPE_CHECKING, Any, Generic, Literal, ParamSpec, Protocol, TypeVar, overload
+from typing import (
+    TYPE_CHECKING,
+    Any,
+    Generic,
+    Literal,
+    ParamSpec,
+    Protocol,
+    TypeVar,
+    cast,
+    overload,
+)
 
 from actors.core.python.loading import StopsLoading, loading
 from jobd.functions.app_keys import APP
@@ -142,7 +152,10 @@ class JobFunction(Generic[P, R, Returned]):
         """
         definition = self._definition
         from actors.core.python.durable import running
+        from actors.core.python.inlined import inlined
 
+        if inlined.cluster is not None:
+            return cast("Call[R]", inlined.cluster.submit(self, args, kwargs))
         if running.attempt is not None:
             from jobd.functions.durable import calls_of
 
@@ -160,8 +173,11 @@ class JobFunction(Generic[P, R, Returned]):
     def call(self, job_id: str) -> Call[R]:
         """Return an earlier call of this function by its id, even in another process."""
         definition = self._definition
+        from actors.core.python.inlined import inlined
         from jobd.functions.call import call_of
 
+        if inlined.cluster is not None:
+            return cast("Call[R]", inlined.cluster.call(self, job_id))
         return call_of(definition, job_id)
 
     @overload
@@ -193,11 +209,15 @@ class JobFunction(Generic[P, R, Returned]):
         """
         definition = self._definition
         from actors.core.python.durable import refuse, running
+        from actors.core.python.inlined import inlined
 
         if running.attempt is not None:
             refuse("map", "call it from a child")
         if self._keys.get("durable"):
             raise TypeError("map can't group the calls of a durable function; submit each item")
+        if inlined.cluster is not None:
+            results = inlined.cluster.map(self, items, return_exceptions=return_exceptions)
+            return cast("Generator[Any, None, None]", results)
         from jobd.functions.mapping import map_items
 
         return map_items(definition, items, return_exceptions=return_exceptions, ordered=ordered)

@@ -27,7 +27,7 @@ from actors.core.python.recorded_error import rebuild_error, record_error
 from actors.errors import TooLarge
 from actors.model.spec import Retry
 from jobd.client.durations import with_durations
-from jobd.functions.durable import calls_of
+from jobd.functions.durable import Calls, calls_of
 
 
 class RecordedStep:
@@ -43,9 +43,15 @@ class RecordedStep:
         self._retry = Retry() if retry is None else _policy(retry, self._name)
         self._retry_for = tuple(retry_for) if isinstance(retry_for, list) else retry_for
 
-    def call(self, attempt: DurableAttempt, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
+    def call(
+        self,
+        attempt: DurableAttempt,
+        args: tuple[Any, ...],
+        kwargs: dict[str, Any],
+        calls: Calls | None = None,
+    ) -> Any:
         """Return the step's result, or raise its exception."""
-        calls, waited_ms = calls_of(attempt), 0
+        calls, waited_ms = calls or calls_of(attempt), 0
         arguments = [*map(_compared, args), *({k: _compared(kwargs[k])} for k in sorted(kwargs))]
         for tries in itertools.count(1):
             made = calls.step(self._name, arguments, partial(self._run, attempt, args, kwargs))
@@ -65,6 +71,7 @@ class RecordedStep:
     def _run(
         self, attempt: DurableAttempt, args: tuple[Any, ...], kwargs: dict[str, Any]
     ) -> tuple[str, bool]:
+        outer = running.attempt
         running.attempt = None  # a replay skips the step, so its own calls must not be recorded
         try:
             return self._text_of(self._function(*args, **kwargs)), False
@@ -72,7 +79,7 @@ class RecordedStep:
             traceback.print_exception(error)
             return record_error(error, attempt.masked), True
         finally:
-            running.attempt = attempt
+            running.attempt = outer
 
     def _text_of(self, result: Any) -> str:
         text = to_json(self._result.encode(result, self._subject, "marked"), self._subject)

@@ -13,7 +13,7 @@ from collections import deque
 from collections.abc import Callable, Generator, Iterable
 from concurrent.futures import Future
 from contextlib import suppress
-from typing import Any, Final
+from typing import Any, Final, cast
 
 import msgspec
 
@@ -21,6 +21,7 @@ from actors import limits
 from actors.core.python.call_lines import CallProblem
 from actors.core.python.conversion import Annotations
 from actors.core.python.durable import running
+from actors.core.python.inlined import inlined
 from actors.core.python.loading import loading
 from actors.core.python.marked_json import read_marked
 from actors.core.python.plain_json import to_json
@@ -59,6 +60,8 @@ class RemoteServer:
 
     def _channel(self) -> Channel:
         loading.stop()
+        if inlined.cluster is not None:
+            return cast("Channel", inlined.cluster.server(self._name, self._class))
         return channel_to(self._name, self._variables)
 
 

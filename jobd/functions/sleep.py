@@ -6,6 +6,7 @@ import time
 from datetime import timedelta
 
 from actors.core.python.durable import running
+from actors.core.python.inlined import inlined
 from jobd.functions.pause import pause_ms
 
 
@@ -16,6 +17,8 @@ def sleep(duration: str | float | timedelta) -> None:
     else, this is `time.sleep`.
     """
     time_ms = pause_ms(duration)
+    if inlined.cluster is not None:
+        return
     if running.attempt is None:
         time.sleep(time_ms / 1000)
     else:

@@ -8,6 +8,7 @@ from collections.abc import Callable, Mapping
 from typing import Any, ParamSpec, Protocol, TypeVar, overload
 
 from actors.core.python.durable import running
+from actors.core.python.inlined import inlined
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -57,6 +58,8 @@ def step(
 
     @functools.wraps(function)
     def call(*args: Any, **kwargs: Any) -> Any:
+        if record := inlined.cluster and inlined.cluster.record:
+            return recorded().call(record, args, kwargs, record)
         if running.attempt is None:
             return function(*args, **kwargs)
         return recorded().call(running.attempt, args, kwargs)

@@ -157,75 +157,78 @@ def test_decorating_a_function_loads_no_client_and_no_other_package():
     assert not {"msgspec", "zmq", "inspect"} & set(loaded)
 
 
-@pytest.mark.slow
-def test_type_checkers_see_the_signature_through_submit_and_map(tmp_path):
-    code = """
-        from typing import assert_type
-        import jobd
+_TYPED = """
+    from typing import assert_type
+    import jobd
 
-        @jobd.job(retry={"max_attempts": 3})
-        def size(text: str, unit: int = 1) -> int: return 1
+    @jobd.job(retry={"max_attempts": 3})
+    def size(text: str, unit: int = 1) -> int: return 1
 
-        @jobd.job
-        async def fetch(url: str) -> list[str]: return []
+    @jobd.job
+    async def fetch(url: str) -> list[str]: return []
 
-        @jobd.server(idle="1m")
-        class Model(jobd.Server):
-            def plain(self) -> str: return ""
-            @jobd.method
-            def size(self, text: str, unit: int = 1) -> int: return 1
-            @jobd.method
-            async def fetch(self, url: str) -> bytes: return b""
+    @jobd.server(idle="1m")
+    class Model(jobd.Server):
+        def plain(self) -> str: return ""
+        @jobd.method
+        def size(self, text: str, unit: int = 1) -> int: return 1
+        @jobd.method
+        async def fetch(self, url: str) -> bytes: return b""
 
-        app = jobd.App("shop")
+    app = jobd.App("shop")
 
-        @app.job(retry_for=OSError)
-        def bill(order: int) -> bytes: raise jobd.Retry(after="1s")
+    @app.job(retry_for=OSError)
+    def bill(order: int) -> bytes: raise jobd.Retry(after="1s")
 
-        @app.job
-        async def ping() -> str: raise jobd.Fatal("no")
+    @app.job
+    async def ping() -> str: raise jobd.Fatal("no")
 
-        @app.server(idle="1m")
-        class Till(jobd.Server): ...
+    @app.server(idle="1m")
+    class Till(jobd.Server): ...
 
-        assert_type(bill.submit(1).result(), bytes)
-        assert_type(ping.submit().result(), str)
-        assert_type(Till.deploy(check=True), Till)
-        assert_type(app.deploy()[0].name, str)
+    assert_type(bill.submit(1).result(), bytes)
+    assert_type(ping.submit().result(), str)
+    assert_type(Till.deploy(check=True), Till)
+    assert_type(app.deploy()[0].name, str)
+    with jobd.testing.inline():
         bill.submit("1")  # wrong
 
-        async def call_a_server() -> None:
-            model = Model.deploy()
-            assert_type(jobd.get_server(Model).plain(), str)
-            assert_type(model.size("a", unit=2), int)
-            assert_type(next(model.size.map(["a"])), int)
-            assert_type(next(model.size.map(["a"], return_exceptions=True)), int | jobd.JobFailed)
-            assert_type(await model.fetch("a"), bytes)
-            assert_type(next(model.fetch.map(["a"])), bytes)
-            model.size(1)  # wrong
-            model.size.map([1])  # wrong
-            model.other()  # wrong
+    async def call_a_server() -> None:
+        model = Model.deploy()
+        assert_type(jobd.get_server(Model).plain(), str)
+        assert_type(model.size("a", unit=2), int)
+        assert_type(next(model.size.map(["a"])), int)
+        assert_type(next(model.size.map(["a"], return_exceptions=True)), int | jobd.JobFailed)
+        assert_type(await model.fetch("a"), bytes)
+        assert_type(next(model.fetch.map(["a"])), bytes)
+        model.size(1)  # wrong
+        model.size.map([1])  # wrong
+        model.other()  # wrong
 
-        async def main() -> None:
-            assert_type(size("a"), int)
-            assert_type(size.options(priority=1).submit("a", unit=2).result(), int)
-            assert_type(next(size.map(["a"])), int)
-            assert_type(next(size.map(["a"], return_exceptions=True)), int | jobd.JobFailed)
-            assert_type(await fetch("a"), list[str])
-            assert_type(fetch.submit("a").result(), list[str])
-            assert_type(next(fetch.map(["a"])), list[str])
-            assert_type(await size.submit_async("a"), jobd.Call[int])
-            assert_type(await fetch.call("id"), list[str])
-            assert_type(await jobd.Call[int]("id").result_async(1), int)
-            await size.submit_async(1)  # wrong
-            size.submit(1)  # wrong
-            size.submit("a", units=2)  # wrong
-            size.map([1])  # wrong
-    """
-    (tmp_path / "user.py").write_text(dedent(code))
+    async def main() -> None:
+        assert_type(size("a"), int)
+        assert_type(size.options(priority=1).submit("a", unit=2).result(), int)
+        assert_type(next(size.map(["a"])), int)
+        assert_type(next(size.map(["a"], return_exceptions=True)), int | jobd.JobFailed)
+        assert_type(await fetch("a"), list[str])
+        assert_type(fetch.submit("a").result(), list[str])
+        assert_type(next(fetch.map(["a"])), list[str])
+        assert_type(await size.submit_async("a"), jobd.Call[int])
+        assert_type(await fetch.call("id"), list[str])
+        assert_type(await jobd.Call[int]("id").result_async(1), int)
+        await size.submit_async(1)  # wrong
+        size.submit(1)  # wrong
+        size.submit("a", units=2)  # wrong
+        size.map([1])  # wrong
+"""
+
+
+@pytest.mark.slow
+def test_type_checkers_see_the_signature_through_submit_and_map(tmp_path):
+    (tmp_path / "user.py").write_text(dedent(_TYPED))
     command = [sys.executable, "-m", "mypy", str(tmp_path / "user.py")]
     told = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False).stdout
-    wrong = {str(n) for n, line in enumerate(code.splitlines(), 1) if line.endswith("# wrong")}
+    wrong = {str(n) for n, line in enumerate(_TYPED.splitlines(), 1) if line.endswith("# wrong")}
     assert set(re.findall(r"user\.py:(\d+): error", told)) == wrong, told
 
 

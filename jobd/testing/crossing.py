@@ -1,0 +1,57 @@
+"""Pass values and exceptions between a test and a function, as if they went through a node."""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+import traceback
+from collections.abc import Collection
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+from actors.core.python.conversion import Conversion, mismatch
+from actors.core.python.failures import reason_for
+from actors.core.python.marked_json import read_marked
+from actors.core.python.plain_json import NotJson, to_json
+from jobd.functions.failure import JobFailed
+
+
+def carried(conversion: Conversion, value: Any, name: str) -> Any:
+    """Return a value as the other side gets it. Raises NotJson."""
+    text = to_json(conversion.encode(value, name, "marked"), name)
+    return received(conversion, read_marked(text.encode()), name)
+
+
+def received(conversion: Conversion, plain: Any, name: str) -> Any:
+    """Decode a value, and check it as a node would. Raises NotJson."""
+    if conversion.is_plain and (why := mismatch(plain, conversion.schema_type)):
+        raise NotJson(f"{name} doesn't fit its annotation: {why}")
+    return conversion.decode(plain, name)
+
+
+def completed(result: Any) -> Any:
+    """Return a function's result, after running it if it is a coroutine."""
+    if not inspect.iscoroutine(result):
+        return result
+    with ThreadPoolExecutor(1) as thread:  # this thread may have a loop already
+        return thread.submit(asyncio.run, result).result()
+
+
+def summary_of(error: BaseException) -> str:
+    """Return a line such as `ValueError: too large`."""
+    lines = traceback.format_exception_only(error)
+    return next(line for line in lines if not line.startswith(" ")).strip()
+
+
+def as_failure(
+    error: BaseException, name: str, job_id: str, retry_for: Collection[str] = ()
+) -> JobFailed:
+    """Return the error that a caller gets for a function's exception."""
+    failure = JobFailed(
+        f"{name} failed: {summary_of(error)}",
+        job_id=job_id,
+        reason=reason_for(error, retry_for),
+        remote_traceback="".join(traceback.format_exception(error)),
+    )
+    failure.__cause__ = error  # for debuggers
+    return failure

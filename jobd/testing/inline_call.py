@@ -1,0 +1,108 @@
+"""A call that runs in this process, with its retries."""
+
+from __future__ import annotations
+
+import os
+import uuid
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from typing import Any, Final
+
+from actors.core.job.retry import may_retry
+from actors.core.python.conversion import Annotations
+from actors.core.python.durable import refuse
+from actors.core.python.failures import exit_code_in
+from actors.core.python.plain_json import NotJson
+from actors.model.spec import JobSpec
+from jobd.client import Accepted
+from jobd.functions.call import Call
+from jobd.functions.failure import JobFailed
+from jobd.testing.crossing import as_failure, carried, completed, summary_of
+from jobd.testing.inline_record import InlineRecord, current_record, recording
+
+_VARIABLES: Final = ("JOBD_JOB_ID", "JOBD_ATTEMPT", "JOBD_TASK_INDEX", "JOBD_TASK_COUNT")
+
+
+@contextmanager
+def restoring_job_variables() -> Iterator[None]:
+    """Undo a block's changes of the variables that describe an attempt."""
+    before = {name: os.environ[name] for name in _VARIABLES if name in os.environ}
+    try:
+        yield
+    finally:
+        for name in _VARIABLES:
+            os.environ.pop(name, None)
+        os.environ.update(before)
+
+
+class InlineCall(Call[Any]):
+    """A call that has finished once `run` returns. `failures` has each failed attempt."""
+
+    def __init__(self, function: Callable[..., Any], spec: JobSpec, named: dict[str, Any]) -> None:
+        self._accepted = Accepted(uuid.uuid4().hex, "", spec.name if spec.trigger.defines else "")
+        self.function = function
+        self._spec = spec
+        self._annotated = Annotations(function)
+        self.arguments = self._carried(named)
+        self.failures: list[JobFailed] = []
+        self._results: list[Any] = []
+
+    def run(self) -> InlineCall:
+        """Run the call's tasks in order. A schedule or a trigger runs nothing."""
+        for task in range(0 if self._accepted.defined else self._spec.tasks):
+            with restoring_job_variables():
+                self._run_task(task)
+        return self
+
+    def _carried(self, named: dict[str, Any]) -> dict[str, Any]:
+        return self._annotated.converted(carried, (), named)[1]
+
+    def _run_task(self, task: int) -> None:
+        spec, record = self._spec, InlineRecord(self.id) if self._spec.durable else None
+        for attempt in range(1, spec.retry.max_attempts + 1):
+            values = map(str, (self.id, attempt, task, spec.tasks))
+            os.environ.update(zip(_VARIABLES, values, strict=True))
+            try:
+                with recording(record and record.rewound()):
+                    result = completed(self.function(**self._carried(self.arguments)))
+            except (Exception, SystemExit) as error:
+                failure = as_failure(error, spec.name, self.id, spec.backend.get("retry_for", ()))
+                self.failures.append(failure)
+                if may_retry(spec.retry, attempt, failure.reason, exit_code_in(summary_of(error))):
+                    continue
+            else:
+                self._keep(result)
+            return
+
+    def _keep(self, result: Any) -> None:
+        try:
+            self._results.append(carried(self._annotated.result, result, "the result"))
+        except NotJson as error:
+            message = f"{self._spec.name} failed (output): ResultError: {error}"
+            self.failures.append(JobFailed(message, job_id=self.id, reason="output"))
+
+    def result(self, timeout_s: float | None = None, *, logs: bool = False) -> Any:
+        """Return the function's result. Raises JobFailed."""
+        if timeout_s is not None and current_record.get():
+            refuse("result(timeout_s=…)", "set `total_timeout` on the child")
+        name = f"the result of job {self.id}"
+        if len(self._results) < self._spec.tasks:
+            raise self.failures[-1]
+        copies = [carried(self._annotated.result, each, name) for each in self._results]
+        return copies if self._spec.tasks > 1 else copies[0]
+
+    async def result_async(self, timeout_s: float | None = None, *, logs: bool = False) -> Any:
+        """Do the same as `result`."""
+        return self.result()
+
+    def done(self) -> bool:
+        """Return True."""
+        if current_record.get():
+            refuse("done()", "call result()")
+        return True
+
+    def progress(self) -> None:
+        """Return None, because the call has no log."""
+
+    def cancel(self) -> None:
+        """Do nothing, because the call has finished."""

@@ -1,0 +1,95 @@
+"""Take the place of a cluster for the functions, steps and warm classes of a test."""
+
+from __future__ import annotations
+
+import inspect
+import time
+from collections.abc import Generator, Iterable
+from typing import Any, Final
+
+import msgspec
+
+from actors.core.python.durable import refuse
+from actors.core.spec import job_from_mapping
+from actors.errors import NotFound
+from actors.model.spec import JobSpec
+from jobd.client.json_value import json_of
+from jobd.functions.failure import JobFailed
+from jobd.functions.function import JobFunction
+from jobd.testing.inline_call import InlineCall
+from jobd.testing.inline_record import InlineRecord, current_record
+from jobd.testing.inline_server import InlineServer
+
+_Function = JobFunction[..., Any, Any]
+# A client resolves these keys, or they can be checked only together with a call's input.
+_UNCHECKED: Final = (
+    *("files", "project", "extras", "groups", "env_file"),
+    *("cache", "concurrency", "idempotency", "input_schema"),
+)
+
+
+class InlineCluster:
+    """The calls and the servers of one `inline` block."""
+
+    def __init__(self) -> None:
+        self._calls: dict[str, InlineCall] = {}
+        self._servers: dict[str, InlineServer] = {}
+
+    @property
+    def record(self) -> InlineRecord | None:
+        """The record of the durable function that is running, if any."""
+        return current_record.get()
+
+    def submit(
+        self, function: _Function, args: tuple[Any, ...], kwargs: dict[str, Any]
+    ) -> InlineCall:
+        """Run a call. Raises TypeError and InvalidSpec."""
+        call = _call_of(function, _spec_of(function), args, kwargs)
+        self._calls[call._accepted.id] = call
+        return self.record.once(function.__name__, call.run) if self.record else call.run()
+
+    def call(self, function: _Function, job_id: str) -> InlineCall:
+        """Return an earlier call. Raises NotFound."""
+        call = self._calls.get(job_id)
+        if call is None or call.function.__name__ != function.__name__:
+            raise NotFound(f"job {job_id} is not a call of {function.__name__} in this block")
+        return call
+
+    def map(
+        self, function: _Function, items: Iterable[Any], *, return_exceptions: bool
+    ) -> Generator[Any, None, None]:
+        """Yield the result for each item."""
+        if self.record:
+            refuse("map", "call it from a child")
+        spec = _spec_of(function)
+        for index, item in enumerate(items):
+            try:
+                result = _call_of(function, spec, (item,), {}).run().result()
+            except JobFailed as failed:
+                result = failed.of_item(index)
+                if not return_exceptions:
+                    raise result from failed.__cause__
+            yield result
+
+    def server(self, name: str, cls: type | None) -> InlineServer:
+        """Return a server. If its class is known, it needn't be deployed. Raises NotFound."""
+        if cls is not None:
+            return self._servers.setdefault(name, InlineServer(cls))
+        if name not in self._servers:
+            raise NotFound(f"there is no server {name}", remedy="Deploy it inside this block.")
+        return self._servers[name]
+
+
+def _spec_of(function: _Function) -> JobSpec:
+    keys = {k: v for k, v in function._definition.keys().items() if k not in (*_UNCHECKED, "code")}
+    given = {key: value for key, value in keys.items() if value is not None}
+    return job_from_mapping(msgspec.json.decode(json_of(given)), now_ms=int(time.time() * 1000))
+
+
+def _call_of(
+    function: _Function, spec: JobSpec, args: tuple[Any, ...], kwargs: dict[str, Any]
+) -> InlineCall:
+    plain = function._current()._function
+    signature = inspect.signature(plain)
+    signature.bind(*args, **kwargs)
+    return InlineCall(plain, spec, dict(zip(signature.parameters, args, strict=False)) | kwargs)
