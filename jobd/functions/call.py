@@ -180,15 +180,15 @@ def failure_of(client: Client, job: JobDetail) -> JobFailed:
         message = f"{job.name} failed: {job.detail or f'it exited with code {job.exit_code}'}"
     else:
         message = f"{job.name} failed ({reason})" + (f": {job.detail}" if job.detail else "")
-    traceback = _traceback_of(client, job) if job.state == "failed" and job.exit_code else ""
+    traceback = traceback_of(client, job) if job.state == "failed" and job.exit_code else ""
     return JobFailed(message, job_id=job.id, reason=reason, remote_traceback=traceback)
 
 
-def _traceback_of(client: Client, job: JobDetail) -> str:
+def traceback_of(client: Client, job: JobDetail, attempt: int = 0) -> str:
     """Return the last traceback in a job's log, with the tracebacks of its causes."""
     lines: deque[str] = deque(maxlen=_TRACEBACK_LINES)
     with suppress(JobdError):  # its node may be gone
-        for record in client.logs(job, task=job.failed_task, stream="stderr"):
+        for record in client.logs(job, attempt=attempt, task=job.failed_task, stream="stderr"):
             if isinstance(record, LogLine) and record.text:
                 lines.extend(record.text.splitlines(keepends=True))
     kept = list(lines)

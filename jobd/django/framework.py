@@ -1,0 +1,21 @@
+"""Django's tasks framework, or its backport `django-tasks` if the project uses that."""
+
+from __future__ import annotations
+
+from importlib import import_module
+from importlib.util import find_spec
+from typing import Final
+
+from django.conf import settings
+
+_IS_BACKPORT: Final = not find_spec("django.tasks") or (
+    settings.configured and "django_tasks" in settings.INSTALLED_APPS
+)
+_PACKAGE: Final = "django_tasks" if _IS_BACKPORT else "django.tasks"
+if not find_spec(_PACKAGE):
+    raise ImportError("jobd.django needs Django 6, or the package django-tasks")
+
+base: Final = import_module(f"{_PACKAGE}.base")
+signals: Final = import_module(f"{_PACKAGE}.signals")
+BaseTaskBackend: Final = import_module(f"{_PACKAGE}.backends.base").BaseTaskBackend
+TaskResultDoesNotExist: Final = import_module(f"{_PACKAGE}.exceptions").TaskResultDoesNotExist

@@ -1,0 +1,83 @@
+"""Read a task's `TaskResult` from its job."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from datetime import datetime
+from typing import Any, Final
+
+from django.conf import settings
+from django.utils import timezone
+
+from actors.errors import NotFound
+from jobd.client import Client
+from jobd.django.entry import FUNCTION
+from jobd.django.framework import base
+from jobd.django.task_call import ready_result, task_of, update
+from jobd.functions.call import Call, failure_of, traceback_of
+from jobd.functions.failure import JobFailed
+
+_STATUSES: Final = {
+    "running": "RUNNING",
+    "succeeded": "SUCCESSFUL",
+    **dict.fromkeys(("failed", "cancelled", "expired"), "FAILED"),
+}
+
+
+def stored_result(client: Client, job_id: str) -> Any:
+    """Return the result of a job. Raises NotFound unless that is the whole id of a task's job."""
+    job = client.get_job(job_id)
+    is_task = job.spec.get("backend", {}).get("function") == FUNCTION and "input" in job.spec
+    if job.id != job_id or not is_task:
+        raise NotFound(f"job {job_id} is not a Django task")
+    attempts = [each for each in client.attempts(job) if each.attempt <= job.attempt]
+    attempts.sort(key=lambda each: each.attempt)
+    status = _STATUSES.get(job.state, "READY")
+    failures = [
+        JobFailed(
+            f"{job.name} failed ({each.reason}): {each.detail}",
+            reason=each.reason,
+            remote_traceback=traceback_of(client, job, each.attempt) if each.exit_code else "",
+        )
+        for each in attempts
+        if each.outcome in ("failed", "lost")
+    ]
+    if status == "FAILED" and not (job.state == "failed" and failures):
+        failures.append(failure_of(client, job))
+    result = ready_result(task_of(job.spec["input"]), job.spec["input"], job.id)
+    update(
+        result,
+        status,
+        started_at=_time(attempts[0].started_at if attempts else None),
+        last_attempted_at=_time(attempts[-1].started_at if attempts else None),
+        finished_at=_time(job.finished_at),
+        worker_ids=[""] * (job.attempt - len(attempts)) + [each.node for each in attempts],
+        errors=list(map(_error, failures)),
+        _return_value=Call(job.id, client).result() if job.state == "succeeded" else None,
+    )
+    return result
+
+
+def inline_result(call: Any) -> Any:
+    """Return the result of a call that `jobd.testing.inline` has run."""
+    result = ready_result(task_of(call.arguments), call.arguments, call.id)
+    times = dict.fromkeys(("started_at", "last_attempted_at", "finished_at"), result.enqueued_at)
+    workers = [""] * len(call.failures)
+    update(result, "FAILED", errors=list(map(_error, call.failures)), worker_ids=workers, **times)
+    with suppress(JobFailed):
+        update(result, "SUCCESSFUL", _return_value=call.result(), worker_ids=[*workers, ""])
+    return result
+
+
+def _error(failure: JobFailed) -> Any:
+    is_own = failure.reason not in ("input", "output")
+    name = failure.error_type if failure.error_type and is_own else "jobd.JobFailed"
+    return base.TaskError(
+        exception_class_path=name if "." in name else f"builtins.{name}",
+        traceback=failure.remote_traceback or failure.message,
+    )
+
+
+def _time(stamp: str | None) -> datetime | None:
+    moment = datetime.fromisoformat(stamp) if stamp else None
+    return moment if moment is None or settings.USE_TZ else timezone.make_naive(moment)

@@ -1,0 +1,121 @@
+"""A Django project whose manage.py would be one folder below its requirements.txt."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+
+_SETTINGS = """\
+from pathlib import Path
+BASE_DIR = Path(__file__).resolve().parent.parent
+INSTALLED_APPS = ["orders"]
+DATABASES = {{"default": {database}}}
+EMAIL_BACKEND = "django.core.mail.backends.locmem.EmailBackend"
+TEMPLATES = [{{"BACKEND": "django.template.backends.django.DjangoTemplates", "APP_DIRS": True}}]
+RETRY = {{"max_attempts": 2, "delay": "1ms"}}
+TASKS = {{"default": {{
+    "BACKEND": "jobd.django.Backend",
+    "QUEUES": ["default", "mail"],
+    "OPTIONS": {{"queues": {{"mail": {{"retry": RETRY}}}}, **{keys}}},
+}}}}
+"""
+_MODELS = """\
+from django.db import models
+class Order(models.Model):
+    paid = models.BooleanField(default=False)
+"""
+_TASKS = """\
+import os
+from django.db import connection
+from django.template.loader import render_to_string
+from {framework} import task
+from orders.models import Order
+
+@task(takes_context=True, queue_name="mail", priority=3)
+def greet(context, *names):
+    if context.attempt == 1:
+        Order.objects.get(id=-1)
+    return [render_to_string("hello.txt", {{"name": names[0]}}), context.task_result.id]
+
+@task
+def pay(id):
+    return Order.objects.filter(id=id).update(paid=True)
+
+@task
+async def count():
+    return await Order.objects.acount()
+
+@task
+def delegate():
+    return count.enqueue().id
+
+@task
+def sql(text):
+    with connection.cursor() as cursor:
+        cursor.execute(text)
+        return [os.getpid(), *cursor.fetchone()]
+"""
+_START = """\
+import asyncio, contextlib, datetime, django, jobd
+django.setup()
+from django.core.management import call_command
+from django.db import transaction
+from django.utils import timezone
+from {framework} import default_task_backend, exceptions
+from orders.tasks import *
+call_command("migrate", run_syncdb=True, verbosity=0)
+Order.objects.create()
+
+def finished(result):
+    with contextlib.suppress(jobd.JobFailed):
+        jobd.Call(result.id).result(200)
+    result.refresh()
+    return result
+
+result = greet.enqueue("Ada")
+assert result.status == "READY"
+assert finished(result).status == "SUCCESSFUL", result.errors
+assert (result.return_value, result.attempts) == (["Hello Ada", result.id], 2)
+assert result.errors[0].exception_class_path == "orders.models.Order.DoesNotExist"
+assert "in greet" in result.errors[0].traceback
+assert result.started_at <= result.last_attempted_at <= result.finished_at
+assert greet.get_result(result.id).args == ["Ada"]
+assert finished(count.get_result(finished(delegate.enqueue()).return_value)).return_value == 1
+assert finished(asyncio.run(pay.aenqueue("x"))).errors[0].exception_class is ValueError
+
+later = count.using(run_after=timezone.now() + datetime.timedelta(hours=1)).enqueue()
+assert count.get_result(later.id).task.run_after == later.task.run_after
+jobd.Call(later.id).cancel()
+assert (finished(later).attempts, later.errors[0].exception_class) == (0, jobd.JobFailed)
+for unknown in "", "a/b", "0" * 26, result.id[-8:], result.id[:-1]:
+    with contextlib.suppress(exceptions.TaskResultDoesNotExist):
+        assert not default_task_backend.get_result(unknown)
+
+with jobd.testing.inline(), transaction.atomic():
+    assert pay.enqueue(Order.objects.create().id).return_value == 1
+    assert greet.enqueue("Bob").attempts == 2
+    assert Order.objects.filter(paid=True).count() == 1
+"""
+
+
+def run_site(folder, node, python, story, *, requirements="", keys=None, **choices):
+    """Write the project, run the common checks and then a story in it, and return its stderr."""
+    files = {
+        "requirements.txt": requirements,
+        "shop/.env": "KEY=1",
+        "shop/shop/__init__.py": "",
+        "shop/shop/settings.py": _SETTINGS.format(keys=keys or {}, **choices),
+        "shop/orders/__init__.py": "",
+        "shop/orders/models.py": _MODELS,
+        "shop/orders/tasks.py": _TASKS.format(**choices),
+        "shop/orders/templates/hello.txt": "Hello {{ name }}",
+        "shop/story.py": _START.format(**choices) + story,
+    }
+    for name, text in files.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_text(text)
+    env = os.environ | {"JOBD_DATA": str(node.data), "DJANGO_SETTINGS_MODULE": "shop.settings"}
+    argv = [python, folder / "shop/story.py"]
+    ran = subprocess.run(argv, env=env, capture_output=True, text=True, check=False)
+    assert ran.returncode == 0, ran.stderr
+    return ran.stderr

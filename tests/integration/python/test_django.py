@@ -1,0 +1,25 @@
+"""Django's tasks run as jobs. The stage `recipes` repeats this with Django 6 and PostgreSQL."""
+
+from __future__ import annotations
+
+import sys
+from importlib.util import find_spec
+
+import pytest
+
+from tests.integration.python.django_site import run_site
+
+_SQLITE = '{"ENGINE": "django.db.backends.sqlite3", "NAME": BASE_DIR / "db.sqlite3"}'
+_STORY = """
+from jobd.client import Client
+with Client() as client:
+    assert "use a database server" in client.wait(pay.enqueue(1)).detail
+    assert (client.get_job(result).name, client.get_job(result).priority) == ("shop-greet", 52)
+"""
+
+
+@pytest.mark.slow
+def test_tasks_run_and_never_write_to_a_copy_of_the_database(node, tmp_path):
+    framework = "django.tasks" if find_spec("django.tasks") else "django_tasks"
+    said = run_site(tmp_path, node, sys.executable, _STORY, database=_SQLITE, framework=framework)
+    assert said.count("a copy of the database shop/db.sqlite3") == said.count("shop/.env") == 1
