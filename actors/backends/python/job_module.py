@@ -118,12 +118,13 @@ class JobModule:
         name = self.path.removesuffix(".py").removesuffix("/__init__").replace("/", ".")
         package, _, stem = name.rpartition(".")
         name = name.removesuffix(stem) + "__job__" if stem == "__main__" else name
-        file = f"{os.environ[WORKER]}/files/{self.path}"
+        top = f"{os.environ[WORKER]}/files/"
+        file = top + self.path
         if package:
             with loading, suppress(LoadingStopped, ModuleNotFoundError):
                 importlib.import_module(package)
         known = sys.modules.get(name)
-        if known is not None and self._is_loaded_as(known, file):
+        if known is not None and self._is_loaded_as(known, top):
             self._module = known
             return
         module = self._module = types.ModuleType(name)
@@ -136,9 +137,9 @@ class JobModule:
             self._execute(module)
         _bind_in_package(module)
 
-    def _is_loaded_as(self, module: types.ModuleType, file: str) -> bool:
+    def _is_loaded_as(self, module: types.ModuleType, top: str) -> bool:
         loader = module.__loader__
-        if not isinstance(loader, SourceFileLoader) or loader.path != file:
+        if not isinstance(loader, SourceFileLoader) or not loader.path.startswith(top):
             return False
         return self._source in (None, loader.get_source(module.__name__))
 

@@ -13,7 +13,7 @@ import signal
 import socket
 import sys
 from contextlib import suppress
-from functools import partial
+from functools import cache, partial
 from typing import Any, Final, NoReturn
 
 import msgspec
@@ -30,6 +30,7 @@ from actors.core.python.worker_packets import CallEnd, WorkerCall
 from actors.limits import REUSED_WORKER_EXIT_S
 
 _DECODER: Final = msgspec.msgpack.Decoder(WorkerCall)
+_function_of: Final = cache(JobModule.function)
 _LIBC: Final = ctypes.CDLL(None)
 _LIBRARIES: Final = ("/site-packages/", "/dist-packages/", "/jobd/client/", "/jobd/transport/")
 
@@ -136,7 +137,7 @@ class _Worker:
                     module.load()
             self._modules[call.module] = module
             self._note_state()
-        return self._modules[call.module].function(call.function)
+        return _function_of(self._modules[call.module], call.function)
 
     def _restore(self) -> bool:
         flush_output()

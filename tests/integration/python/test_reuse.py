@@ -79,13 +79,14 @@ def test_each_call_has_its_own_log_files_usage_and_outcome(calls):
 
 
 def test_calls_with_another_submitter_variable_or_secret_revision_get_another_worker(calls, client):
-    calls.keys["secrets"], pids = {"KEY": "reused"}, []
+    secret, pids = {"KEY": {"secret": "reused"}}, []
+    calls.keys["environment"] = secret
     for value in ("first-value", "second-value", "second-value"):
         client.secrets.put("reused", value.encode())
         pids.append(calls.value())
         assert calls.value("os.environ['KEY'][:3], os.getpid()") == [value[:3], pids[-1]]
     assert "value" not in calls.log("print(os.environ['KEY'])")
-    pids += calls.value(environment={"A": "1"}), calls.value(setup="os:getpid")
+    pids += calls.value(environment=secret | {"A": "1"}), calls.value(setup="os:getpid")
     calls.node = copy.copy(calls.node)
     made = calls.node.call("POST", "/tokens", {"name": "other", "scopes": ["admin"]})
     calls.node.token = made["token"]

@@ -46,7 +46,8 @@ class _Campaign:
         while len(self.open) < _OPEN_CALLS:
             n = len(self.open) + len(self.pids)
             spec = {"name": "a", "type": "python", "function": "run", "module": "main.py"}
-            spec |= {"reuse": True, "retry": STUBBORN, "secrets": {"KEY": _SECRETS[n % 2][0]}}
+            spec |= {"reuse": True, "retry": STUBBORN}
+            spec["environment"] = {"KEY": {"secret": _SECRETS[n % 2][0]}}
             spec["files"] = [{"source": str(self.folder / "main.py"), "target": "main.py"}]
             spec["input"] = {"n": n, "folder": str(self.folder)}
             self.open[self.client.submit(spec).id] = n

@@ -14,7 +14,12 @@ from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.python.spare_memory import spare_bytes
 from actors.backends.job_supervisor.python.worker import Worker
 from actors.core.supervisor.supervisor_protocol import Python
-from actors.limits import REUSED_WORKER_EXIT_S, REUSED_WORKER_IDLE_S, REUSED_WORKERS
+from actors.limits import (
+    REUSED_WORKER_CALLS,
+    REUSED_WORKER_EXIT_S,
+    REUSED_WORKER_IDLE_S,
+    REUSED_WORKERS,
+)
 
 _LOOK_S: Final = 0.5
 _READ_BYTES: Final = 64 * 1024
@@ -36,7 +41,7 @@ class IdleWorkers:
         self.due_at = min(self.due_at, now + _LOOK_S)
         for fd in worker.child[1:]:
             self._poller.watch(fd, partial(self._drop_output, worker, fd))
-        if worker.is_spoiled:
+        if worker.is_spoiled or worker.calls >= REUSED_WORKER_CALLS:
             self.dismiss(worker)
         elif len(self._since) > REUSED_WORKERS:
             self.dismiss(next(iter(self._since)))

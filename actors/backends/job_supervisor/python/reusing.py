@@ -31,7 +31,6 @@ from actors.backends.job_supervisor.removal import spawn_removal
 from actors.backends.job_supervisor.shells.port import ShellListener
 from actors.core.python.worker_packets import CallEnd
 from actors.core.supervisor.supervisor_protocol import Exec, ExitReason, Python, Reuse, WorkerFiles
-from actors.limits import REUSED_WORKER_CALLS
 
 
 class ReusingPythons(Pythons):
@@ -178,7 +177,6 @@ class ReusingPythons(Pythons):
         for fd in process.pipes:
             self._poller.forget(fd)
         self._children.watch(worker.child.pid, lambda *_: self._idle_ended(worker))
-        worker.is_spoiled |= worker.calls >= REUSED_WORKER_CALLS
         self._idle.add(worker)
 
     # -- the end of a worker
