@@ -42,12 +42,20 @@ def write_body(sending: Sending, event: Event, *, source: str, is_cut: bool) -> 
     match sending.format:
         case "slack":
             return Written("application/json", _ENCODER.encode({"text": _slack_text(event)}))
+        case "template" if isinstance(sending.body, str) and _is_text(sending):
+            filled = fill_event(sending.body, event)
+            text = filled if isinstance(filled, str) else _TEXT_ENCODER.encode(filled)
+            return Written("text/plain", text.encode(errors="replace"))
         case "template":
             return Written("application/json", _ENCODER.encode(fill_event(sending.body, event)))
     return Written(
         "application/cloudevents+json; charset=utf-8",
         _ENCODER.encode(_cloud(event, source, is_cut)),
     )
+
+
+def _is_text(sending: Sending) -> bool:
+    return sending.headers.get("Content-Type", "").lower().startswith("text/")
 
 
 def holes_problem(template: Any) -> str:

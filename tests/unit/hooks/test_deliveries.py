@@ -405,3 +405,13 @@ def test_a_body_has_so_many_holes() -> None:
         holes_problem(["${event.data}" * 10] * 11)
         == "the body has 110 templates; the limit is 100 (HOOK_HOLES)"
     )
+
+
+def test_a_text_body_is_sent_without_quotes() -> None:
+    sending = Sending(
+        url="", format="template", body="${event.type}\nü", headers={"Content-Type": "text/plain"}
+    )
+    assert (
+        write_body(sending, Event(1, 0, 1, "a", ""), source="", is_cut=False).body
+        == "a\nü".encode()
+    )
