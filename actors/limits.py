@@ -467,6 +467,20 @@ HEALTH_VOTER_AWAY_S: Final = 120
 HEALTH_NEXT_RUN_S: Final = 3600
 # The length of a problem's description. The rest is cut off.
 HEALTH_DETAIL_CHARS: Final = 300
+# URLs of all alerts together. A further alert is rejected with Busy (429).
+ALERT_DESTINATIONS: Final = 16
+# The highest `log_lines` of an alert. More are rejected with InvalidSpec.
+ALERT_LOG_LINES: Final = 100
+# The size of an alert's message, unless its service allows less. Older log lines are left out.
+ALERT_BODY_BYTES: Final = 4_000
+# Work that breaks this often in quick succession is flapping.
+ALERT_FLAP_BREAKS: Final = 3
+# How long flapping work must stay healthy before an alert reports its recovery.
+ALERT_FLAP_S: Final = 3 * 3600
+# Alerts that a node sends at once. Further messages wait.
+ALERT_SENDS: Final = 2
+# The time for sending an alert's message. Then the attempt fails.
+ALERT_SEND_S: Final = 60
 
 # -- hooks and webhooks
 # Hooks in a cluster. A further hook is rejected with Busy (429).

@@ -1,7 +1,7 @@
 """The actor that records the health of recurring work and nodes (`actors/core/health`).
 
 One voter does this for the whole cluster. It reads the change feed on a timer, so the commits of
-jobs don't wake it, and it writes many subjects in one transaction.
+jobs don't wake it, and it writes many subjects and their alerts in one transaction.
 """
 
 from __future__ import annotations
@@ -13,11 +13,12 @@ from typing import ClassVar, Final
 
 import msgspec
 
+from actors.core.alert.announce import announce
+from actors.core.alert.news import may_have_news
 from actors.core.cluster.heartbeat import CLOCK_SKEW
 from actors.core.cluster.peers import Peers
 from actors.core.health.assess import assess
 from actors.core.health.nodes import assess_node, node_problems
-from actors.core.health.record import record_health
 from actors.core.health.subjects import DEFINED_KINDS, subject_of
 from actors.core.health.work_index import WorkIndex
 from actors.core.ownership.homes import ranks
@@ -38,6 +39,8 @@ _PAUSE_S: Final = 0.004  # between two turns of a long look
 _READ_PER_TURN: Final = 128
 _SUBJECTS_PER_TURN: Final = 32
 _RECHECK_MS: Final = 2_000  # of a subject with unfinished work
+_NEWS_MS: Final = 30_000  # of a subject for which a reminder or delayed news may fall due
+_SPREAD_MS: Final = 10  # is added for each such subject, which bounds the rate of checks
 _DEFINED: Final = tuple(f"{kind}/" for kind in DEFINED_KINDS)
 
 
@@ -63,6 +66,7 @@ class HealthWatch(StoreActor):
         self._rooms = rooms
         self._conditions = conditions
         self._is_owner = False
+        self._awaited: set[str] = set()  # the submitted subjects that may have news later
         self._submitted: dict[str, int] = {}  # subject → the revision of its last counted result
 
     def on_start(self) -> Iterator[Effect]:
@@ -117,7 +121,7 @@ class HealthWatch(StoreActor):
             subjects = self._due_subjects(self.clock.now_ms())
             yield from self._record(subjects, self.clock.now_ms())
             is_busy = len(subjects) == _SUBJECTS_PER_TURN
-        recurs = any(map(self.view.count, DEFINED_KINDS))
+        recurs = any(map(self.view.count, (*DEFINED_KINDS, "hook")))
         yield After(_PAUSE_S if is_busy else _LOOK_S if recurs else _IDLE_S, _Look(), key="look")
 
     def _should_own(self) -> bool:
@@ -156,7 +160,8 @@ class HealthWatch(StoreActor):
                 self.report_failure(subject, error)
                 self._due.set(subject, now_ms + RETRY_FAILED_MS)
         self._submitted = {subject: self._index.reach(subject) for subject in found}
-        txn = record_health(self.view, found, now_ms)
+        self._awaited = {key for key, each in found.items() if each and may_have_news(key, each)}
+        txn = announce(self.view, found, now_ms)
         if txn is None:
             self._settle()
         yield from self.submit(keys.HEALTH, txn)
@@ -169,12 +174,15 @@ class HealthWatch(StoreActor):
     def _settle(self) -> None:
         """Forget the results that have been counted, and plan each subject's next check."""
         now_ms = self.clock.now_ms()
+        later_ms = now_ms + len(self._due) * _SPREAD_MS
         for subject, revision in self._submitted.items():
             self._index.forget(subject, revision)
             if self._index.reach(subject) or self._due.get(subject) is not None:
                 self._due.set(subject, now_ms)
             elif self._index.has_work(subject):
-                self._due.set(subject, now_ms + _RECHECK_MS)
+                self._due.set(subject, later_ms + _RECHECK_MS)
+            elif subject in self._awaited:
+                self._due.set(subject, later_ms + _NEWS_MS)
 
     def decided(self, entity: str, result: Result) -> Effects:
         """Continue at once if more subjects may be due."""

@@ -9,11 +9,13 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterator
-from typing import ClassVar, Final
+from typing import ClassVar, Final, NamedTuple
 
 import msgspec
 
 from actors import limits
+from actors.core.alert.announce import sent_together
+from actors.core.alert.message import AlertMessage, message_of
 from actors.core.cluster.peers import Peers
 from actors.core.security.fetch_port import Outgoing, Received
 from actors.core.store.txn import Result, Txn
@@ -23,16 +25,25 @@ from actors.core.trigger import Sent, enqueue, sends_for, sent, whole
 from actors.core.trigger.firing import Record
 from actors.core.trigger.namesakes import is_namesake_step
 from actors.core.trigger.outgoing import outgoing
-from actors.errors import JobdError
+from actors.errors import JobdError, NotFound
 from actors.homes.event_reader import EventReader
 from actors.model import keys
 from actors.model.event import Event, Place
-from actors.model.hook import Delivery, HookRecord
+from actors.model.hook import Alert, Delivery, HookRecord
 from actors.model.keys import Key
 from actors.runtime import Context, Effect, Effects, handles
 
 # A home that is up sends alone: an attempt takes long, and another one beside it is a second one.
 _RANK_MS: Final = 60_000
+_TURN_MS: Final = 1_000  # an alert's message waits for the one before it
+
+
+class OutgoingAlert(NamedTuple):
+    """A message for an Apprise URL, which still lacks its log lines."""
+
+    url: str
+    message: AlertMessage
+    log_lines: int
 
 
 class Answer(msgspec.Struct, frozen=True):
@@ -44,7 +55,7 @@ class Answer(msgspec.Struct, frozen=True):
 
 
 class Hooks(EventReader):
-    """One per node. `post(key, outgoing)` sends; an `Answer` with the key follows."""
+    """One per node. `post` and `alert` send; an `Answer` with the key follows."""
 
     kinds: ClassVar = (keys.HOOKS,)
     follows: ClassVar = ("hook", "delivery", "session")
@@ -55,11 +66,15 @@ class Hooks(EventReader):
         peers: Peers,
         *,
         post: Callable[[str, Outgoing], None],
+        alert: Callable[[str, OutgoingAlert], None] | None = None,
         open_secret: Callable[[str], str],
         source: Callable[[], str],
     ) -> None:
         super().__init__(view, peers)
         self._post = post
+        self._alert = alert
+        self._together: dict[str, list[Key[Delivery]]] = {}  # the parts of each alert in flight
+        self._unrecorded: dict[str, Sent] = {}  # of alerts that arrived, until the store says so
         self._open_secret = open_secret
         self._source = source
         self._deliveries: dict[str, DueIndex] = {}  # hook → those that it has to send
@@ -116,6 +131,8 @@ class Hooks(EventReader):
         name = keys.delivery_parts(key)[0]
         deliveries = self._deliveries.setdefault(name, DueIndex())
         deliveries.set(key, self._due_at(key))
+        if deliveries.get(key) is None:
+            self._unrecorded.pop(key, None)
         self._due.set(name, deliveries.next_ms)
         if not deliveries:
             del self._deliveries[name]
@@ -125,7 +142,7 @@ class Hooks(EventReader):
         if entry is None or entry.noun.state != "pending" or key in self._sending:
             return None
         hook = self.view.get(keys.hook(keys.delivery_parts(key)[0]))
-        if hook is None or hook.noun.sends is None or hook.noun.disabled:
+        if hook is None or not hook.noun.delivers or hook.noun.disabled:
             return None
         return entry.noun.due_ms
 
@@ -151,7 +168,8 @@ class Hooks(EventReader):
         each = Counter(keys.delivery_parts(key)[0] for key in self._sending)
         for name in self._due.pop(now_ms):
             deliveries, rank = self._deliveries[name], self._homes.rank(keys.hook(name))
-            if rank is None:
+            hook = self.view.get(keys.hook(name))
+            if rank is None or (rank and hook and hook.noun.alert):  # people can't drop a repeat
                 self._due.set(name, now_ms + _RANK_MS)
                 continue
             room = min(limits.HOOK_SENDS_EACH - each[name], limits.HOOK_SENDS - len(self._sending))
@@ -165,7 +183,11 @@ class Hooks(EventReader):
 
     def _send(self, key: Key[Delivery], now_ms: int) -> Iterator[Effect]:
         entry, hook = self.view.get(key), self.view.get(keys.hook(keys.delivery_parts(key)[0]))
-        assert entry is not None and hook is not None and hook.noun.sends, "it is due"
+        assert entry is not None and hook is not None, "it is due"
+        if hook.noun.alert is not None:
+            yield from self._send_alert(key, entry.noun, hook.noun.alert, now_ms)
+            return
+        assert hook.noun.sends is not None, "it delivers"
         try:
             request = outgoing(
                 key,
@@ -176,15 +198,38 @@ class Hooks(EventReader):
                 now_s=now_ms // 1000,
             )
         except JobdError as error:
-            yield from self._record(key, Sent(0, error.message, 0))
+            yield from self._record(key, Sent(0, error.message, 0), now_ms)
             return
         except Exception as error:
             self.report_failure(key, error)
             failed = Sent(0, "the request could not be built; the node's log has the cause", 0)
-            yield from self._record(key, failed)
+            yield from self._record(key, failed, now_ms)
             return
         self._sending[key] = self._monotonic_ms()
         self._post(key, request)
+
+    def _send_alert(
+        self, key: Key[Delivery], due: Delivery, alert: Alert, now_ms: int
+    ) -> Iterator[Effect]:
+        """Send a destination's pending deliveries as one message, after any earlier message."""
+        assert self._alert is not None, "a node with alerts can send them"
+        parts, secret = sent_together(self.view, key, due), due.event.subject
+        if any(each in self._sending or self.undecided(each) for each in parts):
+            self._deliveries[keys.delivery_parts(key)[0]].set(key, now_ms + _TURN_MS)
+            return
+        if key in self._unrecorded:
+            yield from self._record(key, self._unrecorded[key], now_ms)
+            return
+        parts = {each: part for each, part in parts.items() if each not in self._unrecorded}
+        try:
+            if secret not in alert.to:
+                raise NotFound(f"the alert no longer sends to the secret {secret}")
+            url = self._open_secret(secret).strip()
+        except JobdError as error:
+            yield from self._record(key, Sent(0, error.message, 0), now_ms)
+            return
+        self._sending[key], self._together[key] = self._monotonic_ms(), list(parts)
+        self._alert(key, OutgoingAlert(url, message_of(parts.values()), alert.log_lines))
 
     def _monotonic_ms(self) -> int:
         return int(self.clock.monotonic_s() * 1000)
@@ -198,12 +243,18 @@ class Hooks(EventReader):
         took_ms = self._monotonic_ms() - began_ms
         status, detail, retry_after = message.received
         result = Sent(status, detail, took_ms, retry_after)
-        yield from self._record(message.key, result)
+        now_ms, parts = self.clock.now_ms(), self._together.pop(message.key, [])
+        if result.is_delivered:
+            self._unrecorded |= dict.fromkeys(parts, result)
+        else:  # a part that was not due keeps its retries
+            parts = [each for each in parts if (self._due_at(each) or 0) <= now_ms]
+        for key in dict.fromkeys((*parts, message.key)):
+            yield from self._record(key, result, now_ms)
         yield from self.decide()
 
-    def _record(self, key: Key[Delivery], result: Sent) -> Iterator[Effect]:
+    def _record(self, key: Key[Delivery], result: Sent, now_ms: int) -> Iterator[Effect]:
         self.outcomes["delivered" if result.is_delivered else "failed"] += 1
-        yield from self.submit(key, sent(self.view, key, result, now_ms=self.clock.now_ms()))
+        yield from self.submit(key, sent(self.view, key, result, now_ms=now_ms), ends=True)
 
     def decided(self, entity: str, result: Result) -> Effects:
         """Derive a delivery's time again: the feed may have shown it before the answer came."""

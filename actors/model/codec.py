@@ -98,6 +98,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
         [6 if each.seat.rejoin_ms else 5 for each in group.members if each.seat], default=4
     ),
     HealthRecord: lambda _: HEALTH_SCHEMA,
+    HookRecord: lambda hook: HEALTH_SCHEMA if hook.alert else 1,
     Job: lambda job: 7 if any(_JOB_FIELDS_OF_7(job)) else 6 if job.parent or job.awaits else 1,
     ArtifactRecord: lambda _: 5,
     Invite: lambda invite: 6 if invite.only else 5,

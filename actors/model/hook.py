@@ -32,6 +32,15 @@ class Sending(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
         return (*self.secret_headers.values(), *([self.url_secret] if self.url_secret else []))
 
 
+class Alert(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
+    """Messages about changes of health. `to` names the secrets that hold Apprise URLs."""
+
+    to: tuple[str, ...]
+    after: int = 1
+    remind_ms: int = 0
+    log_lines: int = 20
+
+
 class HookRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     """hook/<name>: the events to match, and a webhook to send or a target to start."""
 
@@ -48,6 +57,12 @@ class HookRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     last: str = ""  # id of what it made last: a delivery, a job or a run
     last_ms: int = 0
     spec: dict[str, Any] = {}  # as it was written
+    alert: Alert | None = None  # an alert matches no events
+
+    @property
+    def delivers(self) -> bool:
+        """Whether it has deliveries, as a webhook or an alert."""
+        return self.sends is not None or self.alert is not None
 
 
 class Delivery(msgspec.Struct, frozen=True, array_like=True, kw_only=True):

@@ -93,12 +93,18 @@ class StoreActor(LoopActor):
         """Return whether this entity has a pending transaction."""
         return entity in self._in_flight
 
-    def submit(self, entity: str, txn: Txn | None) -> Iterator[Effect]:
-        """Submit a transaction, unless it is None or this entity has one pending (D2)."""
+    def submit(self, entity: str, txn: Txn | None, *, ends: bool = False) -> Iterator[Effect]:
+        """Submit a transaction, unless it is None or this entity has one pending (D2).
+
+        A transaction that only `ends` something is accepted on a nearly full disk.
+        """
         if txn is not None and entity not in self._in_flight:
             self._in_flight[entity] = None
             yield Ask(
-                addresses.REPLICA, SubmitTxn(txn, grows=self.grows), Decided(entity), timeout_s=None
+                addresses.REPLICA,
+                SubmitTxn(txn, grows=self.grows and not ends),
+                Decided(entity),
+                timeout_s=None,
             )
 
     def submit_shared(self, entity: str, txn: Txn) -> Effect:

@@ -62,6 +62,10 @@ _SECTIONS: Final = {
             "Manage triggers for events, webhooks, streams and servers.",
         ),
         "server": ("jobd.cli.triggers.server:server", "List the servers that start on demand."),
+        "alert": (
+            "jobd.cli.triggers.alert:alert",
+            "Get a message when work breaks and when it recovers.",
+        ),
         "hook": (
             "jobd.cli.triggers.hook:hook",
             "Manage hooks, which send webhooks or start jobs on events.",

@@ -202,6 +202,7 @@ class Ops:
     put_hook = Endpoint("PUT /hooks/{name}", "once", _YAML)
     delete_hook = Endpoint("DELETE /hooks/{name}", "once")
     list_deliveries = Endpoint("GET /hooks/{name}/deliveries", "read")
+    send_hook_test = Endpoint("POST /hooks/{name}/test", "once")
     redeliver = Endpoint("POST /hooks/{name}/deliveries/{delivery}/redeliver", "once")
     receive_webhook = Endpoint("POST /webhooks/{path}", "once")
 

@@ -10,6 +10,7 @@ from jobd.api.views.hook_views import (
     HookDetail,
     HookPage,
     HookPut,
+    HookTested,
     HookView,
     Redelivered,
 )
@@ -57,6 +58,11 @@ class Hooks(Section[C]):
     def deliveries(self, name: str) -> Items[DeliveryView]:
         """Yield the deliveries of a hook, sent or waiting. Raises NotFound."""
         return pages(Ops.list_deliveries(name), DeliveryPage)
+
+    @verb
+    def test(self, name: str) -> Operation[HookTested]:
+        """Queue a test message. `deliveries` shows its result. Raises NotFound, Conflict."""
+        return Ops.send_hook_test(name).into(HookTested)
 
     @verb
     def redeliver(self, name: str, id_: str) -> Operation[Redelivered]:

@@ -52,7 +52,14 @@ from jobd.api.views.group_views import (
     Redriven,
 )
 from jobd.api.views.health_views import WorkHealth
-from jobd.api.views.hook_views import DeliveryView, HookDetail, HookPut, HookView, Redelivered
+from jobd.api.views.hook_views import (
+    DeliveryView,
+    HookDetail,
+    HookPut,
+    HookTested,
+    HookView,
+    Redelivered,
+)
 from jobd.api.views.job_views import (
     Accepted,
     ArtifactView,
@@ -219,6 +226,7 @@ __all__ = [
     "GroupView",
     "HookDetail",
     "HookPut",
+    "HookTested",
     "HookView",
     "InviteView",
     "JobDetail",

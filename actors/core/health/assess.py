@@ -24,6 +24,7 @@ from actors.core.health.results import result_of, with_log
 from actors.core.health.subjects import subject_of
 from actors.core.health.work_index import SubjectWork
 from actors.core.placement import NodeRoom
+from actors.core.recurrence.times import due_ms
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.health import Finding, HealthRecord
@@ -124,10 +125,12 @@ def _unstarted(
     yield from (each for each in _missed(schedule.noun) if each.at_ms > after_ms)
     running, fires = {keys.last(key): key for key in work.open}, schedule.noun.recent
     for before, fire in pairwise(fires):
+        late_ms = fire.at_ms - due_ms(schedule.noun.recurrence, name, fire.nominal_ms)
         if (
             fire.outcome == "skipped_overlap"
             and fire.at_ms > after_ms
             and fire.detail in running
+            and late_ms <= limits.SCHEDULE_ON_TIME_S * 1000  # or else the cluster itself slept
             and "catchup" not in before.reason
             and not any(has_slept(view, rooms, key, before.at_ms) for key in work.open)
         ):

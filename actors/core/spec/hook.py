@@ -15,7 +15,19 @@ from actors.core.spec.document import read_document
 from actors.core.spec.event_warnings import event_warnings
 from actors.core.spec.form import AS_WRITTEN, SecretName
 from actors.core.spec.job import job_from_mapping, job_warnings, read_job
-from actors.core.spec.kinds import JSON, Field, Kind, choice, either, map_of, record, text
+from actors.core.spec.kinds import (
+    JSON,
+    Field,
+    Kind,
+    choice,
+    duration,
+    either,
+    integer,
+    list_of,
+    map_of,
+    record,
+    text,
+)
 from actors.core.spec.problems import (
     Path,
     Place,
@@ -28,8 +40,14 @@ from actors.core.spec.sources import EVENT, FILTER, SECRETS, bounded_duration
 from actors.core.spec.unfilled_templates import unfilled_in_job
 from actors.core.webhook.body import holes_problem
 from actors.errors import InvalidInput, Problem, TooLarge
-from actors.limits import HOOK_BYTES, HOOK_TIMEOUT_MS, SPEC_BYTES
-from actors.model.hook import Sending
+from actors.limits import (
+    ALERT_DESTINATIONS,
+    ALERT_LOG_LINES,
+    HOOK_BYTES,
+    HOOK_TIMEOUT_MS,
+    SPEC_BYTES,
+)
+from actors.model.hook import Alert, Sending
 from actors.model.ids import NAME_RE
 from actors.model.spec import JobSpec
 from actors.model.trigger import EventSource
@@ -94,6 +112,31 @@ _WEBHOOK_FIELDS: Final = {
         "timeout_ms", bounded_duration(HOOK_TIMEOUT_MS), "time limit of a delivery attempt", "10s"
     ),
 }
+_ALERT_FIELDS: Final = {
+    "to": Field(
+        "to",
+        either(
+            "{secret: NAME} or a list of them",
+            {dict: _secret(), list: list_of(_secret(), 1, ALERT_DESTINATIONS)},
+        ),
+        "the secrets that hold Apprise URLs",
+    ),
+    "after": Field(
+        "after", integer(1, 1000), "failed, missed or skipped runs in a row before a message", "1"
+    ),
+    "remind": Field(
+        "remind_ms",
+        duration(60_000),
+        "how often to repeat a message while its problem lasts",
+        "never",
+    ),
+    "log_lines": Field(
+        "log_lines",
+        integer(0, ALERT_LOG_LINES),
+        "log lines in a message, which need the scope `read`",
+        "20",
+    ),
+}
 _TYPES: Final = text("[!-~]{1,128}", "an event's type, or a glob such as order:*")
 _JOB: Final = map_of(text(), JSON)
 _FIELDS: Final = {
@@ -108,8 +151,11 @@ _FIELDS: Final = {
     ),
     "job": Field("job", _JOB, "a job to start: its spec, without a trigger"),
     "pipeline": Field("pipeline", _NAME, "the name of a pipeline to start"),
+    "alert": Field(
+        "alert", record(_ALERT_FIELDS, dict, ("to",)), "messages about broken work, instead of `on`"
+    ),
 }
-_ACTIONS: Final = ("webhook", "js", "job", "pipeline")
+_ACTIONS: Final = ("webhook", "js", "job", "pipeline", "alert")
 
 
 class HookSpec(NamedTuple):
@@ -122,6 +168,7 @@ class HookSpec(NamedTuple):
     pipeline: str
     written: dict[str, Any]
     warnings: tuple[Problem, ...] = ()
+    alert: Alert | None = None
 
 
 def hook_schema() -> dict[str, Any]:
@@ -131,7 +178,7 @@ def hook_schema() -> dict[str, Any]:
         "$schema": "https://json-schema.org/draft/2020-12/schema",
         "title": "JobD hook",
         **kind.schema,
-        "required": ["on"],  # the name is in the path
+        "required": [],  # the name is in the path, and an alert has no `on`
     }
 
 
@@ -171,7 +218,8 @@ def parse_hook(source: bytes, *, now_ms: int, name: str = "") -> HookSpec:
 
 def hook_warnings(written: dict[str, Any]) -> Iterator[tuple[Path, str]]:
     """Yield the settings of a valid hook that are probably mistakes."""
-    yield from event_warnings(written, "on")
+    if written.get("on") is not None:
+        yield from event_warnings(written, "on")
     for action in ("job", "js"):
         if isinstance(job := written.get(action), dict):
             for path, message in chain(job_warnings(job), unfilled_in_job(job)):
@@ -181,12 +229,22 @@ def hook_warnings(written: dict[str, Any]) -> Iterator[tuple[Path, str]]:
 def _normal(
     value: dict[str, Any], problems: Problems, place: Place, now_ms: int
 ) -> HookSpec | None:
-    found = record(_FIELDS, dict, ("name", "on")).read(value, (), problems)
+    is_alert = value.get("alert") is not None
+    found = record(_FIELDS, dict, ("name",) if is_alert else ("name", "on")).read(
+        value, (), problems
+    )
+    for key in ("on", "filter"):
+        if is_alert and value.get(key) is not None:
+            problems.add((key,), f"an alert follows the health of all work, so remove `{key}`")
     given = [key for key in _ACTIONS if value.get(key) is not None]
     if len(given) != 1:
         problems.add((given[1] if given else "webhook",), f"give one of {', '.join(_ACTIONS)}")
     if found is None or problems:
         return None
+    if is_alert:
+        return HookSpec(
+            found["name"], EventSource(()), None, None, "", {}, (), _alert(**found["alert"])
+        )
     events: EventSource = found["on"]
     if "where" in found:
         events = msgspec.structs.replace(events, where=(*events.where, *found["where"]))
@@ -198,6 +256,11 @@ def _normal(
     if problems:
         return None
     return HookSpec(found["name"], events, sends, job, found.get("pipeline", ""), {})
+
+
+def _alert(to: SecretName | tuple[SecretName, ...], **settings: int) -> Alert:
+    secrets = [to] if isinstance(to, SecretName) else to
+    return Alert(to=tuple(dict.fromkeys(each.name for each in secrets)), **settings)
 
 
 def _sending(webhook: dict[str, Any], problems: Problems) -> Sending | None:

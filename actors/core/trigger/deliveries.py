@@ -44,6 +44,8 @@ _S: Final = 1_000
 _H: Final = 3_600 * _S
 RETRIES_MS: Final = (5 * _S, 300 * _S, 1_800 * _S, 2 * _H, 5 * _H, 10 * _H, 10 * _H)
 _PROBE_MS: Final = RETRIES_MS[1]
+_OWN_K: Final = 90_000  # above the number of any event in its commit
+_OWN_PRUNED: Final = 16  # of an alert at once, because all alerts share a transaction
 _GONE: Final = 410
 _ID: Final = re.compile(r"msg_([^/]+)_([0-9]{1,16})-([0-9]{1,5})")
 _DOT: Final = "~"  # no name has one
@@ -63,6 +65,16 @@ class Sent(NamedTuple):
     def is_delivered(self) -> bool:
         """Whether the receiver has taken it."""
         return 200 <= self.status < 300
+
+
+class OwnMessage(NamedTuple):
+    """A delivery that no event has caused. For an alert, `subject` names the URL's secret."""
+
+    type: str
+    subject: str
+    data: dict[str, Any]
+    due_ms: int
+    is_retried: bool = True
 
 
 def webhook_id(key: str) -> str:
@@ -144,6 +156,25 @@ def enqueue(
         last_ms=now_ms,
     )
     return Txn(tuple(checks), (*ops, (key, encode(moved))), now_ms=now_ms)
+
+
+def enqueue_own(view: View, name: str, messages: Sequence[OwnMessage], now_ms: int) -> Txn:
+    """Return the transaction that puts deliveries for an alert's news, or for a test."""
+    entry = view.get(keys.hook(name))
+    assert entry is not None, "the caller has just seen it"
+    ops = _pruned(view, name)
+    if entry.noun.alert is not None:  # its deliveries have no chunks
+        ops = ops[-_OWN_PRUNED:]
+    for k, own in enumerate(messages, _OWN_K):
+        event = Event(view.revision, k, now_ms, own.type, own.subject, own.data)
+        tries = 0 if own.is_retried else len(RETRIES_MS)
+        made = Delivery(
+            event=event, state="pending", created_ms=now_ms, due_ms=own.due_ms, tries=tries
+        )
+        ops.append((keys.delivery(name, *event.place), encode(made)))
+    moved = msgspec.structs.replace(entry.noun, fires=entry.noun.fires + 1, last_ms=now_ms)
+    ops.append((keys.hook(name), encode(moved)))
+    return Txn((at(keys.hook(name), entry.revision),), tuple(ops), now_ms=now_ms)
 
 
 def sent(view: View, key: Key[Delivery], result: Sent, *, now_ms: int) -> Txn | None:

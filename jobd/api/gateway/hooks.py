@@ -5,6 +5,7 @@ from __future__ import annotations
 import msgspec
 
 from actors import limits
+from actors.core.alert.announce import destinations
 from actors.core.consumer.definition import Starts, with_group
 from actors.core.job.files import put_template
 from actors.core.records.content import Change
@@ -22,6 +23,7 @@ from actors.core.trigger import (
     remove_hook,
     remove_trigger,
 )
+from actors.core.trigger.deliveries import OwnMessage, backlog, enqueue_own
 from actors.errors import (
     Busy,
     Conflict,
@@ -30,7 +32,7 @@ from actors.errors import (
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.event import event_id
-from actors.model.hook import HookRecord
+from actors.model.hook import Alert, HookRecord
 from actors.model.spec import JobSpec, Trigger
 from actors.model.target import Target
 from actors.model.trigger import TriggerRecord
@@ -157,6 +159,8 @@ class Hooks:
                     f"the limit of {limits.HOOKS} hooks has been reached",
                     remedy="delete the ones that you no longer need",
                 )
+            if spec.alert is not None:
+                self._check_alert(spec.name, spec.alert)
             if spec.sends is not None:
                 self._check_secrets((*spec.sends.secrets, *spec.sends.told_secrets))
             now_ms = self._clock.now_ms()
@@ -170,6 +174,7 @@ class Hooks:
                 updated_ms=now_ms,
                 events=spec.events,
                 sends=spec.sends,
+                alert=spec.alert,
                 target=target,
                 after=next_place(self._state),
                 spec=spec.written,
@@ -207,14 +212,51 @@ class Hooks:
             )
             if hook is None or txn is None:
                 raise NotFound(f"hook {name} has no delivery {event_id(revision, k)}")
-            if hook.noun.disabled:
-                raise Conflict(
-                    f"hook {name} is disabled: {hook.noun.disabled}",
-                    remedy="update the hook first to enable it again",
-                )
+            _check_enabled(name, hook.noun)
             return with_checks(txn, (at(keys.hook(name), hook.revision),))
 
         return await self._writer.write(decide)
+
+    async def send_test(self, name: str) -> tuple[int, list[str]]:
+        """Queue a test for each receiver. Return the revision and the ids of the deliveries.
+
+        Raises NotFound, Conflict, Busy.
+        """
+        ids: list[str] = []
+
+        def decide() -> Txn:
+            entry, now_ms = self._state.get(keys.hook(name)), self._clock.now_ms()
+            if entry is None:
+                raise NotFound(f"there is no hook {name}")
+            hook = entry.noun
+            _check_enabled(name, hook)
+            if not hook.delivers:
+                raise Conflict(
+                    f"hook {name} starts work, and sends nothing",
+                    remedy="to try it, cause one of its events",
+                )
+            if why := backlog(self._state, name):
+                raise Busy(why)
+            subjects = hook.alert.to if hook.alert else (keys.hook(name),)
+            tests = [
+                OwnMessage("test", each, {"name": name}, now_ms, is_retried=False)
+                for each in subjects
+            ]
+            txn = enqueue_own(self._state, name, tests, now_ms)
+            made = (key for key, value in txn.ops if value and key.startswith(keys.DELIVERIES))
+            ids[:] = [event_id(*keys.delivery_parts(key)[1:]) for key in made]
+            return txn
+
+        return await self._writer.write(decide), ids
+
+    def _check_alert(self, name: str, alert: Alert) -> None:
+        self._check_secrets(alert.to)
+        others = sum(keys.kind(each) != name for each in destinations(self._state))
+        if others + len(alert.to) > limits.ALERT_DESTINATIONS:
+            raise Busy(
+                f"alerts can have {limits.ALERT_DESTINATIONS} URLs in all (ALERT_DESTINATIONS)",
+                remedy="delete the alerts that you no longer need",
+            )
 
     def _check_secrets(self, names: tuple[str, ...]) -> None:
         check_known(self._state, "secret", [(name, ("$", 0, 0)) for name in names])
@@ -228,6 +270,14 @@ class Hooks:
             return Change()
         self._check(template)
         return put_template(self._state, target.name, template)
+
+
+def _check_enabled(name: str, hook: HookRecord) -> None:
+    if hook.disabled:
+        raise Conflict(
+            f"hook {name} is disabled: {hook.disabled}",
+            remedy="update the hook first to enable it again",
+        )
 
 
 def _again(record: HookRecord, before: HookRecord) -> HookRecord:
@@ -245,4 +295,6 @@ def _again(record: HookRecord, before: HookRecord) -> HookRecord:
 
 def _does(record: HookRecord) -> str:
     """Return its action: with another one, neither its deliveries nor its template are any use."""
-    return record.target.kind if record.target is not None else "webhook"
+    return (
+        record.target.kind if record.target is not None else "alert" if record.alert else "webhook"
+    )

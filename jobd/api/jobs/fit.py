@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from actors.core.alert.announce import destinations
 from actors.core.cluster.absence import recorded_room
 from actors.core.gpu.admission import lack
 from actors.core.python.variables import PYLOCK
@@ -20,7 +21,15 @@ _PYLOCK_SCHEMA: Final = 7
 
 
 def fit_warnings(gateway: Gateway, spec: JobSpec) -> list[Problem]:
-    """Return warnings if the job would wait even in an idle cluster, or lose its lock."""
+    """Return warnings if the job would wait in an idle cluster, lose its lock or notify nobody."""
+    found = _placement_warnings(gateway, spec)
+    if spec.notify and not destinations(gateway.view):
+        text = "nobody will be notified, unless you run `jobctl alert add` before the job ends"
+        found.append(Problem("$.notify", 0, 0, text))
+    return found
+
+
+def _placement_warnings(gateway: Gateway, spec: JobSpec) -> list[Problem]:
     if spec.placement.pool is None:
         return _gpu_warnings(gateway, spec) + _lock_warnings(gateway.view, spec)
     return [

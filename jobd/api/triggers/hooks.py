@@ -10,7 +10,7 @@ from actors.core.spec.problems import placed_warnings
 from actors.core.store.view import Entry, View
 from actors.core.trigger.deliveries import backlog, webhook_id
 from actors.core.trigger.start import shortage
-from actors.errors import InvalidInput, NotFound
+from actors.errors import Forbidden, InvalidInput, NotFound
 from actors.model import keys
 from actors.model.event import parse_event_id
 from actors.model.hook import Delivery, HookRecord
@@ -30,6 +30,7 @@ from jobd.api.views.hook_views import (
     HookDetail,
     HookPage,
     HookPut,
+    HookTested,
     HookView,
     Redelivered,
 )
@@ -70,6 +71,11 @@ async def put_hook(call: Call[ChangeQuery, bytes]) -> Reply:
     spec = await read_text(lambda: parse_hook(body, now_ms=now_ms, name=name), len(body))
     if spec.sends is None or spec.sends.told_secrets:
         call.principal.check_defines()
+    if spec.alert is not None and spec.alert.log_lines and not call.principal.may("read"):
+        raise Forbidden(
+            "this alert needs the scope read, because its messages contain log lines",
+            remedy="Use a token that also has the scope read, or set `log_lines: 0`.",
+        )
     revision = await call.gateway.hooks.put_hook(
         spec,
         principal=call.principal.token_id,
@@ -106,6 +112,15 @@ async def redeliver(call: Call[ChangeQuery, None]) -> Reply:
     return Reply(Redelivered(id_), revision=revision)
 
 
+async def send_hook_test(call: Call[ChangeQuery, None]) -> Reply:
+    """Send a test message to an alert, or an event of the type `test` to a webhook.
+
+    A test isn't retried. Its result appears among the hook's deliveries.
+    """
+    revision, ids = await call.gateway.hooks.send_test(name_of(call.path("name")))
+    return Reply(HookTested(ids), revision=revision)
+
+
 def _hook(view: View, name: str) -> Entry[HookRecord]:
     entry = view.get(keys.hook(name))
     if entry is None:
@@ -122,7 +137,7 @@ def _fields(view: View, name: str, entry: Entry[HookRecord]) -> dict[str, Any]:
         "name": name,
         "event": shown(record.events),
         "url": sends.url if sends is not None and sends.url else None,
-        "format": sends.format if sends is not None else None,
+        "format": sends.format if sends is not None else "alert" if record.alert else None,
         "starts": f"{target.kind}/{target.name}" if target is not None else None,
         "disabled": record.disabled or None,
         "pending": sum(delivery.state == "pending" for delivery in deliveries),
@@ -198,6 +213,16 @@ ROUTES: Final = (
         "List a hook's deliveries",
         query=ListQuery,
         returns=DeliveryPage,
+    ),
+    Route(
+        "POST",
+        "/hooks/{name}/test",
+        "write",
+        send_hook_test,
+        "Send a test message",
+        returns=HookTested,
+        status=202,
+        errors=("conflict",),
     ),
     Route(
         "POST",

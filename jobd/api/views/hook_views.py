@@ -17,7 +17,7 @@ class HookView(msgspec.Struct, frozen=True, kw_only=True):
 
     `url` is null if the hook starts a job or a pipeline, or if its URL is a secret. `failure` says
     why the latest delivery attempt failed, and is null if it succeeded. `waits` gives the reason
-    while the hook may hold events back.
+    while the hook may hold events back. An alert has the `format` `alert`, and no event types.
     """
 
     name: str
@@ -81,3 +81,9 @@ class Redelivered(msgspec.Struct, frozen=True):
     """The id of a delivery that is being sent again."""
 
     id: str
+
+
+class HookTested(msgspec.Struct, frozen=True):
+    """The ids of the test deliveries, one for each receiver."""
+
+    deliveries: list[str]

@@ -33,7 +33,7 @@ def plan_written(client: Client, document: Document) -> dict[str, Any]:
     kind, spec = kind_of(document), values_of(document)
     stored = client.find(endpoint_named(f"get_{kind}")(spec["name"]))
     differs = stored is not None and stored.get("spec") != spec
-    waits_for = spec.get("on") or spec.get("event") or spec.get("webhook")
+    waits_for = spec.get("on") or spec.get("event") or spec.get("webhook") or "health"
     return {
         "file": document.place,
         "kind": kind,

@@ -29,7 +29,13 @@ from jobd.files.spec_values import read_spec_values
 _KEPT: Final = 1024  # documents that are asked about again and again, and read once
 SUFFIXES: Final = (".json", ".yaml", ".yml")
 _BROADCAST_KEYS: Final = ("$.broadcast", "$.reduce")
-_KINDS: Final = {"jobs": "pipeline", "on": "hook", "emit": "trigger", "pipeline": "trigger"}
+_KINDS: Final = {
+    "jobs": "pipeline",
+    "on": "hook",
+    "alert": "hook",
+    "emit": "trigger",
+    "pipeline": "trigger",
+}
 _TRIGGERS: Final = (
     (("cron", "every", "every_secs", "every_ms"), "schedule"),
     (("event", "webhook", "stream", "serve"), "trigger"),

@@ -156,6 +156,7 @@ _OPTIONS: Final = (
         type=int,
         help="From 0 to 100. Jobs with a higher priority start first.  [default: 50]",
     ),
+    click.option("--notify", is_flag=True, help="Send a message to your alerts when the job ends."),
     click.option(
         "--preempt",
         is_flag=True,
@@ -355,6 +356,7 @@ def keys_of(options: dict[str, Any]) -> dict[str, Any]:
         "timeout": options["timeout"],
         "retry": {"max_attempts": retry + 1} if retry is not None else None,
         "priority": options["priority"],
+        "notify": options["notify"] or None,
         "preempt": options["preempt"] or None,
         "concurrency": list(map(_limit, options["concurrency"])),
         "trigger": _trigger(options),

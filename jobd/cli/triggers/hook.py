@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import time
 from typing import Any, Final
 
 import click
 
+from actors import limits
 from jobd.cli.base.complete import HOOK
+from jobd.cli.base.failure import Failure
 from jobd.cli.base.options import (
     cursor_option,
     limit_option,
@@ -23,6 +26,8 @@ from jobd.cli.base.session import Session, pass_session
 from jobd.cli.specs.working_directory import read_settled
 from jobd.client.endpoints import Ops
 
+_POLL_S: Final = 0.25
+
 
 def _last(item: dict[str, Any]) -> str:
     failure = item.get("failure")
@@ -35,7 +40,7 @@ def _pending(item: dict[str, Any]) -> str:
 
 _HOOKS: Final[tuple[Column, ...]] = (
     ("NAME", lambda item: item["name"]),
-    ("ON", lambda item: ",".join(item["event"]["types"])),
+    ("ON", lambda item: ",".join(item["event"]["types"]) or "health"),
     ("DOES", lambda item: item["url"] or item["starts"] or "sends to a secret URL"),
     ("PENDING", _pending),
     ("LAST", _last),
@@ -84,3 +89,33 @@ def redeliver(session: Session, name: str, delivery: str) -> None:
     """Send a delivery again with the same delivery id."""
     session.client.call(Ops.redeliver(name, delivery))
     note(f"delivery {delivery} of hook/{name} will be sent again")
+
+
+@hook.command("test")
+@click.argument("name", type=HOOK)
+@pass_session
+def try_hook(session: Session, name: str) -> None:
+    """Send a test message to an alert or a webhook, and wait for the result."""
+    send_test(session, name)
+
+
+def send_test(session: Session, name: str) -> None:
+    """Send a test message. Raises Failure unless every receiver accepts it."""
+    ids = session.client.call(Ops.send_hook_test(name))["deliveries"]
+    deadline_s = time.monotonic() + (len(ids) + 1) * limits.ALERT_SEND_S
+    while time.monotonic() < deadline_s:
+        time.sleep(_POLL_S)
+        ledger = session.client.call(Ops.list_deliveries(name, limit=500))["items"]
+        tried = [each for each in ledger if each["id"] in ids and each["attempts"]]
+        if len(tried) < len(ids):
+            continue
+        if failures := [each["detail"] for each in tried if each["state"] != "delivered"]:
+            raise Failure(
+                f"the test message was not delivered: {'; '.join(failures)}",
+                remedy=f"Fix the cause, and run `jobctl hook test {name}`.",
+            )
+        note("the test message was delivered")
+        return
+    raise Failure(
+        "the test message is still waiting", remedy=f"See `jobctl hook deliveries {name}` later."
+    )

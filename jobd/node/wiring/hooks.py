@@ -18,6 +18,7 @@ from actors.runtime import LoopHost
 from jobd import __version__
 from jobd.config import Config
 from jobd.node.wiring.actors import PinnedActors
+from jobd.node.wiring.alerts import AlertSender
 
 
 def open_fetch(config: Config) -> HttpFetch:
@@ -33,6 +34,7 @@ def start_hooks(
     *,
     vault: Vault,
     fetch: HttpFetch,
+    alerts: AlertSender,
     cluster: Callable[[], str],
 ) -> None:
     """Spawn the actors that follow events and records, and the home of what scripts register."""
@@ -45,6 +47,9 @@ def start_hooks(
             state,
             peers,
             post=lambda key, outgoing: fetch.send(
+                outgoing, lambda received: host.tell(addresses.HOOKS, Answer(key, received))
+            ),
+            alert=lambda key, outgoing: alerts.send(
                 outgoing, lambda received: host.tell(addresses.HOOKS, Answer(key, received))
             ),
             open_secret=vault.open,

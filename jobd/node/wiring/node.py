@@ -92,6 +92,7 @@ from jobd.node.telemetry.otlp import open_export
 from jobd.node.telemetry.pool_metrics import PoolMetrics
 from jobd.node.telemetry.sampling import Sampler
 from jobd.node.wiring.actors import PinnedActors
+from jobd.node.wiring.alerts import AlertSender
 from jobd.node.wiring.backup import backups_of
 from jobd.node.wiring.broadcasts import start_broadcasts
 from jobd.node.wiring.capacity import own_capacity
@@ -193,6 +194,7 @@ class Node:
         self._history = HistoryProcess(self.host, directory, config, disk_usage)
         self._inspector = self._make_inspector()
         self.gateway = self._make_gateway()
+        self._alerts = AlertSender(self.gateway, config, self.addresses)
 
     def _make_inspector(self) -> NodeInspector:
         return NodeInspector(
@@ -335,6 +337,7 @@ class Node:
             self.peers,
             vault=self._vault,
             fetch=self._fetch,
+            alerts=self._alerts,
             cluster=lambda: self._group.epoch.cluster,
         )
 
@@ -603,6 +606,7 @@ class Node:
         with suppress(TimeoutError, JobdError):  # unsynced chunks are only sent again
             await asyncio.wait_for(self.files.close(), _SHUTDOWN_S)
         await self._fetch.close()
+        await self._alerts.close()
         await self._history.close()
         await self._probe.close()
         await asyncio.to_thread(self.spans.close, _SHUTDOWN_S)

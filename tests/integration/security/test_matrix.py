@@ -191,6 +191,7 @@ SCOPE_OF: Final = {
         "resume_schedule",
         "resume_trigger",
         "send_heartbeat",
+        "send_hook_test",
         "skip_records",
         "uncordon_node",
     },

@@ -390,6 +390,12 @@ async def delete_hook(a: Node, b: Node) -> None:
 
 
 @case
+async def send_hook_test(a: Node, b: Node) -> None:
+    await a.ask("put_hook", HOOK, name="h")
+    await b.ask("send_hook_test", name="h")
+
+
+@case
 async def redeliver(a: Node, b: Node) -> None:
     await a.ask("put_hook", HOOK, name="h")
     sent = Delivery(event=Event(7, 0, 1, "order:new", ""), state="failed", created_ms=1, due_ms=0)

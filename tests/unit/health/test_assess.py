@@ -87,6 +87,14 @@ def test_a_node_may_sleep_for_a_night_but_not_for_days() -> None:
     assert world.wait() == "stuck: it has waited 1d for a node that is away"
 
 
+def test_a_single_node_may_be_suspended_during_a_job() -> None:
+    world = Watched()
+    world.wait()
+    world.claim(world.jobs[0])
+    assert not world.wait(HOUR_MS * 3 // 2)
+    assert world.last.outcome == "skipped_overlap"
+
+
 @pytest.mark.parametrize(("mode", "is_broken"), [("last", False), ("none", True)])
 def test_a_run_that_an_outage_has_cost_is_a_failure(mode: str, is_broken: bool) -> None:
     world = Watched(cron=("0 2 * * *",), catchup=(mode, 72 * HOUR_MS))

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Any
 
+from actors.core.alert.announce import announce
 from actors.core.cluster import session
 from actors.core.cluster.absence import recorded_room
 from actors.core.health.assess import assess
-from actors.core.health.record import record_health
 from actors.core.health.work_index import WorkIndex
 from actors.core.store.txn import Txn
 from actors.model import keys
@@ -41,7 +41,7 @@ class Watched(Scheduled):
         for key, _ in self.state.scan(keys.JOBS):
             index.read(key)
         health = assess(self.state, [room], subject, index.work_of(subject), self.now)
-        if txn := record_health(self.state, {subject: health}, self.now):
+        if txn := announce(self.state, {subject: health}, self.now):
             self.commit(txn)
         return health or HealthRecord()
 

@@ -17,6 +17,7 @@ export function stimulus({
 }: Partial<Pick<TriggerView, "event" | "webhook" | "stream" | "serve">>) {
   if (serve) return "requests";
   if (stream) return `records in ${stream.topic}`;
+  if (event?.types.length === 0) return "changes of health";
   const filter = pairs((event ?? webhook)?.filter ?? {});
   return (
     (event ? event.types.join(", ") : `webhook ${webhook?.path}`) + (filter && ` with ${filter}`)

@@ -1,0 +1,1 @@
+"""Deliver alerts with Apprise, in a process that lives for one message."""

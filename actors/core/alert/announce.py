@@ -1,0 +1,109 @@
+"""Turn changes of health into the deliveries of alerts.
+
+Rules:
+A1  One transaction writes the health, the news that each destination gets, and the deliveries. So
+    news is queued exactly once, whichever voter decides.
+A2  Each destination has its own deliveries, so one that fails makes no other repeat a message.
+A3  The pause between a destination's messages grows while they keep coming. All of its pending
+    deliveries are sent as one message.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final
+
+import msgspec
+from msgspec.structs import replace
+
+from actors import limits
+from actors.core.alert.message import Notice
+from actors.core.alert.news import news_for
+from actors.core.health.record import record_health
+from actors.core.health.subjects import subject_name
+from actors.core.store.txn import Txn
+from actors.core.store.view import View
+from actors.core.trigger.deliveries import OwnMessage, enqueue_own, room_of
+from actors.model import keys
+from actors.model.health import Announced, HealthRecord
+from actors.model.hook import Delivery, HookRecord
+from actors.model.keys import Key
+
+_NEWS: Final = "alert"  # the type of the deliveries' events
+_GATHER_MS: Final = 2_000
+_PAUSES_MS: Final = (0, 5_000, 20_000, 60_000, 300_000)  # by the number of recent messages
+_RECENT_MS: Final = 1_200_000
+
+
+def destinations(view: View) -> dict[str, HookRecord]:
+    """Return the alert of each destination, by `<alert>/<secret>`."""
+    return {
+        f"{keys.last(key)}/{secret}": entry.noun
+        for key, entry in view.scan(keys.HOOKS)
+        if entry.noun.alert is not None
+        for secret in entry.noun.alert.to
+    }
+
+
+def announce(view: View, found: Mapping[str, HealthRecord | None], now_ms: int) -> Txn | None:
+    """Return the transaction that records the health of subjects and queues their news (A1)."""
+    known = {subject: health for subject, health in found.items() if health is not None}
+    announced: dict[str, dict[str, Announced]] = {subject: {} for subject in known}
+    messages: dict[str, list[OwnMessage]] = {}
+    for destination, hook in destinations(view).items() if known else ():
+        name, secret = destination.split("/")
+        has_room, notices = room_of(view, name) > 0, []
+        for subject, health in known.items():
+            last = health.announced.get(destination)
+            last = last if last is not None and last.at_ms >= hook.created_ms else None
+            if has_room and (news := news_for(view, hook, subject, health, last, now_ms)):
+                notices.append(_notice(view, subject, health, last := news))
+            if last is not None:
+                announced[subject][destination] = last
+        if notices:
+            data = {"notices": msgspec.to_builtins(notices)}
+            message = OwnMessage(_NEWS, secret, data, _due_ms(view, name, secret, now_ms))
+            messages.setdefault(name, []).append(message)
+    updated = {key: replace(health, announced=announced[key]) for key, health in known.items()}
+    txn = record_health(view, {**found, **updated}, now_ms)
+    for name, own in messages.items():
+        assert txn is not None, "news changes its subject's record"
+        queued = enqueue_own(view, name, own, now_ms)
+        txn = replace(txn, checks=txn.checks + queued.checks, ops=txn.ops + queued.ops)
+    return txn
+
+
+def sent_together(view: View, key: Key[Delivery], due: Delivery) -> dict[Key[Delivery], Delivery]:
+    """Return the deliveries that make up one message with a due delivery, oldest first (A3)."""
+    if due.event.type != _NEWS:
+        return {key: due}
+    ledger = _ledger(view, keys.delivery_parts(key)[0], due.event.subject)
+    return {key: each for key, each in ledger.items() if each.state == "pending"}
+
+
+def _ledger(view: View, name: str, secret: str) -> dict[Key[Delivery], Delivery]:
+    return {
+        key: entry.noun
+        for key, entry in view.scan(keys.deliveries_of(name))
+        if (entry.noun.event.type, entry.noun.event.subject) == (_NEWS, secret)
+    }
+
+
+def _due_ms(view: View, name: str, secret: str, now_ms: int) -> int:
+    times = {each.last_ms or each.due_ms for each in _ledger(view, name, secret).values()}
+    last_ms = max(times, default=0)
+    if last_ms > now_ms:
+        return last_ms
+    recent = sum(now_ms - at_ms < _RECENT_MS for at_ms in times)
+    return max(now_ms + _GATHER_MS, last_ms + _PAUSES_MS[min(recent, len(_PAUSES_MS) - 1)])
+
+
+def _notice(view: View, subject: str, health: HealthRecord, news: Announced) -> Notice:
+    return Notice(
+        subject,
+        subject_name(view, subject),
+        news.news,
+        None if news.news == "recovered" else health.problem or health.last,
+        health.failures,
+        news.breaks >= limits.ALERT_FLAP_BREAKS,
+    )

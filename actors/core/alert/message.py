@@ -1,0 +1,103 @@
+"""Write the message for an alert's pending deliveries. Later news replaces earlier news."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable
+from typing import Final, Literal, NamedTuple
+
+import msgspec
+
+from actors import limits
+from actors.core.spec.quantity import duration_text
+from actors.model.health import Finding
+from actors.model.hook import Delivery
+
+_VERBS: Final = {
+    "cancelled": "was cancelled",
+    "missed": "missed a run",
+    "overdue": "is overdue",
+    "skipped": "skipped a run",
+    "stuck": "is stuck",
+}
+
+
+class Notice(msgspec.Struct, frozen=True):
+    """The news about one subject, as a delivery stores it."""
+
+    subject: str
+    name: str
+    news: str
+    finding: Finding | None = None
+    failures: int = 0
+    is_flapping: bool = False
+
+
+class AlertMessage(NamedTuple):
+    """`lines` may quote a job. `page` is a path in the UI, and `log` has the job to quote."""
+
+    title: str
+    lines: list[str]
+    tone: Literal["info", "success", "failure"] = "info"
+    page: str = "/"
+    log: Finding | None = None
+
+
+def message_of(deliveries: Iterable[Delivery]) -> AlertMessage:
+    """Return one message for these deliveries, which are in order. A test has no notices."""
+    latest: dict[str, Notice] = {}
+    for delivery in deliveries:
+        for notice in msgspec.convert(delivery.event.data.get("notices", ()), list[Notice]):
+            replaced = latest.get(notice.subject, notice)
+            finding = notice.finding or replaced.finding
+            latest[notice.subject] = msgspec.structs.replace(notice, finding=finding)
+    if not latest:
+        return AlertMessage("Test message from JobD", ["This alert works."])
+    notices = sorted(latest.values(), key=_is_good)
+    first, counts = notices[0], Counter(each.news for each in notices)
+    totals = ", ".join(f"{count} {news}" for news, count in counts.items())
+    return AlertMessage(
+        _headline(first) if len(notices) == 1 else f"JobD: {totals}",
+        [_line(each) for each in notices],
+        "success" if _is_good(first) else "failure",
+        _page(first) if len(notices) == 1 else "/",
+        None if first.news == "recovered" else first.finding,
+    )
+
+
+def _is_good(notice: Notice) -> bool:
+    finding = notice.finding
+    return notice.news == "recovered" or finding is None or finding.state == "succeeded"
+
+
+def _headline(notice: Notice) -> str:
+    kind, _, *condition = notice.subject.split("/")
+    if notice.news == "recovered" or notice.finding is None:
+        verb = "has recovered"
+    else:
+        state = notice.finding.state
+        verb = "is unhealthy" if condition else _VERBS.get(state, state)
+    which = f" ({condition[0].replace('_', ' ')})" if condition else ""
+    return f"{kind.capitalize()} {notice.name} {verb}{which}"
+
+
+def _line(notice: Notice) -> str:
+    line, finding = _headline(notice), notice.finding
+    if finding is None:
+        return f"{line}."
+    cause = finding.detail.rstrip(".")
+    if notice.news == "recovered":
+        return f"{line}. The problem was: {cause}."
+    line += f" on {finding.node}: {cause}." if finding.node else f": {cause}."
+    if notice.failures > 1:
+        line += f" That makes {notice.failures} failures in a row."
+    if notice.is_flapping:
+        calm = duration_text(limits.ALERT_FLAP_S * 1000)
+        line += f" It keeps breaking, so a recovery is reported only once it has lasted {calm}."
+    return line
+
+
+def _page(notice: Notice) -> str:
+    work = notice.finding.work if notice.finding else ""
+    kind, name, *_ = (work or notice.subject).split("/")
+    return f"/{kind}?{'id' if kind in ('job', 'run', 'node') else 'name'}={name}"

@@ -1,0 +1,54 @@
+"""Decide whether a destination has news about a subject.
+
+Rules:
+N1  A destination hears once of a break and once of the recovery, apart from reminders.
+N2  A subject that breaks `ALERT_FLAP_BREAKS` times, each soon after a recovery, is flapping. Its
+    recovery is reported only once it has lasted for `ALERT_FLAP_S`.
+N3  A watched job doesn't recover, but ends. An alert ignores jobs that ended before it existed.
+"""
+
+from __future__ import annotations
+
+from actors import limits
+from actors.core.health.assess import FAILURES
+from actors.core.store.view import View
+from actors.model import keys
+from actors.model.health import Announced, HealthRecord
+from actors.model.hook import HookRecord
+
+
+def news_for(
+    view: View,
+    hook: HookRecord,
+    subject: str,
+    health: HealthRecord,
+    before: Announced | None,
+    now_ms: int,
+) -> Announced | None:
+    """Return the news that follows `before`, or None if there is none."""
+    assert hook.alert is not None, "only alerts get news"
+    flap_ms = limits.ALERT_FLAP_S * 1000
+    if subject.startswith(keys.JOBS) and health.last is not None:
+        spec = view.get(keys.spec(keys.last(subject)))
+        is_asked = spec is not None and spec.noun.notify and health.last.at_ms >= hook.created_ms
+        is_owed = before.news != "ended" if before else is_asked
+        return Announced("ended", now_ms) if is_owed else None
+    if before is not None and before.news == "broken":
+        if health.problem is not None:
+            is_due = 0 < hook.alert.remind_ms <= now_ms - before.at_ms
+            return Announced("broken", now_ms, before.breaks) if is_due else None
+        if before.breaks < limits.ALERT_FLAP_BREAKS:
+            return Announced("recovered", now_ms, before.breaks)
+        return Announced("recovered", now_ms) if now_ms - health.since_ms >= flap_ms else None
+    if health.problem is None:
+        return None
+    if health.problem.state in FAILURES and health.failures < hook.alert.after:
+        return None
+    breaks = before.breaks if before is not None and now_ms - before.at_ms < flap_ms else 0
+    return Announced("broken", now_ms, breaks + 1)
+
+
+def may_have_news(subject: str, health: HealthRecord) -> bool:
+    """Return whether news may arise while the health stays the same."""
+    is_open = any(each.news == "broken" for each in health.announced.values())
+    return is_open or health.problem is not None or subject.startswith(keys.JOBS)

@@ -1,0 +1,95 @@
+"""Complete an alert's message with its log lines and its link, and hand it to Apprise."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Callable, Mapping
+from functools import partial
+from http import HTTPStatus
+from typing import Final
+
+from actors import limits
+from actors.backends.alerts.process import AppriseOrder, run_apprise
+from actors.core.security.authority import public_addresses
+from actors.core.security.fetch_port import Received
+from actors.core.text.terminal import without_escapes
+from actors.errors import JobdError
+from actors.homes.hooks import OutgoingAlert
+from actors.model.health import Finding
+from jobd.api.gateway.gateway import Gateway
+from jobd.api.history.past_jobs import view_of
+from jobd.api.jobs.log_search import last_lines, line_filter
+from jobd.api.view_builders.jobs import node_of_attempt, progress_of
+from jobd.config import Config
+
+_log: Final = logging.getLogger(__name__)
+_LOG_S: Final = 5.0
+
+
+class AlertSender:
+    """`addresses` has the node's bound addresses, once its ports are open."""
+
+    def __init__(self, gateway: Gateway, config: Config, addresses: Mapping[str, str]) -> None:
+        self._gateway = gateway
+        self._config = config
+        self._addresses = addresses
+        self._turns = asyncio.Semaphore(limits.ALERT_SENDS)
+        self._tasks: set[asyncio.Task[None]] = set()
+
+    def send(self, alert: OutgoingAlert, answer: Callable[[Received], None]) -> None:
+        """Send in the background, and report the result."""
+        task = asyncio.get_running_loop().create_task(self._send(alert, answer))
+        self._tasks.add(task)
+        task.add_done_callback(self._tasks.discard)
+
+    async def close(self) -> None:
+        """Stop sending. The deliveries stay pending."""
+        for task in self._tasks:
+            task.cancel()
+        await asyncio.gather(*self._tasks, return_exceptions=True)
+
+    async def _send(self, alert: OutgoingAlert, answer: Callable[[Received], None]) -> None:
+        message = alert.message
+        try:
+            order = AppriseOrder(
+                url=alert.url,
+                allowed_networks=self._config.hooks.allowed_networks,
+                title=message.title,
+                lines=message.lines,
+                log=await self._log_tail(message.log, alert.log_lines),
+                link=self._origin() + message.page,
+                tone=message.tone,
+            )
+            async with self._turns:
+                failure = await run_apprise(order)
+        except Exception:  # the hook waits for an answer
+            _log.exception("an alert could not be prepared")
+            failure = "the message could not be prepared; the node's log has the cause"
+        answer(Received(0 if failure else HTTPStatus.OK.value, failure))
+
+    def _origin(self) -> str:
+        http = self._config.http
+        bound = self._addresses.get("public", http.public)
+        own = http.advertised(bound, self._config.cluster.advertise) if bound else ()
+        if public := own or public_addresses(self._gateway.view, ""):
+            return f"https://{public[0]}"
+        return f"http://{self._addresses.get('http', http.bind)}"
+
+    async def _log_tail(self, of: Finding | None, count: int) -> list[str]:
+        if of is None or not of.job or not count:
+            return []
+        try:
+            async with asyncio.timeout(_LOG_S):
+                view = await view_of(self._gateway, of.job)
+                progress = progress_of(view, of.job, of.task)
+                if progress is None or not progress.n:
+                    return []
+                attempt = (of.job, of.task, progress.n)
+                node = node_of_attempt(view, *attempt)
+                read = partial(self._gateway.reads.log, *attempt, stream=None, node=node)
+                page, _ = await last_lines(read, line_filter("", None), None, count)
+        except (JobdError, TimeoutError):
+            return ["(The log can't be read at the moment.)"]
+        lines = (without_escapes(each.data) for each in page.records)
+        return [line.decode(errors="replace").rstrip() for line in lines]

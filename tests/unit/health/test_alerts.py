@@ -1,0 +1,115 @@
+"""Which messages an alert sends."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from actors import limits
+from actors.core.alert.announce import announce, sent_together
+from actors.core.alert.body import write_alert
+from actors.core.alert.message import AlertMessage, message_of
+from actors.core.store.txn import Txn
+from actors.core.trigger import Sent, sent
+from actors.model import keys
+from actors.model.codec import decode, encode
+from actors.model.health import Finding, HealthRecord
+from actors.model.hook import Alert, HookRecord
+from actors.model.trigger import EventSource
+from tests.unit.health.watched import Watched
+
+BROKEN, RECOVERED = "Schedule nightly failed", "Schedule nightly has recovered"
+
+
+class Alerted(Watched):
+    def __init__(self, **settings: Any) -> None:
+        super().__init__()
+        hook = HookRecord(
+            principal="t",
+            created_ms=0,
+            updated_ms=0,
+            events=EventSource(()),
+            alert=Alert(to=("url",), **settings),
+        )
+        self.commit(Txn((), ((keys.hook("phone"), encode(hook)),)))
+
+    def deliver(self, after_ms: int = 300_000) -> list[AlertMessage]:
+        self.now += after_ms
+        for key, entry in self.state.scan(keys.DELIVERIES):
+            if entry.noun.state == "pending" and entry.noun.due_ms <= self.now:
+                parts = sent_together(self.state, key, entry.noun)
+                for part in parts:
+                    self.commit(sent(self.state, part, Sent(200, "", 1), now_ms=self.now))
+                return [message_of(parts.values())]
+        return []
+
+    def titles(self, *exit_codes: int) -> list[str]:
+        found = []
+        for code in exit_codes:
+            self.run(code)
+            found += [message.title for message in self.deliver()]
+        return found
+
+
+def test_after_ignores_a_single_failure_and_its_recovery() -> None:
+    assert Alerted(after=2).titles(1, 0, 1, 1, 1, 0) == [BROKEN, RECOVERED]
+
+
+def test_remind_repeats_the_message() -> None:
+    assert Alerted(remind_ms=4 * 3_600_000).titles(*[1] * 10) == [BROKEN] * 3
+
+
+def test_flapping_work_is_quiet_until_it_has_settled() -> None:
+    world = Alerted()
+    assert world.titles(*[1, 0] * 10) == [BROKEN, RECOVERED, BROKEN, RECOVERED, BROKEN]
+    assert world.titles(0, 0, 0, 1, 0) == [RECOVERED, BROKEN, RECOVERED]
+
+
+def test_a_recovery_replaces_a_failure_that_was_not_delivered() -> None:
+    world = Alerted()
+    world.run(11, 0)
+    [message] = world.deliver()
+    assert message.lines == [f"{RECOVERED}. The problem was: exit code 11."]
+    assert not world.deliver()
+
+
+def test_fifty_schedules_that_break_within_a_minute_make_a_few_messages() -> None:
+    world, messages = Alerted(), []
+    broken = HealthRecord(problem=Finding("failed", 1), failures=1)
+    for number in range(50):
+        world.commit(announce(world.state, {f"schedule/s{number}": broken}, world.now))
+        messages += world.deliver(1200)
+    messages += world.deliver()
+    assert (len(messages), sum(len(each.lines) for each in messages)) == (4, 50)
+
+
+@pytest.mark.parametrize(("notify", "titles"), [(True, ["Job work failed"]), (False, [])])
+def test_the_end_of_a_job_is_reported_once_if_it_asks(notify: bool, titles: list[str]) -> None:
+    world = Alerted()
+    job_id = world.accept(notify=notify, warn_after_ms=60_000)
+    world.finish(world.claim(job_id), "failed", exit_code=1)
+    for expected in (titles, []):
+        world.look(keys.job(job_id))
+        assert [message.title for message in world.deliver()] == expected
+
+
+@pytest.mark.parametrize("text", ["@everyone", "<!channel>", "<@U1>", "<b>", "[a](b)", "```", "\r"])
+def test_a_log_cannot_mention_people_or_add_markup(text: str) -> None:
+    assert text not in write_alert([text], [text], "link", most_bytes=2000, is_fenced=False)
+
+
+@pytest.mark.limits("ALERT_BODY_BYTES")
+def test_a_long_message_keeps_its_cause_its_last_line_and_its_link() -> None:
+    body = write_alert(
+        ["cause"] * 900, ["ü" * 99] * 99 + ["last"], "link", most_bytes=9999, is_fenced=True
+    )
+    assert len(body.encode()) <= limits.ALERT_BODY_BYTES
+    assert body.startswith("```\ncause\n")
+    assert body.endswith("last\n```\nlink")
+
+
+def test_a_hook_of_an_earlier_release_opens_and_keeps_its_schema() -> None:
+    old = ("t", 1, 1, (("a",), ()), ("https://e.com",), None, (0, 0), "", 0, 0, "", 0, {})
+    hook = decode("hook", encode(old))
+    assert (hook.alert, hook.delivers, encode(hook)[0]) == (None, True, 1)
