@@ -11,8 +11,6 @@ from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
-from dotenv.parser import parse_stream
-
 from actors.errors import InvalidInput
 from actors.limits import SPEC_FILE_BYTES
 from jobd.files.local_paths import env_files_of, map_jobs
@@ -26,6 +24,8 @@ _URL_WITH_PASSWORD: Final = re.compile(r"\w+://[^/:@]*:[^/@]+@")
 
 def read_env_file(file: Path) -> dict[str, str]:
     """Return a file's variables. Raises InvalidInput, which never quotes the file's contents."""
+    from dotenv.parser import parse_stream  # a job's own environment may lack it
+
     variables = {}
     for name, value, original, is_invalid in parse_stream(io.StringIO(_text(file), newline=None)):
         if name and name.isascii() and name.isidentifier() and value is not None:

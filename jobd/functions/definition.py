@@ -28,6 +28,7 @@ from jobd.files.project import with_defaults, with_script_lock
 from jobd.files.sources import with_absolute_paths
 from jobd.functions.app_keys import APP
 from jobd.functions.clients import blocking_client
+from jobd.functions.env_file import with_env_file
 from jobd.functions.key_templates import arguments_in_keys
 from jobd.functions.loaded import LoadedModule
 from jobd.functions.module_copy import file_with
@@ -79,6 +80,7 @@ class Definition:
         self._is_detached = any(map(keys.get, _DETACHING)) if detached is None else bool(detached)
         source = source_of(function, loaded)
         self.code = source.code
+        keys = with_env_file(keys, source.root, _warn_once)
         self.options: dict[str, Any] = with_absolute_paths(keys, source.root)
         spec = {
             "name": name_for(function),

@@ -23,7 +23,7 @@ from jobd.testing.inline_server import InlineServer
 _Function = JobFunction[..., Any, Any]
 # A client resolves these keys, or they can be checked only together with a call's input.
 _UNCHECKED: Final = (
-    *("files", "project", "extras", "groups", "env_file"),
+    *("files", "project", "extras", "groups"),
     *("cache", "concurrency", "idempotency", "input_schema"),
 )
 

@@ -8,15 +8,15 @@ import sys
 import pytest
 
 import jobd
-from actors.errors import Conflict, InvalidSpec
+from actors.errors import Conflict, InvalidSpec, Unauthenticated
 from jobd.client import Client
 from tests.integration.python.deploying import as_default
 
 _JOBS = """\
 import os, jobd
 app = jobd.App(
-    "kiosk", project=True, setup="kiosk.state:prepare", environment={"A": "app", "B": "app"},
-    retry={"max_attempts": 2},
+    "kiosk", project=True, setup="kiosk.state:prepare", environment={"B": "app"},
+    env_file=".env", retry={"max_attempts": 2},
 )
 
 @app.job
@@ -43,9 +43,14 @@ from kiosk.jobs import app
 def look():
     variables = [os.environ.get(name) for name in "ABC"]
     return [*variables, state.prepared, pathlib.Path("price.txt").read_text()]
+
+@app.job(durable=True)
+def delegate():
+    return look.submit().result()
 """
 _FILES = {
     "requirements.txt": "",
+    ".env": "A=app",
     "price.txt": "5",
     "kiosk/__init__.py": "",
     "kiosk/state.py": "prepared = []\ndef prepare(): prepared.append(1)",
@@ -71,8 +76,9 @@ def kiosk(node, tmp_path, monkeypatch):
 def test_calls_share_the_first_snapshot_and_merged_defaults(kiosk, tmp_path):
     (tmp_path / "price.txt").write_text("500")
     assert kiosk.tasks.look.submit().result(60) == ["app", "own", None, [1], "5"]
-    other = kiosk.tasks.look.options(environment={"A": None, "C": "call"})
-    assert other.submit().result(60) == [None, "own", "call", [1], "5"]
+    other = kiosk.tasks.look.options(environment={"B": None, "C": "call"})
+    assert other.submit().result(60) == ["app", None, "call", [1], "5"]
+    assert kiosk.tasks.delegate.submit().result(60) == ["app", "own", None, [1], "5"]
 
 
 def test_deploy_reports_changes_and_prunes_only_on_request(kiosk, capsys):
@@ -106,3 +112,12 @@ def test_a_checked_deploy_keeps_the_working_version(kiosk):
         before_reload.deploy(check=True, environment={"BROKEN": "1"})
     assert till.total() == 7
     assert kiosk.jobs.app.deploy(prune=True) == []
+
+
+def test_functions_follow_a_change_of_the_cluster(kiosk, monkeypatch):
+    call = kiosk.jobs.purge.submit(1)
+    with monkeypatch.context() as patch:
+        patch.setenv("JOBD_TOKEN", "of-another-cluster")
+        with pytest.raises(Unauthenticated):
+            kiosk.jobs.purge.submit(2)
+        assert call.result(60) == 1

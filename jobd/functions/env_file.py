@@ -1,0 +1,32 @@
+"""Read a function's `env_file` once, and let its jobs pass the variables on to their own calls."""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any, Final
+
+from jobd.files.env_files import plain_variables
+from jobd.files.local_paths import env_files_of
+
+_READ: Final = "JOBD_ENV_FILE"  # the names of the files and of their variables, as JSON
+
+
+def with_env_file(
+    keys: dict[str, Any], root: Path, warn: Callable[[str], object]
+) -> dict[str, Any]:
+    """Return keys with variables instead of `env_file`. Raises InvalidInput."""
+    paths, own = env_files_of(keys), keys.get("environment") or {}
+    if not (paths and isinstance(own, dict)):
+        return keys
+    files = [Path(each).name for each in paths]  # their folder differs in a job
+    read_files, names = json.loads(os.environ.get(_READ, "[[], []]"))
+    if read_files == files and not all((root / each).exists() for each in paths):
+        variables = {name: os.environ[name] for name in names if name in os.environ}
+    else:
+        variables = plain_variables(paths, root, warn)
+    variables[_READ] = json.dumps([files, sorted(variables.keys() - own)])  # those may be secrets
+    rest = {key: value for key, value in keys.items() if key != "env_file"}
+    return rest | {"environment": variables | own}
