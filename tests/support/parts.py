@@ -19,6 +19,7 @@ PARTS = frozenset(
     | {"kafka"}  # its clients: kcat, and those that the tests install
     | {"history"}  # of Git, with the commits of the releases
     | {"faketime"}  # for the accelerated year
+    | {"django"}  # PostgreSQL, and a Python for Django 6
     | {"ray"}  # of scripts/ray
     | {"zensical"}  # the generator of the website
 )
