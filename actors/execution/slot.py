@@ -35,6 +35,7 @@ from actors.core.job.launch import (
     with_checkpoint,
 )
 from actors.core.job.reuse import with_reuse, without_worker_files, worker_files
+from actors.core.job.run_date import date_of
 from actors.core.schedule.moment import nominal_time
 from actors.core.security.job_token import job_token
 from actors.core.spec.job_types import JOB_TYPES, JobType
@@ -389,6 +390,7 @@ class ExecutorSlot(LoopActor):
             run=entry.noun.run if entry is not None else "",
             step=entry.noun.step if entry is not None else "",
             nominal=nominal_time(self._view, entry.noun.cause) if entry is not None else "",
+            date=date_of(self._view, entry.noun) if entry is not None else "",
             gpus=[grant.uuid for grant in self._gpus],
             gpu_indexes=cuda_indexes(self._gpus, self._cards()) if self._gpus else (),
             job_types=self._job_types,

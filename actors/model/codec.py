@@ -116,7 +116,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     RetentionPolicy: lambda _: 6,
     Run: lambda run: (
         7
-        if run.commits or run.resumes or run.latest
+        if run.commits or run.date or run.resumes or run.latest
         else 6
         if run.caller or run.datasets or run.no_cache
         else 2

@@ -56,6 +56,7 @@ class Run(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     resumes: str = ""  # the run whose checkpoints its steps take over
     latest: bool = False  # a rerun whose definition, inputs and datasets may be new
     commits: dict[str, str] = {}  # of the Git repositories in its `files`, by URL#REF
+    date: str = ""  # so that it outlasts the schedule and the earlier runs
 
 
 class Step(msgspec.Struct, frozen=True, array_like=True, kw_only=True):

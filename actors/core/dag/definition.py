@@ -18,7 +18,7 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.dag.graph import Graph, graph_of
 from actors.core.dag.step_files import sets_of
-from actors.core.dag.step_schema import schema_of_step
+from actors.core.dag.step_schema import schema_of_pipeline
 from actors.core.files.references import drop
 from actors.core.records import content
 from actors.core.store.txn import Check, Op, Txn, at
@@ -58,10 +58,7 @@ def define(spec: PipelineSpec) -> tuple[str, tuple[Op, ...]]:
     key, size = keys.definition(digest), len(data)
     is_packed = size > _PLAIN_BYTES
     chunks = tuple(content.chunked(key, zlib.compress(data, 1) if is_packed else data))
-    schema = max(map(schema_of_step, spec.steps), default=1)
-    if spec.warn_after_ms or (spec.concurrency is not None and spec.concurrency.shared):
-        schema = max(schema, 7)
-    head = Definition(spec.name, len(chunks), size, is_packed, schema=schema)
+    head = Definition(spec.name, len(chunks), size, is_packed, schema=schema_of_pipeline(spec))
     return digest, ((key, encode(head)), *chunks)
 
 

@@ -14,6 +14,7 @@ G4  The steps of `finally` start when all other steps have finished, and require
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
 from actors.core.dag.expression import (
@@ -208,3 +209,13 @@ def cycle(waits_for: dict[str, Any]) -> list[str]:
                 done.add(name)
                 del trail[name]
     return []
+
+
+def refs_of(step: StepSpec) -> Iterator[tuple[Path, Ref | str]]:
+    """Yield what a step asks for; what can't be read of it is told elsewhere."""
+    yield from refs_in({key: item for key, item in step.job.items() if key not in CODE})
+    if step.map is not None:
+        yield from refs_in(step.map.over, ("map", "over"))
+    with suppress(ExpressionError, TemplateError):
+        for name in names_in(parse_expression(step.condition)) if step.condition else ():
+            yield ("if",), read_ref(name) or name

@@ -1,4 +1,4 @@
-"""The schema version that a pipeline's step needs, so that any node can start the step.
+"""The schema version that a pipeline needs, so that any node can start its steps.
 
 A step is stored as it was written, and the node that starts it parses it. So a key counts as soon
 as it is named, even if its value is the default or a template.
@@ -8,12 +8,26 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import suppress
+from itertools import chain
 from typing import Any
 
+from actors.core.dag.graph import refs_of
+from actors.core.dag.template import Ref, refs_in
 from actors.core.spec.job import fields_as_written, readable_part
 from actors.core.spec.problems import TooManyProblemsError
-from actors.model.pipeline import StepSpec
+from actors.model.pipeline import PipelineSpec, StepSpec
 from actors.model.spec_needs import DeclaredKey, keys_with_needs, schema_of_spec
+
+
+def schema_of_pipeline(spec: PipelineSpec) -> int:
+    """Return the schema version that a valid pipeline needs."""
+    refs = chain(refs_in(spec.outputs), *map(refs_of, spec.steps))
+    needs_7 = (
+        spec.warn_after_ms,
+        spec.concurrency is not None and spec.concurrency.shared,
+        any(ref == Ref("run", part="date") for _, ref in refs),
+    )
+    return max([7 if any(needs_7) else 1, *map(schema_of_step, spec.steps)])
 
 
 def schema_of_step(step: StepSpec) -> int:

@@ -36,7 +36,7 @@ _CHARACTERS_PER_STEP: Final = 1024  # of the effort that a decision may take
 _HOLE: Final = re.compile(r"\$?\$\{([^}]*)(\}?)")
 _NAMED: Final = re.compile(r"\s*([A-Za-z_][A-Za-z0-9_]*)((?:[.\[].*)?)\s*", re.DOTALL)
 _STEP_PARTS: Final = ("output", "state", "job", "run")
-_RUN_PARTS: Final = ("id", "pipeline", "state", "created_at")
+_RUN_PARTS: Final = ("id", "pipeline", "state", "created_at", "date")
 _LEFT: Final = frozenset(("input",))  # filled in by the job's own keys
 _MEANT: Final = {"input": "inputs", "step": "steps"}  # what is written for what
 

@@ -19,6 +19,7 @@ from actors.core.dag.definition import Plan
 from actors.core.dag.path import Path, text_of_path
 from actors.core.dag.template import Ref, TemplateError, read_ref
 from actors.core.job.output import value_of_output
+from actors.core.job.run_date import date_of
 from actors.core.store.view import View
 from actors.errors import TooLarge
 from actors.model import keys
@@ -82,6 +83,8 @@ class Values:
                 return self._run.pipeline
             case "state":
                 return self._state
+            case "date":
+                return date_of(self._view, self._run)
             case "created_at":
                 return iso(self._run.created_ms)
         return self._run_id

@@ -72,6 +72,7 @@ def launch(
     run: str = "",
     step: str = "",
     nominal: str = "",
+    date: str = "",
     gpus: Sequence[str] = (),
     gpu_indexes: tuple[int, ...] = (),
     job_types: Mapping[str, JobType[Any, Any]] = JOB_TYPES,
@@ -92,6 +93,7 @@ def launch(
         common = Launch(
             argv=spec.argv,
             environment={"TRACEPARENT": trace.traceparent}  # a spec may name another
+            | _given(JOBD_DATE=date)  # likewise
             | _environment(spec, job_id, task_index, n, fence, node)
             | _given(JOBD_RUN_ID=run, JOBD_STEP=step, JOBD_NOMINAL_TIME=nominal),
             cwd=spec.cwd,

@@ -16,18 +16,16 @@ from functools import partial
 from itertools import chain
 from typing import Any, Final, NamedTuple
 
-from actors.core.dag.expression import ExpressionError, names_in, parse_expression
-from actors.core.dag.graph import Mention, cycle, mentions
+from actors.core.dag.expression import parse_expression
+from actors.core.dag.graph import Mention, cycle, mentions, refs_of
 from actors.core.dag.path import Path as DataPath
 from actors.core.dag.path import read_path
 from actors.core.dag.step_files import entries_of
 from actors.core.dag.template import (
     CODE,
     Ref,
-    TemplateError,
     data_in_code,
     misnamed,
-    read_ref,
     refs_in,
 )
 from actors.core.pipeline_spec.defaults import with_defaults, written_at
@@ -373,7 +371,7 @@ class _Reader:
                 problem = mention.problem or self._wrong_step(step, mention, final)
                 if problem:
                     self._problems.add((*where, *mention.path), problem)
-            for path, message in _unknown_inputs(_refs_of(step), values.get("inputs")):
+            for path, message in _unknown_inputs(refs_of(step), values.get("inputs")):
                 self._problems.add((*where, *path), message)
             for path, message in misnamed({k: v for k, v in step.job.items() if k not in _OWN}):
                 self._problems.add((*where, *path), message)
@@ -476,16 +474,6 @@ def _map_over(values: Values, path: Path, problems: Problems) -> MapOver:
 def _is_hole(text: str) -> bool:
     found = list(refs_in(text))
     return len(found) == 1 and text.startswith("${") and text.find("}") == len(text) - 1
-
-
-def _refs_of(step: StepSpec) -> Iterator[tuple[Path, Ref | str]]:
-    """Yield what a step asks for; what can't be read of it is told elsewhere."""
-    yield from refs_in({key: item for key, item in step.job.items() if key not in CODE})
-    if step.map is not None:
-        yield from refs_in(step.map.over, ("map", "over"))
-    with suppress(ExpressionError, TemplateError):
-        for name in names_in(parse_expression(step.condition)) if step.condition else ():
-            yield ("if",), read_ref(name) or name
 
 
 def _relative_volumes(job: Values) -> Iterator[tuple[Path, str]]:

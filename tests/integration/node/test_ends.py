@@ -216,6 +216,7 @@ def test_the_environment_is_exactly_the_documented_one(node: NodeProcess) -> Non
         "ON": "true",
         "JOBD_JOB_ID": job_id,
         "JOBD_ATTEMPT": "1",
+        "JOBD_DATE": job["submitted_at"][:10],
         "JOBD_ATTEMPT_KEY": f"attempt/{job_id}/00000/0001",
         "JOBD_NODE": node.call("GET", "/status")["name"],
         "JOBD_INPUT": f"{spool}/input.json",

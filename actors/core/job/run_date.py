@@ -1,0 +1,50 @@
+"""The date of a job or a run, for `${run.date}` and `JOBD_DATE`.
+
+It is the date of the scheduled time, or else of the creation, in the time zone of the schedule or
+else in UTC. Steps, sub-runs, durable calls, retries and reruns have the date of their origin.
+"""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from typing import Final
+
+from actors import limits
+from actors.core.recurrence.zone import stretch_at
+from actors.core.store.view import Entry, View
+from actors.model import keys
+from actors.model.job import Job
+from actors.model.run import Run
+
+DATE_SCHEMA: Final = 7
+
+
+def date_of(view: View, record: Job | Run) -> str:
+    """Return a date such as `2026-03-10`."""
+    for _depth in range(limits.CAUSE_DEPTH):
+        if isinstance(record, Run) and record.date:
+            return record.date
+        if (origin := _origin(view, record)) is None:
+            break
+        record = origin.noun
+    if record.cause is not None and record.cause.kind in ("schedule", "backfill"):
+        name, _, nominal = record.cause.id.rpartition("@")
+        return _local_date(view, name, int(datetime.fromisoformat(nominal).timestamp()))
+    if isinstance(record, Run):
+        return _local_date(view, record.pipeline, record.created_ms // 1000)
+    return _local_date(view, "", record.submitted_ms // 1000)
+
+
+def _origin(view: View, record: Job | Run) -> Entry[Job] | Entry[Run] | None:
+    if isinstance(record, Run):
+        return view.get(keys.run(record.of_run or record.parent_run))
+    if record.run:
+        return view.get(keys.run(record.run))
+    job_id = record.parent or record.retry_of
+    return view.get(keys.job(job_id)) if job_id else None
+
+
+def _local_date(view: View, schedule: str, time_s: int) -> str:
+    if schedule and (entry := view.get(keys.schedule(schedule))):
+        time_s += stretch_at(entry.noun.recurrence.timezone, time_s).offset_s
+    return datetime.fromtimestamp(time_s, UTC).date().isoformat()
