@@ -76,6 +76,12 @@ class PipelineSpec(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     warn_after_ms: int = 0
 
 
+def scheduled_inputs(schedule: Any) -> dict[str, Any]:
+    """Return the `inputs` of a pipeline's `schedule` as it was written."""
+    inputs = schedule.get("inputs") if isinstance(schedule, dict) else None
+    return inputs if isinstance(inputs, dict) else {}
+
+
 class Pipeline(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     """pipeline/<name>: points to the pipeline's current definition."""
 

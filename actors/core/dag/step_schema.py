@@ -15,7 +15,7 @@ from actors.core.dag.graph import refs_of
 from actors.core.dag.template import Ref, refs_in
 from actors.core.spec.job import fields_as_written, readable_part
 from actors.core.spec.problems import TooManyProblemsError
-from actors.model.pipeline import PipelineSpec, StepSpec
+from actors.model.pipeline import PipelineSpec, StepSpec, scheduled_inputs
 from actors.model.spec_needs import DeclaredKey, keys_with_needs, schema_of_spec
 
 
@@ -24,6 +24,7 @@ def schema_of_pipeline(spec: PipelineSpec) -> int:
     refs = chain(refs_in(spec.outputs), *map(refs_of, spec.steps))
     needs_7 = (
         spec.warn_after_ms,
+        scheduled_inputs(spec.schedule),
         spec.concurrency is not None and spec.concurrency.shared,
         any(ref == Ref("run", part="date") for _, ref in refs),
     )

@@ -18,6 +18,7 @@ from actors.core.spec.kinds import (
     list_of,
     map_of,
     properties,
+    read_fields,
     record,
     text,
 )
@@ -27,6 +28,7 @@ from actors.core.spec.trigger import TRIGGER
 from actors.limits import EXPRESSION_BYTES, MAP_ITEMS
 from actors.model.ids import NAME_RE
 from actors.model.pipeline import Gate, RunLimit
+from actors.model.recurrence import Recurrence
 
 _NAME: Final = text(NAME_RE.pattern, "a name of up to 63 characters from a-z, 0-9, `.`, `_`, `-`")
 STEP_NAME: Final = text(
@@ -134,14 +136,22 @@ _LIMIT: Final = {
 
 def _schedule() -> Kind:
     """A cron expression, a list of them, or a mapping of a schedule's keys."""
+    inputs = Field("inputs", map_of(text(lines=True), JSON), "the inputs of scheduled runs", "{}")
+
+    def read(value: Any, path: Path, problems: Problems) -> Recurrence | None:
+        if isinstance(value, dict):
+            value = dict(value)
+            read_fields({"inputs": inputs}, {"inputs": value.pop("inputs", None)}, path, problems)
+        return read_recurrence(value, path, problems)
+
     line = {"type": "string"}
     mapping = {
         "type": "object",
-        "properties": properties(SCHEDULE),
+        "properties": properties(SCHEDULE | {"inputs": inputs}),
         "additionalProperties": False,
     }
     schema = {"anyOf": [line, {"type": "array", "items": line}, mapping]}
-    return Kind(schema, read_recurrence)
+    return Kind(schema, read)
 
 
 PIPELINE: Final[dict[str, Field]] = {

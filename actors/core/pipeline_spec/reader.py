@@ -28,6 +28,7 @@ from actors.core.dag.template import (
     misnamed,
     refs_in,
 )
+from actors.core.dag.trigger import NotBegun, inputs_of
 from actors.core.pipeline_spec.defaults import with_defaults, written_at
 from actors.core.pipeline_spec.edges import edge_problems
 from actors.core.pipeline_spec.files import file_problems, with_shared_files
@@ -55,7 +56,8 @@ from actors.core.supervisor.volume import is_relative, volumes_of
 from actors.core.text.spelling import did_you_mean
 from actors.errors import Problem
 from actors.limits import MAP_ITEMS, PIPELINE_STEPS
-from actors.model.pipeline import InputFrom, MapOver, PipelineSpec, StepSpec
+from actors.model.json_path import MISSING, follow
+from actors.model.pipeline import InputFrom, MapOver, PipelineSpec, StepSpec, scheduled_inputs
 from actors.model.recurrence import Recurrence
 from actors.model.spec import Trigger
 
@@ -169,6 +171,7 @@ class _Reader:
             problems.add(("jobs",), "a pipeline needs at least one step")
         steps = [*self._steps("jobs", written[0]), *self._steps("finally", written[1])]
         self._check_inputs(values.get("inputs"))
+        self._take_scheduled_inputs(values)
         self._check_names(steps, values)
         if problems:
             return None
@@ -191,7 +194,8 @@ class _Reader:
     def _unsatisfiable(self, steps: list[StepSpec], inputs: Values) -> Iterator[tuple[Path, str]]:
         """Yield warnings about the triggers and conditions that no run can satisfy."""
         yield from trigger_warnings(self._obj.get("trigger"), ("trigger",))
-        if self.recurrence is not None and (message := missing_input(inputs)):
+        needs_defaults = self.recurrence and not scheduled_inputs(self._obj.get("schedule"))
+        if needs_defaults and (message := missing_input(inputs)):
             yield ("schedule" if self._obj.get("schedule") else "trigger",), message
         if self.source is not None:
             given = "event" if self.source.events else "webhook"
@@ -427,6 +431,16 @@ class _Reader:
                 "inputs must be a JSON Schema for an object, with the input names under properties",
             )
 
+    def _take_scheduled_inputs(self, values: Values) -> None:
+        """Check a schedule's inputs. If the pipeline declares none, they become its defaults."""
+        given = scheduled_inputs(self._obj.get("schedule"))
+        if not given or not self._problems.clean("inputs"):
+            return
+        declared = {"properties": {name: {"default": item} for name, item in given.items()}}
+        spec = PipelineSpec(name="", steps=(), inputs=values.setdefault("inputs", declared))
+        if isinstance(found := inputs_of(spec, given), NotBegun):
+            self._problems.add(("schedule", "inputs"), found.detail)
+
     def _check_cycle(self, steps: list[StepSpec]) -> None:
         ahead = {
             step.name: {mention.step for mention in mentions(step) if mention.step}
@@ -439,7 +453,7 @@ class _Reader:
 
 
 def _keep_text(pipeline: Any, path: Path, text: str) -> None:
-    """Leave a default or a choice of an input as it was written, where that input is text."""
+    """Leave a value of an input as it was written, where that input is text."""
     match path:
         case ("inputs", "properties", str(name), "default" | "const" | "enum", *_):
             holder = pipeline["inputs"]["properties"][name]
@@ -448,6 +462,10 @@ def _keep_text(pipeline: Any, path: Path, text: str) -> None:
                 for step in path[3:-1]:
                     holder = holder[step]
                 holder[path[-1]] = text
+        case ("schedule", "inputs", str(name)):
+            kind = follow(pipeline, ("inputs", "properties", name, "type"))
+            if kind == "string" or (kind is MISSING and loses_zero(text)):
+                pipeline["schedule"]["inputs"][name] = text
 
 
 def _data_path(text: str) -> DataPath:

@@ -7,6 +7,7 @@ from typing import Any, Final
 import msgspec
 
 from actors import limits
+from actors.core.dag.definition import current_plan
 from actors.core.job import job_span
 from actors.core.recurrence.times import next_ms
 from actors.core.schedule.moment import fire_id, fire_name, rfc3339
@@ -18,6 +19,7 @@ from actors.model import keys
 from actors.model.cause import Cause, CauseKind
 from actors.model.codec import encode
 from actors.model.event import EventDraft
+from actors.model.pipeline import scheduled_inputs
 from actors.model.schedule import Fire, Schedule
 
 _NO_END: Final = 2**62
@@ -77,7 +79,7 @@ class Turn:
                 schedule.target,
                 new_id=new_id,
                 cause=cause or Cause(kind, fire_name(name, nominal_ms)),
-                given_input=given_input,
+                given_input=self._input(given_input),
                 now_ms=self._now_ms,
                 principal=principal or schedule.principal,
                 trace=trace,
@@ -95,6 +97,14 @@ class Turn:
             trace=job_span(new_id, trace).traceparent,
         )
         return new_id
+
+    def _input(self, given: Any) -> Any:
+        """Return a request's input together with the inputs of a pipeline's schedule."""
+        target = self.schedule.target
+        plan = current_plan(self._view, target.name) if target.kind == "pipeline" else None
+        if plan is None or not isinstance(given, dict | None):
+            return given
+        return scheduled_inputs(plan.spec.schedule) | (given or {})
 
     def track(self, started: str) -> None:
         """Count a job or run as running, for the overlap policy."""

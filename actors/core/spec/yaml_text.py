@@ -93,7 +93,7 @@ def _scalar(reading: Reading, event: yaml.ScalarEvent, path: Path) -> Any:
     digits = NUMBER.fullmatch(text)
     if digits is None and text not in _BOOLEANS:
         return text
-    if path[:1] == ("inputs",):
+    if path[:1] in (("inputs",), ("schedule",)):
         reading.written[path] = text
     if digits is None:
         return _BOOLEANS[text]

@@ -110,3 +110,18 @@ def test_a_wrong_schedule_is_told_with_its_place(served: Facade) -> None:
     answer = served.api("PUT", "/pipelines/demo", wrong, headers=YAML)
     assert answer.status == 422
     assert answer.json["errors"][0]["line"] == 2
+
+
+def test_a_schedule_gives_its_runs_checked_inputs(served: Facade) -> None:
+    text = TIMED.replace(b'"* * * * *"', b'{cron: "* * * * *", inputs: {python: 3.10}}')
+    assert served.api("PUT", "/pipelines/demo", text, headers=YAML).status == 200
+    text += b"inputs: {properties: {python: {type: string}}, required: [python]}\n"
+    assert served.api("PUT", "/pipelines/demo", text, headers=YAML).json["warnings"] == []
+    wrong = served.api("PUT", "/pipelines/demo", text.replace(b"python", b"pyton", 1), headers=YAML)
+    assert "did you mean python" in str(wrong.json)
+    node = served.node
+    node.clock.time_ms += 61_000
+    served.do(
+        node.commit, schedule.due(node.state, keys.schedule("demo"), now_ms=node.clock.time_ms)
+    )
+    assert [run.noun.inputs for _, run in node.state.scan(keys.RUNS)] == [{"python": "3.10"}]
