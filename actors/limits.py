@@ -229,6 +229,8 @@ SPEC_VALUES: Final = 128 * 1024
 # The size that YAML aliases, or a pipeline's `defaults`, add to a spec. Each key and each value
 # counts as its text plus 16 bytes. More is rejected with InvalidSpec.
 SPEC_REPEATED_BYTES: Final = 1024 * 1024
+# The checks that fit into the timeout of a job's `poll`. More are rejected with InvalidSpec.
+POLL_CHECKS: Final = 5_000
 # The nesting depth of a spec. A deeper spec is rejected with InvalidSpec.
 SPEC_DEPTH: Final = 32
 # The size of a page of events. A full page ends early and says where to continue.

@@ -30,6 +30,7 @@ __all__ = [
     "NodeLost",
     "OnLimit",
     "Placement",
+    "Poll",
     "Resources",
     "Retry",
     "Trigger",
@@ -54,6 +55,13 @@ class Retry(msgspec.Struct, frozen=True, array_like=True, gc=False):
     jitter: Jitter = "full"
     retry_on: tuple[str, ...] = ("failed", "timeout", "node_lost", "oom")
     no_retry_exit: tuple[int, ...] = ()
+
+
+class Poll(msgspec.Struct, frozen=True, array_like=True, gc=False):
+    """Repeats a check until it succeeds. `timeout_ms` counts from the start of the first check."""
+
+    every_ms: int = 30_000
+    timeout_ms: int = 3_600_000
 
 
 class NodeLost(msgspec.Struct, frozen=True, array_like=True, gc=False):
@@ -227,6 +235,7 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
     preempt: Annotated[bool, Requires(7), UNCACHED] = False
     warn_after_ms: Annotated[int, Requires(7), UNCACHED] = 0
     notify: Annotated[bool, Requires(7), UNCACHED] = False
+    poll: Annotated[Poll | None, Requires(7), UNCACHED] = None
 
     @property
     def executor(self) -> str:

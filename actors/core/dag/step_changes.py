@@ -25,7 +25,7 @@ GIT_REF: Final = "possibly its Git commit"  # which is known only once a step ha
 MIN_SUCCESS: Final = "`min_success`"
 # These keys can't alter the result of a step that has succeeded.
 _HARMLESS: Final = frozenset(
-    ("description", "labels", "priority", "retry", "timeout", "timeout_ms", "warn_after")
+    ("description", "labels", "poll", "priority", "retry", "timeout", "timeout_ms", "warn_after")
 )
 
 

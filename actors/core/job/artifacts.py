@@ -20,6 +20,7 @@ from msgspec.structs import replace
 
 from actors.core.job import launch
 from actors.core.job.finish import LOST, Ending
+from actors.core.job.poll import is_unmet_check
 from actors.core.job.work import brief, put
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.txn import Txn, at
@@ -112,6 +113,8 @@ def has_own_folder(spec: JobSpec) -> bool:
 def keeps_folder(spec: JobSpec, exit_: ExitRecord, ending: Ending) -> bool:
     """Return whether the user may want to look into the folder of an attempt that ends so."""
     if not has_own_folder(spec) or exit_.reason == "spawn":
+        return False
+    if is_unmet_check(spec, ending.reason, ending.exit_code):  # they would displace real failures
         return False
     if ending.outcome == "succeeded":
         return ending.artifacts is not None and bool(ending.artifacts.unmatched)

@@ -35,6 +35,7 @@ from actors.core.job.artifact_records import keep_artifacts
 from actors.core.job.checkpoint import pinned, resumed_on, survives_reboot
 from actors.core.job.displace import displacer
 from actors.core.job.output import keep_output
+from actors.core.job.poll import after_check, is_unmet_check
 from actors.core.job.states import ATTEMPT, move
 from actors.core.job.stop_reasons import (
     EVICTED,
@@ -200,6 +201,10 @@ def after_attempt(
         why["detail"] += (
             f"; after {limits.REQUEUES} requeues (REQUEUES), only `retry` starts the job again"
         )
+    if is_unmet_check(spec, summary.reason, summary.exit_code):
+        if work.stopping:
+            return stopped(work, now_ms=now_ms, last=last)
+        return after_check(work, last, now_ms)
     fails = record.fails + 1
     if retry.may_retry(spec.retry, fails, why["reason"], summary.exit_code):
         if work.stopping:

@@ -180,6 +180,8 @@ def _until(work: Work, due_ms: int) -> dict[str, Any]:
     if work.record.reason == NOT_STARTED:
         text = f"waiting to try again, because its pool didn't start it: {work.record.detail}"
         return _reason("backoff", text, due_ms=due_ms)
+    if work.spec.poll is not None and work.record.reason == "exit":
+        return _reason("backoff", f"waiting for check {work.record.n + 1}", due_ms=due_ms)
     if work.record.fails:
         fails, reason = work.record.fails, work.record.reason
         text = f"waiting to retry after {fails} failure{'s' if fails > 1 else ''}"

@@ -33,6 +33,7 @@ from actors.core.spec.kinds import (
     scaled,
     text,
 )
+from actors.core.spec.poll import POLL
 from actors.core.spec.problems import Path, Problems, shown
 from actors.core.spec.trigger import TRIGGER
 from actors.limits import DURATION_MS, TASKS
@@ -266,6 +267,7 @@ COMMON: Final[dict[str, Field]] = {
     "notify": Field("notify", BOOLEAN, "whether your alerts report the end of the job", "false"),
     **durations("expires", "expires_ms", "the job expires if it has not started by then"),
     "retry": Field("retry", record(_RETRY, _retry), "how failures are retried"),
+    "poll": Field("poll", POLL, "repeat the job until it succeeds; it holds no slot in between"),
     "on_failure": Field("retry", record(_ON_FAILURE, _retry, ("type",)), "a short form of `retry`"),
     "node_lost": Field(
         "node_lost",

@@ -36,6 +36,7 @@ from actors.core.spec.job_types import JOB_TYPES, JobType
 from actors.core.spec.job_types.job_type import Values
 from actors.core.spec.json_schema import schema_problems, value_problems
 from actors.core.spec.kinds import read_fields
+from actors.core.spec.poll import check_poll
 from actors.core.spec.pools import check_pool
 from actors.core.spec.problems import (
     Path,
@@ -226,6 +227,8 @@ def _read_values(obj: Values, problems: Problems, now_ms: int, *, is_stored: boo
         check_pool(obj, type_, problems)
         check_server(obj, values, JOB_TYPES[type_], problems)
         check_interactive(obj, values, problems)
+        if "poll" in values:
+            check_poll(values, problems)
         if "cache" in values:
             check_cache(values, problems)
     if not is_stored:
