@@ -110,7 +110,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Receipt: lambda _: 3,
     Registration: lambda _: 3,
     Permit: lambda permit: 6 if permit.per_ms else 1,
-    Pipeline: lambda pipeline: 3 if pipeline.source else 1,
+    Pipeline: lambda pipeline: 7 if pipeline.description else 3 if pipeline.source else 1,
     PoolLease: lambda _: 5,
     Provider: lambda _: 6,
     RetentionPolicy: lambda _: 6,

@@ -74,6 +74,7 @@ class PipelineSpec(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     schedule: Any = None  # as it was written; what it means is in schedule/<name>
     trigger: Any = None  # likewise, in trigger/<name> or schedule/<name>
     warn_after_ms: int = 0
+    description: str = ""
 
 
 def scheduled_inputs(schedule: Any) -> dict[str, Any]:
@@ -93,6 +94,7 @@ class Pipeline(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     warnings: tuple[str, ...] = ()
     created_ms: int = 0  # 0: before this was written down
     source: str = ""  # the YAML text that it was read from, if that is kept
+    description: str = ""  # a copy, so that a list needn't decode every definition
 
 
 class Definition(msgspec.Struct, frozen=True, array_like=True):

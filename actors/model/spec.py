@@ -236,6 +236,7 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
     warn_after_ms: Annotated[int, Requires(7), UNCACHED] = 0
     notify: Annotated[bool, Requires(7), UNCACHED] = False
     poll: Annotated[Poll | None, Requires(7), UNCACHED] = None
+    description: Annotated[str, Requires(7), UNCACHED] = ""
 
     @property
     def executor(self) -> str:

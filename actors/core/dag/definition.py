@@ -29,6 +29,7 @@ from actors.model.codec import encode
 from actors.model.pipeline import Definition, PipelineSpec
 
 _CACHED: Final = 128
+_FIELDS_OF_6: Final = 9
 _PLAIN_BYTES: Final = 512 * 1024  # a larger one is compressed, so that a transaction takes it
 _ENCODER: Final = msgspec.msgpack.Encoder()
 _DECODER: Final = msgspec.msgpack.Decoder(PipelineSpec)
@@ -73,7 +74,8 @@ def _encoded(spec: PipelineSpec) -> bytes:
     if (limit := spec.concurrency) is not None and not limit.shared:
         spec = replace(spec, concurrency=(limit.max, limit.key, limit.on_limit))
     fields = msgspec.structs.astuple(replace(spec, steps=tuple(steps)))
-    return _ENCODER.encode(fields if spec.warn_after_ms else fields[:-1])
+    has_newer = any(fields[_FIELDS_OF_6:])
+    return _ENCODER.encode(fields if has_newer else fields[:_FIELDS_OF_6])
 
 
 def refer(view: View, digest: str) -> tuple[Check, Op] | None:

@@ -24,6 +24,7 @@ def schema_of_pipeline(spec: PipelineSpec) -> int:
     refs = chain(refs_in(spec.outputs), *map(refs_of, spec.steps))
     needs_7 = (
         spec.warn_after_ms,
+        spec.description,
         scheduled_inputs(spec.schedule),
         spec.concurrency is not None and spec.concurrency.shared,
         any(ref == Ref("run", part="date") for _, ref in refs),

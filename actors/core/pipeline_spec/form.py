@@ -156,6 +156,7 @@ def _schedule() -> Kind:
 
 PIPELINE: Final[dict[str, Field]] = {
     "name": Field("name", _NAME, "the name by which you trigger the pipeline"),
+    "description": COMMON["description"],
     "schedule": Field(
         "schedule",
         _schedule(),

@@ -302,7 +302,9 @@ class _Reader:
             if step.gate is not None and step.pipeline:
                 problems.add((*path, "gate"), "a step is a gate or a pipeline, not both")
             for key in job:
-                if key not in allowed:
+                if key == "description":
+                    PIPELINE[key].kind.read(job[key], (*path, key), problems)
+                elif key not in allowed:
                     problems.add(
                         (*path, key), f"{key} applies only to jobs, but this step is a {kind}"
                     )

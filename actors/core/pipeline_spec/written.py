@@ -11,6 +11,8 @@ from actors.model.pipeline import PipelineSpec, StepSpec
 def written_form(spec: PipelineSpec) -> dict[str, Any]:
     """Return the mapping that reads as this definition; defaults are left out."""
     whole: dict[str, Any] = {"name": spec.name}
+    if spec.description:
+        whole["description"] = spec.description
     if spec.schedule is not None:
         whole["schedule"] = spec.schedule
     if spec.trigger is not None:

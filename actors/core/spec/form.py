@@ -44,7 +44,7 @@ ALSO: Final = {"javascript": "js"}  # other words for types
 # Keys whose plain YAML scalars stay text: nobody means a number by `VERSION: 1.10`.
 AS_WRITTEN: Final = frozenset(
     {"args", "cmd", "command", "cwd", "entrypoint", "environment", "image", "labels"}
-    | {"module", "name", "ports", "shell", "user", "umask"}
+    | {"description", "module", "name", "ports", "shell", "user", "umask"}
 )
 UNREAD_ENV_FILE: Final = (
     "a node can't read files on your machine; submit the spec with jobctl or the client library, "
@@ -205,6 +205,12 @@ COMMON: Final[dict[str, Field]] = {
         "type",
         choice(*JOB_TYPES, also=ALSO),
         "the kind of job; `javascript` is an alias of `js`",
+    ),
+    "description": Field(
+        "description",
+        text(lines=True, most=1000),
+        "its purpose, which jobctl and the UI show",
+        "none",
     ),
     "environment": Field(
         "environment",

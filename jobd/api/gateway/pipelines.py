@@ -94,6 +94,7 @@ class Pipelines:
                 created_ms=now_ms if entry is None else entry.noun.created_ms,
                 principal=principal,
                 labels=spec.labels,
+                description=spec.description,
                 warnings=warnings,
             )
             record = with_source(self._state, record, text)

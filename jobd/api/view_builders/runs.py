@@ -68,6 +68,7 @@ def _pipeline(view: View, name: str, entry: Entry[Pipeline]) -> dict[str, Any]:
         "name": name,
         "revision": entry.revision,
         "steps": record.steps,
+        "description": record.description,
         "labels": record.labels,
         "definition": record.definition,
         "created_at": stamp_or_none(record.created_ms),
@@ -123,8 +124,10 @@ def _waiting_gates(view: View, run_id: str, run: Run) -> list[WaitingGate]:
 
 def _description(view: View, run: Run, step: str) -> str:
     plan = dag.plan_of(view, run.definition)
-    gate = plan.graph.nodes[step].spec.gate if plan is not None else None
-    return gate.description if gate is not None else ""
+    if plan is None:
+        return ""
+    spec = plan.graph.nodes[step].spec
+    return (spec.gate.description if spec.gate else "") or str(spec.job.get("description", ""))
 
 
 def _inputs_summary(view: View, run: Run) -> str:

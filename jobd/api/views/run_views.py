@@ -38,6 +38,7 @@ class PipelineView(msgspec.Struct, frozen=True, kw_only=True):
     updated_by: str
     warnings: list[str]
     health: WorkHealth | None = None
+    description: str = ""
 
 
 class PipelineDetail(PipelineView, frozen=True, kw_only=True):
@@ -51,7 +52,7 @@ class StepView(msgspec.Struct, frozen=True, kw_only=True):
 
     A `pending` step is waiting for other steps. `items` counts the items of a map step by state.
     `continued` is true if the step did not succeed but the steps that depend on it run anyway.
-    `reused` is the id of the earlier run whose result was reused. `description` is a gate's
+    `reused` is the id of the earlier run whose result was reused. `description` is the step's
     description, which the history does not keep. `answered_by_name` is the name of the token
     `answered_by`, or empty if that token no longer exists.
     """

@@ -48,6 +48,7 @@ _COLUMNS: Final[tuple[Column, ...]] = (
 _WIDE: Final[tuple[Column, ...]] = (
     ("LABELS", lambda item: ",".join(f"{k}={v}" for k, v in item["labels"].items())),
     ("WARNINGS", lambda item: str(len(item["warnings"]))),
+    ("DESCRIPTION", lambda item: " ".join(item.get("description", "").split())),
 )
 
 

@@ -129,6 +129,8 @@ def _label(step: dict[str, Any]) -> str:
         words.append(f"— {one_line(note)}")
     elif step["state"] in _EXPLAINED and (why := step["detail"] or step["reason"]):
         words.append(f"— {why}")
+    elif description := " ".join(step.get("description", "").split()):
+        words.append(f"— {one_line(description)}")
     return " ".join(words)
 
 

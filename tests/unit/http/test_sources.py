@@ -37,7 +37,7 @@ SPECS = [
     total_timeout: 1d, schedule_timeout: 1m, idle_timeout: 1s, expires: 1500ms,
     retry: {max_attempts: 2, max_delay: 1s}, idempotent: true, on_isolation: stop, tasks: 4,
     parallelism: 2, min_success: 50%, fail_fast: true, idempotency: {key: k, ttl: 1h},
-    poll: {every: 1m},
+    poll: {every: 1m}, description: Lists files,
     checkpoint: {}, preempt: true, warn_after: 2h, notify: true}""",
     """{name: b, type: container, image: alpine, command: echo hi, volumes: ["/a:/b:ro"],
     ports: ["22:22"], shm_size: 1GiB, checkpoint: {path: /c}, input: null, resources: {gpu: 1},

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from actors.core import dag
 from actors.core.pipeline_spec import pipeline_from_mapping
 from tests.unit.pipelines.over_http import advance
@@ -40,3 +42,27 @@ def test_a_run_shows_its_own_description_and_who_decided(served):
     served.api("DELETE", f"/tokens/{ada['id']}")
     (step,) = served.api("GET", f"/runs/{run}").json["graph"]
     assert (step["answered_by"], step["answered_by_name"]) == (ada["id"], "")
+
+
+def test_a_pipeline_and_every_kind_of_step_have_a_description(served):
+    kinds = {"a": {"type": "command", "cmd": "a"}, "b": {"gate": {}}, "c": {"pipeline": "q"}}
+    jobs = {name: step | {"description": name.upper()} for name, step in kinds.items()}
+    served.api("PUT", "/pipelines/p", {"name": "p", "description": "P", "jobs": jobs})
+    assert served.api("GET", "/pipelines").json["items"][0]["description"] == "P"
+    assert served.api("GET", "/pipelines/p").json["spec"]["description"] == "P"
+    run = served.api("POST", "/pipelines/p/trigger", {}).json["run_id"]
+    graph = served.api("GET", f"/runs/{run}").json["graph"]
+    assert [step["description"] for step in graph] == ["A", "B", "C"]
+
+
+@pytest.mark.parametrize(
+    "keys",
+    [
+        {"description": "P"},
+        {"schedule": {"every": "1h", "inputs": {"a": 1}}},
+        {"finally": {"b": {"gate": {}, "if": "run.date == 'x'"}}},
+    ],
+)
+def test_keys_that_older_nodes_would_miss_need_schema_7(keys):
+    _, ((_, head), *_) = dag.define(pipeline_from_mapping(pipeline() | keys, now_ms=0).spec)
+    assert head[0] == 7

@@ -10,13 +10,15 @@ import { Empty, Loaded } from "./feedback";
 interface Props {
   title: string;
   summary?: ReactNode;
+  /** The `description` of a spec. */
+  description?: unknown;
   actions?: ReactNode;
   /** The scope that it takes to see the content. */
   scope?: Scope;
   children?: ReactNode;
 }
 
-export function Page({ title, summary, actions, scope = "read", children }: Props) {
+export function Page({ title, summary, description, actions, scope = "read", children }: Props) {
   const count = use(AttentionContext).data?.count;
   const missing = useMissingScope([scope]);
   return (
@@ -26,6 +28,7 @@ export function Page({ title, summary, actions, scope = "read", children }: Prop
         <div>
           <h1>{title}</h1>
           <div className="summary">{summary}</div>
+          {typeof description === "string" && <p>{description}</p>}
         </div>
         <div className="row">{actions}</div>
       </header>

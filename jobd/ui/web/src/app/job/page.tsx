@@ -138,6 +138,7 @@ export default function Job() {
       {(job) => (
         <Page
           title={job.name}
+          description={job.spec.description}
           actions={<Actions job={job} />}
           summary={
             <>

@@ -21,6 +21,7 @@ export default function Pipeline() {
       {(pipeline) => (
         <Page
           title={name}
+          description={pipeline.spec.description}
           summary={
             <>
               {count(pipeline.steps, "step")}, updated <Time at={pipeline.updated_at} />

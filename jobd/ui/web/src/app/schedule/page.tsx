@@ -111,6 +111,7 @@ export default function Schedule() {
       {(schedule) => (
         <Page
           title={name}
+          description={schedule.spec?.description}
           summary={
             <>
               <ScheduleState schedule={schedule} /> · {rhythm(schedule)}

@@ -60,6 +60,7 @@ export default function Trigger() {
       {(trigger) => (
         <Page
           title={name}
+          description={trigger.spec?.description}
           summary={reactionSummary(trigger)}
           actions={
             <>
