@@ -9,7 +9,9 @@ const LITERAL = /^(null|true|false|-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?)$/;
 
 function parse(text: string) {
   const { contents, errors } = parseDocument(text, { schema: "failsafe" });
-  return !errors.length && isMap(contents) ? (contents as YAMLMap.Parsed) : undefined;
+  // With an alias or a merge, one change could alter other values too.
+  const isShared = [...new Lexer().lex(text)].some((token) => /^(\*\S+|<<)$/.test(token));
+  return !errors.length && !isShared && isMap(contents) ? (contents as YAMLMap.Parsed) : undefined;
 }
 
 function valueOf(node: ParsedNode | null): unknown {
