@@ -95,7 +95,7 @@ def run_detail(view: View, summary: RunSummary) -> RunDetail:
     """Return a run with its steps."""
     run = summary.run
     graph = [
-        _with_gate_details(view, run, step) if step.kind == "gate" else _with_wait(view, step)
+        _with_texts(view, run, step if step.kind == "gate" else _with_wait(view, step))
         for step in _graph(summary)
     ]
     has_failures = run.state in RUN_TERMINAL and run.state != "succeeded"
@@ -157,7 +157,7 @@ def _shortened(text: str, most: int) -> str:
     return " ".join(text.split())
 
 
-def _with_gate_details(view: View, run: Run, step: StepView) -> StepView:
+def _with_texts(view: View, run: Run, step: StepView) -> StepView:
     token = view.get(keys.token(step.answered_by)) if step.answered_by else None
     return msgspec.structs.replace(
         step,

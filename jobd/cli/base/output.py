@@ -103,6 +103,8 @@ def field_lines(form: str, body: dict[str, Any]) -> list[str]:
 
     A large value, such as a job's input, is replaced by its size.
     """
+    if isinstance(spec := body.get("spec"), dict) and "description" in spec:
+        body = body | {"description": spec["description"]}
     width = max(map(len, body))
     return [
         f"{field:<{width}}  {one_line(cell(value))}".rstrip()
