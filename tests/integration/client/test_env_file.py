@@ -1,0 +1,18 @@
+"""The client library reads env files as jobctl does."""
+
+from __future__ import annotations
+
+from jobd.client import Client
+
+
+def test_steps_get_the_defaults_with_their_values_as_written(node, tmp_path):
+    (tmp_path / "a.env").write_text("A=a")
+    file = tmp_path / "p.yaml"
+    file.write_text(
+        "name: with-env\ndefaults: {type: command, env_file: a.env}\n"
+        "jobs: {a: {cmd: a, environment: {V: 1.10}}}"
+    )
+    with Client(node.url, token=node.token) as client:
+        client.pipelines.put("with-env", file)
+    step = node.call("GET", "/pipelines/with-env")["spec"]["jobs"]["a"]
+    assert step["environment"] == {"A": "a", "V": "1.10"}
