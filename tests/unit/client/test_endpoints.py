@@ -37,7 +37,8 @@ ONLY_IN_LIBRARY = {
     "read_dataset_chunks read_folder_chunks read_job_chunks",
     "binary records": "fetch_batches produce_batch",
     "made for the UI": "get_map list_namespaces summarize_jobs "
-    "get_pipeline_source get_schedule_source",
+    "get_pipeline_source get_schedule_source"
+    " get_run_definition",
 }
 ONLY_IN_JOBCTL = {
     "tunnels": "exec_in_job forward_port forward_server",
