@@ -16,6 +16,7 @@ from actors.limits import MAP_GROUP_ITEMS
 _USUAL_S: Final = 1.0
 _LONGEST_S: Final = 60.0
 _START_UPS: Final = 5  # a job works at least this many times as long as it takes to start
+_LAST_START_UPS: Final = 3  # the same, for the last jobs
 _GROWTH: Final = 32
 
 
@@ -25,6 +26,8 @@ class GroupSize:
     def __init__(self, slots: int) -> None:
         self._slots = slots
         self._size = 1
+        self._worthwhile = 1  # the fewest items that justify another start
+        self._most_remaining = 0
         self._longest_s = _LONGEST_S
         self._target_s = _USUAL_S
 
@@ -34,22 +37,38 @@ class GroupSize:
         return min(2 * self._target_s, self._longest_s)
 
     def next(self, remaining: int | None) -> int:
-        """Return a size that leaves work for every slot, if the remaining items can be counted."""
+        """Return a size that leaves work for every slot, if the remaining items can be counted.
+
+        Groups shrink toward the end, so that the slots finish together, but only while a group's
+        work outweighs its start.
+        """
         if remaining is None:
             return self._size
-        return max(1, min(self._size, math.ceil(remaining / self._slots)))
+        self._most_remaining = max(self._most_remaining, remaining)
+        least = min(self._worthwhile, self._most_remaining / self._slots)
+        return max(1, min(self._size, math.ceil(max(least, remaining / self._slots))))
 
     def learn(
-        self, items: int, first_s: float, rest_s: float, result_bytes: int, timeout_ms: int
+        self,
+        items: int,
+        first_s: float,
+        rest_s: float,
+        result_bytes: int,
+        timeout_ms: int,
+        load_s: float = 0.0,
     ) -> None:
-        """Take note of a job, which needed `first_s` to load its module and do its first item."""
+        """Take note of a job, which needed `first_s` to load its module and do its first item.
+
+        `load_s` is the part of that time that is known to be loading.
+        """
         if timeout_ms:
             self._longest_s = min(_LONGEST_S, timeout_ms / 10_000)
-        if items == 1:  # the start-up and the item can't be told apart
+        if items == 1 and load_s < first_s / 2:  # the item may have included more start-up
             self._target_s = max(self._target_s, first_s)  # enough to start a second item
             fitting = max(2.0, min(_USUAL_S, self._longest_s) / max(first_s, 1e-9))
         else:
-            item_s = max(rest_s / (items - 1), 1e-9)
+            item_s = max(rest_s / (items - 1) if items > 1 else first_s - load_s, 1e-9)
+            self._worthwhile = int(_LAST_START_UPS * (first_s - item_s) / item_s)
             self._target_s = max(_USUAL_S, _START_UPS * (first_s - item_s))
             fitting = min(self._target_s, self._longest_s / 2) / item_s
         if first_s >= self._longest_s:

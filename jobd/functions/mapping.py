@@ -31,6 +31,7 @@ from actors.core.python.groups import (
     ERRORS,
     FIRST,
     ITEMS,
+    LOAD,
     MEASURED,
     RAISES,
     SECONDS,
@@ -54,6 +55,7 @@ from jobd.functions.progress import Progress
 
 _FIRST_POLL_S: Final = 0.1
 _POLL_S: Final = 1.0  # at least this often, other jobs are collected and the progress is redrawn
+_NARROW_S: Final = 15.0  # the longest wait for a first result before further jobs are queued
 _ITEM_BYTES: Final = 64  # that a value takes in memory, besides its text
 _FAILURE_BYTES: Final = 1024  # likewise
 _UNFINISHED: Final = ["scheduled", "waiting", "pending", "running"]
@@ -123,7 +125,8 @@ class _Map:
         self._progress = Progress(definition.name, self._items.total)
         slots = self._slots(keys.get("placement", {}).get("pool"))
         self._size = GroupSize(max(1, slots))
-        self._width = min(MAP_JOBS, 2 * slots + 2)
+        self._full_width = min(MAP_JOBS, 2 * slots + 2)
+        self._width = min(MAP_JOBS, max(2, slots))  # queued jobs would each start for a single item
 
     def _slots(self, pool: str | None) -> int:
         """Return how many jobs may run at once. A pool may grow to take all that wait in it."""
@@ -143,6 +146,7 @@ class _Map:
                     if not self._window:
                         return
                     self._collect()
+                    self._width = self._full_width
                     continue
                 self._next += len(part.values)
                 self._waiting_bytes -= part.size_bytes
@@ -231,6 +235,9 @@ class _Map:
             others = [] if self._is_full or len(self._window) == 1 else self._ended()
             if sum(not self._is_full and self._take(group, 0) for group in others):
                 return
+            is_narrow = self._width < self._full_width
+            if is_narrow and time.monotonic() > earliest.submitted_s + _NARROW_S:
+                return
             poll_s = min(2 * poll_s, _POLL_S)
 
     @outlasting(unless=REFUSALS)
@@ -286,7 +293,14 @@ class _Map:
         first_s, rest_s, size_bytes = output[MEASURED]
         has_rate = any("per_ms" in limit for limit in job.spec.get("concurrency", ()))
         if not (has_rate or self._has_item_in_key):  # invariant 4
-            self._size.learn(count, first_s, rest_s, size_bytes, job.spec.get("timeout_ms", 0))
+            self._size.learn(
+                count,
+                first_s,
+                rest_s,
+                size_bytes,
+                job.spec.get("timeout_ms", 0),
+                output.get(LOAD, 0.0),
+            )
         results = self._results(group, job, output, retry)
         first, item_bytes = group.first, size_bytes // count + _ITEM_BYTES
         for is_retried, run in groupby(results, lambda result: isinstance(result, _Group)):

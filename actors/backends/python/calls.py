@@ -163,6 +163,7 @@ def _call_each(
     errors: dict[int, list[str]] = {}
     first = group.get(groups.FIRST, 0)  # a client of release 0.2.0 doesn't send it
     size, first_at, stop_at = 0, 0.0, began + group[groups.SECONDS]
+    load_s = time.monotonic() - began
     for item in group[groups.ITEMS]:
         try:
             text = _result_text(function(item), loop)
@@ -180,7 +181,7 @@ def _call_each(
         if stop.is_requested or now >= stop_at or size >= groups.RESULT_BYTES:
             break
     measured = [first_at - began, time.monotonic() - first_at, size]
-    rest = json.dumps({groups.ERRORS: errors, groups.MEASURED: measured})
+    rest = json.dumps({groups.ERRORS: errors, groups.MEASURED: measured, groups.LOAD: load_s})
     told = groups.summary(
         len(values), [first + i for i in errors], len(group[groups.ITEMS]) - len(values)
     )

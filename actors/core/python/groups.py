@@ -27,6 +27,7 @@ SUMMARY: Final = "jobd.summary"
 VALUES: Final = "values"
 ERRORS: Final = "errors"
 MEASURED: Final = "measured"
+LOAD: Final = "load"  # the seconds before the first item; nodes of 0.3.0 don't report them
 
 RESULT_BYTES: Final = 8 * 1024 * 1024
 

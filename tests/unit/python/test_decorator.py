@@ -149,6 +149,15 @@ def test_groups_settle_at_a_useful_size(start_s, item_s, item_bytes, timeout_ms,
     assert size.next(remaining=4) == 1
 
 
+@pytest.mark.parametrize(("load_s", "item_s", "jobs"), [(2, 0.2, 4), (0, 0.2, 10), (2, 100, 26)])
+def test_a_costly_start_keeps_the_last_groups_large(load_s, item_s, jobs):
+    size, groups = GroupSize(slots=4), []
+    size.learn(1, load_s + item_s, 0, 5, 0, load_s)
+    while sum(groups) < 26:
+        groups.append(size.next(26 - sum(groups)))
+    assert len(groups) == jobs
+
+
 def test_decorating_a_function_loads_no_client_and_no_other_package():
     code = "import sys, jobd\n@jobd.job\ndef f(): ...\nprint(*sys.modules)"
     loaded = subprocess.check_output([sys.executable, "-c", code], text=True).split()
