@@ -2,7 +2,7 @@
 
 Run: scripts/bench consensus [PART...] [--rounds N]; parts: writes, jobs, failover, restart,
 unchanged. Both sync every write before they answer. Writes are puts of 200 B: etcd's come from
-h2load, which goes to the leader alone; JobD's from actors of one node or of all, which is where its
+h2load or grpcio, to the leader alone; JobD's from actors of one node or of all, which is where its
 own writes come from, and from users through the client library, at one node or spread over all.
 Rounds alternate and medians are compared: trust the ratios of one run.
 """
@@ -60,7 +60,10 @@ def writes(report: Report, directory: Path, rounds: int, counts: Sequence[int]) 
         else:
             peer = stack.enter_context(etcd(directory / "etcd"))
             puts["etcd"] = lambda clients: peer.put(clients, _SECONDS, _VALUE)
-            pids["etcd"] = peer.pids
+            puts["etcd from Python"] = lambda clients: peer.put_from_python(
+                clients, _SECONDS, _VALUE
+            )
+            pids["etcd"] = pids["etcd from Python"] = peer.pids
             ceiling = peer.get(64, _SECONDS)
             report.add("etcd, 64 clients: reads without consensus", ceiling.rate, "/s")
         found = _rounds(puts, pids, rounds, counts)
@@ -105,11 +108,12 @@ def _report(
         told = f"p50 {p50:.2f} ms, p99 {p99:.2f} ms, CPU of a put: nodes {spent:.2f} ms"
         print(f"    {told}, client {client:.2f} ms")
     for (name, clients), mine in medians.items():
-        if name != "etcd" and (peer := medians.get(("etcd", clients))):
+        other = "etcd" if "actors" in name else "etcd from Python"
+        if name.startswith("JobD") and (peer := medians.get((other, clients))):
             goal = 1.0 if name in _LEVEL_WITH_ETCD and clients == 64 else None
-            report.add(f"{name} / etcd, {clients}: rate", mine[0] / peer[0], "x", at_least=goal)
+            report.add(f"{name} / {other}, {clients}: rate", mine[0] / peer[0], "x", at_least=goal)
             at_most = 4.0 if name == "JobD, actors of one" and clients in (1, 64) else None
-            report.add(f"{name} / etcd, {clients}: p50", mine[1] / peer[1], "x", at_most=at_most)
+            report.add(f"{name} / {other}, {clients}: p50", mine[1] / peer[1], "x", at_most=at_most)
 
 
 def main() -> None:

@@ -3,7 +3,7 @@
 Run: scripts/bench headline [PART...] [--rounds N]. Each part runs another benchmark and picks
 figures from its report. Progress goes to stderr, and the table to stdout. If a benchmark fails or
 a peer is missing, the table says "not measured" and the exit code is 1. The peers are Debian's:
-apt-get install redis-server etcd-server etcd-client nghttp2-client.
+apt-get install redis-server postgresql etcd-server etcd-client nghttp2-client.
 """
 
 from __future__ import annotations

@@ -22,6 +22,7 @@ from tests.bench import bench_jobs, test262
 from tests.bench.bench_chain import chain_of, run_pipeline
 from tests.bench.engines import Boa, Engine, Worker
 from tests.bench.load import Client, drained, latencies_s, submit_all
+from tests.bench.peer.drive import SUBMITTERS
 from tests.bench.peers import missing, peers
 from tests.bench.processes import cpu_s, rss_mib, tree
 from tests.bench.report import Report, percentile
@@ -104,7 +105,7 @@ def latency(report: Report, directory: Path, asked: argparse.Namespace) -> None:
 def rate(report: Report, directory: Path, asked: argparse.Namespace) -> None:
     """Durable jobs that do nothing, beside Celery over a Redis that syncs every write."""
     environment = {"JOBD_CFG_EXECUTION__JS__WORKERS": str(_WORKERS)}
-    count = asked.jobs // bench_jobs.SUBMITTERS * bench_jobs.SUBMITTERS
+    count = asked.jobs // SUBMITTERS * SUBMITTERS
     with ExitStack() as stack:
         node = stack.enter_context(running(directory / "rate", environment=environment))
         latencies_s(node, _JOB, 10)
@@ -113,11 +114,15 @@ def rate(report: Report, directory: Path, asked: argparse.Namespace) -> None:
             print(f"without Celery: {why}", file=sys.stderr)
         else:
             (celery,) = stack.enter_context(
-                peers(directory, _WORKERS, ["celery"], ["always"])
+                peers(
+                    directory,
+                    _WORKERS,
+                    ["celery"],
+                    ["always"],
+                    {"PEER_TASK": "tests.bench.peer.empty"},
+                )
             ).values()
-            contenders["Celery"] = bench_jobs.peer_round(
-                celery._replace(name="celery-no-op"), count
-            )
+            contenders["Celery"] = bench_jobs.peer_round(celery, count)
         bench_jobs.alternate(contenders, 1)  # every worker has started
         found = bench_jobs.alternate(contenders, asked.rounds)
         assert not node.call("GET", "/jobs?state=failed")["items"]
@@ -129,14 +134,14 @@ def rate(report: Report, directory: Path, asked: argparse.Namespace) -> None:
 
 def commands(report: Report, directory: Path, asked: argparse.Namespace) -> None:
     """Durable jobs that do nothing, beside `true` as a command, with one slot per core for each."""
-    count = asked.jobs // bench_jobs.SUBMITTERS * bench_jobs.SUBMITTERS
+    count = asked.jobs // SUBMITTERS * SUBMITTERS
     with running(directory / "commands") as node:
 
         def run(spec: dict[str, Any], place: str) -> bench_jobs.Measured:
             latencies_s(node, spec, 1)
             pids = [node.pid, *tree(node.supervisor_pid(node.data / place) or node.pid)]
             before, began = cpu_s(pids), time.perf_counter()
-            submit_all(node, spec, count, bench_jobs.SUBMITTERS)
+            submit_all(node, spec, count, SUBMITTERS)
             drained(node)
             took_s = time.perf_counter() - began
             return count / took_s, (cpu_s({*pids, *tree(pids[1])}) - before) / count

@@ -1,6 +1,7 @@
-"""Run in DBOS's environment: time a chain for each line of input, such as `children 40`.
+"""Run in DBOS's environment: for each count on stdin, time that many links in chains of 40.
 
-Without a Conductor key and without OTLP, DBOS connects only to the database in the argument.
+Without a Conductor key and without OTLP, DBOS connects only to the database in the first
+argument. The second argument is `step` or `child`.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ def _step(value: int) -> int:
 def _chain(kind: str, length: int) -> int:
     value = 0
     for _ in range(length):
-        value = _step(value) if kind == "steps" else DBOS.start_workflow(_child, value).get_result()
+        value = _step(value) if kind == "step" else DBOS.start_workflow(_child, value).get_result()
     return value
 
 
@@ -33,8 +34,10 @@ if __name__ == "__main__":
     quiet = {"enable_otlp": False, "log_level": "ERROR"}
     DBOS(config={"name": "bench", "system_database_url": sys.argv[1], **quiet})
     DBOS.launch()
-    for kind, length in map(str.split, sys.stdin):
+    for count in map(int, sys.stdin):
         began = time.perf_counter()
-        assert _chain(kind, int(length)) == int(length)
+        for first in range(0, count, 40):
+            length = min(40, count - first)
+            assert _chain(sys.argv[2], length) == length
         print(time.perf_counter() - began, flush=True)
     DBOS.destroy()

@@ -1,4 +1,4 @@
-"""Three nodes of etcd on loopback, and load on them by h2load, the cheapest client there is.
+"""Three nodes of etcd on loopback, and load on them from Python or from the much cheaper h2load.
 
 Both are Debian's: apt-get install etcd-server etcd-client nghttp2-client. A put is a gRPC call over
 HTTP/2 with the body that etcd's own clients send; its answer is not looked at but for its status.
@@ -6,6 +6,7 @@ HTTP/2 with the body that etcd's own clients send; its answer is not looked at b
 
 from __future__ import annotations
 
+import json
 import re
 import resource
 import shutil
@@ -19,9 +20,12 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from tests.bench.peers import peer_python
+
 _NODES: Final = 3
 _START_S: Final = 20.0
-_PUT, _GET = "/etcdserverpb.KV/Put", "/etcdserverpb.KV/Range"
+KEYS: Final = 10_000
+PUT, _GET = "/etcdserverpb.KV/Put", "/etcdserverpb.KV/Range"
 
 
 class Load(NamedTuple):
@@ -49,8 +53,18 @@ class Etcd:
 
     def put(self, clients: int, seconds: float, value: bytes) -> Load:
         """Have so many clients put a value of 8 bytes' key, each when its last put is answered."""
-        message = _field(1, b"bench/01") + _field(2, value)
-        return self._load(_PUT, message, clients, seconds)
+        return self._load(PUT, put_request(b"bench/01", value), clients, seconds)
+
+    def put_from_python(self, clients: int, seconds: float, value: bytes) -> Load:
+        """Do the same with grpcio, over as many keys as JobD gets."""
+        command = [peer_python(), "-m", "tests.bench.peer.etcd_puts"]
+        command += [
+            self.urls[0].removeprefix("http://"),
+            str(clients),
+            str(seconds),
+            value.decode(),
+        ]
+        return Load(*json.loads(subprocess.check_output(command, env={})))
 
     def get(self, clients: int, seconds: float) -> Load:
         """Have them read without consensus (serializable): what client and gRPC alone allow."""
@@ -132,6 +146,11 @@ def _free_ports(count: int) -> list[int]:
     for each in sockets:
         each.close()
     return ports
+
+
+def put_request(key: bytes, value: bytes) -> bytes:
+    """Encode etcd's message for a write."""
+    return _field(1, key) + _field(2, value)
 
 
 def _field(number: int, content: bytes) -> bytes:

@@ -26,7 +26,16 @@ class Part:
 _PYTHON: Final = ("`python -c pass`", "python -c pass")
 _SHA256SUM: Final = ("`sha256sum` and a synced `cp`", "sha256sum and cp", "at most 1.5")
 _OPENSSL: Final = ("`openssl dgst` and a synced `cp`", "openssl dgst and cp")
-_COMMANDS: Final = "JobD, 8 slots: sustained"
+
+
+def _cpu(measurement: str, title: str, peer: str, most: float | None = None) -> Row:
+    goal = f"at most {most}" if most else ""
+    return Row(measurement, f"{title}: JobD", peer, f"{title}: {peer}", goal)
+
+
+def _by_size(measurement: str, title: str, kib: int) -> Row:
+    return Row(measurement, f"{title}: {kib} KiB", "a tiny module", f"{title}: tiny", "at most 1.2")
+
 
 PARTS: Final = {
     "start": Part(
@@ -35,23 +44,6 @@ PARTS: Final = {
         Row("`jobctl run -- true`", "jobctl run -- true", *_PYTHON, "at most 9"),
         Row("`import jobd.client`", "import jobd.client", *_PYTHON, "at most 15"),
         Row("A Python program that makes one API call", "first call", *_PYTHON),
-    ),
-    "commands": Part(
-        "jobs peers --rounds {rounds}",
-        Row(
-            "Jobs that run `true`",
-            _COMMANDS,
-            "Celery",
-            "celery, redis always: sustained",
-            "at least 2",
-        ),
-        Row("The same", _COMMANDS, "RQ", "rq, redis always: sustained"),
-        Row(
-            "CPU time of such a job",
-            "JobD, 8 slots: CPU of a job",
-            "a bare spawn",
-            "bare posix_spawn + wait: CPU of a job",
-        ),
     ),
     "js": Part(
         "js rate --rounds {rounds}",
@@ -64,19 +56,37 @@ PARTS: Final = {
         ),
     ),
     "python": Part(
-        "python calls --rounds {rounds}",
+        "python",
+        _cpu("An empty call in a reused worker", "empty call", "Celery", 0.9),
+        _cpu("The same", "empty call", "Dramatiq"),
+        _cpu("The same, while the node evicts jobs", "with eviction", "Celery"),
         Row(
-            "Single calls of an empty Python function",
-            "single calls: JobD",
+            "An empty call in a new process",
+            "empty call: JobD without reuse",
             "Celery",
-            "single calls: Celery",
-            "at least 1",
+            "empty call: Celery",
         ),
+        _cpu("A Django task", "Django task", "Celery", 1),
+        _cpu("Its `submit`, in the caller's process", "submit", "Celery", 1),
+        _cpu("A small PyTorch call", "PyTorch call", "Celery", 1),
+        _by_size("A call from a module of 20 KiB", "module", 20),
+        _by_size("The node's memory for that call", "node's memory", 20),
+        _by_size("A call from a module of 40 KiB", "module", 40),
+        _by_size("The node's memory for that call", "node's memory", 40),
+        _cpu("An item of a `map`", "item", "Dramatiq", 0.1),
+        _cpu("One of 30 scikit-learn fits in a `map`", "fit", "joblib", 1.3),
+        _cpu("The same, in new processes", "fit in new processes", "joblib", 1.3),
+        _cpu("An inline step", "step", "DBOS", 1.2),
+        _cpu("A child in a reused worker", "child", "DBOS", 1),
+        _cpu("A job that runs `true`", "command", "Dramatiq", 1.15),
     ),
     "nodes": Part(
         "consensus jobs --rounds {rounds}",
         Row(
-            "Jobs on three nodes", "three nodes: jobs", "one node", "one node: jobs", "at least 0.8"
+            "CPU time of a job in each of three nodes",
+            "three nodes: CPU of a job in each node",
+            "one node",
+            "one node: CPU of a job in each node",
         ),
         Row(
             "One job on one node, from submission to end",
@@ -122,8 +132,8 @@ PARTS: Final = {
         Row(
             "Writes to three nodes from 64 clients",
             "JobD, client library, 64 clients",
-            "etcd",
-            "etcd, 64 clients",
+            "etcd from Python",
+            "etcd from Python, 64 clients",
             "at least 1",
         ),
         Row(

@@ -8,6 +8,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
+from tests.bench.processes import tree
 from tests.integration.node_process import NodeProcess
 
 _BATCH = 500
@@ -73,6 +74,13 @@ def submit_batches(node: NodeProcess, spec: dict[str, Any], count: int) -> None:
     for _ in range(count // _BATCH):
         made = client.call("POST", "/jobs/batch", body)
         assert all("id" in item for item in made["items"]), made
+
+
+def processes_of(node: NodeProcess) -> set[int]:
+    """Return a node, its history process, its job supervisors and their workers."""
+    folders = (lock.parents[1] for lock in node.data.glob("*/run/jobs.lock"))
+    roots = (node.pid, node.supervisor_pid(), *map(node.supervisor_pid, folders))
+    return {pid for root in filter(None, roots) for pid in tree(root)}
 
 
 def drained(node: NodeProcess) -> None:

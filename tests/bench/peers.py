@@ -1,4 +1,4 @@
-"""RQ and Celery over a real redis-server, as peers of a node in the same run.
+"""RQ, Celery and Dramatiq over a real redis-server, as peers of a node in the same run.
 
 Their Python packages live in a virtual environment of their own under the user's cache directory,
 made at the first use; redis-server is the system's.
@@ -10,16 +10,18 @@ import os
 import shutil
 import subprocess
 import time
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
+from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
+from tests.bench.driver import Driver, driver
 from tests.bench.environments import interpreter
-from tests.bench.processes import cpu_s, tree
 
-_PACKAGES = ("rq>=2", "celery[redis]>=5.4", "redis>=5")
+_PACKAGES = ("rq>=2", "celery[redis]>=5.4", "dramatiq>=2", "redis>=5", "grpcio")
 _ROOT = Path(__file__).parents[2]
+COMMAND_TASK = "tests.bench.peer.work"
 PEERS = ("rq", "celery")
 DURABILITY = {
     "default": (),
@@ -39,20 +41,18 @@ class Peer(NamedTuple):
     python: str
     socket: str
     pids: tuple[int, ...]
+    variables: Mapping[str, str]
+    client: Driver | None = None
 
     def environment(self) -> dict[str, str]:
-        """What its processes see."""
-        return {"PATH": os.environ["PATH"], "PYTHONPATH": str(_ROOT), "PEER_REDIS": self.socket}
+        """The variables of its processes."""
+        own = {"PEER_REDIS": self.socket, "PEER_TASK": COMMAND_TASK}
+        return {"PATH": os.environ["PATH"], "PYTHONPATH": str(_ROOT), **own, **self.variables}
 
-    def run(self, count: int) -> tuple[float, float]:
-        """Run jobs to their ends; return (wall, CPU) seconds, the submitters' CPU not counted."""
-        command = [self.python, "-m", "tests.bench.peer.drive", self.name, str(count)]
-        before = self._cpu_s()
-        told = subprocess.check_output(command, env=self.environment(), cwd="/")
-        return float(told), self._cpu_s() - before
 
-    def _cpu_s(self) -> float:
-        return cpu_s(pid for root in self.pids for pid in tree(root))
+def peer_python() -> str:
+    """Return the interpreter that has the peers' packages."""
+    return interpreter("peers", _PACKAGES)
 
 
 @contextmanager
@@ -76,6 +76,9 @@ def _worker(python: str, name: str, socket: str, workers: int) -> list[str]:
     if name == "rq":
         pool = [python, "-m", "rq.cli", "worker-pool", "--num-workers", str(workers)]
         return [*pool, "--url", f"unix://{socket}", "--quiet"]
+    if name == "dramatiq":
+        shape = ["--processes", "2", "--threads", str(workers // 2)]
+        return [python, "-m", "dramatiq", "tests.bench.peer.dramatiq_app", *shape]
     app = [python, "-m", "celery", "--quiet", "--app", "tests.bench.peer.celery_app", "worker"]
     calm = ["--without-gossip", "--without-mingle", "--without-heartbeat", "--loglevel", "ERROR"]
     return [*app, "--concurrency", str(workers), "--prefetch-multiplier", "4", *calm]
@@ -101,19 +104,24 @@ def peers(
     workers: int,
     names: Sequence[str] = PEERS,
     durabilities: Iterable[str] = DURABILITY,
+    variables: Mapping[str, str] | None = None,
 ) -> Iterator[dict[str, Peer]]:
-    """Run RQ and Celery over a Redis of each durability; by a name that says which."""
-    python = interpreter("peers", _PACKAGES)
+    """Run each peer and its client over a Redis of each durability."""
+    python = peer_python()
     with ExitStack() as stack:
         found: dict[str, Peer] = {}
         for durability in durabilities:
             for name in names:
                 place = directory / f"{name}-{durability}"
                 socket, redis = stack.enter_context(redis_server(place, durability))
-                peer = Peer(name, python, socket, (redis,))
+                peer = Peer(name, python, socket, (redis,), variables or {})
                 pid = stack.enter_context(worker(peer, place / "worker.log", workers))
-                peer = peer._replace(pids=(redis, pid))
-                peer.run(2 * workers)  # every worker has begun
+                command, pids = [python, "-m", "tests.bench.peer.drive", name, ""], (redis, pid)
+                client = stack.enter_context(
+                    driver(command, peer.environment(), partial(tuple, pids))
+                )
+                client.run(2 * workers)  # every worker has begun
+                peer = peer._replace(pids=pids, client=client)
                 found[f"{name}, redis {durability}"] = peer
         yield found
 

@@ -12,6 +12,7 @@ from itertools import cycle, islice
 from pathlib import Path
 
 from tests.bench.load import Client, drained
+from tests.bench.processes import cpu_s
 from tests.bench.report import Report, percentile
 from tests.cluster.cluster import DEFAULTS, running
 from tests.cluster.network import Direct
@@ -36,15 +37,20 @@ def measure(report: Report, directory: Path, rounds: int) -> None:
             ).nodes
         rates: dict[str, list[float]] = {name: [] for name in contenders}
         singles: dict[str, list[float]] = {name: [] for name in contenders}
+        spent_ms: dict[str, list[float]] = {name: [] for name in contenders}
         for nodes in contenders.values():
             throughput(nodes, _WARM_UP)
         for _ in range(rounds):
             for name, nodes in contenders.items():
+                pids = [node.pid for node in nodes]
+                before = cpu_s(pids)
                 rates[name].append(throughput(nodes, _COUNT))
+                spent_ms[name].append((cpu_s(pids) - before) * 1e3 / len(nodes) / _COUNT)
                 client, body = Client(nodes[0]), json.dumps(TRUE).encode()
                 singles[name] += [client.run(body) for _ in range(_ONE_BY_ONE)]
     for name in contenders:
         report.add(f"{name}: jobs", statistics.median(rates[name]), "jobs/s")
+        report.add(f"{name}: CPU of a job in each node", statistics.median(spent_ms[name]), "ms")
         p50, p99 = (percentile(singles[name], q) * 1e3 for q in (50, 99))
         report.add(f"{name}: submit to terminal, one at a time, p50", p50, "ms", p99=p99)
 

@@ -15,12 +15,11 @@ from typing import Any
 
 from actors.errors import JobdError
 from jobd.client import AsyncClient
-from tests.bench.etcd import Load
+from tests.bench.etcd import KEYS, Load
 from tests.bench.submitting_node import SOCKET
 from tests.cluster.cluster import ClusterNode
 
 _NAMESPACE = "bench"
-_KEYS = 10_000
 
 
 def submit(
@@ -75,7 +74,7 @@ class ByUsers:
 
     def put(self, clients: int, seconds: float, value: bytes) -> Load:
         async def one(client: AsyncClient) -> None:
-            await client.kv.put(_NAMESPACE, f"k{next(self._numbers) % _KEYS}", value)
+            await client.kv.put(_NAMESPACE, f"k{next(self._numbers) % KEYS}", value)
 
         return asyncio.run(self._load(one, clients, seconds))
 

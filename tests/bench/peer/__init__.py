@@ -1,1 +1,1 @@
-"""What runs in the peers' own virtual environment: nothing of JobD is imported here."""
+"""The programs that run in the virtual environment of the peers, which has no JobD."""

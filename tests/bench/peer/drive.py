@@ -1,61 +1,84 @@
-"""Submit N jobs to a peer from 16 threads and wait for their ends; prints the wall seconds.
+"""A client that uses its system's own library, and fetches and checks every result.
 
-Run: python -m tests.bench.peer.drive rq|celery|celery-no-op N
+Run: python -m tests.bench.peer.drive SYSTEM TASK. For each count on stdin, it makes that many calls
+and prints a `Timing`. TASK is a module whose `work(value)` returns `value + 1`. The peers read
+its name from PEER_TASK instead.
 """
 
 from __future__ import annotations
 
-import os
 import sys
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
+from importlib import import_module
+from threading import Barrier
+from typing import Any, Final, NamedTuple
 
-_SUBMITTERS = 16
-Over = Callable[[], bool]
-
-
-def _rq(count: int, pool: ThreadPoolExecutor) -> Over:
-    from redis import Redis  # type: ignore[import-not-found]
-    from rq import Queue  # type: ignore[import-not-found]
-
-    queue = Queue(connection=Redis(unix_socket_path=os.environ["PEER_REDIS"]))
-    before = queue.finished_job_registry.count
-    list(pool.map(lambda _: queue.enqueue("tests.bench.peer.work.run_true"), range(count)))
-    return lambda: queue.finished_job_registry.count >= before + count
+SUBMITTERS: Final = 16
+_WAIT_S: Final = 300
+_THREADS: Final = ThreadPoolExecutor(SUBMITTERS)  # they keep their connections between rounds
+Submit = Callable[[int], Callable[[], object]]  # returns a function that waits for the result
 
 
-def _celery(count: int, pool: ThreadPoolExecutor, task: str = "run_true") -> Over:
-    from tests.bench.peer.celery_app import app
+class Timing(NamedTuple):
+    """The seconds of a round, and the CPU seconds that the client took to submit."""
 
-    run = app.tasks[task]
-    results = list(pool.map(lambda _: run.delay(), range(count)))
-    left = [result.id for result in results]
-    client = run.backend.client
-
-    def over() -> bool:
-        found = client.exists(*(f"celery-task-meta-{id_}" for id_ in left))
-        return bool(found == len(left))
-
-    return over
+    wall_s: float
+    submit_s: float = 0.0
 
 
-def drive(peer: str, count: int) -> float:
-    """Return the seconds from the first submit to the last end."""
-    with ThreadPoolExecutor(_SUBMITTERS) as pool:
-        began = time.perf_counter()
-        drivers: dict[str, Callable[[int, ThreadPoolExecutor], Over]] = {
-            "rq": _rq,
-            "celery": _celery,
-            "celery-no-op": partial(_celery, task="no_op"),
-        }
-        over = drivers[peer](count, pool)
-        while not over():
-            time.sleep(0.02)
-        return time.perf_counter() - began
+def calls(submit: Submit, count: int) -> Timing:
+    """Submit all calls from several threads, and then wait for their results."""
+    began, cpu_s = time.perf_counter(), [time.process_time()]
+    submitted = Barrier(SUBMITTERS, lambda: cpu_s.append(time.process_time()))
+
+    def share(first: int) -> None:
+        try:
+            waits = {value: submit(value) for value in range(first, count, SUBMITTERS)}
+        finally:
+            submitted.wait()
+        for value, wait in waits.items():
+            assert (result := wait()) == value + 1, result
+
+    list(_THREADS.map(share, range(SUBMITTERS)))
+    return Timing(time.perf_counter() - began, cpu_s[1] - cpu_s[0])
+
+
+def jobs_of(client: Any, spec: dict[str, Any]) -> Submit:
+    """Submit a spec to JobD. Success counts as the right result."""
+
+    def submit(value: int) -> Callable[[], object]:
+        job = client.submit(spec)
+        return lambda: value + (client.wait(job, timeout_s=_WAIT_S).state == "succeeded")
+
+    return submit
+
+
+def _submitter(system: str, task: str) -> Submit:
+    if system == "jobd-command":
+        spec = {"name": "bench", "type": "command", "cmd": task}
+        return jobs_of(import_module("jobd.client").Client(), spec)
+    if system == "jobd":
+        function = import_module(task).work
+        return lambda value: partial(function.submit(value).result, _WAIT_S)
+    submit: Submit = partial(import_module(f"tests.bench.peer.{system}_app").submit, _WAIT_S)
+    return submit
+
+
+def _whole(module: Any, count: int) -> Timing:
+    """Let a module make all calls in its own way, such as in a `map`."""
+    began = time.perf_counter()
+    assert list(module.run_all(count)) == list(range(1, count + 1))
+    return Timing(time.perf_counter() - began)
 
 
 if __name__ == "__main__":
-    drive(sys.argv[1], 1)  # keeps the import of the peer's libraries out of the measured time
-    print(drive(sys.argv[1], int(sys.argv[2])))
+    system, task = sys.argv[1:]
+    is_own = system == "whole"
+    run = (
+        partial(_whole, import_module(task)) if is_own else partial(calls, _submitter(system, task))
+    )
+    for line in sys.stdin:
+        print(*run(int(line)), flush=True)

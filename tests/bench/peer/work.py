@@ -14,6 +14,7 @@ def fib(n: int) -> int:
     return n if n < 2 else fib(n - 1) + fib(n - 2)
 
 
-def run_true() -> None:
-    """Run it and fail if it fails."""
+def work(value: int) -> int:
+    """Run `true`."""
     subprocess.run(["/usr/bin/true"], check=True)
+    return value + 1

@@ -13,15 +13,13 @@ import time
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack
 from statistics import median
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from tests.bench.peers import missing, peers
 from tests.bench.processes import cpu_s, tree
+from tests.bench.python.bench import Bench
 from tests.bench.warm_model import WarmModel
 from tests.integration.python.deploying import stop_jobs
-
-if TYPE_CHECKING:
-    from tests.bench.bench_python import Bench
 
 _CALLERS: Final = 16
 _CELERY_WORKERS: Final = 8

@@ -1,0 +1,133 @@
+"""The CPU time of calls, maps and commands, beside Celery, Dramatiq and joblib."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from actors.limits import TERMINAL_KEEP_JOBS
+from jobd.client import Client
+from tests.bench.peers import COMMAND_TASK
+from tests.bench.processes import rss_mib
+from tests.bench.python import workloads
+from tests.bench.python.bench import Bench
+from tests.bench.python.workloads import EMPTY, FIT, MAP, TORCH, for_jobd, for_joblib, padded
+from tests.integration.node_process import until
+
+_LIBRARIES: Final = ("libraries", ("django>=5.2,<6", "scikit-learn"))
+_MODULE: Final = padded(EMPTY, 20)
+_FITS: Final = 30
+
+
+def calls(bench: Bench) -> None:
+    """An empty function with an argument and a result, in a module of 20 KiB."""
+    systems = {
+        "JobD": bench.jobd(bench.module(for_jobd(_MODULE))),
+        "JobD without reuse": bench.jobd(bench.module(for_jobd(_MODULE, "jobd.job"))),
+        "Celery": bench.peer("celery", bench.module(_MODULE)),
+        "Dramatiq": bench.peer("dramatiq", bench.module(_MODULE)),
+    }
+    found = bench.compare("empty call", systems, {"JobD without reuse": bench.asked.calls // 4})
+    bench.ratio("empty call: JobD / Celery", found["JobD"].cpu_s, found["Celery"].cpu_s, 0.9)
+    bench.ratio("empty call: JobD / Dramatiq", found["JobD"].cpu_s, found["Dramatiq"].cpu_s)
+
+
+def django(bench: Bench) -> None:
+    """A query and a mail in a project of 200 files, and the caller's time to submit that task."""
+    bench.use_packages(*_LIBRARIES)
+    bench.variables["DJANGO_SETTINGS_MODULE"] = "shop.settings"
+    workloads.write_shop(bench.project, bench.directory / "shop.db")
+    keys = f"project=True, setup='django:setup', environment={bench.variables}"
+    ours = bench.module(for_jobd(workloads.DJANGO, "app.job", f"app = jobd.App('shop', {keys})"))
+    setup = "import django\ndjango.setup()\n"
+    systems = {
+        "JobD": bench.jobd(bench.module(f"{setup}from {ours} import work")),
+        "Celery": bench.peer("celery", bench.module(setup + workloads.DJANGO)),
+    }
+    jobd, celery = bench.compare("Django task", systems).values()
+    bench.ratio("Django task: JobD / Celery", jobd.cpu_s, celery.cpu_s, 1)
+    bench.report.add("submit: JobD", jobd.submit_s * 1e3, "ms")
+    bench.report.add("submit: Celery", celery.submit_s * 1e3, "ms")
+    bench.ratio("submit: JobD / Celery", jobd.submit_s, celery.submit_s, 1)
+
+
+def torch(bench: Bench) -> None:
+    """A forward pass of a small model, in two workers."""
+    from tests.environments.recipes.training import PACKAGES
+
+    bench.workers = 2
+    bench.use_packages("training", PACKAGES)
+    decorator = f"jobd.job(reuse=True, environment={bench.variables})"
+    systems = {
+        "JobD": bench.jobd(bench.module(for_jobd(TORCH, decorator))),
+        "Celery": bench.peer("celery", bench.module(TORCH)),
+    }
+    jobd, celery = bench.compare("PyTorch call", systems).values()
+    bench.ratio("PyTorch call: JobD / Celery", jobd.cpu_s, celery.cpu_s, 1)
+
+
+def modules(bench: Bench) -> None:
+    """Calls from modules of three sizes. Each has a node, whose growth spans all rounds."""
+    nodes, systems = {}, {}
+    for name, size_kib in {"tiny": 0, "20 KiB": 20, "40 KiB": 40}.items():
+        nodes[name] = bench.new_node()
+        task = bench.module(for_jobd(padded(EMPTY, size_kib)))
+        systems[name] = bench.jobd(task, node=nodes[name])
+        systems[name].run(bench.asked.calls)
+    before = {name: rss_mib(node.pid)[0] for name, node in nodes.items()}
+    found = bench.compare("module", systems)
+    grown = {name: rss_mib(node.pid)[0] - before[name] for name, node in nodes.items()}
+    for name, node in nodes.items():
+        count = node.call("GET", "/status")["jobs"]["succeeded"] - bench.asked.calls
+        bench.report.add(f"node's memory: {name}", grown[name] * 1024 / count, "KiB")
+    for name in list(nodes)[1:]:
+        bench.ratio(f"module: {name} / tiny", found[name].cpu_s, found["tiny"].cpu_s, 1.2)
+        bench.ratio(f"node's memory: {name} / tiny", grown[name], grown["tiny"], 1.2)
+
+
+def map_(bench: Bench) -> None:
+    """An item of a map, beside a whole call."""
+    systems = {
+        "JobD": bench.jobd(bench.module(for_jobd(_MODULE, "jobd.job") + MAP), "whole"),
+        "Dramatiq": bench.peer("dramatiq", bench.module(_MODULE)),
+    }
+    jobd, dramatiq = bench.compare("item", systems, {"JobD": bench.asked.items}).values()
+    bench.ratio("item: JobD / Dramatiq", jobd.cpu_s, dramatiq.cpu_s, 0.1)
+
+
+def fits(bench: Bench, *, reuse: bool = True) -> None:
+    """A map of scikit-learn fits in two processes. Both systems keep them, or neither does."""
+    bench.workers = 2
+    bench.use_packages(*_LIBRARIES)
+    decorator = f"jobd.job(reuse={reuse}, environment={bench.variables})"
+    systems = {
+        "JobD": bench.jobd(bench.module(for_jobd(FIT, decorator) + MAP), "whole"),
+        "joblib": bench.program(bench.module(for_joblib(FIT, bench.workers, reuse=reuse))),
+    }
+    title = "fit" if reuse else "fit in new processes"
+    jobd, joblib = bench.compare(title, systems, dict.fromkeys(systems, _FITS)).values()
+    bench.ratio(f"{title}: JobD / joblib", jobd.cpu_s, joblib.cpu_s, 1.3)
+
+
+def commands(bench: Bench) -> None:
+    """A job that runs `true`."""
+    systems = {
+        "JobD": bench.jobd("/usr/bin/true", "jobd-command"),
+        "Dramatiq": bench.peer("dramatiq", COMMAND_TASK),
+    }
+    jobd, dramatiq = bench.compare("command", systems).values()
+    bench.ratio("command: JobD / Dramatiq", jobd.cpu_s, dramatiq.cpu_s, 1.15)
+
+
+def eviction(bench: Bench) -> None:
+    """Empty calls on a node that is full, so that it evicts a job for each new job."""
+    ours = bench.jobd(bench.module(for_jobd(_MODULE)))
+    bench.use_node()
+    with Client() as client:
+        client.set_retention(budget="1MiB")
+    filled = TERMINAL_KEEP_JOBS + 1000
+    for _ in range(filled // 1000):
+        ours.run(1000)
+    until(lambda: bench.node.call("GET", "/status")["jobs"]["succeeded"] < filled)
+    systems = {"JobD": ours, "Celery": bench.peer("celery", bench.module(_MODULE))}
+    jobd, celery = bench.compare("with eviction", systems).values()
+    bench.ratio("with eviction: JobD / Celery", jobd.cpu_s, celery.cpu_s)
