@@ -16,7 +16,6 @@ from __future__ import annotations
 import os
 from collections import deque
 from contextlib import suppress
-from itertools import pairwise
 from pathlib import Path
 from typing import Final
 
@@ -27,7 +26,7 @@ from actors.backends.job_supervisor.spool import (
     write_whole,
 )
 from actors.core.metrics.names import may_have_metrics
-from actors.core.metrics.redraws import draws_over
+from actors.core.metrics.redraws import may_be_drawing, superseded
 from actors.core.supervisor.log_record import (
     SUPERVISOR,
     TRUNCATED,
@@ -66,8 +65,7 @@ class LogChunks:
         self._fd = _CLOSED
         self._chunk_size = 0
         self._chunk_seq = 0
-        self._open_piece: LogRecord | None = None  # the chunk's last record, if it is partial
-        self._redrawn_bytes = 0  # in the open chunk
+        self._drawn_bytes = 0  # of the open chunk's records that look like progress bars
         self._redrawn_chunks: deque[int] = deque()
         self._thinning_room = _THINNED_LOGS * log_bytes
 
@@ -129,10 +127,13 @@ class LogChunks:
             os.close(self._fd)
             self._fd = _CLOSED
         # Rewriting many chunks for a few bytes each would hold up the job supervisor.
-        if self._chunk_bytes // 8 < self._redrawn_bytes <= self._thinning_room:
-            self._thinning_room -= self._redrawn_bytes
-            self._redrawn_chunks.append(self._chunk_seq)
-        self._open_piece, self._redrawn_bytes = None, 0
+        least = self._chunk_bytes // 8
+        if least < self._drawn_bytes <= self._thinning_room:
+            self._thinning_room -= self._drawn_bytes
+            with suppress(OSError):
+                if least < self._thinned(self._chunk_seq)[1]:
+                    self._redrawn_chunks.append(self._chunk_seq)
+        self._drawn_bytes = 0
 
     def _lose(self, data: bytes) -> None:
         self._lost_bytes += len(data)
@@ -145,17 +146,19 @@ class LogChunks:
         self._lost_bytes = 0
         return True
 
+    def _thinned(self, first_seq: int) -> tuple[list[LogRecord], int]:
+        """Return a chunk's records without the replaced drawings, and the bytes that this saves."""
+        records = [record for record, _ in sound_records(self._path(first_seq).read_bytes())]
+        gone = {record.seq: len(record.data) for record in superseded(records)}
+        return [record for record in records if record.seq not in gone], sum(gone.values())
+
     def _drop_redraws(self, first_seq: int) -> None:
         path = self._path(first_seq)
         with suppress(OSError):  # then whole chunks make the room
-            records = [record for record, _ in sound_records(path.read_bytes())]
-            gone = {
-                old.seq: len(old.data) for old, new in pairwise(records) if draws_over(new, old)
-            }
+            kept, size = self._thinned(first_seq)
             thinned = path.with_name("thinned")
-            thinned.write_bytes(b"".join(encode_record(r) for r in records if r.seq not in gone))
+            thinned.write_bytes(b"".join(map(encode_record, kept)))
             thinned.replace(path)
-            size = sum(gone.values())
             self._room += size
             self.dropped_bytes += size
             if first_seq in self._newest:
@@ -190,9 +193,8 @@ class LogChunks:
                 os.ftruncate(self._fd, self._chunk_size)
             return False
         self._chunk_size += len(encoded)
-        if self._open_piece and draws_over(record, self._open_piece):
-            self._redrawn_bytes += len(self._open_piece.data)
-        self._open_piece = record if record.flags else None
+        if may_be_drawing(record):
+            self._drawn_bytes += len(record.data)
         self.next_seq = record.seq + line_count(record.data)
         return True
 

@@ -287,20 +287,26 @@ def test_a_trickle_of_logs_expires_although_it_fills_no_segment(tmp_path: Path) 
 
 
 @pytest.mark.parametrize(("epochs", "keeps_all"), [(10, True), (100, False)])
-def test_a_full_log_drops_redraws_before_lines(tmp_path, epochs, keeps_all):
+@pytest.mark.parametrize(
+    "drawing",
+    [b"\r%049d", b"%049d\r", b"\n\r%045d\x1b[A", b"\n\n\r%041d\x1b[A\x1b[A"],
+    ids=["bar", "print", "nested", "nested twice"],
+)
+def test_a_full_log_drops_redraws_before_lines(tmp_path, epochs, keeps_all, drawing):
     logs = JobLogs(tmp_path)
     directory = logs.spool_directory(key("j"))
     directory.mkdir(parents=True)
     writer = LogWriter(str(directory), log_bytes=16_000)
     for epoch in range(epochs):
         for step in range(100):
-            writer.feed(STDOUT, b"\r%049d" % step, 0)
+            writer.feed(STDOUT, drawing % step, 0)
             writer.flush(0)
-        writer.feed(STDOUT, b"\nepoch %d\n" % epoch, 0)
+        writer.feed(STDOUT, b"\n\n\nepoch %d\n" % epoch, 0)
     writer.close(0)
     page = logs.read(key("j"))
     logs.close()
     text = b"".join(record.data for record in page.records if record.stream == STDOUT)
     assert len(text) <= 16_000
-    assert all(b"99\nepoch %d\n" % epoch in text for epoch in range(epochs)) == keeps_all
+    ends = (drawing % 99 + b"\n\n\nepoch %d\n" % epoch for epoch in range(epochs))
+    assert all(end in text for end in ends) == keeps_all
     assert len(page.records) + sum(end - start for start, end in page.gaps) == page.next_seq
