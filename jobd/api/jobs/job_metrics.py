@@ -5,8 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Sequence
 from contextlib import suppress
-from itertools import chain
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
 
 from msgspec.structs import asdict, replace
 
@@ -14,8 +13,10 @@ from actors import limits
 from actors.core.metrics.series import merged
 from actors.core.metrics.summary import AttemptMetrics, ReadMetrics
 from actors.core.store.view import View
-from actors.errors import JobdError, NodeUnreachable
+from actors.errors import JobdError, NodeUnreachable, NotFound
 from actors.model import keys
+from actors.model.job import TERMINAL
+from actors.model.metric import Metric
 from jobd.api.base.stamp import stamp
 from jobd.api.history.callers import own_job
 from jobd.api.history.past_jobs import view_of
@@ -40,39 +41,67 @@ class MetricsQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=T
     task: TaskIndex = 0
 
 
+class _Attempt(NamedTuple):
+    """`recorded` are the metrics in the job's record, if this is its last attempt."""
+
+    job_id: str
+    n: int
+    node: str | None
+    recorded: tuple[Metric, ...]
+
+
+async def _attempts(gateway: Gateway, job_id: str, task: int) -> list[_Attempt]:
+    """Return the last attempts of a task and of the jobs that it resumes, oldest first."""
+    attempts: list[_Attempt] = []
+    most = limits.METRIC_ATTEMPTS + 1  # the extra attempt shows that the limit is exceeded
+    for depth in range(most):
+        try:
+            view = await view_of(gateway, job_id)
+            job = job_with_task(view, job_id, task)
+        except NotFound:
+            if not depth:
+                raise
+            break  # the earlier job has been deleted
+        if record := progress_of(view, job_id, task):
+            for n in range(record.n, 0, -1)[: most - len(attempts)]:
+                node = node_of_attempt(view, job_id, task, n)
+                attempts.append(_Attempt(job_id, n, node, record.metrics if n == record.n else ()))
+        if not (job.resumes and job.retry_of):
+            break
+        job_id = job.retry_of
+    return attempts[::-1]
+
+
 async def get_job_metrics(call: Call[MetricsQuery, None]) -> Reply:
     """Return the progress and the numbers that a job has printed, across its attempts."""
-    job_id, task = call.path("id"), call.query.task
-    view = await view_of(call.gateway, job_id)
-    job_with_task(view, job_id, task)
-    record = progress_of(view, job_id, task)
-    if record is None or not record.n:
-        return Reply(JobMetrics(None, [], False, []))
-    unreachable = []
+    known = await _attempts(call.gateway, call.path("id"), call.query.task)
+    attempts, unreachable = known[-limits.METRIC_ATTEMPTS :], []
 
-    async def read(n: int) -> AttemptMetrics:
-        asked = ReadMetrics(keys.attempt(job_id, task, n), with_curves=True)
+    async def read(attempt: _Attempt) -> AttemptMetrics:
+        key = keys.attempt(attempt.job_id, call.query.task, attempt.n)
         try:
-            return await call.gateway.reads.metrics(asked, node_of_attempt(view, job_id, task, n))
+            return await call.gateway.reads.metrics(
+                ReadMetrics(key, with_curves=True), attempt.node
+            )
         except NodeUnreachable:
-            unreachable.append(n)
+            unreachable.append(attempt.n)
             return AttemptMetrics()
 
-    numbers = range(1, record.n + 1)[-limits.METRIC_ATTEMPTS :]
-    found = await asyncio.gather(*map(read, numbers))
-    # The record may know a later value than the earlier logs that are still readable.
-    metrics = chain(*(each.metrics for each in found[:-1]), record.metrics, found[-1].metrics)
+    found = await asyncio.gather(*map(read, attempts))
+    logs = list(zip(attempts, found, strict=True))
+    # A record may know a later value than the earlier logs that are still readable.
+    metrics = (metric for attempt, each in logs for metric in (*attempt.recorded, *each.metrics))
     series = []
     for name, figures in metric_views(merged(metrics)).items():
         points = [
-            MetricPoint(stamp(point.time_ms), n, point.step, point.value)
-            for n, each in zip(numbers, found, strict=True)
+            MetricPoint(stamp(point.time_ms), attempt.n, point.step, point.value, attempt.job_id)
+            for attempt, each in logs
             for point in each.curves.get(name, ())
         ]
         series.append(MetricSeries(**asdict(figures), name=name, points=points))
         await asyncio.sleep(0)  # many long curves would hold the loop
     names = {each.name for each in series}
-    is_cut = numbers[0] > 1 or any(
+    is_cut = len(known) > len(attempts) or any(
         each.is_truncated or each.curves.keys() - names for each in found
     )
     progress = next(filter(None, map(_progress, reversed(found))), None)
@@ -103,8 +132,14 @@ async def with_progress(gateway: Gateway, jobs: Sequence[_Job]) -> list[_Job]:
         found, _ = await latest_findings(gateway, gateway.view, job.id, 0)
         return replace(job, progress=_progress(found), metrics=metric_views(found.metrics))
 
-    running = (job for job in jobs if job.state == "running" and job.tasks == 1)
-    changed = {job.id: job for job in await asyncio.gather(*map(read, running))}
+    running = [job for job in jobs if job.state == "running"]
+    singles = await asyncio.gather(*(read(job) for job in running if job.tasks == 1))
+    changed = {job.id: job for job in singles}
+    for job in (job for job in running if job.tasks > 1):
+        tasks = gateway.view.scan(keys.tasks_of(job.id))
+        if done := sum(task.noun.state in TERMINAL for _, task in tasks):
+            changed[job.id] = replace(job, progress=JobProgress(done, job.tasks, None, "tasks"))
+        await asyncio.sleep(0)  # many large fan-outs would hold the loop
     return [changed.get(job.id, job) for job in jobs]
 
 

@@ -31,12 +31,16 @@ class MetricView(msgspec.Struct, frozen=True):
 
 
 class MetricPoint(msgspec.Struct, frozen=True):
-    """A value of a metric. `step` is null unless the same line of the log has a step or `done`."""
+    """A value of a metric. `step` is null unless the same line of the log has a step or `done`.
+
+    `job` is the job that printed the value, which may be an earlier job that was resumed.
+    """
 
     time: Stamp
     attempt: int
     step: float | None
     value: MetricValue
+    job: str
 
 
 class MetricSeries(MetricView, frozen=True):
@@ -47,7 +51,7 @@ class MetricSeries(MetricView, frozen=True):
 
 
 class JobMetrics(msgspec.Struct, frozen=True):
-    """The progress and the metrics of a task, across its attempts.
+    """The progress and the metrics of a task, across its attempts and the jobs that it resumes.
 
     `truncated` is true if a limit has left out values. `unreachable` lists the attempts whose
     points are missing because their nodes can't be reached.

@@ -41,7 +41,7 @@ def metrics(session: Session, reference: str, task: int, form: str) -> None:
     job_id = session.job_id(reference)
     body = session.client.call(Ops.get_job_metrics(job_id, task=task))
     if form == "csv":
-        fields = ("name", "time", "attempt", "step", "value")
+        fields = ("name", "time", "attempt", "step", "value", "job")
         rows = csv.DictWriter(sys.stdout, fields, extrasaction="ignore", lineterminator="\n")
         rows.writeheader()
         rows.writerows(series | point for series in body["series"] for point in series["points"])

@@ -37,7 +37,27 @@ def test_progress_is_live_and_curves_continue_across_attempts(node, tmp_path):
         loss = client.wait(job_id).metrics["loss"]
     assert (loss.last, loss.best, loss.max) == ("NaN", 0.25, 0.5)
     rows = jobctl("job", "metrics", job_id, "-o", "csv").splitlines()[1:]
-    assert [row.split(",", 2)[2] for row in rows] == ["1,,0.25", "2,,0.5", "2,,NaN"]
+    assert [row.split(",", 2)[2] for row in rows] == [
+        f"{each},{job_id}" for each in ("1,,0.25", "2,,0.5", "2,,NaN")
+    ]
+
+
+def test_curves_continue_when_a_job_is_resumed_but_not_when_it_starts_over(node):
+    def curve(job_id):
+        node.ended(job_id)
+        (loss,) = node.call("GET", f"/jobs/{job_id}/metrics")["series"]
+        return [(point["job"], point["value"]) for point in loss["points"]]
+
+    script = 'cd "$JOBD_CHECKPOINT"; echo >> epochs; echo loss=$(wc -l < epochs); exit 1'
+    jobs = [node.submit(shell=script, checkpoint={})]
+    with Client(node.url, token=node.token) as client:
+        for resume in (True, True, False):
+            node.ended(jobs[-1])
+            jobs.append(client.retry(jobs[-1], resume=resume).id)
+    assert curve(jobs[2]) == [(jobs[0], 1), (jobs[1], 2), (jobs[2], 3)]
+    assert curve(jobs[3]) == [(jobs[3], 1)]
+    node.call("DELETE", f"/jobs/{jobs[0]}")
+    until(lambda: curve(jobs[2]) == [(jobs[1], 2), (jobs[2], 3)])
 
 
 def test_a_script_reports(node):
@@ -57,5 +77,7 @@ def test_finished_and_running_tasks_are_ranked_by_their_logs_and_outputs(node):
     with Client(node.url, token=node.token) as client:
         until(lambda: [row.results for row in client.compare_jobs(job_id).items] == expected)
         until(lambda: client.compare_jobs(job_id, sort="loss.best").items[0].task == 1)
+        listed = until(lambda: node.call("GET", "/jobs?state=running")["items"][0]["progress"])
+        assert (listed["done"], listed["total"]) == (1, 2)
         client.cancel(job_id)
         client.wait(job_id)

@@ -5,12 +5,17 @@ import type { MetricPoint, MetricSeries } from "@/lib/schema";
 
 const isNumber = (value: unknown) => typeof value === "number";
 
+const sameAttempt = (a: MetricPoint, b?: MetricPoint) =>
+  a.job === b?.job && a.attempt === b.attempt;
+
 /** A step that starts over in every epoch is useless as an axis. */
 const countsSteps = ({ points }: MetricSeries) =>
   points[0]?.step !== points.at(-1)?.step &&
-  points.every(({ step, attempt }, at) => {
+  points.every((point, at) => {
     const before = points[at - 1];
-    return step !== null && (before?.attempt !== attempt || step >= (before.step ?? 0));
+    return (
+      point.step !== null && (!sameAttempt(point, before) || point.step >= (before?.step ?? 0))
+    );
   });
 
 const elapsedMs = ({ time }: MetricPoint, { points }: MetricSeries) =>
@@ -49,7 +54,7 @@ export function Curves({ chosen, others = [] }: { chosen: MetricSeries; others?:
       const before = series.points[at - 1];
       const x = (100 * xOf(point, series)) / right;
       const y = 100 - 100 * ((point.value - bottom) / (top - bottom) || 0);
-      const continues = before?.attempt === point.attempt && isNumber(before.value);
+      const continues = sameAttempt(point, before) && isNumber(before?.value);
       return continues ? `L${x} ${y}` : `M${x} ${y}h0`;
     });
   return (

@@ -1,3 +1,4 @@
+import { number } from "@/lib/format";
 import { METRICS_MS, progressText } from "@/lib/metrics";
 import { useApi } from "@/lib/queries";
 import type { JobProgress, JobView } from "@/lib/schema";
@@ -18,7 +19,16 @@ function RunningState({ job }: { job: JobView }) {
   if (!progress) return <JobState job={job} />;
   return (
     <>
-      <State state="running">{progressText(progress)}</State>
+      {job.tasks > 1 ? (
+        <>
+          <JobState job={job} />{" "}
+          <span className="mute">
+            {number(progress.done)} of {number(job.tasks)} finished
+          </span>
+        </>
+      ) : (
+        <State state="running">{progressText(progress)}</State>
+      )}
       <ProgressBar {...progress} />
     </>
   );
