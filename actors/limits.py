@@ -700,6 +700,10 @@ METRIC_ATTEMPTS: Final = 32
 # The unread files of a log that are searched for metrics when its attempt ends. Of a job that wrote
 # faster than its node could read, evenly spaced files are searched, and the others are skipped.
 METRIC_BACKLOG_CHUNKS: Final = 16
+# A shorter attempt gets no charts of its use of CPU, memory and GPUs.
+USAGE_AFTER_S: Final = 10.0
+# The time between the samples of those charts. A shorter spike may be missed.
+USAGE_SAMPLE_S: Final = 5.0
 # The default of `storage.logs.max_size`. Beyond that, the oldest logs are deleted.
 LOG_KEEP_BYTES: Final = 4 * 1024 * 1024 * 1024
 # Older job logs are deleted, unless `jobctl cluster retention` sets another age.

@@ -181,10 +181,15 @@ class Archive:
             (directory / SUMMARY_FILE).write_bytes(summary)
         for seq, path in chunks:
             path.rename(directory / chunk_name(seq))
-        taken = chunks_of(directory)
-        log = log._replace(first_seq=taken[0][0], bytes=_size(taken))
+        if not chunks_of(directory):  # a silent job has only a summary
+            (directory / chunk_name(0)).touch(0o600)
+        log = log._replace(first_seq=chunks_of(directory)[0][0], bytes=_size(directory))
         (directory / _HEADER_FILE).write_bytes(_header(log))  # last: it says that all is here
         self._enter(log)
+
+    def recount(self, log: Archived) -> None:
+        """Count a large log's new summary toward the size of the archive."""
+        self._enter(log._replace(bytes=_size(self._large / directory_name(log.attempt))))
 
     def delete(self, job_id: str) -> None:
         """Remove a job's logs: files go, packed bytes are overwritten."""
@@ -302,7 +307,7 @@ class Archive:
             yield from _entries(number, path.read_bytes())
         for path in sorted(self._large.glob(f"*/{_HEADER_FILE}")):
             header = msgspec.json.decode(path.read_bytes(), type=_Header)
-            yield _archived(header, bytes=_size(chunks_of(path.parent)))
+            yield _archived(header, bytes=_size(path.parent))
 
 
 def copy_archive(root: Path, dest: Path) -> None:
@@ -327,8 +332,8 @@ def _archived(header: _Header, **place: int) -> Archived:
     return Archived(header.attempt, header.ended_ms, header.first_seq, header.next_seq, **place)
 
 
-def _size(chunks: list[tuple[int, Path]]) -> int:
-    return sum(path.stat().st_size for _, path in chunks)
+def _size(directory: Path) -> int:
+    return sum(path.stat().st_size for path in directory.glob("*") if path.name != _HEADER_FILE)
 
 
 def _entries(segment: int, data: bytes) -> Iterator[Archived]:

@@ -16,7 +16,7 @@ Invariants
    only the job supervisor removes it from the spool, on `Ack`.
 3. Deleting a log erases its bytes: files are removed and packed entries are overwritten.
 
-Every call blocks, and only one thread may use this module.
+Every call blocks, and only one thread may use a `JobLogs`.
 """
 
 from __future__ import annotations
@@ -54,9 +54,7 @@ class JobLogs:
 
     @refusing("the job logs")
     def __init__(self, data: Path, pools: Iterable[str] = ()) -> None:
-        folders = [data / each.directory for each in JOB_TYPES.values()]
-        folders += [pool_directory(data, name) for name in pools]
-        self._spools = tuple([folder / "spool" for folder in folders])
+        self._spools = spools_of(data, pools)
         self._archive = Archive(data / "joblogs")
 
     @property
@@ -88,14 +86,17 @@ class JobLogs:
         return _page(chunks, from_seq, limit, stream, archived.next_seq)
 
     @refusing("the job logs")
-    def archive(self, attempt_key: str, now_ms: int, log_seq: int = 0) -> None:
+    def archive(
+        self, attempt_key: str, now_ms: int, log_seq: int = 0, *, may_pack: bool = True
+    ) -> None:
         """Keep a finished attempt's log beyond its spool. Raises NotFound when nothing is there.
 
         `log_seq` is that of its exit record; without it the log ends with its last sound record.
+        A packed log has no place for a summary.
         """
         if self._archive.find(attempt_key) is not None:
             return
-        if log_seq and (short := self._short(attempt_key, log_seq)):
+        if may_pack and log_seq and (short := self._short(attempt_key, log_seq)):
             self._archive.pack(Archived(attempt_key, now_ms, 0, log_seq), short)
             return
         directory = self.spool_directory(attempt_key)
@@ -105,7 +106,7 @@ class JobLogs:
         first_seq = chunks[0][0] if chunks else 0
         # By the cluster's clock: this machine's may be wrong, and put right before the log is old.
         log = Archived(attempt_key, now_ms, first_seq, log_seq or logged_seq(directory))
-        body = None if self._archive.is_moving(attempt_key) else _small(chunks)
+        body = _small(chunks) if may_pack and not self._archive.is_moving(attempt_key) else None
         if body is not None:
             self._archive.pack(log, body)
         else:
@@ -135,8 +136,7 @@ class JobLogs:
 
     def spooled(self) -> dict[str, Path]:
         """Return the directory of each attempt that a job supervisor holds."""
-        paths = (path for spool in self._spools for path in spool.glob("*"))
-        return {key: path for path in paths if (key := attempt_of(path.name))}
+        return attempts_in(self._spools)
 
     def _short(self, attempt_key: str, log_seq: int) -> bytes:
         """Return the whole log if it is one chunk under _SHORT_BYTES, as most are; else b"".
@@ -178,6 +178,19 @@ class JobLogs:
             return _page(chunks, from_seq, limit, stream, end_seq)
         except FileNotFoundError:
             return None
+
+
+def spools_of(data: Path, pools: Iterable[str] = ()) -> list[Path]:
+    """Return the spools of a node's job types, and of these pools."""
+    folders = [data / each.directory for each in JOB_TYPES.values()]
+    folders += [pool_directory(data, name) for name in pools]
+    return [folder / "spool" for folder in folders]
+
+
+def attempts_in(spools: Iterable[Path]) -> dict[str, Path]:
+    """Return the directory of each attempt in some spools."""
+    paths = (path for spool in spools for path in spool.glob("*"))
+    return {key: path for path in paths if (key := attempt_of(path.name))}
 
 
 def _small(chunks: list[tuple[int, Path]]) -> bytes | None:

@@ -13,6 +13,7 @@ import msgspec
 from actors import addresses, limits
 from actors.core.job.launch import FiledOutput
 from actors.core.metrics.summary import AttemptMetrics, ReadMetrics, SummaryStore
+from actors.core.metrics.usage import UsageSampled
 from actors.core.records.retention_policy import default_policy
 from actors.core.spec import read_output
 from actors.core.storage.ports import JobLogStore, OutputStore
@@ -59,6 +60,7 @@ class Archive(msgspec.Struct, frozen=True):
     log_seq: int = 0  # of the exit record
     needs_copy: bool = False  # on a voter
     may_have_metrics: bool = False
+    may_have_usage: bool = False
 
 
 class Archived(msgspec.Struct, frozen=True):
@@ -153,6 +155,14 @@ class RunLog(ThreadActor):
             self._summaries.catch_up()
         return [After(_SUMMARIZE_EVERY_S, message, key="summarize")]
 
+    @handles(UsageSampled)
+    def add_usage(self, message: UsageSampled, context: Context) -> Effects:
+        """Keep a sample beside the logs of its attempts."""
+        if self._summaries is not None:
+            with suppress(JobdError):  # a reader gets the error
+                self._summaries.add_usage(message)
+        return []
+
     @handles(ReadMetrics)
     def read_metrics(self, message: ReadMetrics, context: Context) -> Effects:
         """Answer with the findings in a log."""
@@ -175,7 +185,11 @@ class RunLog(ThreadActor):
         try:
             if message.output is not None:
                 output = self._take_output(message.attempt, message.output, message.schema)
-            self._logs.archive(message.attempt, self.clock.now_ms(), message.log_seq)
+            ended = message.attempt, self.clock.now_ms(), message.log_seq
+            if message.may_have_usage and self._summaries is not None:
+                with suppress(JobdError):  # the log matters more than the charts
+                    self._summaries.archive_with_usage(*ended)
+            self._logs.archive(*ended)
         except NotFound:
             pass  # its spool is gone: a later try would find nothing either
         except JobdError as error:

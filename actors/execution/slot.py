@@ -457,14 +457,23 @@ class ExecutorSlot(LoopActor):
         self._to_file = output_to_file(self._exit, self._spec)
         log_seq = self._exit.log_seq if self._exit is not None else 0
         needs_copy = self._is_worker()  # even of an empty log, or readers couldn't tell that it is
-        if self._exit is not None and not log_seq and self._to_file is None and not needs_copy:
+        is_long = self._exit is None or (
+            0 < self._exit.started_ms <= self._exit.ended_ms - 1000 * limits.USAGE_AFTER_S
+        )
+        if not (is_long or log_seq or needs_copy) and self._to_file is None:
             self._archived = Archived(self.attempt, None)
             return
         self._archiving = True
         has_metrics = self._exit is not None and self._exit.may_have_metrics
         self._awaits_metrics = has_metrics and not self._archive_failed
         archive = Archive(
-            self.attempt, self._to_file, self._spec.output_schema, log_seq, needs_copy, has_metrics
+            self.attempt,
+            self._to_file,
+            self._spec.output_schema,
+            log_seq,
+            needs_copy,
+            has_metrics,
+            is_long,
         )
         yield Ask(addresses.RUN_LOG, archive, _Archive(self.attempt), timeout_s=None)
 

@@ -10,6 +10,7 @@ METRICS_SCHEMA: Final = 7
 
 # JSON has no such floats, and a record with a NaN wouldn't equal itself.
 MetricValue = float | Literal["NaN", "Infinity", "-Infinity"]
+Resource = Literal["gpu_load_percent", "gpu_memory_bytes", "cpu_cores", "memory_bytes"]
 
 
 class Metric(msgspec.Struct, frozen=True, array_like=True, gc=False):

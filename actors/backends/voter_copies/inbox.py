@@ -64,7 +64,8 @@ class DiskInbox:
             return None
         directory = self._incoming / name
         parts = chunks_of(directory)
-        if not parts and piece.after == START and piece.is_last and not original.digest:
+        is_whole = not parts and piece.after == START and piece.is_last
+        if is_whole and not original.digest and not piece.summary:
             self._logs.pack(_archived(piece), data)  # most logs are this short
             return None
         position = (parts[-1][0], parts[-1][1].stat().st_size) if parts else START

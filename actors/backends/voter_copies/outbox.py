@@ -74,7 +74,7 @@ class DiskOutbox:
         data = bytearray()
         while not pieces and (originals := self._oldest()):
             for original in originals:
-                if len(data) < _MESSAGE_BYTES:
+                if len(data) + sum(len(piece.summary) for piece in pieces) < _MESSAGE_BYTES:
                     pieces += self._cut(original, progress.get(original) or START, data)
         return CopyPieces(tuple(pieces), bytes(data)) if pieces else None
 

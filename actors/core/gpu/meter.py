@@ -21,6 +21,20 @@ class Metered(NamedTuple):
     whole_card_load: bool
     whole_card_memory: bool
 
+    def after(self, before: Metered) -> Metered:
+        """Return this use with the peak that includes an earlier use."""
+        if before.whole_card_memory == self.whole_card_memory:
+            return self._replace(peak_bytes=max(before.peak_bytes, self.peak_bytes))
+        if self.whole_card_memory and before.peak_bytes:  # one gap must not erase its own peak
+            return self._replace(
+                used_bytes=None, peak_bytes=before.peak_bytes, whole_card_memory=False
+            )
+        return self
+
+    def only_peak(self) -> Metered:
+        """Return this use without its momentary figures."""
+        return self._replace(load_percent=None, used_bytes=None, temperature_c=None)
+
 
 class GpuMeter:
     """The latest readings, and the use of recent attempts by their marks."""
@@ -42,23 +56,14 @@ class GpuMeter:
             del self._uses[next(iter(self._uses))]
 
     def _record(self, mark: int, use: Metered) -> None:
-        before = self._uses.pop((mark, use.uuid), use)
-        if before.whole_card_memory == use.whole_card_memory:
-            use = use._replace(peak_bytes=max(before.peak_bytes, use.peak_bytes))
-        elif use.whole_card_memory and before.peak_bytes:  # one gap must not erase its own peak
-            use = use._replace(
-                used_bytes=None, peak_bytes=before.peak_bytes, whole_card_memory=False
-            )
-        self._uses[mark, use.uuid] = use
+        self._uses[mark, use.uuid] = use.after(self._uses.pop((mark, use.uuid), use))
         self._current.add((mark, use.uuid))
 
     def uses_of(self, mark: int) -> list[Metered]:
-        """Return an attempt's use of each GPU that it has reserved or used."""
+        """Return an attempt's use of each GPU that it has reserved or used. Any thread may ask."""
         return [
-            use
-            if key in self._current
-            else use._replace(load_percent=None, used_bytes=None, temperature_c=None)
-            for key, use in self._uses.items()
+            use if key in self._current else use.only_peak()
+            for key, use in self._uses.copy().items()
             if key[0] == mark
         ]
 

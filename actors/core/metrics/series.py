@@ -29,7 +29,14 @@ def metric_value(number: float) -> MetricValue:
     return "NaN" if math.isnan(number) else "Infinity" if number > 0 else "-Infinity"
 
 
-def thinned(points: list[Point]) -> list[Point]:
+def add_point(points: list[Point], time_ms: int, step: float | None, value: MetricValue) -> None:
+    """Append a sample to a curve, and thin the curve if it has become too long."""
+    points.append(Point(points[-1].number + 1 if points else 0, time_ms, step, value))
+    if len(points) > limits.METRIC_POINTS:
+        points[:] = _thinned(points)
+
+
+def _thinned(points: list[Point]) -> list[Point]:
     """Keep both ends and, of each equal stretch, the extremes and the first non-finite value."""
     # With powers of two, a later stretch consists of whole earlier stretches.
     shift = (points[-1].number // (limits.METRIC_POINTS // 4)).bit_length()

@@ -11,7 +11,8 @@ from actors import limits
 from actors.core.metrics.names import may_have_metrics
 from actors.core.metrics.recognize import Completion, Reading, guessed, reported
 from actors.core.metrics.redraws import draws_over
-from actors.core.metrics.series import Point, metric_of, metric_value, thinned
+from actors.core.metrics.series import Point, add_point, metric_of, metric_value
+from actors.core.metrics.usage import UsageHistory, UsageSampled
 from actors.core.supervisor.log_record import (
     HEADER_BYTES,
     SUPERVISOR,
@@ -30,6 +31,7 @@ class ReadMetrics(msgspec.Struct, frozen=True):
     attempt: str
     with_curves: bool
     with_recent: bool = False
+    with_usage: bool = False
 
 
 class AttemptMetrics(msgspec.Struct, frozen=True):
@@ -40,6 +42,7 @@ class AttemptMetrics(msgspec.Struct, frozen=True):
     curves: dict[str, list[Point]] = {}
     is_truncated: bool = False
     recent: list[LogRecord] = []
+    usage: UsageHistory | None = None
 
 
 class SummaryStore(Protocol):
@@ -50,6 +53,12 @@ class SummaryStore(Protocol):
 
     def catch_up(self) -> None:
         """Read some of the new output of the running attempts."""
+
+    def add_usage(self, sampled: UsageSampled) -> None:
+        """Add a sample to the summaries of running attempts."""
+
+    def archive_with_usage(self, attempt: str, now_ms: int, log_seq: int) -> None:
+        """If a finished attempt has samples, archive its log together with its summary."""
 
 
 class LogSummary(msgspec.Struct):
@@ -145,10 +154,7 @@ class LogSummary(msgspec.Struct):
             points, value = self.curves.setdefault(name, []), metric_value(number)
             if reading.is_bar and points and points[-1].value == value:
                 continue  # every drawing repeats it
-            count = points[-1].number + 1 if points else 0
-            points.append(Point(count, self.time_ms, reading.step, value))
-            if len(points) > limits.METRIC_POINTS:
-                self.curves[name] = thinned(points)
+            add_point(points, self.time_ms, reading.step, value)
 
 
 def _weight(record: LogRecord) -> int:

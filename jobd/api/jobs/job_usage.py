@@ -1,21 +1,28 @@
-"""The handler for /jobs/{id}/usage. CPU time and memory are measured only on request."""
+"""The handler for /jobs/{id}/usage."""
 
 from __future__ import annotations
 
 import asyncio
-from typing import Final
+from typing import TYPE_CHECKING, Final, get_args
 
 from actors import limits
-from actors.core.scheduling.waiting import spec_of
+from actors.core.gpu.meter import Metered
+from actors.core.metrics.summary import ReadMetrics
+from actors.core.metrics.usage import UsageHistory
+from actors.core.supervisor.attempt_mark import mark_of
 from actors.errors import JobdError
 from actors.model import keys
+from actors.model.metric import Resource
 from jobd.api.history.past_jobs import view_of
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.query import ReadQuery, TaskIndex
 from jobd.api.routing.route import Route
-from jobd.api.view_builders.gpus import gpu_uses
 from jobd.api.view_builders.jobs import job_with_task, last_attempt_of
-from jobd.api.views.job_views import Usage
+from jobd.api.views.gpu_views import GpuUse
+from jobd.api.views.job_views import Usage, UsageSeries
+
+if TYPE_CHECKING:
+    from jobd.api.gateway.gateway import Gateway
 
 
 class UsageQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -27,7 +34,7 @@ class UsageQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=Tru
 async def get_usage(call: Call[UsageQuery, None]) -> Reply:
     """Measure a running job's CPU time, memory and use of GPUs, on whichever node runs it.
 
-    For a finished job, only the peak of its GPU memory may still be known.
+    For a finished job, the series and the peak of its GPU memory are kept with its log.
     """
     gateway, job_id, task = call.gateway, call.path("id"), call.query.task
     view = await view_of(gateway, job_id)
@@ -36,21 +43,46 @@ async def get_usage(call: Call[UsageQuery, None]) -> Reply:
     if last is None:
         return Reply(Usage(0))
     is_running = last.outcome == "running"
-    if not is_running and spec_of(view, job_id).local_gpu is None:
-        return Reply(Usage(last.attempt))
+    attempt = keys.attempt(job_id, task, last.attempt)
     if last.node == gateway.node().id:
-        attempt = keys.attempt(job_id, task, last.attempt)
         used = await asyncio.to_thread(gateway.usage_of, attempt) if is_running else None
-        cpu_ms, memory_bytes = used or (None, None)
-        gpus = gpu_uses(gateway.gpu_meter(), attempt)
-        return Reply(Usage(last.attempt, cpu_ms, memory_bytes, gpus))
+        history = await _history(gateway, attempt, last.node)
+        gpus = gateway.gpu_meter().uses_of(mark_of(attempt))
+        return Reply(_usage(last.attempt, history, used, gpus))
     # A node that lags could take the attempt for this one's, and ask back.
     query = (("task", str(task)), ("min_revision", str(last.fence or view.revision)))
     try:
         async with asyncio.timeout(None if is_running else limits.GPU_USE_WAIT_S):
             return Reply(await gateway.ask_node(last.node, "get_usage", {"id": job_id}, query))
     except (JobdError, TimeoutError):  # it is away, or of an earlier release
-        return Reply(Usage(last.attempt))
+        return Reply(_usage(last.attempt, await _history(gateway, attempt, last.node), None, []))
+
+
+async def _history(gateway: Gateway, attempt: str, node: str) -> UsageHistory:
+    asked = ReadMetrics(attempt, with_curves=False, with_usage=True)
+    try:
+        async with asyncio.timeout(limits.GPU_USE_WAIT_S):
+            return (await gateway.reads.metrics(asked, node)).usage or UsageHistory()
+    except (JobdError, TimeoutError):
+        return UsageHistory()
+
+
+def _usage(
+    n: int, history: UsageHistory, used: tuple[int, int] | None, gpus: list[Metered]
+) -> Usage:
+    cpu_ms, memory_bytes = used or (None, None)
+    uses = [GpuUse(**use._asdict()) for use in history.with_peaks(gpus)]
+    series = [
+        UsageSeries(
+            resource,
+            gpu or None,
+            [point.time_ms / 1000 for point in points],
+            [float(point.value) for point in points],
+        )
+        for resource in get_args(Resource)
+        for gpu, points in history.curves.get(resource, {}).items()
+    ]
+    return Usage(n, cpu_ms, memory_bytes, uses, series)
 
 
 ROUTES: Final = (

@@ -14,7 +14,6 @@ class GpuUse(msgspec.Struct, frozen=True, kw_only=True):
 
     Where the driver hides processes, `whole_card_load` and `whole_card_memory` say which figures
     include other programs. `peak_bytes` is the highest of the readings, which are a second apart.
-    The node remembers the peak after the attempt, but not across a restart.
     """
 
     uuid: str

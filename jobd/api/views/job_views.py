@@ -8,6 +8,7 @@ import msgspec
 
 from actors.model.cause import CauseKind
 from actors.model.job import JobState, Outcome, Standing
+from actors.model.metric import Resource
 from jobd.api.base.problem import Place, ProblemDetails
 from jobd.api.base.stamp import Stamp
 from jobd.api.views.fire_views import CronPreview
@@ -43,7 +44,8 @@ class JobView(msgspec.Struct, frozen=True, kw_only=True):
     `pool_wait` says what it is waiting for there. An `archived` job is only in the history, and
     can't be retried. A `held` job doesn't start until it is released. If you have changed a job's
     timeout, `timeout` has the new value. `warning` says if interruptions keep discarding its work.
-    `metrics` and, while the job runs, `progress` come from its log. A fan-out has neither.
+    `metrics` and, while the job runs, `progress` come from its log. A fan-out has no `metrics`,
+    and its `progress` counts the finished tasks, once there are any.
     """
 
     id: str
@@ -244,6 +246,18 @@ class Plan(msgspec.Struct, frozen=True):
     warnings: list[Place] = []
 
 
+class UsageSeries(msgspec.Struct, frozen=True):
+    """The use of a resource over an attempt. A long series is thinned, and keeps its extremes.
+
+    `gpu` is the UUID of a GPU, and `times` are Unix seconds.
+    """
+
+    resource: Resource
+    gpu: str | None
+    times: list[float]
+    values: list[float]
+
+
 class Usage(msgspec.Struct, frozen=True):
     """An attempt's CPU time so far, resident memory and use of GPUs; null if unknown."""
 
@@ -251,6 +265,7 @@ class Usage(msgspec.Struct, frozen=True):
     cpu_ms: int | None = None
     memory_bytes: int | None = None
     gpus: list[GpuUse] = []
+    series: list[UsageSeries] = []
 
 
 class Source(msgspec.Struct, frozen=True):

@@ -2,20 +2,24 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 
 from actors import addresses
+from actors.backends.attempt_usage import usages_of
 from actors.backends.disk import disk_usage
 from actors.backends.job_log_summaries import LogSummaries
-from actors.backends.job_logs import JobLogs
+from actors.backends.job_logs import JobLogs, attempts_in, spools_of
 from actors.backends.output_files import OutputFiles
 from actors.backends.voter_copies import DiskInbox, DiskOutbox
 from actors.core.cluster.peers import Peers
+from actors.core.gpu.meter import GpuMeter
 from actors.core.records.retention_policy import stored_policy
 from actors.core.store.state import State
 from actors.execution.outbox_sender import OutboxSender
 from actors.execution.run_log import Copies, Keeping, RunLog
+from actors.execution.usage_sampler import UsageSampler
 from jobd.config import Config
 from jobd.node.wiring.actors import PinnedActors
 
@@ -27,8 +31,9 @@ def start_job_logs(
     data: Path,
     outputs: OutputFiles,
     config: Config,
+    meter: Callable[[], GpuMeter],
 ) -> None:
-    """Spawn the actor that owns the logs and outputs in `data`, and the one that sends them."""
+    """Spawn the actors that own the logs and outputs in `data`, send them, and sample the usage."""
     sizes = config.storage.logs.max_bytes, config.storage.outputs.max_bytes
     keeping = Keeping(partial(stored_policy, state), *sizes)
 
@@ -36,7 +41,9 @@ def start_job_logs(
         logs = JobLogs(data, config.execution.pools)
         outbox = DiskOutbox(data, logs.archived, outputs)
         inbox = DiskInbox(data, logs.archived, outputs, partial(disk_usage, data))
-        return RunLog(logs, outputs, Copies(outbox, inbox), keeping, LogSummaries(logs))
+        return RunLog(logs, outputs, Copies(outbox, inbox), keeping, LogSummaries(logs, meter))
 
     actors.spawn(addresses.RUN_LOG, run_log)
     actors.spawn(addresses.OUTBOX_SENDER, lambda: OutboxSender(state, peers))
+    attempts = partial(attempts_in, spools_of(data))
+    actors.spawn(addresses.USAGE_SAMPLER, lambda: UsageSampler(attempts, usages_of))

@@ -252,7 +252,9 @@ class Node:
         parts = (self._disk, self._config, self._directory, self._group, self.links, callbacks)
         start_replica(actors, self.host, *parts)
         actors.spawn(addresses.WAKEUPS, lambda: Wakeups(state))
-        start_job_logs(actors, state, self.peers, data, self._outputs, self._config)
+        start_job_logs(
+            actors, state, self.peers, data, self._outputs, self._config, lambda: self._gpus.meter
+        )
         actors.spawn(addresses.PEER_DOOR, lambda: PeerDoor(self.gateway.past.forget))
         self._space.start(actors, self._config.execution.container.address, self._is_gone)
         self.host.entities(

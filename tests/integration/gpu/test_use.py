@@ -18,7 +18,7 @@ from tests.support.nvml.machine import GIB, RTX_4090, Machine
 pytestmark = pytest.mark.slow
 
 
-@pytest.mark.limits("GPU_USE_WAIT_S")
+@pytest.mark.limits("GPU_USE_WAIT_S", "USAGE_AFTER_S", "USAGE_SAMPLE_S")
 def test_a_voter_shows_the_use_on_a_worker(machine: Machine, tmp_path: Path) -> None:
     machine.set(RTX_4090)
     with ExitStack() as stack:
@@ -38,16 +38,24 @@ def test_a_voter_shows_the_use_on_a_worker(machine: Machine, tmp_path: Path) -> 
         def used() -> list[int]:
             return [gpu["used_bytes"] for gpu in cloud.call("GET", f"/jobs/{job_id}/usage")["gpus"]]
 
+        def series() -> dict[str, float]:
+            found = cloud.call("GET", f"/jobs/{job_id}/usage")["series"]
+            return {each["resource"]: each["values"][-1] for each in found}
+
         for size in (14 * GIB, 6 * GIB):
             machine.set(busy | {"used": size, "process": f"{pid} {size}"})
             until(lambda size=size: used() == [size])
         until(lambda: "3% load, 6 GiB used, peak 14 GiB" in jobctl("gpu", "list").err)
         until(lambda: [gpu["temperature_c"] for gpu in cloud.call("GET", "/gpus")["items"]] == [71])
+        until(lambda: series().get("gpu_memory_bytes") == 6 * GIB)
         cloud.call("POST", f"/jobs/{job_id}/cancel", {})
         until(lambda: used() == [None])
         until(lambda: b"peak 14 GiB" in jobctl("get", job_id).out)
+        until(lambda: list(cloud.data.glob("joblogs/large/*/header")))
 
         os.kill(pc.pid, signal.SIGSTOP)
         stack.callback(os.kill, pc.pid, signal.SIGCONT)
         assert not any(gpu["temperature_c"] for gpu in cloud.call("GET", "/gpus")["items"])
-        assert used() == []
+        assert until(series)["gpu_load_percent"] == 3
+        assert series()["memory_bytes"] > 0
+        assert b"peak 14 GiB" in jobctl("get", job_id).out

@@ -43,7 +43,7 @@ def test_a_running_command_is_measured_with_its_children(node: NodeProcess) -> N
     node.call("POST", f"/jobs/{job_id}/cancel", {})
     node.ended(job_id)
     unknown = {"attempt": 1, "cpu_ms": None, "memory_bytes": None, "gpus": []}
-    assert node.call("GET", path) == unknown
+    assert node.call("GET", path).items() >= unknown.items()
 
 
 def test_only_the_supervisor_of_commands_starts_with_the_node(node: NodeProcess) -> None:

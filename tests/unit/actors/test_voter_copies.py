@@ -14,11 +14,16 @@ from actors.backends.job_supervisor.spool import directory_name
 from actors.backends.output_files import OutputFiles
 from actors.backends.voter_copies import DiskInbox, DiskOutbox
 from actors.core.cluster.peers import Peers
+from actors.core.gpu.measurement import Process, Reading
+from actors.core.gpu.meter import GpuMeter
+from actors.core.gpu.owner import Running
 from actors.core.metrics.summary import ReadMetrics
+from actors.core.metrics.usage import UsageSampled
 from actors.core.storage.ports import DiskUsage
 from actors.core.storage.voter_copies import Original, ReadOutputCopy
 from actors.core.store.state import State
 from actors.core.store.txn import Txn
+from actors.core.supervisor.attempt_mark import mark_of
 from actors.core.supervisor.log_record import STDOUT
 from actors.errors import NotFound, ReadOnly
 from actors.execution.keep_awake import KeepAwake
@@ -321,3 +326,25 @@ def test_a_summary_is_copied_with_values_that_its_log_has_dropped(worker, voter)
     worker.outbox.add(Original(ATTEMPT, ENDED_MS))
     worker.send(voter)
     assert LogSummaries(voter.logs).read(asked) == found
+
+
+@pytest.mark.parametrize("lines", [0, 1, 200])
+def test_usage_outlives_a_restart_and_is_copied_with_a_log_of_any_length(worker, voter, lines):
+    worker.spool(ATTEMPT, lines)
+    for minute, size in enumerate((14, 6), 1):  # the node restarts before each sample
+        meter, mark = GpuMeter(), mark_of(ATTEMPT)
+        own = (Process(1, "python", size, mark, 3),)
+        card = Reading(uuid="g", index=0, name="", memory_bytes=24, used_bytes=size, processes=own)
+        meter.read((card,), {mark: Running(JOB, ())})
+        sampled = UsageSampled(60_000 * minute, {ATTEMPT: (0, 1)})
+        LogSummaries(worker.logs, lambda meter=meter: meter).add_usage(sampled)
+    LogSummaries(worker.logs).archive_with_usage(ATTEMPT, ENDED_MS, lines)
+    worker.outbox.add(Original(ATTEMPT, ENDED_MS))
+    worker.send(voter)
+    asked = ReadMetrics(ATTEMPT, with_curves=False, with_usage=True)
+    usage = LogSummaries(voter.logs).read(asked).usage
+    assert [point.value for point in usage.curves["gpu_memory_bytes"]["g"]] == [14, 6]
+    assert [gpu.peak_bytes for gpu in usage.peaks] == [14]
+    assert voter.log(ATTEMPT) == worker.log(ATTEMPT)
+    for disk in (worker, voter):  # the summary counts toward the size limit
+        assert disk.logs.prune(ENDED_MS, 60, keep_bytes=1) == 1

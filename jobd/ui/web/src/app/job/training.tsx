@@ -1,26 +1,27 @@
 // How far a job is, whether its GPU is working, and whether its loss falls.
 
 import { useState } from "react";
+import { Chart } from "@/components/chart";
 import { Curves } from "@/components/curves";
 import { Failure } from "@/components/feedback";
 import { useTask } from "@/components/job/log";
 import { ProgressBar } from "@/components/job/progress";
 import { Facts } from "@/components/page";
-import { bytes, celsius, count, number, percent } from "@/lib/format";
+import { bytes, celsius, count, figure, number, percent } from "@/lib/format";
 import { METRICS_MS, progressText, resultsFirst } from "@/lib/metrics";
 import { useApi } from "@/lib/queries";
-import type { GpuUse, JobDetail, JobMetrics, JobProgress } from "@/lib/schema";
+import type { GpuUse, JobDetail, JobMetrics, JobProgress, Usage, UsageSeries } from "@/lib/schema";
 
 const FIRST_CURVES = 2;
 
-/** A finished job may still have the peak of its GPU memory. */
+/** A finished job keeps its charts and the peak of its GPU memory. */
 export function useUsage(job: JobDetail) {
   const isRunning = job.state === "running";
   return useApi(
     "/jobs/{id}/usage",
     { id: job.id, task: useTask(job) },
     {
-      enabled: !job.pool && (isRunning || Boolean(job.spec.gpu)),
+      enabled: !job.pool,
       live: false,
       everyMs: isRunning ? 2000 : undefined,
     },
@@ -42,19 +43,40 @@ function Progress(progress: JobProgress) {
   );
 }
 
+const wholeCard = (isWholeCard?: boolean) => (isWholeCard ? " (whole card)" : "");
+
 function Gpu({ use, isRunning }: { use: GpuUse; isRunning: boolean }) {
-  const scope = (isWholeCard: boolean) => (isWholeCard ? " (whole card)" : "");
-  const ofMemory = scope(use.whole_card_memory);
+  const ofMemory = wholeCard(use.whole_card_memory);
   return (
     <Facts
       facts={{
-        "GPU load": isRunning && percent(use.load_percent) + scope(use.whole_card_load),
+        "GPU load": isRunning && percent(use.load_percent) + wholeCard(use.whole_card_load),
         "GPU memory": isRunning && bytes(use.used_bytes) + ofMemory,
         [isRunning ? "Peak" : "Peak GPU memory"]: bytes(use.peak_bytes) + ofMemory,
         Temperature: isRunning && celsius(use.temperature_c),
       }}
     />
   );
+}
+
+const RESOURCES = {
+  gpu_load_percent: { title: "GPU load", format: percent, capacity: 100 },
+  gpu_memory_bytes: { title: "GPU memory", format: bytes },
+  cpu_cores: { title: "CPU cores", format: figure },
+  memory_bytes: { title: "Memory", format: bytes },
+};
+
+const isDrawn = ({ times }: UsageSeries) => times.length >= 3;
+
+function UsageCharts({ series = [], gpus = [] }: Usage) {
+  const charts = series.filter(isDrawn).map(({ resource, gpu, ...points }) => {
+    const at = gpus.findIndex(({ uuid }) => uuid === gpu);
+    const scope = resource === "gpu_load_percent" ? "whole_card_load" : "whole_card_memory";
+    const card = gpu && gpus.length > 1 ? `, card ${at + 1} of ${gpus.length}` : "";
+    const title = RESOURCES[resource].title + card + wholeCard(gpus[at]?.[scope]);
+    return <Chart key={title} {...RESOURCES[resource]} {...points} title={title} />;
+  });
+  return charts.length > 0 && <div className="usage-charts">{charts}</div>;
 }
 
 function Metrics({ series, truncated, unreachable }: JobMetrics) {
@@ -92,18 +114,21 @@ export function Training({ job }: { job: JobDetail }) {
     { id: job.id, task },
     { everyMs: isRunning ? METRICS_MS : undefined },
   );
-  const gpus = useUsage(job)?.gpus ?? [];
+  const usage = useUsage(job);
+  const gpus = usage?.gpus ?? [];
+  const hasUsage = gpus.length > 0 || usage?.series?.some(isDrawn);
   const progress = job.state !== "succeeded" && data?.progress;
   const hasMetrics = data !== undefined && data.series.length > 0;
   const isExpected = job.progress || Object.keys(job.metrics ?? {}).length > 0;
   return (
     <>
-      {job.tasks > 1 && (progress || hasMetrics || gpus.length > 0) && <h2>Task {task ?? 0}</h2>}
+      {job.tasks > 1 && (progress || hasMetrics || hasUsage) && <h2>Task {task ?? 0}</h2>}
       {progress && <Progress {...progress} remaining_s={isRunning ? progress.remaining_s : null} />}
       {gpus.map((use) => (
         <Gpu key={use.uuid} use={use} isRunning={isRunning} />
       ))}
       {hasMetrics && <Metrics {...data} />}
+      {usage && <UsageCharts {...usage} />}
       {error && !data && isExpected && <Failure error={error} retry={refetch} />}
     </>
   );
