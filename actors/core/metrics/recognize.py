@@ -25,6 +25,14 @@ _TQDM: Final = re.compile(
 _KERAS: Final = re.compile(
     r"^ *(?P<done>\d{1,15})/(?P<total>\d{1,15}) ━+ (?P<left>\d{1,9}(?::\d\d){0,2})s? \d+\w?s/step"
 )
+_LIGHTNING_RICH: Final = re.compile(
+    r"(?<![━╸╺ ])[━╸╺ ]++(?P<done>\d{1,15})/(?P<total>\d{1,15}) +[\d:]+ • "
+    r"(?P<left>\d{1,9}:\d\d:\d\d)?"
+)
+_RICH_COLUMN: Final = " " * 40  # the numbers of a Rich bar continue below it, at the right
+_REQUEST: Final = re.compile(r'"[A-Z]+ \S+ HTTP/')
+_PYTEST_FAILURES: Final = re.compile(rb"={20,} (?:FAILURES|ERRORS) ={20}")
+_PYTEST_SUMMARY: Final = re.compile(rb"= short test summary info =| in \d+\.\d\ds\b")
 _PAIR: Final = re.compile(
     r"(?<![\w/?&.@-])((?:(?:train|training|val|valid|validation|eval|test) )?[a-z][\w/@-]*+)"
     r"""(['"]? ?[=:] *+['"]?(?:tensor\(|np\.float\d\d\()?| )"""
@@ -72,10 +80,19 @@ def reported(line: bytes) -> Reading | None:
     return Reading(values, None if done is None else Completion(done, total or None), step)
 
 
+def is_test_failure(line: bytes, follows_failure: bool) -> bool:
+    """Return whether a line is in pytest's report of failures, which quotes code and variables."""
+    if follows_failure:
+        return not _PYTEST_SUMMARY.search(line)
+    return bool(_PYTEST_FAILURES.match(line))
+
+
 def guessed(line: bytes) -> Reading:
     """Return the progress and the numbers in ordinary output."""
-    text = without_escapes(line).decode(errors="replace")
+    text = _REQUEST.sub("", without_escapes(line).decode(errors="replace"))
     bar = _TQDM.search(text) or _KERAS.match(text)
+    if bar is None and text.startswith("Epoch "):
+        bar = _LIGHTNING_RICH.search(text)
     values, step = {}, None
     # In `Epoch 1:  50%|`, the percentage is not the value of a name.
     rest = f"{text[: bar.start()]}|{text[bar.end('total') :]}" if bar else text
@@ -86,7 +103,8 @@ def guessed(line: bytes) -> Reading:
             values[name.replace(" ", "_")] = float(number)
     values.pop("v_num", None)  # Lightning's number for the run
     if bar is None:
-        return Reading(values if any(map(better_end, values)) else {}, step=step)
+        values = values if any(map(better_end, values)) else {}
+        return Reading(values, step=step, is_bar=text.startswith(_RICH_COLUMN))
     is_nested = CURSOR_UP in line  # the outer bar says more about the job
     return Reading(values, None if is_nested else _completion(bar), step, is_bar=True)
 

@@ -9,7 +9,7 @@ import msgspec
 
 from actors import limits
 from actors.core.metrics.names import may_have_metrics
-from actors.core.metrics.recognize import Completion, Reading, guessed, reported
+from actors.core.metrics.recognize import Completion, Reading, guessed, is_test_failure, reported
 from actors.core.metrics.redraws import draws_over
 from actors.core.metrics.series import Point, add_point, metric_of, metric_value
 from actors.core.metrics.usage import UsageHistory, UsageSampled
@@ -73,6 +73,7 @@ class LogSummary(msgspec.Struct):
     recent: list[LogRecord] = []  # the last records, without those that were drawn over
     recent_bytes: int = 0
     is_exact: bool = False
+    in_test_failure: bool = False
     is_truncated: bool = False
 
     def feed(self, record: LogRecord) -> None:
@@ -80,7 +81,7 @@ class LogSummary(msgspec.Struct):
         if record.seq < self.next_seq:
             return
         if record.seq > self.next_seq:
-            self.open_lines, self.is_truncated = {}, True
+            self.open_lines, self.in_test_failure, self.is_truncated = {}, False, True
             self.recent, self.recent_bytes = [], 0
         self.next_seq, self.time_ms = record.seq + line_count(record.data), record.time_ms
         self._remember(record)
@@ -89,9 +90,11 @@ class LogSummary(msgspec.Struct):
         data = (self.open_lines.get(record.stream, b"") + record.data).replace(b"\r", b"\n")
         lines, _, rest = data.rpartition(b"\n")
         self.open_lines[record.stream] = rest[: limits.METRIC_LINE_BYTES + 1]
-        if may_have_metrics(lines):
-            for line in filter(may_have_metrics, lines.split(b"\n")):
-                self._read(line)
+        if self.in_test_failure or may_have_metrics(lines):
+            for line in lines.split(b"\n"):
+                self.in_test_failure = is_test_failure(line, self.in_test_failure)
+                if may_have_metrics(line):
+                    self._read(line)
         if b"%|" in rest and rest.rstrip().endswith((b"]", CURSOR_UP)):
             self._read(rest)  # a bar's line stays open until its next drawing
 
@@ -127,7 +130,7 @@ class LogSummary(msgspec.Struct):
             if not self.is_exact:
                 self.is_exact, self.curves, self.progress = True, {}, None
             self._add(reading._replace(progress=reading.progress and self._paced(reading.progress)))
-        elif not self.is_exact:
+        elif not (self.is_exact or self.in_test_failure):
             self._add(guessed(line))
 
     def _paced(self, now: Completion) -> Completion:

@@ -39,7 +39,14 @@ def values(found):
         ("tqdm 4.70", Completion(2, 2, 0, "epochs"), "loss", [1, 0.5, 0.333, 0.25, 0.2, 0.167], 2),
         ("Transformers 5.27", Completion(8, 8, 0), "loss", [2.958, 3.613, 1.508, 2.602], 12),
         ("Lightning 2.6", Completion(2, 2, 0, "Epoch 1"), "val_loss", [1.29, 0.484], 2),
-        ("Lightning 2.6 with Rich", None, "val_loss", [0.689], 2),
+        ("Lightning 2.6 with Rich", Completion(2, 2, 0, "Epoch 1/1"), "val_loss", [0.689], 2),
+        (
+            "Lightning 2.6 with Rich and FORCE_COLOR",
+            Completion(3, 3, 0, "Epoch 1/1"),
+            "val_loss",
+            [0.027, 0.109],
+            2,
+        ),
         ("Keras 3.16", Completion(3, 3, 0), "val_loss", [13.5328, 12.8152], 4),
     ],
 )
@@ -53,9 +60,7 @@ def test_real_output_however_it_is_cut(program, progress, name, curve, series):
 @pytest.mark.parametrize(
     "text",
     [
-        CAPTURED["pip"]["stdout"],
-        "tests/test_loss.py ..F [ 60%]\ntests/test_loss.py:12: AssertionError\n1 failed in 0.12s",
-        '127.0.0.1 - - [01/Jan/2031 09:00:00] "GET /plot?loss=1&acc=2 HTTP/1.1" 200 -',
+        *("".join(CAPTURED[name].values()) for name in ("pip", "pytest", "http.server")),
         "level=info msg=access status=200 duration=0.003 account=17",
         "3 packets transmitted, 3 received, 0% packet loss, time 2003ms",
         "saved ckpt/loss=0.31.pt, loss: information follows",
@@ -77,6 +82,11 @@ def test_nothing_is_found_in_other_logs(text):
 )
 def test_printed_numbers(line, expected):
     assert values(summarized(line)) == expected
+
+
+def test_a_training_after_failed_tests_is_recognized():
+    lines = CAPTURED["pytest"]["stdout"].splitlines(keepends=True)
+    assert values(summarized(*lines, "loss = 2\n")) == {"loss": [2]}
 
 
 def test_the_outer_bar_is_shown_as_soon_as_it_is_drawn():
