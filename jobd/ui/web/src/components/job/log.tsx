@@ -17,12 +17,14 @@ const placeOf = (line: Line, attempt: number) => ({ line: line.seq + 1, attempt,
 
 const Row = memo(function Row({
   line,
+  number,
   attempt,
   term,
   chosen,
   time,
 }: {
   line: Line;
+  number: number;
   attempt: number;
   term?: string;
   chosen: boolean;
@@ -40,7 +42,7 @@ const Row = memo(function Row({
           pushParams(place);
         }}
       >
-        {place.line}
+        {number}
       </a>
       {time && <time dateTime={line.time}>{time}</time>}
       <span>
@@ -59,6 +61,8 @@ function Lines({ excerpt, term, around }: { excerpt: Excerpt; term?: string; aro
   const following = atEnd && around === undefined;
   const { lines, attempt, hasEarlier, hasLater } = excerpt;
   const [first, last] = [lines[0], lines.at(-1)];
+  // Without all earlier lines, only the sequence number is known, which also counts redraws.
+  const canCount = !hasEarlier && !excerpt.hasGaps && !term;
 
   useLayoutEffect(() => {
     if (following) box.current?.scrollTo(0, box.current.scrollHeight);
@@ -87,10 +91,11 @@ function Lines({ excerpt, term, around }: { excerpt: Excerpt; term?: string; aro
         {hasEarlier && first && !term && (
           <button onClick={() => setParams(placeOf(first, attempt))}>Show earlier lines</button>
         )}
-        {lines.map((line) => (
+        {lines.map((line, at) => (
           <Row
             key={line.seq}
             line={line}
+            number={canCount ? at + 1 : line.seq + 1}
             attempt={attempt}
             term={term}
             time={timestamps && stamp(line.time)}
