@@ -76,6 +76,7 @@ from jobd.api.views.job_views import (
     QueueView,
     Source,
     Usage,
+    UsageSeries,
 )
 from jobd.api.views.kv_views import KvItem, Namespace
 from jobd.api.views.log_views import LogLine
@@ -315,6 +316,7 @@ __all__ = [
     "TriggerView",
     "UpcomingFire",
     "Usage",
+    "UsageSeries",
     "VerdictView",
     "WaitingGate",
     "WebhookView",
