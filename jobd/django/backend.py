@@ -20,7 +20,7 @@ from jobd.functions.spec_keys import name_for
 _USUAL_PRIORITY: Final = 50
 
 
-class Backend(BaseTaskBackend):  # type: ignore[misc,valid-type]
+class Backend(BaseTaskBackend):  # type: ignore[misc]
     """Runs each task as a job in a reused worker.
 
     `OPTIONS` are the arguments of `jobd.App`, and `queues`, with more spec keys for each queue.

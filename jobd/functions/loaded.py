@@ -67,6 +67,7 @@ class _Imports:
     def __init__(self) -> None:
         self._packages: set[str] = set()  # they have job functions, so they count even if installed
         self._known: dict[str, _Import] = {}
+        self.reloaded_ns = 0
 
     def watch(self, package: str) -> None:
         """Note the modules that are loaded now, and all later imports."""
@@ -82,7 +83,8 @@ class _Imports:
         """Note the file that is about to be imported or reloaded."""
         if target is None and name in sys.modules:
             return  # a search, not an import
-        self._known.pop(name, None)
+        if self._known.pop(name, None) and target is not None:
+            self.reloaded_ns = time.time_ns()
         with suppress(AttributeError, KeyError):  # a namespace's parent may not be loaded
             spec = PathFinder.find_spec(name, path)
             if spec and spec.origin and self._is_own(name, spec.origin):

@@ -3,7 +3,7 @@
 The function's module travels as it was imported, but the code around it is read from disk. That
 code is uploaded only while its imported modules are unchanged. After a change, as between
 `git pull` and a restart, jobs get the last such upload: the snapshot. An app keeps its first
-snapshot, so its submissions read no code.
+snapshot until a module is reloaded, so its submissions read no code.
 """
 
 from __future__ import annotations
@@ -58,6 +58,8 @@ def with_app_version(
     wanted = repr(_code_keys(spec))
     kept, now = _latest(wanted, app), time.time()
     snapshot = kept.snapshot
+    if snapshot and snapshot.taken_ns < imports.reloaded_ns:
+        snapshot = None
     is_usable = snapshot and (
         loaded.written_ns <= snapshot.taken_ns or snapshot.module_text == loaded.text()
     )

@@ -79,6 +79,8 @@ def test_calls_share_the_first_snapshot_and_merged_defaults(kiosk, tmp_path):
     other = kiosk.tasks.look.options(environment={"B": None, "C": "call"})
     assert other.submit().result(60) == ["app", None, "call", [1], "5"]
     assert kiosk.tasks.delegate.submit().result(60) == ["app", "own", None, [1], "5"]
+    importlib.reload(kiosk.state)
+    assert kiosk.tasks.look.submit().result(60)[-1] == "500"
 
 
 def test_deploy_reports_changes_and_prunes_only_on_request(kiosk, capsys):
