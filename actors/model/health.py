@@ -9,7 +9,7 @@ import msgspec
 HEALTH_SCHEMA: Final = 7
 
 
-class Finding(msgspec.Struct, frozen=True, array_like=True):
+class HealthFinding(msgspec.Struct, frozen=True, array_like=True):
     """The result of a run, or a problem. `work` is the key of the job or run, if there is one.
 
     `job` and `task` identify the log that explains it, and `node` is the name of that job's node.
@@ -36,12 +36,12 @@ class HealthRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     """health/<subject>: a subject is healthy while it has no `problem`."""
 
     created_ms: int = 0  # of the subject, so that a new subject of the same name starts afresh
-    problem: Finding | None = None
+    problem: HealthFinding | None = None
     since_ms: int = 0  # when it last broke or recovered
-    last: Finding | None = None
+    last: HealthFinding | None = None
     success_ms: int = 0
     failures: int = 0  # failed, missed and skipped runs in a row
-    recent: tuple[Finding, ...] = ()  # the last finished jobs or runs, without their details
+    recent: tuple[HealthFinding, ...] = ()  # the last finished jobs or runs, without their details
     counted: int = 0  # the revision of the newest of those
     unstarted_ms: int = 0  # missed and skipped runs have been counted up to this time
     announced: dict[str, Announced] = {}  # by `<alert>/<secret>`

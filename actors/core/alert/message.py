@@ -10,7 +10,7 @@ import msgspec
 
 from actors import limits
 from actors.core.spec.quantity import duration_text
-from actors.model.health import Finding
+from actors.model.health import HealthFinding
 from actors.model.hook import Delivery
 
 _VERBS: Final = {
@@ -28,7 +28,7 @@ class Notice(msgspec.Struct, frozen=True):
     subject: str
     name: str
     news: str
-    finding: Finding | None = None
+    finding: HealthFinding | None = None
     failures: int = 0
     is_flapping: bool = False
 
@@ -40,7 +40,7 @@ class AlertMessage(NamedTuple):
     lines: list[str]
     tone: Literal["info", "success", "failure"] = "info"
     page: str = "/"
-    log: Finding | None = None
+    log: HealthFinding | None = None
 
 
 def message_of(deliveries: Iterable[Delivery]) -> AlertMessage:

@@ -27,7 +27,7 @@ from actors.core.placement import NodeRoom
 from actors.core.recurrence.times import due_ms
 from actors.core.store.view import View
 from actors.model import keys
-from actors.model.health import Finding, HealthRecord
+from actors.model.health import HealthFinding, HealthRecord
 from actors.model.job import Job
 from actors.model.schedule import Schedule
 from actors.model.trigger import TriggerRecord
@@ -64,14 +64,14 @@ def assess(
     return None if health == blank else health
 
 
-def with_problem(health: HealthRecord, problem: Finding | None, now_ms: int) -> HealthRecord:
+def with_problem(health: HealthRecord, problem: HealthFinding | None, now_ms: int) -> HealthRecord:
     """Set or clear the problem, and note the time of a break or a recovery."""
     has_turned = (problem is None) != (health.problem is None)
     since_ms = now_ms if has_turned else health.since_ms
     return replace(health, problem=_shortened(problem) if problem else None, since_ms=since_ms)
 
 
-def _shortened(finding: Finding) -> Finding:
+def _shortened(finding: HealthFinding) -> HealthFinding:
     if len(finding.detail) <= limits.HEALTH_DETAIL_CHARS:
         return finding
     return replace(finding, detail=finding.detail[: limits.HEALTH_DETAIL_CHARS - 1] + "…")
@@ -79,7 +79,7 @@ def _shortened(finding: Finding) -> Finding:
 
 def _new_results(
     view: View, health: HealthRecord, work: SubjectWork
-) -> tuple[HealthRecord, list[Finding]]:
+) -> tuple[HealthRecord, list[HealthFinding]]:
     """Take the uncounted results. A revision can't tell alone, since a rerun rewrites its run."""
     known = {each.work for each in health.recent}
     from_ms = health.created_ms
@@ -93,13 +93,13 @@ def _new_results(
     results = [result_of(view, key, entry.noun) for key, entry in new.items()]
     recent = (
         *health.recent,
-        *(Finding(each.state, each.at_ms, work=each.work) for each in results),
+        *(HealthFinding(each.state, each.at_ms, work=each.work) for each in results),
     )
     counted = max((entry.revision for entry in new.values()), default=health.counted)
     return replace(health, recent=recent[-limits.SCHEDULE_RECENT :], counted=counted), results
 
 
-def _counted(health: HealthRecord, results: Iterable[Finding]) -> HealthRecord:
+def _counted(health: HealthRecord, results: Iterable[HealthFinding]) -> HealthRecord:
     for result in map(_shortened, results):
         if result.state in FAILURES:
             health = replace(health, last=result, failures=health.failures + 1)
@@ -112,14 +112,14 @@ def _counted(health: HealthRecord, results: Iterable[Finding]) -> HealthRecord:
 
 def _unstarted(
     view: View, rooms: Sequence[NodeRoom], subject: str, work: SubjectWork, after_ms: int
-) -> Iterator[Finding]:
+) -> Iterator[HealthFinding]:
     """Yield the runs after a time that should have started, but didn't (H2, H3)."""
     name = keys.last(subject)
     trigger, schedule = view.get(keys.trigger(name)), view.get(keys.schedule(name))
     if trigger and trigger.noun.events and subject_of(view, keys.trigger(name)) == subject:
         refusal, at_ms = trigger.noun.refusal, trigger.noun.refused_ms
         if at_ms > after_ms and not refusal.startswith(_INTENDED):
-            yield Finding("missed", at_ms, f"an event could not start a run ({refusal})")
+            yield HealthFinding("missed", at_ms, f"an event could not start a run ({refusal})")
     if schedule is None or subject_of(view, keys.schedule(name)) != subject:
         return
     yield from (each for each in _missed(schedule.noun) if each.at_ms > after_ms)
@@ -135,14 +135,16 @@ def _unstarted(
             and not any(has_slept(view, rooms, key, before.at_ms) for key in work.open)
         ):
             detail = "a run was skipped, because an earlier run has not finished"
-            yield with_log(view, Finding("skipped", fire.at_ms, detail, running[fire.detail]))
+            yield with_log(view, HealthFinding("skipped", fire.at_ms, detail, running[fire.detail]))
 
 
-def _missed(schedule: Schedule) -> Iterator[Finding]:
+def _missed(schedule: Schedule) -> Iterator[HealthFinding]:
     for fire in schedule.recent:
         if fire.outcome != "missed" or fire.reason in _INTENDED:
             continue
         runs_soon = 0 < schedule.next_ms <= fire.at_ms + limits.HEALTH_NEXT_RUN_S * 1000
         is_replaced = fire is not schedule.recent[-1] or schedule.queued or runs_soon
         if not (fire.reason.startswith(_LATE) and is_replaced):
-            yield Finding("missed", fire.at_ms, f"a run was missed ({fire.detail or fire.reason})")
+            yield HealthFinding(
+                "missed", fire.at_ms, f"a run was missed ({fire.detail or fire.reason})"
+            )

@@ -13,7 +13,7 @@ from actors.core.placement import NodeRoom, feasible
 from actors.core.spec.quantity import duration_text
 from actors.core.store.view import View
 from actors.model import keys
-from actors.model.health import Finding
+from actors.model.health import HealthFinding
 from actors.model.job import Job
 from actors.model.run import Run
 from actors.model.spec import JobSpec
@@ -21,7 +21,7 @@ from actors.model.spec import JobSpec
 
 def delay_of(
     view: View, rooms: Sequence[NodeRoom], key: str, work: Job | Run, now_ms: int
-) -> Finding | None:
+) -> HealthFinding | None:
     """Return the problem of an unfinished job or run, if any. `rooms` are the live nodes."""
     if isinstance(work, Run):
         plan = plan_of(view, work.definition)
@@ -35,13 +35,13 @@ def delay_of(
         if not nodes and work.state == "pending":
             reasons = {each for room in rooms for each in _lasting(spec, room)}
             detail = f"no node can run it: {'; '.join(sorted(reasons))}"
-            return Finding("stuck", stuck_ms, detail, key)
+            return HealthFinding("stuck", stuck_ms, detail, key)
         if nodes and spec.server is None and not _sessions_ms(view, nodes, is_up=True):
             away_ms = limits.HEALTH_AWAY_S * 1000
             stuck_ms = max([work.since_ms, *_sessions_ms(view, nodes, is_up=False)]) + away_ms
             if now_ms >= stuck_ms:
                 detail = f"it has waited {duration_text(away_ms)} for a node that is away"
-                return Finding("stuck", stuck_ms, detail, key)
+                return HealthFinding("stuck", stuck_ms, detail, key)
     due_ms = max(spec.trigger.at_ms or 0, work.submitted_ms + (spec.trigger.delay_ms or 0))
     return _overdue(key, due_ms, spec.warn_after_ms, now_ms)
 
@@ -53,11 +53,11 @@ def has_slept(view: View, rooms: Sequence[NodeRoom], key: str, since_ms: int) ->
     return bool(nodes) and all(up_ms > since_ms for up_ms in _sessions_ms(view, nodes, is_up=True))
 
 
-def _overdue(key: str, from_ms: int, limit_ms: int, now_ms: int) -> Finding | None:
+def _overdue(key: str, from_ms: int, limit_ms: int, now_ms: int) -> HealthFinding | None:
     if not limit_ms or now_ms < from_ms + limit_ms:
         return None
     detail = f"it has not finished within {duration_text(limit_ms)} (warn_after)"
-    return Finding("overdue", from_ms + limit_ms, detail, key)
+    return HealthFinding("overdue", from_ms + limit_ms, detail, key)
 
 
 def _nodes_for(view: View, rooms: Sequence[NodeRoom], job_id: str, spec: JobSpec) -> set[str]:

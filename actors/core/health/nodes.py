@@ -12,7 +12,7 @@ from actors.core.cluster.peers import Peers
 from actors.core.health.assess import with_problem
 from actors.core.store.view import View
 from actors.model import keys
-from actors.model.health import Finding, HealthRecord
+from actors.model.health import HealthFinding, HealthRecord
 
 _HARMLESS: Final = (DISK_LOW, NOT_READY)
 _LOST: Final = "lost"
@@ -46,5 +46,5 @@ def assess_node(view: View, subject: str, message: str, now_ms: int) -> HealthRe
         return None
     stored = view.get(keys.health(subject))
     health = stored.noun if stored is not None else HealthRecord()
-    problem = health.problem or Finding(keys.last(subject), now_ms, message)
+    problem = health.problem or HealthFinding(keys.last(subject), now_ms, message)
     return with_problem(health, problem if message else None, now_ms)

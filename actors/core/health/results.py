@@ -10,12 +10,12 @@ from actors.core.cluster.node_names import name_of
 from actors.core.store.view import View
 from actors.core.trigger.start import NEXT_ONE_STARTS
 from actors.model import keys
-from actors.model.health import Finding
+from actors.model.health import HealthFinding
 from actors.model.job import Job, Progress
 from actors.model.run import RUN_SUCCEEDED, Run
 
 
-def result_of(view: View, key: str, work: Job | Run) -> Finding:
+def result_of(view: View, key: str, work: Job | Run) -> HealthFinding:
     """Return the result of finished work. Work that its next run had to cancel has failed."""
     state: str = "succeeded" if work.state in RUN_SUCCEEDED else work.state
     detail = work.detail or work.reason
@@ -26,10 +26,10 @@ def result_of(view: View, key: str, work: Job | Run) -> Finding:
         state, detail = "failed", "it was still unfinished when the next run was due"
     elif isinstance(work, Job) and detail == "exit" and work.last:
         detail = f"exit code {work.last[-1].exit_code}"
-    return with_log(view, Finding(state, work.since_ms, detail, key))
+    return with_log(view, HealthFinding(state, work.since_ms, detail, key))
 
 
-def with_log(view: View, finding: Finding) -> Finding:
+def with_log(view: View, finding: HealthFinding) -> HealthFinding:
     """Add the job, the task and the node that best explain a finding."""
     job_id = _job_of(view, finding.work)
     job = view.get(keys.job(job_id))

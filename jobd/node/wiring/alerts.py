@@ -16,7 +16,7 @@ from actors.core.security.fetch_port import Received
 from actors.core.text.terminal import without_escapes
 from actors.errors import JobdError
 from actors.homes.hooks import OutgoingAlert
-from actors.model.health import Finding
+from actors.model.health import HealthFinding
 from jobd.api.gateway.gateway import Gateway
 from jobd.api.history.past_jobs import view_of
 from jobd.api.jobs.log_search import last_lines, line_filter
@@ -76,7 +76,7 @@ class AlertSender:
             return f"https://{public[0]}"
         return f"http://{self._addresses.get('http', http.bind)}"
 
-    async def _log_tail(self, of: Finding | None, count: int) -> list[str]:
+    async def _log_tail(self, of: HealthFinding | None, count: int) -> list[str]:
         if of is None or not of.job or not count:
             return []
         try:

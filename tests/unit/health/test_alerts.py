@@ -14,7 +14,7 @@ from actors.core.store.txn import Txn
 from actors.core.trigger import Sent, sent
 from actors.model import keys
 from actors.model.codec import decode, encode
-from actors.model.health import Finding, HealthRecord
+from actors.model.health import HealthFinding, HealthRecord
 from actors.model.hook import Alert, HookRecord
 from actors.model.trigger import EventSource
 from tests.unit.health.watched import Watched
@@ -76,7 +76,7 @@ def test_a_recovery_replaces_a_failure_that_was_not_delivered() -> None:
 
 def test_fifty_schedules_that_break_within_a_minute_make_a_few_messages() -> None:
     world, messages = Alerted(), []
-    broken = HealthRecord(problem=Finding("failed", 1), failures=1)
+    broken = HealthRecord(problem=HealthFinding("failed", 1), failures=1)
     for number in range(50):
         world.commit(announce(world.state, {f"schedule/s{number}": broken}, world.now))
         messages += world.deliver(1200)
