@@ -22,7 +22,7 @@ from actors.core.health.nodes import assess_node, node_problems
 from actors.core.health.subjects import DEFINED_KINDS, subject_of
 from actors.core.health.work_index import WorkIndex
 from actors.core.ownership.homes import ranks
-from actors.core.placement import NodeRoom
+from actors.core.placement import DISK_FULL, NodeRoom
 from actors.core.store.level import level_of
 from actors.core.store.state import State
 from actors.core.store.txn import Committed, Result
@@ -127,8 +127,12 @@ class HealthWatch(StoreActor):
     def _should_own(self) -> bool:
         peers = self._peers
         voters = ranks(self.view, peers.voters(), keys.HEALTH)
-        first = next((node for node in voters if CLOCK_SKEW not in peers.conditions(node)), None)
+        first = min(voters, key=self._is_impaired, default=None)
         return first == peers.node and peers.in_contact and level_of(self.view) >= HEALTH_SCHEMA
+
+    def _is_impaired(self, node: str) -> bool:
+        own = self._conditions() if node == self._peers.node else ()
+        return not {CLOCK_SKEW, DISK_FULL}.isdisjoint((*self._peers.conditions(node), *own))
 
     def _catch_up(self) -> bool:
         """Read some keys, and return whether the index is up to date."""
