@@ -17,7 +17,7 @@ from jobd.config import Config, load
 from jobd.service.layout import SYSTEM
 from jobd.service.unit import unit_text
 from tests.docs.pages import ROOT, table
-from tests.integration.node_process import NodeProcess
+from tests.integration.node_process import NodeProcess, until
 
 RUN = (ROOT / "docs" / "operations" / "run-a-node.md").read_text("utf-8")
 REFERENCE = (ROOT / "docs" / "reference" / "configuration.md").read_text("utf-8")
@@ -87,6 +87,11 @@ def test_every_metric_has_a_row_of_its_type(node: NodeProcess) -> None:
     jobctl = [sys.executable, "-m", "jobd.cli", "--data", str(node.data)]
     for program, code in (("true", 0), ("false", 1)):
         assert subprocess.run([*jobctl, "run", "--", program], check=False).returncode == code
+    node.call(
+        "PUT", "/pipelines/p", {"name": "p", "jobs": {"a": {"type": "command", "cmd": "false"}}}
+    )
+    subprocess.run([*jobctl, "pipeline", "trigger", "p"], check=True)
+    until(lambda: node.call("GET", "/pipelines/p")["health"], 30)
     address = json.loads((node.data / "run" / "node.json").read_text())["metrics"]
     with urllib.request.urlopen(f"http://{address}/metrics", timeout=10) as answer:
         text = answer.read().decode()

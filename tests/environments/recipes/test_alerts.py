@@ -1,0 +1,129 @@
+"""Alerts reach a real mail server and an HTTP receiver through Apprise."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from itertools import count
+from pathlib import Path
+
+import pytest
+
+from actors.core.ownership.homes import ranked
+from actors.model import keys
+from tests.cluster.disk import small_disk, unmount
+from tests.integration.cluster.three import three
+from tests.integration.doors.conftest import Jobctl
+from tests.integration.faults.full_disk import fill
+from tests.integration.hooks.mail_server import receiving_mail
+from tests.integration.hooks.receiver import receiving
+from tests.integration.node_process import NodeProcess, running, until
+
+SCRIPT = 'grep -q fixed "$JOBD_INPUT" || { echo "No space left for $KEY"; exit 11; }'
+
+
+def run_sync(node: NodeProcess, given: str) -> None:
+    job = node.call("POST", "/schedules/sync/fire", {"input": given})["id"]
+    until(lambda: node.call("GET", f"/jobs/{job}")["state"] in ("failed", "succeeded"), 60)
+
+
+def ledger(node: NodeProcess, hook: str) -> list[str]:
+    return [each["state"] for each in node.call("GET", f"/hooks/{hook}/deliveries")["items"]]
+
+
+def test_ten_failures_and_a_recovery_make_two_messages_though_a_voter_dies(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("JOBD_CFG_HOOKS__ALLOWED_NETWORKS", "127.0.0.1/32")
+    monkeypatch.setenv("JOBD_CFG_CLUSTER__FAILURE_TIMEOUT_MS", "3000")
+    monkeypatch.setenv("JOBD_CFG_CLUSTER__HEARTBEAT_INTERVAL_MS", "400")
+    with receiving() as receiver, receiving_mail() as mailbox, three(tmp_path) as cluster:
+        numbers = {cluster.id_of(n): n for n in (1, 2, 3)}
+        victim, _, survivor = ranked(tuple(numbers), keys.HEALTH)
+        # The victim both records the health and sends the messages.
+        hook = next(f"a{i}" for i in count() if ranked(tuple(numbers), f"hook/a{i}")[0] == victim)
+        node, name = cluster.nodes[numbers[survivor]], f"n{numbers[survivor]}"
+        secrets = {
+            "web": receiver.url.replace("http", "json"),
+            "mail": mailbox.url,
+            "key": "hunter2hunter2",
+        }
+        for secret, value in secrets.items():
+            node.call(
+                "PUT",
+                f"/secrets/{secret}",
+                value.encode(),
+                {"Content-Type": "application/octet-stream"},
+            )
+        node.call(
+            "PUT", f"/hooks/{hook}", {"alert": {"to": [{"secret": "web"}, {"secret": "mail"}]}}
+        )
+        spec = {
+            "name": "sync",
+            "type": "command",
+            "shell": SCRIPT,
+            "placement": {"node": name},
+            "environment": {"KEY": {"secret": "key"}},
+            "trigger": {"cron": "0 0 29 2 *"},
+        }
+        node.call("POST", "/jobs", spec)
+
+        for number in range(10):
+            if number == 5:
+                until(lambda: ledger(node, hook) == ["delivered"] * 2, 60)
+                cluster.nodes[numbers[victim]].kill()
+            run_sync(node, "broken")
+        until(lambda: node.call("GET", "/schedules/sync")["health"]["failures"] == 10, 60)
+        run_sync(node, "fixed")
+        until(lambda: ledger(node, hook) == ["delivered"] * 4, 60)
+
+    posted = [json.loads(came.body) for came in receiver.came]
+    for messages in (mailbox.messages, [(each["title"], each["message"]) for each in posted]):
+        assert [title for title, _ in messages] == [
+            "Schedule sync failed",
+            "Schedule sync has recovered",
+        ]
+        for part in (f"on {name}: exit code 11", "No space left for ***", "/job?id="):
+            assert part in messages[0][1]
+
+
+@contextmanager
+def alerting(data: Path) -> Iterator[tuple[NodeProcess, Callable[[], str]]]:
+    """Yield a node with an alert, and a function that returns the text of all its messages."""
+    loopback = {"JOBD_CFG_HOOKS__ALLOWED_NETWORKS": "127.0.0.1/32"}
+    with receiving_mail() as mailbox, running(data, environment=loopback) as node:
+        assert Jobctl(data)("alert", "add", "mail", mailbox.url).code == 0
+        yield node, lambda: "".join(body for _, body in mailbox.messages)
+
+
+def test_whole_runs_and_triggered_jobs_are_reported_but_steps_are_not(tmp_path: Path) -> None:
+    fails, hangs = ({"type": "command", "shell": each} for each in ("exit 3", "sleep 20"))
+    pipelines: dict[str, dict[str, object]] = {
+        "tolerant": {"jobs": {"a": fails | {"map": {"over": [1, 2]}, "continue_on_failure": True}}},
+        "late": {"timeout": "1s", "jobs": {"a": hangs}},
+        "slow": {"warn_after": "1s", "jobs": {"a": hangs}},
+    }
+    with alerting(tmp_path / "data") as (node, text):
+        node.call("POST", "/jobs", fails | {"name": "ship", "trigger": {"event": "order"}})
+        node.call("POST", "/events", {"type": "order"})
+        for name, spec in pipelines.items():
+            node.call("PUT", f"/pipelines/{name}", {"name": name, **spec})
+            Jobctl(node.data)("pipeline", "trigger", name)
+        news = ("Trigger ship failed", "Pipeline late failed", "Pipeline slow is overdue")
+        until(lambda: all(each in text() for each in news), 90)
+        assert node.call("GET", "/pipelines/tolerant")["health"]["state"] == "healthy"
+        assert "tolerant" not in text()
+
+
+def test_a_full_disk_is_reported_once(tmp_path: Path) -> None:
+    disk = small_disk(tmp_path / "small", 64)
+    try:
+        with alerting(disk / "data") as (_, text):
+            filler = fill(disk)
+            until(lambda: "is unhealthy (disk full)" in text(), 60)
+            filler.unlink()
+            until(lambda: "has recovered (disk full)" in text(), 90)
+            assert text().count("is unhealthy (disk full)") == 1
+    finally:
+        unmount(disk)
