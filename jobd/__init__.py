@@ -33,6 +33,7 @@ __all__ = [
     "App",
     "Call",
     "Fatal",
+    "File",
     "JobFailed",
     "JobFunction",
     "NotJson",
@@ -54,6 +55,7 @@ _PLACES: Final = {
     "App": "jobd.functions.app",
     "Call": "jobd.functions.call",
     "Fatal": "actors.core.python.failures",
+    "File": "actors.values.file",
     "JobFailed": "jobd.functions.failure",
     "JobFunction": "jobd.functions.function",
     "NotJson": "actors.core.python.plain_json",
@@ -72,6 +74,7 @@ _PLACES: Final = {
 if TYPE_CHECKING:
     from actors.core.python.failures import Fatal
     from actors.core.python.plain_json import NotJson
+    from actors.values.file import File
     from jobd import testing
     from jobd.functions.app import App
     from jobd.functions.call import Call

@@ -4,6 +4,7 @@
         <job>.<task>.<n>/
             files/           the working directory, unless the job runs in a container
             worker/          the files of a new reused worker, until its job supervisor takes them
+            .jobd-arguments/ the large arguments of a Python function
             entries          for a container: the files that its job supervisor copies into it
             artifacts.tar    for a container: the files that its job supervisor has copied out
             secrets/         see `secret_files.py`
@@ -41,6 +42,7 @@ from actors.backends.secret_files import (
 from actors.core.files.listing import FileEntry, Read
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import ARCHIVE, ENTRIES, FILES, FOR_WORKER, Check, Stage
+from actors.core.python.variables import ARGUMENT_FILES, RESULT_FILES
 from actors.folders.archives import pack_tar
 from actors.folders.collecting import artifacts_in, dangling_links, skipped_in_archive
 from actors.folders.packing import Packed, Skipped, Store, is_folder, pack, walk
@@ -94,6 +96,10 @@ class WorkDirectories:
             write_secret_files(files.parent, secrets)
         if user is not None:
             _hand_over(files, user, check)
+        with suppress(
+            FileNotFoundError
+        ):  # neither artifacts nor a child's project may include them
+            (files / ARGUMENT_FILES).rename(files.with_name(ARGUMENT_FILES))
         self._finish(attempt)
 
     @refusing(_WHAT)
@@ -161,6 +167,10 @@ class WorkDirectories:
         delete_secret_files(self.path(attempt))
         skipped: list[Skipped] = []
         found = artifacts_in(self._top(attempt, cwd), patterns, skipped, check)
+        if self.has_result_files(attempt):
+            top, result = self._top(attempt, None), Patterns([RESULT_FILES])
+            found = [each for each in found if not result.covers(each.path)]
+            found += artifacts_in(top, result, skipped, check)
         packed = pack(found, store=store, progress=lambda _: check(), strict=False)
         packed.skipped += skipped + dangling_links(packed)
         return packed
@@ -190,6 +200,10 @@ class WorkDirectories:
 
     def _top(self, attempt: str, cwd: str | None) -> Path:
         return self.path(attempt) / FILES if cwd is None else Path(cwd).resolve()
+
+    def has_result_files(self, attempt: str) -> bool:
+        """Return whether a Python function has written the large values of its result."""
+        return (self.path(attempt) / FILES / RESULT_FILES).exists()
 
     def has_archive(self, attempt: str) -> bool:
         """Return whether artifacts were copied out of an attempt's container."""

@@ -27,6 +27,7 @@ from actors.core.job.artifacts import (
 )
 from actors.core.job.finish import Ending
 from actors.core.job.reuse import without_worker_files, worker_files
+from actors.core.job.value_files import may_have_result_files
 from actors.core.job.work import load
 from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import ExitRecord, Launch, WorkerFiles
@@ -140,7 +141,10 @@ class AttemptFiles:
         record = self._collected.artifacts if self._collected is not None else None
         if record is not None and self._view.get(keys.file_set(record.set)) is None:
             self._collected = None  # the set has expired while the finish could not be committed
-        return self._collected is None and has_artifacts(self._spec, exit_)
+        may_have_files = has_artifacts(self._spec, exit_) or may_have_result_files(
+            self._spec, exit_
+        )
+        return self._collected is None and may_have_files
 
     def collect(self, ending: Ending) -> Iterator[Effect]:
         """Check the datasets, then store the artifacts, and upload them after a success."""

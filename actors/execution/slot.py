@@ -36,6 +36,7 @@ from actors.core.job.launch import (
 )
 from actors.core.job.reuse import with_reuse, without_worker_files, worker_files
 from actors.core.job.run_date import date_of
+from actors.core.job.value_files import is_local_call, may_have_result_files, with_value_folders
 from actors.core.schedule.moment import nominal_time
 from actors.core.security.job_token import job_token
 from actors.core.spec.job_types import JOB_TYPES, JobType
@@ -404,6 +405,9 @@ class ExecutorSlot(LoopActor):
             what = msgspec.structs.replace(what, environment=environment)
         if entry is not None:
             what = with_reuse(what, self._view, spec, entry.noun.principal)
+        if entry is not None and self._workspaces is not None and is_local_call(spec):
+            top = str(self._workspaces.store.path(self.attempt))
+            what = with_value_folders(what, self._view, spec, entry.noun, top)
         if spec.durable:
             what = with_calls(what, self._view, job_id)
         if self._input is not None:
@@ -480,8 +484,9 @@ class ExecutorSlot(LoopActor):
     def _finish(self, ending_: job.Ending) -> Iterator[Effect]:
         """End an attempt that has exited. If it has artifacts, free its GPUs and collect them."""
         exit_ = self._exit
-        if self._files is None and exit_ is not None and exit_.left_in:
-            self._files = self._new_files()
+        assert self._spec is not None, "Begin brought the spec"
+        if exit_ is not None and (exit_.left_in or may_have_result_files(self._spec, exit_)):
+            self._files = self._files or self._new_files()
         files, ending_ = self._files, with_checkpoint_reason(ending_)
         if self._volumes is not None:
             ending_ = self._volumes.ending(ending_)

@@ -27,6 +27,7 @@ from actors.core.files.work_port import FILES, FOR_WORKER, SECRETS, Check, Downl
 from actors.core.job.artifacts import SKIPPED_TOLD, Collected, first_skipped, how_to_fetch
 from actors.core.job.launch import with_own_volume
 from actors.core.job.work import brief
+from actors.core.python.variables import RESULT_FILES
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.supervisor.supervisor_protocol import Launch, Volume, Work, WorkerFiles
 from actors.core.text.sizes import size_text
@@ -87,6 +88,9 @@ class WorkStore(Protocol):
         self, attempt: str, cwd: str | None, patterns: Patterns, store: Store, check: Check
     ) -> Packed:
         """Read the artifacts in an attempt's working directory, or in its job's `cwd`."""
+
+    def has_result_files(self, attempt: str) -> bool:
+        """Return whether a Python function has written the large values of its result."""
 
     def has_archive(self, attempt: str) -> bool:
         """Return whether artifacts were copied out of an attempt's container."""
@@ -285,12 +289,15 @@ class Workspaces:
         is_stopping: Callable[[], bool] = bool,
     ) -> Collected:
         """Store the artifacts of an attempt that has exited, and make them durable here."""
-        assert spec.artifacts is not None, "only a job with artifacts has them collected"
-        stay = how_to_fetch(attempt)
-        if spec.cwd and not _runs_apart(spec):
+        stay, stage_of = how_to_fetch(attempt), self.store.stage
+        if spec.artifacts is None:
+            spec, stage_of = replace(spec, artifacts=Artifacts(()), cwd=None), self._stage_of_result
+            stay = "they are the function's result, which `jobctl job download --folder` may get"
+        elif spec.cwd and not _runs_apart(spec):
             stay = f"they are in {spec.cwd}"
+        assert spec.artifacts is not None, "a result counts as artifacts"
         try:
-            stage = await files.threads.run(self.store.stage, attempt)
+            stage = await files.threads.run(stage_of, attempt)
             if stage == "new":
                 return Collected()
             if _runs_apart(spec) and not await files.threads.run(self.store.has_archive, attempt):
@@ -316,6 +323,10 @@ class Workspaces:
             problem = f"its artifacts were kept, but could not be uploaded: {_final_cause(error)}"
             return Collected(record, problem)
         return Collected(record, links=tuple(map(brief, links[:SKIPPED_TOLD])))
+
+    def _stage_of_result(self, attempt: str) -> Stage:
+        """A function syncs the files of its result, so a restart doesn't matter."""
+        return "ready" if self.store.has_result_files(attempt) else "new"
 
     async def _size(self, attempt: str, spec: JobSpec, files: NodeFiles) -> str:
         """Describe the size of artifacts. The chunk store's error names only their next part."""
@@ -412,4 +423,5 @@ def _record_of(packed: Packed, artifacts: Artifacts) -> ArtifactRecord:
         size_bytes=packed.summary.size_bytes,
         unmatched=Patterns(artifacts.paths).unmatched(paths),
         skipped=first_skipped(packed.skipped),
+        has_result=any(path.startswith(f"{RESULT_FILES}/") for path in paths),
     )

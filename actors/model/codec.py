@@ -82,7 +82,9 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     ),
     Authority: lambda _: 5,
     Broadcast: lambda _: 3,
-    CachedResult: lambda result: 7 if result.child_inputs else 6,
+    CachedResult: lambda result: (
+        7 if result.child_inputs or (result.artifacts and result.artifacts.has_result) else 6
+    ),
     CallRecord: lambda call: 7 if call.options or call.outcome else 6,
     Content: lambda _: 2,
     Cursor: lambda cursor: 5 if cursor.metadata else 4,
@@ -100,7 +102,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     HealthRecord: lambda _: HEALTH_SCHEMA,
     HookRecord: lambda hook: HEALTH_SCHEMA if hook.alert else 1,
     Job: lambda job: 7 if any(_JOB_FIELDS_OF_7(job)) else 6 if job.parent or job.awaits else 1,
-    ArtifactRecord: lambda _: 5,
+    ArtifactRecord: lambda record: 7 if record.has_result else 5,
     Invite: lambda invite: 6 if invite.only else 5,
     JobSpec: schema_of_spec,
     Login: lambda _: 3,

@@ -97,6 +97,7 @@ class ArtifactRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True)
     created_ms: int = 0
     expires_ms: int = 0  # counts only if it `has_own_keep`
     keeps_a_week: bool = False
+    has_result: bool = False  # the output of a Python function names some of the files
 
     @property
     def has_own_keep(self) -> bool:

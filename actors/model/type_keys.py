@@ -53,6 +53,7 @@ class PythonKeys(msgspec.Struct, frozen=True):
     dependencies: tuple[str, ...] = ()
     python: str = ""
     reuse: Annotated[bool, Requires(7, "reuse")] = False
+    tagged_input: Annotated[bool, Requires(7, "tagged_input")] = False
     setup: Annotated[str, Requires(7, "setup")] = ""
     retry_for: Annotated[tuple[str, ...], Requires(7, "retry_for")] = ()
 

@@ -16,7 +16,7 @@ from stat import S_ISREG
 from typing import Any, Final, NamedTuple
 
 from actors.core.files.links import Links
-from actors.core.python.variables import OWN_PACKAGE
+from actors.core.python.variables import ARGUMENT_FILES, OWN_PACKAGE
 from actors.errors import InvalidInput
 from actors.folders.first_line import has_windows_line_ending
 from actors.folders.packing import Found, Packed, pack, walk
@@ -75,6 +75,8 @@ def with_sets(spec: Any, start: Path, send: Callable[[Source], str]) -> Any:
 
     def replace(has_modules: bool, written: str, target: str | None) -> dict[str, str]:
         source, folder = _locate(written, target, start)
+        if folder == ARGUMENT_FILES:
+            return {"set": send_made("the arguments", source.path), "target": folder}
         source = source._replace(
             has_modules=has_modules, is_own_package=folder.startswith(f"{OWN_PACKAGE}/")
         )

@@ -8,22 +8,21 @@ import math
 import time
 from collections import deque
 from collections.abc import Generator
-from contextlib import suppress
+from contextlib import AbstractContextManager, nullcontext, suppress
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar, overload
 
 from actors.core.python.conversion import UNCHANGED
 from actors.core.python.durable import WARNING, running
-from actors.core.python.marked_json import read_marked
 from actors.errors import InvalidInput, JobdError, NotFound
 from actors.model.job import TERMINAL
 from jobd.client import Accepted, Client, JobDetail, JobProgress, LogLine
-from jobd.client.endpoints import Ops
-from jobd.client.output_writer import read_output
 from jobd.client.retry import REFUSALS, outlasting
 from jobd.functions.awaited import cancelling_kept_calls, kept
 from jobd.functions.clients import async_client, blocking_client
 from jobd.functions.definition import Definition
 from jobd.functions.failure import JobFailed
+from jobd.functions.log_echo import LogEcho
+from jobd.functions.results import marked_output
 
 if TYPE_CHECKING:
     from jobd.client import AsyncClient
@@ -92,24 +91,36 @@ class Call(Generic[R]):
         """Do the same as `progress` without blocking the event loop."""
         return await asyncio.to_thread(self.progress)
 
-    def result(self, timeout_s: float | None = None) -> R:
+    def result(self, timeout_s: float | None = None, *, logs: bool = False) -> R:
         """Wait for the job, and return the function's result, or a list of them for `tasks`.
 
         Raises JobFailed, and AskTimeout on timeout. The job continues if you stop waiting. Without
         a timeout, this method also waits for as long as the cluster can't be reached.
+        With `logs`, it prints the job's log meanwhile.
         """
         deadline = _deadline(timeout_s)
         with cancelling_kept_calls(), outlasting(deadline_s=deadline, unless=REFUSALS):
-            job = self._client.wait(self.id, timeout_s=timeout_s)
+            with self._echo(logs) as echo:
+                job = self._client.wait(self.id, timeout_s=timeout_s)
+                if echo is not None:
+                    echo.finish()
             return self._outcome(job)
 
-    async def result_async(self, timeout_s: float | None = None) -> R:
+    async def result_async(self, timeout_s: float | None = None, *, logs: bool = False) -> R:
         """Do the same as `result`, but occupy no thread while the job runs."""
         deadline = _deadline(timeout_s)
         client = async_client(self._client, asyncio.get_running_loop())
         with cancelling_kept_calls(), outlasting(deadline_s=deadline, unless=REFUSALS):
-            job = await client.wait(self.id, timeout_s=timeout_s)
+            with await asyncio.to_thread(self._echo, logs) if logs else nullcontext() as echo:
+                job = await client.wait(self.id, timeout_s=timeout_s)
+                if echo is not None:
+                    await asyncio.to_thread(echo.finish)
             return await asyncio.to_thread(self._outcome, job)
+
+    def _echo(self, logs: bool) -> AbstractContextManager[LogEcho | None]:
+        if not logs or self._checked(self._client.get_job(self.id)).reason == "cached":
+            return nullcontext()
+        return LogEcho(self._client, self.id)
 
     def _checked(self, job: JobDetail) -> JobDetail:
         """Refuse the job of another function, because a web application's visitors choose ids."""
@@ -144,11 +155,6 @@ class Call(Generic[R]):
 
 def _deadline(timeout_s: float | None) -> float:
     return math.inf if timeout_s is None else time.monotonic() + timeout_s
-
-
-def marked_output(client: Client, job_id: str, task: int = 0) -> Any:
-    """Return a job's output with its lists of unset fields, for a `Conversion` to decode."""
-    return read_marked(client.run(read_output(Ops.get_output(job_id, task=task))))
 
 
 def call_of(definition: Definition, job: str | Accepted) -> Call[Any]:

@@ -27,9 +27,11 @@ from jobd.files.large_module import with_large_code, without_large_code
 from jobd.files.project import with_defaults, with_script_lock
 from jobd.files.sources import with_absolute_paths
 from jobd.functions.app_keys import APP
+from jobd.functions.arguments import Arguments, with_argument_files
 from jobd.functions.clients import blocking_client
 from jobd.functions.env_file import with_env_file
 from jobd.functions.key_templates import arguments_in_keys
+from jobd.functions.literal_defaults import literal_defaults
 from jobd.functions.loaded import LoadedModule
 from jobd.functions.module_copy import file_with
 from jobd.functions.own_code import with_own_code
@@ -41,7 +43,7 @@ from jobd.functions.spec_keys import name_for
 if TYPE_CHECKING:
     from jobd.client import AsyncClient
 
-_FIXED: Final = ("type", "module", "code", "function", "convert", "input")
+_FIXED: Final = ("type", "module", "code", "function", "convert", "tagged_input", "input")
 _DETACHING: Final = ("trigger", "idempotency")
 _warn: Final = logging.getLogger("jobd.client").warning
 _warn_once: Final = lru_cache(maxsize=64)(_warn)
@@ -64,6 +66,8 @@ class Definition:
         self.name = function.__name__
         # The job of a warm class has neither an input nor an output.
         self.signature = Signature((lambda: None) if isinstance(function, type) else function)
+        # A decorator or a schema may tell a stated default from a missing argument.
+        self._has_own_defaults = not (hasattr(function, "__wrapped__") or keys.get("input_schema"))
         self._client = client
         self._loaded = loaded
         keys = with_durations(keys)
@@ -112,7 +116,7 @@ class Definition:
         spec = with_app_version(self._app, spec, self._loaded, self.client)
         if self._wants_marks:
             spec = with_defaults(spec, {"environment": {MARK_UNSET: "1"}})
-        sent: dict[str, Any] = self.client.run(sent_values(spec))
+        sent: dict[str, Any] = self.client.run(sent_values(with_argument_files(spec)))
         return sent
 
     def submit(self, spec: dict[str, Any]) -> Accepted:
@@ -146,16 +150,35 @@ class Definition:
         source = str(file_with(self.code, self._file))
         return self._keys | {"files": [*files, module | {"source": source}]}
 
-    def call_spec(self, named: dict[str, Any]) -> dict[str, Any]:
-        """Return the spec of a call with these arguments."""
-        named = named | self.signature.defaults(self.key_arguments - named.keys())
+    def call_spec(self, arguments: Arguments, keys: dict[str, Any] | None = None) -> dict[str, Any]:
+        """Return the spec of a call. `keys` are those of `keys()`, if they are prepared already."""
+        named: dict[str, Any] = self._for_cache(arguments) if self._keys.get("cache") else arguments
+        named = named | (
+            self.signature.defaults(self.key_arguments - named.keys()) if self.key_arguments else {}
+        )
+        keys, schemas = keys or self.keys(), self._schemas
         if not named and "input_schema" not in self._keys:  # such a job needs no input file
-            return _given(**self._schemas | {"input_schema": None} | self.keys())
-        return _given(**self._schemas | self.keys()) | {"input": named}
+            return _given(**schemas | {"input_schema": None} | keys)
+        if not arguments.tagged:
+            return _given(**schemas | keys) | {"input": named}
+        if schema := schemas.get("input_schema"):
+            properties = schema["properties"] | {name: {} for name in sorted(arguments.tagged)}
+            schemas = schemas | {"input_schema": schema | {"properties": properties}}
+        return _given(**schemas | keys) | {"tagged_input": True, "input": arguments.having(named)}
+
+    def _for_cache(self, named: dict[str, Any]) -> dict[str, Any]:
+        """Give the same input to calls that differ only in their order or in stating a default."""
+        defaults = literal_defaults(self.code, self.name) if self._has_own_defaults else {}
+        needed = {k: v for k, v in named.items() if k not in defaults or defaults[k] != repr(v)}
+        return self.signature.in_order(needed)
 
     def spec(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> dict[str, Any]:
         """Return a spec that the caller may change. Without arguments, it has no input."""
-        return copy.deepcopy(with_one_version(self._spec(args, kwargs), self._loaded, None))
+        spec = with_argument_files(with_one_version(self._spec(args, kwargs), self._loaded, None))
+        if isinstance(given := spec.get("input"), Arguments):
+            given.files.keep()
+            spec["input"] = dict(given)
+        return copy.deepcopy(spec)
 
     def _spec(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> dict[str, Any]:
         trigger = self._keys.get("trigger") or ()

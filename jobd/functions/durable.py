@@ -17,7 +17,6 @@ import msgspec
 
 from actors import limits
 from actors.core.python.durable import DurableAttempt, refuse
-from actors.core.python.marked_json import read_marked
 from actors.errors import Busy, JobdError, NodeUnreachable, TooLarge, Unauthenticated
 from actors.model.job import TERMINAL
 from jobd.api.views.job_views import CallPage, CallView
@@ -30,6 +29,8 @@ from jobd.functions.call import Call
 from jobd.functions.clients import blocking_client
 from jobd.functions.definition import Definition
 from jobd.functions.failure import JobFailed
+from jobd.functions.log_echo import LogEcho
+from jobd.functions.results import marked_output
 from jobd.functions.signature import naming_arguments
 
 T = TypeVar("T")
@@ -191,10 +192,13 @@ class _Child(Call[Any]):
         self._conversion = definition.signature.result
         self._calls, self._made = calls, made
 
-    def result(self, timeout_s: float | None = None) -> Any:
+    def result(self, timeout_s: float | None = None, *, logs: bool = False) -> Any:
         if timeout_s is not None:
             refuse("result(timeout_s=…)", "set `total_timeout` on the child")
         made = self._made = self._calls.finished(self._made)
+        if logs:
+            with LogEcho(self._client, self.id) as echo:
+                echo.finish()
         name = f"the result of job {self.id}"
         if made.output_bytes > limits.CONTENT_BYTES:
             raise TooLarge(
@@ -202,10 +206,12 @@ class _Child(Call[Any]):
                 f"{limits.CONTENT_BYTES} (CONTENT_BYTES); pass large data as artifacts"
             )
         if made.output_json is not None:
-            return self._conversion.decode(read_marked(made.output_json.encode()), name)
+            text = made.output_json.encode()
+            output = self._calls.certain(lambda: marked_output(self._client, self.id, text=text))
+            return self._conversion.decode(output, name)
         return self._calls.certain(lambda: self._outcome(self._client.get_job(self)))
 
-    async def result_async(self, timeout_s: float | None = None) -> NoReturn:
+    async def result_async(self, timeout_s: float | None = None, *, logs: bool = False) -> NoReturn:
         refuse("await", "call result()")
 
     def progress(self) -> NoReturn:

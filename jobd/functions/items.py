@@ -3,11 +3,32 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sized
+from typing import Final
 
 from actors.core.python.conversion import mismatch
-from actors.limits import MAP_GROUP_BYTES
+from actors.limits import CONTENT_BYTES, MAP_GROUP_BYTES
+from jobd.functions.arguments import Arguments
 from jobd.functions.definition import Definition
-from jobd.functions.signature import argument_of
+
+_ITEM_BYTES: Final = CONTENT_BYTES - 128  # leaves room for the other keys of a group's input
+_FILE_WEIGHT: Final = 256  # so many bytes in an item's files count as one byte of a group's input
+
+
+class Item(str):
+    """The JSON of an item. Its files last for as long as a group may have to send them."""
+
+    __slots__ = ("arguments",)
+    arguments: Arguments
+
+
+def input_of_group(items: list[str]) -> Arguments:
+    """Return an empty input that has the files of these items."""
+    given = Arguments()
+    for item in items:
+        if isinstance(item, Item):
+            given.files.include(item.arguments.files)
+            given.tagged |= item.arguments.tagged
+    return given
 
 
 class Items:
@@ -31,6 +52,7 @@ class Items:
         size = 0
         while len(group) < most and (text := self._ahead or next(self._texts, "")):
             size += (len(text) if text.isascii() else len(text.encode())) + 1
+            size += text.arguments.files.size_bytes // _FILE_WEIGHT if isinstance(text, Item) else 0
             self._ahead = text if group and size > MAP_GROUP_BYTES else ""
             if self._ahead:
                 break
@@ -40,7 +62,12 @@ class Items:
 
     def _text_of(self, item: object, index: int) -> str:
         wanted = self._definition.signature.item
-        value, text = argument_of(item, f"item {index}", wanted, self._definition.form)
-        if wanted.is_plain and (problem := mismatch(value, wanted.schema_type)):
+        key, given = self._definition.signature.item_name, Arguments(_ITEM_BYTES)
+        text = given.add(key, item, f"item {index}", wanted, self._definition.form)
+        is_unchecked = wanted.is_plain and not given.tagged
+        if is_unchecked and (problem := mismatch(given[key], wanted.schema_type)):
             raise TypeError(f"item {index} doesn't fit {self._definition.name}: {problem}")
+        if given.tagged or self._definition.options.get("cache"):
+            text = Item(text)
+            text.arguments = given
         return text

@@ -9,6 +9,7 @@ Invariants
 3. Memory is bounded by the window and `MAP_WAITING_BYTES`, however many items there are.
 4. A rate limit counts jobs, so under such a limit the groups keep their first size of one item.
    They also do if a limit's key depends on the item.
+5. With `cache`, each item is an ordinary call, so that its key doesn't depend on its neighbors.
 """
 
 from __future__ import annotations
@@ -45,13 +46,15 @@ from actors.model.spec import Retry
 from jobd.client import JobDetail
 from jobd.client.operation import mint_key
 from jobd.client.retry import REFUSALS, outlasting
-from jobd.functions.call import failure_of, marked_output
+from jobd.functions.arguments import with_argument_files
+from jobd.functions.call import failure_of
 from jobd.functions.definition import Definition
 from jobd.functions.failure import JobFailed
 from jobd.functions.group_size import GroupSize
-from jobd.functions.items import Items
+from jobd.functions.items import Item, Items, input_of_group
 from jobd.functions.key_templates import limits_of_group
 from jobd.functions.progress import Progress
+from jobd.functions.results import sized_output
 
 _FIRST_POLL_S: Final = 0.1
 _POLL_S: Final = 1.0  # at least this often, other jobs are collected and the progress is redrawn
@@ -59,7 +62,7 @@ _NARROW_S: Final = 15.0  # the longest wait for a first result before further jo
 _ITEM_BYTES: Final = 64  # that a value takes in memory, besides its text
 _FAILURE_BYTES: Final = 1024  # likewise
 _UNFINISHED: Final = ["scheduled", "waiting", "pending", "running"]
-_NOT_FOR_MAPS: Final = ("trigger", "tasks", "idempotency", "cache", "input_schema", "output_schema")
+_NOT_FOR_MAPS: Final = ("trigger", "tasks", "idempotency", "input_schema", "output_schema")
 _CAUSED_BY_AN_ITEM: Final = ("exit", "signal", "oom", "timeout", "idle_timeout", "output")
 
 
@@ -117,6 +120,7 @@ class _Map:
         labels = {MAP: mint_key(), **definition.owner_label(of_attempt=True)}
         self._keys = keys | {"labels": {**keys.get("labels", {}), **labels}}
         self._has_item_in_key = definition.signature.item_name in definition.key_arguments
+        self._is_cached = bool(keys.get("cache"))
         self._unsent: dict[int, _Group] = {}
         self._window: dict[int, _Group] = {}  # the groups that have a job, the oldest first
         self._finished: dict[int, _Results] = {}
@@ -185,20 +189,27 @@ class _Map:
             self._waiting_bytes -= group.size_bytes
             self._submit(group)
         while len(self._window) < self._width and not self._is_full:
-            first, items = self._items.take(self._size.next(self._items.remaining))
+            first, items = self._items.take(
+                1 if self._is_cached else self._size.next(self._items.remaining)
+            )
             if not items:
                 return
             self._submit(_Group(first, items))
 
-    def _submit(self, group: _Group) -> None:
-        keys = dict(self._keys)
+    def _spec_of(self, group: _Group) -> dict[str, Any]:
+        if self._is_cached and isinstance(item := group.items[0], Item):
+            return self._definition.call_spec(item.arguments, self._keys)
+        keys, given = dict(self._keys), input_of_group(group.items)
+        if given.tagged:
+            keys["tagged_input"] = True
         if group.attempts:
             key = "on_failure" if keys.get("on_failure") else "retry"
             keys[key] = {**keys[key], "max_attempts": group.attempts}
         if group.delay_ms:
             keys["trigger"] = {"delay": f"{group.delay_ms}ms"}
         items = msgspec.Raw(f"[{','.join(group.items)}]")
-        keys["input"] = {
+        keys["input"] = given
+        given |= {
             ITEMS: items,
             FIRST: group.first,
             SECONDS: self._size.seconds,
@@ -208,8 +219,12 @@ class _Map:
             signature = self._definition.signature
             arguments = keys["input"][ARGUMENTS] = signature.defaults(names - {signature.item_name})
             if self._has_item_in_key:
-                arguments[signature.item_name] = msgspec.Raw(group.items[0])
+                arguments[signature.item_name] = msgspec.Raw(group.items[0].encode())
             keys["concurrency"] = limits_of_group(keys["concurrency"])
+        return keys
+
+    def _submit(self, group: _Group) -> None:
+        keys = with_argument_files(self._spec_of(group))
         last = group.first + len(group.items) - 1
         labels = {RANGE: f"{group.first}-{last}", TOTAL: self._items.total, REPEATS: group.repeats}
         keys["labels"] = keys["labels"] | {name: str(each) for name, each in labels.items() if each}
@@ -281,13 +296,17 @@ class _Map:
             return
         try:
             with outlasting(unless=REFUSALS):
-                output = marked_output(self._client, job.id)
+                output, size_bytes = sized_output(self._client, job.id)
         except (NodeUnreachable, NotFound) as error:  # large results are files on their node
             lost = JobFailed(f"the result is lost: {error}", job_id=job.id, reason="node_lost")
             if may_repeat and group.losses < REQUEUES:
                 yield replace(group, job_id="", losses=group.losses + 1, repeats="lost")
             else:
                 yield from self._failed(group, lost, may_repeat=False)
+            return
+        if self._is_cached:
+            result = self._typed(output, job, group.first)
+            yield _Results(group.first, [result], size_bytes + _ITEM_BYTES)
             return
         count = len(output[VALUES])
         first_s, rest_s, size_bytes = output[MEASURED]

@@ -21,13 +21,17 @@ from actors import limits
 from actors.core.job.retry import delay_ms, may_retry
 from actors.core.python.conversion import result_conversion
 from actors.core.python.durable import DurableAttempt, running
-from actors.core.python.marked_json import read_marked
-from actors.core.python.plain_json import NotJson, to_json
+from actors.core.python.failures import class_name, reason_for, split_reason
+from actors.core.python.plain_json import NotJson, is_scalar
 from actors.core.python.recorded_error import rebuild_error, record_error
+from actors.core.python.tags import kind_of
 from actors.errors import TooLarge
 from actors.model.spec import Retry
+from actors.values.tagging import to_tagged_json
+from actors.values.value_files import ValueFiles
 from jobd.client.durations import with_durations
 from jobd.functions.durable import Calls, calls_of
+from jobd.functions.results import read_result
 
 
 class RecordedStep:
@@ -41,7 +45,8 @@ class RecordedStep:
         self._subject = f"the result of the step {self._name}"
         self._result = result_conversion(function, self._subject)
         self._retry = Retry() if retry is None else _policy(retry, self._name)
-        self._retry_for = tuple(retry_for) if isinstance(retry_for, list) else retry_for
+        kinds = [retry_for] if isinstance(retry_for, type) else retry_for
+        self._retry_for = list(map(class_name, kinds))
 
     def call(
         self,
@@ -59,14 +64,15 @@ class RecordedStep:
             if made.state == "succeeded":
                 break
             error = rebuild_error(text)
-            if not (self._is_retried(error) and may_retry(self._retry, tries, "exit", 1)):
+            reason, asked_ms = split_reason(reason_for(error, self._retry_for))
+            if isinstance(error, NotJson | TooLarge) or not may_retry(
+                self._retry, tries, reason, 1
+            ):
                 raise error
             jitter = random.Random(f"{attempt.job_id}/{made.number}").random()  # noqa: S311
-            calls.sleep(waited_ms := delay_ms(self._retry, tries, waited_ms, jitter))
-        return self._result.decode(read_marked(text.encode()), self._subject)
-
-    def _is_retried(self, error: Exception) -> bool:
-        return isinstance(error, self._retry_for) and not isinstance(error, NotJson | TooLarge)
+            waited_ms = delay_ms(self._retry, tries, waited_ms, jitter)
+            calls.sleep(waited_ms if asked_ms is None else asked_ms)
+        return self._result.decode(read_result(text.encode(), self._subject), self._subject)
 
     def _run(
         self, attempt: DurableAttempt, args: tuple[Any, ...], kwargs: dict[str, Any]
@@ -82,7 +88,7 @@ class RecordedStep:
             running.attempt = outer
 
     def _text_of(self, result: Any) -> str:
-        text = to_json(self._result.encode(result, self._subject, "marked"), self._subject)
+        text = to_tagged_json(self._result.encode(result, self._subject, "marked"), self._subject)
         if (size := len(text.encode())) > limits.STEP_RESULT_BYTES:
             raise TooLarge(
                 f"{self._subject} has {size} bytes, but at most {limits.STEP_RESULT_BYTES} can be "
@@ -114,4 +120,8 @@ def _compared(argument: Any) -> Any:
 def _data_of(value: Any) -> Any:
     if hasattr(type(value), "model_dump"):
         return value.model_dump()
+    if (kind := kind_of(type(value))) == "file":  # each attempt has it in another folder
+        return value.path.name
+    if kind or is_scalar(value):
+        return to_tagged_json(value, "", ValueFiles())
     return str(value) if isinstance(value, PurePath) else type(value).__name__

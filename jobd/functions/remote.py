@@ -23,12 +23,12 @@ from actors.core.python.conversion import Annotations
 from actors.core.python.durable import running
 from actors.core.python.inlined import inlined
 from actors.core.python.loading import loading
-from actors.core.python.marked_json import read_marked
-from actors.core.python.plain_json import to_json
 from actors.core.python.public_methods import public_methods
 from actors.errors import Busy, InvalidInput, JobdError, TooLarge
+from actors.values.tagging import to_tagged_json
 from jobd.functions.channel import Channel, channel_to
 from jobd.functions.failure import JobFailed, ServerUnavailable
+from jobd.functions.results import read_result
 
 _AHEAD: Final = 8  # calls of a map beyond the server's threads; other callers wait behind them
 _PAUSE_S: Final = 1.0
@@ -126,7 +126,7 @@ class RemoteMethod:
 
     def _encoded(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> bytes:
         def raw(conversion: Any, value: Any, name: str) -> msgspec.Raw:
-            return msgspec.Raw(to_json(conversion.encode(value, name), name))
+            return msgspec.Raw(to_tagged_json(conversion.encode(value, name), name))
 
         text = msgspec.json.encode(self._annotated.converted(raw, args, kwargs))
         if len(text) > limits.METHOD_VALUE_BYTES:
@@ -153,4 +153,4 @@ class RemoteMethod:
         return self._decoded(await asyncio.wrap_future(self._begin(arguments)))
 
     def _decoded(self, text: bytes) -> Any:
-        return self._annotated.result.decode(read_marked(text), "the result")
+        return self._annotated.result.decode(read_result(text, "the result"), "the result")

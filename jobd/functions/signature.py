@@ -3,40 +3,18 @@
 from __future__ import annotations
 
 import inspect
-import json
-import re
 from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager, suppress
 from typing import Any, Final
 
 import msgspec
 
-from actors.core.python.conversion import UNCHANGED, Annotations, Conversion
-from actors.core.python.plain_json import NotJson, to_json
+from actors.core.python.conversion import UNCHANGED, Annotations
 from actors.core.python.unset_fields import Form
-from actors.core.spec.json_text import INTEGERS
 from actors.errors import InvalidSpec, Problem
+from jobd.functions.arguments import Arguments
 
 _REFUSED_KINDS: Final = (inspect.Parameter.VAR_POSITIONAL, inspect.Parameter.POSITIONAL_ONLY)
-_LONG_NUMBER: Final = re.compile(r"[0-9]{19}")
-
-
-def argument_of(value: Any, name: str, conversion: Conversion, form: Form) -> tuple[Any, str]:
-    """Return a value as the job will get it, and as JSON. Raises NotJson, which mentions `name`."""
-    value = conversion.encode(value, name, form)
-    text = to_json(value, name)
-
-    def checked(digits: str) -> int:
-        if (integer := int(digits)) not in INTEGERS:
-            raise NotJson(
-                f"{name} has the integer {digits[:40]}, but a job's input holds only those from "
-                "-2**63 to 2**64 - 1; pass it as a string"
-            )
-        return integer
-
-    if type(value) in (str, float) or (type(value) is int and len(text) < 19):
-        return value, text
-    return json.loads(text, parse_int=checked if _LONG_NUMBER.search(text) else None), text
 
 
 @contextmanager
@@ -82,7 +60,7 @@ class Signature:
             return True
         return False
 
-    def input_of(self, args: tuple[Any, ...], kwargs: dict[str, Any], form: Form) -> dict[str, Any]:
+    def input_of(self, args: tuple[Any, ...], kwargs: dict[str, Any], form: Form) -> Arguments:
         """Return the arguments of a call by name. Raises TypeError."""
         try:
             self._signature.bind(*args, **kwargs)
@@ -96,11 +74,15 @@ class Signature:
         named = {each.name: each.default for each in wanted if each.default is not each.empty}
         return self._encoded(named, "marked")
 
-    def _encoded(self, named: dict[str, Any], form: Form) -> dict[str, Any]:
-        return {
-            name: argument_of(each, f"the argument {name}", self._annotated.argument(name), form)[0]
-            for name, each in named.items()
-        }
+    def _encoded(self, named: dict[str, Any], form: Form) -> Arguments:
+        arguments = Arguments()
+        for name, each in named.items():
+            arguments.add(name, each, f"the argument {name}", self._annotated.argument(name), form)
+        return arguments
+
+    def in_order(self, named: dict[str, Any]) -> dict[str, Any]:
+        """Sort arguments as the parameters are. A function sees the order of its `**kwargs`."""
+        return {name: named[name] for name in self._types if name in named} | named
 
     def input_schema(self, *, accepts_whole: bool) -> dict[str, Any] | None:
         """Return the schema of the named arguments, or None if no parameter has a type.

@@ -11,15 +11,16 @@ from typing import Any
 
 from actors.core.python.conversion import Conversion, mismatch
 from actors.core.python.failures import reason_for
-from actors.core.python.marked_json import read_marked
-from actors.core.python.plain_json import NotJson, to_json
+from actors.core.python.plain_json import NotJson
+from actors.values.tagging import to_tagged_json
 from jobd.functions.failure import JobFailed
+from jobd.functions.results import read_result
 
 
 def carried(conversion: Conversion, value: Any, name: str) -> Any:
     """Return a value as the other side gets it. Raises NotJson."""
-    text = to_json(conversion.encode(value, name, "marked"), name)
-    return received(conversion, read_marked(text.encode()), name)
+    text = to_tagged_json(conversion.encode(value, name, "marked"), name)
+    return received(conversion, read_result(text.encode(), name), name)
 
 
 def received(conversion: Conversion, plain: Any, name: str) -> Any:

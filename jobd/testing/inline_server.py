@@ -7,12 +7,11 @@ from concurrent.futures import Future
 from functools import cached_property
 from typing import Any
 
-import msgspec
-
 from actors.core.python.conversion import Annotations
-from actors.core.python.plain_json import to_json
 from actors.core.python.public_methods import public_methods
 from actors.errors import NotFound
+from actors.values.tagging import to_tagged_json
+from jobd.functions.results import read_result
 from jobd.testing.crossing import as_failure, completed, received
 
 
@@ -33,12 +32,12 @@ class InlineServer:
         if (method := self._methods.get(name)) is None:
             raise NotFound(f"{self._class.__name__} has no public method {name!r}")
         annotated = Annotations(method)
-        args, kwargs = annotated.converted(received, *msgspec.json.decode(arguments))
+        args, kwargs = annotated.converted(received, *read_result(arguments, "an argument"))
         future: Future[bytes] = Future()
         try:
             result = completed(method(*args, **kwargs))
             plain = annotated.result.encode(result, "the result", "marked")
-            future.set_result(to_json(plain, "the result").encode())
+            future.set_result(to_tagged_json(plain, "the result").encode())
         except (Exception, SystemExit) as error:
             future.set_exception(as_failure(error, f"{self._class.__name__}.{name}", ""))
         return future

@@ -11,13 +11,14 @@ from collections.abc import Callable, Sequence
 from typing import Any, Final
 
 from actors.backends.fork_server.note import with_note
-from actors.backends.python.tracebacks import ResultError, fail, masked_failure, reason_of
+from actors.backends.python.call_values import CallValues
+from actors.backends.python.tracebacks import fail, masked_failure, reason_of
 from actors.backends.python.unwinding import Unwinding
 from actors.core.python import groups
 from actors.core.python.durable import RECORDED_CALLS, repeat_warning, running
-from actors.core.python.plain_json import NotJson, to_json
 from actors.core.python.stop import stop
-from actors.core.python.variables import CONVERT, MARK_UNSET, METHODS
+from actors.core.python.tags import TAG
+from actors.core.python.variables import CONVERT, METHODS
 
 _NO_INPUT: Final = object()
 _VARKEYWORDS: Final = 0x08  # inspect.CO_VARKEYWORDS
@@ -53,7 +54,7 @@ def call_function(load: Callable[[], Any], secrets: Sequence[str], loop: EventLo
     began = time.monotonic()
     path = os.environ["JOBD_OUTPUT"]
     try:
-        given = _read_input()
+        given = _read_input(values := CallValues())
         function = load()
         if METHODS in os.environ:
             from actors.backends.python.serving import serve
@@ -69,9 +70,10 @@ def call_function(load: Callable[[], Any], secrets: Sequence[str], loop: EventLo
             function = durably(function, _secret_values(secrets))
         with Unwinding(), loop:
             if type(given) is dict and groups.ITEMS in given:
-                text = _call_each(function, given, loop, began, _secret_values(secrets))
+                text = _call_each(function, given, loop, values, began, _secret_values(secrets))
             else:
-                text = _result_text(_call(function, given), loop)
+                text = values.text_of(_awaited(_call(function, values.received(given)), loop))
+        values.sync()
         if running.attempt is not None and running.attempt.repeated:
             text = with_note(text, repeat_warning(running.attempt.repeated))
     except KeyboardInterrupt:
@@ -89,11 +91,13 @@ def _secret_values(names: Sequence[str]) -> list[str]:
     return [os.environ[name] for name in names] + os.environ.get("JOBD_TOKEN", "").split("_")[2:]
 
 
-def _read_input() -> Any:
+def _read_input(values: CallValues) -> Any:
     if "JOBD_INPUT" not in os.environ:
         return _NO_INPUT
     with open(os.environ["JOBD_INPUT"], "rb", buffering=0) as file:  # noqa: PTH123
         text = file.readall()
+    if TAG.encode() in text:
+        values.expect_tags()
     if "JOBD_STREAM_TOKEN" in os.environ:  # a batch of records, one on each line
         return [json.loads(line) for line in text.splitlines()]
     return json.loads(text)
@@ -136,25 +140,15 @@ def _takes_whole(function: Any, given: dict[str, Any]) -> bool:
     return code.co_varnames[0] not in given and not function.__defaults__
 
 
-def _result_text(result: Any, loop: EventLoop) -> str:
-    """Return a result as JSON, after running it if it is a coroutine."""
-    if type(result) is types.CoroutineType:
-        result = loop.run(result)
-    try:
-        text = to_json(result, "the result")
-    except NotJson as error:
-        raise ResultError(error) from None
-    if MARK_UNSET not in os.environ:
-        return text
-    from actors.core.python.marked_json import with_hidden_marks
-
-    return with_hidden_marks(text)
+def _awaited(result: Any, loop: EventLoop) -> Any:
+    return loop.run(result) if type(result) is types.CoroutineType else result
 
 
 def _call_each(
     function: Callable[..., Any],
     group: dict[str, Any],
     loop: EventLoop,
+    tags: CallValues,
     began: float,
     secrets: list[str],
 ) -> str:
@@ -166,7 +160,7 @@ def _call_each(
     load_s = time.monotonic() - began
     for item in group[groups.ITEMS]:
         try:
-            text = _result_text(function(item), loop)
+            text = tags.text_of(_awaited(function(tags.received(item)), loop))
         except BaseException as error:
             if group[groups.RAISES] or stop.is_requested or isinstance(error, KeyboardInterrupt):
                 raise
@@ -178,9 +172,9 @@ def _call_each(
         size += len(text) + 1
         now = time.monotonic()
         first_at = first_at or now
-        if stop.is_requested or now >= stop_at or size >= groups.RESULT_BYTES:
+        if stop.is_requested or now >= stop_at or size + tags.result_bytes >= groups.RESULT_BYTES:
             break
-    measured = [first_at - began, time.monotonic() - first_at, size]
+    measured = [first_at - began, time.monotonic() - first_at, size + tags.result_bytes]
     rest = json.dumps({groups.ERRORS: errors, groups.MEASURED: measured, groups.LOAD: load_s})
     told = groups.summary(
         len(values), [first + i for i in errors], len(group[groups.ITEMS]) - len(values)

@@ -18,9 +18,12 @@ from actors.backends.python.tracebacks import ArgumentError, ResultError, masked
 from actors.core.python.call_lines import CallProblem
 from actors.core.python.conversion import Annotations, Conversion, form_of_results, mismatch
 from actors.core.python.marked_json import with_hidden_marks
-from actors.core.python.plain_json import NotJson, to_json
+from actors.core.python.plain_json import NotJson
 from actors.core.python.public_methods import public_methods
+from actors.core.python.tags import TAG
 from actors.core.security.secret_forms import Masker
+from actors.values.tagging import to_tagged_json, untagged
+from actors.values.value_files import ValueFiles
 
 _ARGUMENTS: Final = msgspec.json.Decoder(tuple[list[Any], dict[str, Any]])
 
@@ -60,8 +63,12 @@ class Instance:
         return result
 
     def _result(self, method: Callable[..., Any], annotated: Annotations, text: bytes) -> bytes:
+        files = ValueFiles()
         try:
-            args, kwargs = annotated.converted(_received, *_ARGUMENTS.decode(text))
+            given: Any = _ARGUMENTS.decode(text)
+            if TAG.encode() in text:
+                given = untagged(list(given), "an argument", files)
+            args, kwargs = annotated.converted(_received, *given)
         except (TypeError, ValueError, RecursionError) as error:
             raise ArgumentError(error) from None
         result = method(*args, **kwargs)
@@ -69,9 +76,12 @@ class Instance:
             result = self._awaited(result)
         try:
             plain = annotated.result.encode(result, "the result", self._form)
-            encoded = with_hidden_marks(to_json(plain, "the result")).encode()
+            encoded = with_hidden_marks(to_tagged_json(plain, "the result")).encode()
             if annotated.result.is_plain and annotated.result.schema_type is not Any:
-                _received(annotated.result, msgspec.json.decode(encoded), "the result")
+                sent = msgspec.json.decode(encoded)
+                if TAG.encode() in encoded:
+                    sent = untagged(sent, "the result", files)
+                _received(annotated.result, sent, "the result")
         except NotJson as error:
             raise ResultError(error) from None
         if self._masker.finds(encoded):

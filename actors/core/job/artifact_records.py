@@ -4,6 +4,7 @@ Rules:
 1. The transaction that finishes an attempt writes its record, and replaces the record of an earlier
    attempt. A record refers to its file set.
 2. A record is deleted when it expires (`actors/core/retention/artifacts.py`) or its job is deleted.
+   A record with a function's result lasts at least as long as finished jobs do.
 3. Once there are `RESULTS` records, each new one deletes a record of the oldest job. It spares
    those of unfinished runs and durable functions if it can, and then those of failed runs.
 """
@@ -26,7 +27,7 @@ from actors.core.store.txn import Check, Op, Txn, at
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.codec import encode
-from actors.model.job_files import ArtifactRecord
+from actors.model.job_files import ArtifactRecord, Artifacts
 from actors.model.keys import Key
 from actors.model.run import RUN_SUCCEEDED, RUN_TERMINAL
 
@@ -37,8 +38,9 @@ def keep_artifacts(
     view: View, work: Work, node: str, record: ArtifactRecord | None, now_ms: int
 ) -> Change:
     """Return the part of a finish that records an attempt's artifacts, if any (rules 1 and 3)."""
-    if record is None or work.spec.artifacts is None:
+    if record is None:
         return Change()
+    wanted = work.spec.artifacts or Artifacts(())
     key = keys.artifacts(work.job_id, work.task_index)
     record = replace(
         record,
@@ -46,8 +48,8 @@ def keep_artifacts(
         attempt=work.record.n,
         node=node,
         created_ms=now_ms,
-        expires_ms=now_ms + work.spec.artifacts.keep_ms,
-        keeps_a_week=work.spec.artifacts.keeps_a_week,
+        expires_ms=now_ms + wanted.keep_ms,
+        keeps_a_week=wanted.keeps_a_week,
     )
     kept = gain(view, key, [record.set])
     going = [key] if view.get(key) is not None else _displaced(view)
@@ -65,9 +67,9 @@ def _displaced(view: View) -> list[Key[ArtifactRecord]]:
 
 def expires_ms(view: View, record: ArtifactRecord) -> int:
     """Return when a record is too old, by its spec or else by the cluster's policy."""
-    if record.has_own_keep:
-        return record.expires_ms
-    return record.created_ms + policy_of(view).artifacts_ms
+    policy = policy_of(view)
+    due_ms = record.expires_ms if record.has_own_keep else record.created_ms + policy.artifacts_ms
+    return max(due_ms, record.created_ms + policy.finished_ms) if record.has_result else due_ms
 
 
 def run_of(view: View, key: Key[ArtifactRecord]) -> str:

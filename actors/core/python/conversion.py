@@ -3,6 +3,8 @@
 A value whose annotation has only JSON's own types is left as it is. pydantic converts the
 annotations that mention one of its types, and msgspec converts the rest. The sender decodes each
 value too, so a value that would arrive changed is never sent.
+
+A value that plain JSON can't hold is dumped again, and keeps the parts that travel as tags.
 """
 
 from __future__ import annotations
@@ -12,22 +14,32 @@ import inspect
 import warnings
 from collections.abc import Callable, Container, Iterator, Sequence
 from contextlib import suppress
-from typing import Any, Final, get_args
+from typing import Any, Final, get_args, get_origin
 
 import msgspec
 from msgspec import inspect as types
 
 from actors.core.python.difference import differences
-from actors.core.python.plain_json import NotJson, number_of, to_json
+from actors.core.python.other_types import (
+    binary_bytes,
+    dump_for_tags,
+    dump_other,
+    is_known,
+    load_other,
+)
+from actors.core.python.plain_json import NotJson, to_json
 from actors.core.python.set_order import with_sorted_sets
+from actors.core.python.tags import kind_of
 from actors.core.python.unset_fields import UNSET, Form, mark_unset, restore_unset, without_marks
 from actors.core.python.variables import MARK_UNSET
+from actors.limits import CONTENT_BYTES
 
 _KEYS: Final = (types.AnyType, types.StrType, types.LiteralType)
 _SCALARS: Final = (*_KEYS, types.NoneType, types.BoolType, types.IntType, types.FloatType)
 _CONTAINERS: Final = (types.Metadata, types.UnionType, types.ListType, types.TypedDictType)
 _MISFITS: Final = (TypeError, ValueError, RecursionError)
 _OF_PYDANTIC: Final = ("__get_pydantic_core_schema__", "__pydantic_validator__")
+_OUTLINE: Final = msgspec.json.Encoder(enc_hook=lambda _: None)
 
 
 class Conversion:
@@ -44,31 +56,48 @@ class Conversion:
         self.schema_type = annotation  # from which msgspec can derive a JSON Schema
 
     def encode(self, value: Any, name: str, form: Form = "compatible") -> Any:
-        """Return a value in the form that `to_json` takes."""
+        """Return a value in the form that `to_tagged_json` takes."""
         return value
 
     def decode(self, value: Any, name: str) -> Any:
         """Return a value that has arrived as JSON in its annotated type."""
-        is_marked = type(value) in (dict, list) and UNSET.encode() in msgspec.json.encode(value)
+        is_marked = type(value) in (dict, list) and UNSET.encode() in _OUTLINE.encode(value)
         return without_marks(value) if is_marked else value
 
 
 class _ByMsgspec(Conversion):
     is_plain = False
 
+    def __init__(self, annotation: Any, parts: Sequence[types.Type] = ()) -> None:
+        super().__init__(annotation)
+        self._has_bytes = any(isinstance(p, types.BytesType | types.ByteArrayType) for p in parts)
+        others = [part.cls for part in parts if isinstance(part, types.CustomType)]
+        self._needs_tags = any(kind_of(get_origin(each) or each) for each in others)
+        if others:
+            self.schema_type = Any
+
     def encode(self, value: Any, name: str, form: Form = "compatible") -> Any:
+        with suppress(*_MISFITS):
+            size = binary_bytes(dump_for_tags(value)) if self._has_bytes else 0
+            if not self._needs_tags and size <= CONTENT_BYTES * 3 // 4:  # as base64, it still fits
+                plain = msgspec.to_builtins(value, str_keys=True, enc_hook=dump_other)
+                return self._checked(with_sorted_sets(plain, value), value, name, form)
         try:
-            plain = msgspec.to_builtins(value, str_keys=True, enc_hook=number_of)
+            plain = dump_for_tags(value)
         except _MISFITS as error:
             raise self._misfit(name, error) from None
         return self._checked(with_sorted_sets(plain, value), value, name, form)
 
     def decode(self, value: Any, name: str) -> Any:
-        text = to_json(value, name)
         try:
-            if UNSET not in text:
+            text = to_json(value, name)
+        except NotJson:
+            text = ""
+        try:
+            if text and UNSET not in text:
                 return self._load(text)
-            loaded = self._load(to_json(without_marks(value), name))
+            plain = without_marks(value)
+            loaded = self._load(to_json(plain, name)) if text else self._convert(plain)
             restore_unset(value, loaded)
         except _MISFITS as error:
             raise self._misfit(name, error) from None
@@ -92,7 +121,10 @@ class _ByMsgspec(Conversion):
         return plain
 
     def _load(self, text: str) -> Any:
-        return msgspec.json.decode(text, type=self._annotation)
+        return msgspec.json.decode(text, type=self._annotation, dec_hook=load_other)
+
+    def _convert(self, value: Any) -> Any:
+        return msgspec.convert(value, self._annotation, str_keys=True, dec_hook=load_other)
 
     def _cause(self, error: Any) -> str:
         return str(error)
@@ -110,21 +142,36 @@ class _ByPydantic(_ByMsgspec):
     def __init__(self, annotation: Any) -> None:
         super().__init__(annotation)
         self.schema_type = Any  # a model's validators may accept more than its schema does
-        self._adapter = importlib.import_module("pydantic").TypeAdapter(annotation)
+        pydantic = importlib.import_module("pydantic")
+        try:
+            self._adapter = pydantic.TypeAdapter(annotation)
+        except pydantic.PydanticSchemaGenerationError:  # such as an array beside a model
+            if not any(map(is_known, get_args(annotation))):
+                raise
+            config = {"arbitrary_types_allowed": True}
+            self._adapter = pydantic.TypeAdapter(annotation, config=config)
         takes_names = "by_name" in inspect.signature(self._adapter.validate_json).parameters
         self._options = {"by_name": True} if takes_names else {}  # from pydantic 2.11 on
 
     def encode(self, value: Any, name: str, form: Form = "compatible") -> Any:
-        with suppress(NotJson):  # a model may not read the aliases that it writes
-            return self._dump(value, name, form, by_alias=True)
-        return self._dump(value, name, form, by_alias=False)
+        errors = []
+        for mode in ("json", "python"):
+            for by_alias in (True, False):  # a model may not read the aliases that it writes
+                try:
+                    return self._dump(value, name, form, mode, by_alias=by_alias)
+                except NotJson as error:
+                    errors.append(error)
+        raise errors[1]
 
-    def _dump(self, value: Any, name: str, form: Form, *, by_alias: bool) -> Any:
+    def _dump(self, value: Any, name: str, form: Form, mode: str, *, by_alias: bool) -> Any:
         try:
             valid = self._adapter.validate_python(value)
             plain = self._adapter.dump_python(
-                valid, mode="json", round_trip=True, warnings=False, by_alias=by_alias
+                valid, mode=mode, round_trip=True, warnings=False, by_alias=by_alias
             )
+            if mode == "python":
+                core = importlib.import_module("pydantic_core")
+                plain = dump_for_tags(plain, core.to_jsonable_python)
         except _MISFITS as error:
             raise self._misfit(name, error) from None
         self._checked(with_sorted_sets(plain, valid), value, name, form)
@@ -138,6 +185,9 @@ class _ByPydantic(_ByMsgspec):
 
     def _load(self, text: str) -> Any:
         return self._adapter.validate_json(text, **self._options)
+
+    def _convert(self, value: Any) -> Any:
+        return self._adapter.validate_python(value, strict=False, **self._options)
 
     def _cause(self, error: Any) -> str:
         if not hasattr(error, "errors"):
@@ -231,14 +281,14 @@ def conversion_of(annotation: Any) -> Conversion:
     if any(_mentions_pydantic(getattr(part, "cls", None)) for part in parts):
         return _ByPydantic(annotation)
     for part in parts:
-        if isinstance(part, types.CustomType):
+        if isinstance(part, types.CustomType) and not is_known(part.cls):
             raise TypeError(f"there is no conversion for {inspect.formatannotation(part.cls)}")
-    return Conversion(annotation) if all(map(_is_plain, parts)) else _ByMsgspec(annotation)
+    return Conversion(annotation) if all(map(_is_plain, parts)) else _ByMsgspec(annotation, parts)
 
 
 def _mentions_pydantic(annotation: Any) -> bool:
     if isinstance(annotation, type):
-        return any(hasattr(annotation, name) for name in _OF_PYDANTIC)
+        return not kind_of(annotation) and any(hasattr(annotation, name) for name in _OF_PYDANTIC)
     if hasattr(annotation, "__metadata__"):  # a constraint doesn't change how its type travels
         return _mentions_pydantic(annotation.__origin__)
     return any(map(_mentions_pydantic, get_args(annotation)))

@@ -18,6 +18,9 @@ from functools import cached_property
 from types import ModuleType
 from typing import Any, Final, NamedTuple
 
+from actors.core.python.plain_json import is_scalar
+from actors.core.python.tags import kind_of
+
 _SCALARS: Final = (str, int, float, bool, type(None))
 _JSON: Final = (*_SCALARS, list, tuple, dict)
 _STORES: Final = ("__dict__", "__pydantic_private__", "__pydantic_extra__")  # of attributes
@@ -114,8 +117,12 @@ def _comparable(value: Any) -> Any:
 def _change(sent: Any, got: Any, *, is_state: bool) -> str:
     if got is _MISSING:
         return "would be lost"
+    if not is_state and kind_of(type(sent)) in ("array", "frame", "series") and type(got) in _JSON:
+        return "" if is_scalar(sent) else f"would arrive as {type(got).__name__}"
     if not is_state and type(sent) in _JSON and type(got) not in _JSON:
         return ""
+    if is_scalar(sent) and math.isnan(sent):
+        sent = math.nan
     if not isinstance(got, type(sent)):
         kinds = f"{type(got).__name__} instead of {type(sent).__name__}"
         return f"would arrive as {kinds}" if _is_unequal(sent, got) else ""

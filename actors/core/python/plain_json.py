@@ -11,13 +11,14 @@ from actors.errors import InvalidInput
 
 def number_of(value: Any) -> bool | int | float:
     """Return one of NumPy's scalars as a plain number. Raises TypeError for any other value."""
-    if not _is_scalar(value):
+    if not is_scalar(value):
         raise TypeError(f"the type {type(value).__name__} is not JSON")
     number: bool | int | float = float(value) if value.dtype.kind == "f" else value.item()
     return number
 
 
-def _is_scalar(value: Any) -> bool:
+def is_scalar(value: Any) -> bool:
+    """Return whether a value is a single number of NumPy."""
     is_single = type(value).__module__ == "numpy" and getattr(value, "shape", None) == ()
     return is_single and hasattr(value, "dtype") and value.dtype.kind in "biuf"
 
@@ -30,7 +31,7 @@ _ENCODER: Final = json.JSONEncoder(
     default=number_of,
 )
 _ADVICE: Final = {
-    "bytes": "decode it, or encode it with base64",
+    "PosixPath": "send its name with str(), or its contents with jobd.File",
     "set": "convert it to a list",
     "generator": "convert it to a list",
     "datetime": "convert it with isoformat()",
@@ -77,7 +78,7 @@ def _problem(value: Any) -> str:
     if isinstance(value, list | tuple):
         found_at = (f"[{i}]{found}" for i, item in enumerate(value) if (found := _problem(item)))
         return next(found_at, "")
-    if _is_scalar(value):
+    if is_scalar(value):
         return _problem(number_of(value))
     kind = type(value).__name__
     if hasattr(value, "tolist"):

@@ -25,3 +25,7 @@ RETRY_FOR: Final = "JOBD_RETRY_FOR"  # a variable with the names in `retry_for`,
 PROJECT_ROOT: Final = "JOBD_PROJECT_ROOT"  # a variable with a subfolder to import modules from
 WORKER: Final = "JOBD_REUSED_WORKER"  # a variable with the folder of a reused worker
 ARGUMENT_FILES: Final = ".jobd-arguments"  # the target of the files with a call's large arguments
+ARGUMENTS: Final = "JOBD_ARGUMENT_FILES"  # a variable with the folder to which they have moved
+RESULT_FILES: Final = ".jobd-result"  # the folder among the artifacts with a result's large values
+RESULTS: Final = "JOBD_RESULT_FILES"  # a variable with the folder from which the node collects them
+SMALL_OUTPUT: Final = "JOBD_SMALL_OUTPUT"  # a variable that moves large plain JSON there too

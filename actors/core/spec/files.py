@@ -9,7 +9,7 @@ from __future__ import annotations
 from pathlib import PurePosixPath
 from typing import Any, Final
 
-from actors.core.python.variables import OWN_PACKAGE
+from actors.core.python.variables import ARGUMENT_FILES, OWN_PACKAGE
 from actors.core.security.git_url import parse_git_url
 from actors.core.security.url_policy import parse_url
 from actors.core.spec.job_types import JobType
@@ -243,7 +243,9 @@ def check_files(values: dict[str, Any], job_type: JobType[Any, Any], problems: P
             problems.add(
                 (key,), f"a job of type {job_type.name} has no working directory, so no {key}"
             )
-    elif values.get("files") and not takes_files(job_type, values.get("cwd")):
+    elif any(map(_needs_folder, values.get("files", ()))) and not takes_files(
+        job_type, values.get("cwd")
+    ):
         problems.add(
             ("files",),
             "files can't be combined with cwd, because JobD never writes into an existing "
@@ -257,6 +259,10 @@ def check_files(values: dict[str, Any], job_type: JobType[Any, Any], problems: P
                 "directory",
             )
     _check_datasets_and_secrets(values, job_type, problems)
+
+
+def _needs_folder(source: FileSource | None) -> bool:
+    return source is None or source.target != ARGUMENT_FILES
 
 
 def _is_dispensable(source: FileSource | None, cwd: str | None) -> bool:

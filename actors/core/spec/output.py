@@ -7,6 +7,7 @@ from typing import Any, Final
 import msgspec
 
 from actors.core.python.groups import summary_in
+from actors.core.python.tags import TAG, as_schemas_see, file_of_output
 from actors.core.spec.json_schema import value_problems
 from actors.core.spec.problems import format_path
 from actors.core.text.json_text import TOO_DEEP, document_of, is_deeper
@@ -24,7 +25,7 @@ def read_output(text: bytes | None, schema: dict[str, Any] | None) -> tuple[byte
     relies on that. So does one whose output is above SCHEMA_OUTPUT_BYTES: what a decoder makes of
     it is many times its size. Without a schema nothing is made of it.
 
-    Without a failure, the detail is the summary of a group of a Python `map`, or else empty.
+    Without a failure, the detail is the summary of a group of a Python `map`, or a note.
     """
     if text is None:
         missing = "nothing was written to $JOBD_OUTPUT" if schema is not None else ""
@@ -41,6 +42,8 @@ def read_output(text: bytes | None, schema: dict[str, Any] | None) -> tuple[byte
         return None, "output", f"$JOBD_OUTPUT is not JSON: {problem}; {wanted}"
     if schema is None:
         return document, "", summary_in(document)
+    if file_of_output(document):
+        return document, "", "the result is too large to be checked against its schema"
     if len(document) > SCHEMA_OUTPUT_BYTES:
         size = f"the output is {len(document)} bytes"
         return (
@@ -50,6 +53,8 @@ def read_output(text: bytes | None, schema: dict[str, Any] | None) -> tuple[byte
         )
     try:
         value = msgspec.json.decode(document)
+        if TAG.encode() in document:
+            value = as_schemas_see(document)
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
         return None, "output", f"$JOBD_OUTPUT can't be read: {error}"
     if found := value_problems(schema, value, _LISTED):

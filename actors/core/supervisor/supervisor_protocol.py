@@ -57,6 +57,7 @@ CAPABILITIES: Final = (
     "secret_files",
     "setup",
     "reuse",
+    "tagged_input",
 )
 FRAME_BYTES: Final = ENVELOPE_BYTES
 ANSWER_BYTES: Final = FRAME_BYTES - 1024  # of the value of an answer

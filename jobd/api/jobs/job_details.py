@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
@@ -9,10 +10,13 @@ from actors.core.cluster.heartbeat import DISK_LOW, ENGINE_AWAY
 from actors.core.cluster.node_names import name_of
 from actors.core.job import output_of, text_of_output
 from actors.core.placement import ENGINE_DISK_FULL
+from actors.core.python.tags import file_of_output
+from actors.core.python.variables import RESULT_FILES
 from actors.core.scheduling.explain import explain
 from actors.core.scheduling.waiting import spec_of
 from actors.core.store.view import View
 from actors.errors import InvalidInput, NotFound
+from actors.files.listing_pages import ListingPages
 from actors.model import keys
 from jobd.api.history.callers import own_job
 from jobd.api.history.past_jobs import view_of
@@ -136,9 +140,23 @@ async def get_output(call: Call[FileQuery, None]) -> Reply | File | Pieces:
     text = text_of_output(view, job_id, task, output)
     if text is None:
         return await _file(call, view, output.size_bytes, JSON)
+    if name := file_of_output(text):
+        return await _moved_output(call, f"{RESULT_FILES}/{name}")
     if offset := call.query.offset:
         return Pieces(in_one_piece(text[offset:]), JSON, call.query.rest_of(len(text)))
     return Reply(text, etag=entry.revision)
+
+
+async def _moved_output(call: Call[FileQuery, None], path: str) -> Pieces:
+    """Return the large result of a Python function from among its artifacts."""
+    files, query = call.gateway.job_files, call.query
+    digest = files.record(call.path("id"), query.task).set
+    pages = await ListingPages.open(digest, partial(call.gateway.files.read, digest))
+    for entry in await pages.select(path, limit=1):
+        return Pieces(
+            files.read(digest, entry, query.offset), JSON, query.rest_of(entry.size_bytes)
+        )
+    raise NotFound(f"the output of job {call.path('id')} names a file that the job didn't leave")
 
 
 async def list_artifacts(call: Call[ReadQuery, None]) -> Reply:

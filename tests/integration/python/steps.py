@@ -35,7 +35,7 @@ def charge(ran: Path, how: str):
     if how == "declined":
         raise Declined(status=402)
     if how == "flaky" and tries < 3:
-        raise ConnectionResetError
+        raise ConnectionResetError if tries == 1 else jobd.Retry(after="1ms")
     if how == "killed" and tries == 1:
         os.kill(os.getpid(), signal.SIGKILL)
     return "x" * 100_000 if how == "large" else (how, tries)

@@ -85,7 +85,7 @@ def test_a_replay_that_takes_another_path_fails_once(client, how, message):
 @pytest.mark.slow
 def test_whatever_cannot_be_replayed_is_refused(client):
     messages = w.misuse.options(client=client).submit().result(60)
-    words = ("done()", "total_timeout", "map", "threads", "detached", "by its id", "artifacts")
+    words = ("done()", "total_timeout", "map", "threads", "detached", "by its id", "a step")
     assert all(word in text for word, text in zip(words, messages, strict=True)), messages
     with pytest.raises(jobd.JobFailed, match="colour") as raised:
         w.invalid.options(client=client).submit().result(60)

@@ -17,7 +17,7 @@ import pytest
 
 import jobd
 from actors.core.python.map_progress import progress_of
-from actors.errors import AskTimeout, InvalidSpec, NotFound, TooLarge
+from actors.errors import AskTimeout, InvalidSpec, NotFound
 from jobd.client import AsyncClient, Client
 from jobd.functions import mapping
 from tests.integration.node_process import until
@@ -252,15 +252,15 @@ def test_a_large_item_gets_a_job_of_its_own(on, monkeypatch):
     monkeypatch.setattr(mapping.GroupSize, "next", lambda *_: 100)
     texts = ["a", "x" * 200_000, "x" * 900_000, "\N{SNOWMAN}" * 100_000, "x" * 900_000, "a"]
     assert list(on(f.length).map(texts)) == list(map(len, texts))
-    with pytest.raises(TooLarge, match="item 1"):
-        list(on(f.length).map(["a", "x" * 2**20]))
+    sizes = [2**20 - 20, 2**20]
+    assert list(on(f.length).map("x" * size for size in sizes)) == sizes
 
 
 def test_a_map_refuses_items_that_do_not_fit(on):
     with pytest.raises(TypeError, match="item 1 doesn't fit square: Expected `int`, got `str`"):
         list(on(f.square).map([1, "2"]))
-    with pytest.raises(jobd.NotJson, match="item 0 has the type bytes"):
-        list(on(f.echo).map([b""]))
+    with pytest.raises(jobd.NotJson, match="item 0 has the type set"):
+        list(on(f.echo).map([{1}]))
     with pytest.raises(TypeError, match="doesn't take one argument"):
         on(f.one).map([1])
 

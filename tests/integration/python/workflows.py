@@ -86,7 +86,7 @@ def careless(size):
 
 @jobd.job(durable=True)
 def misuse():
-    call, messages = echo.submit("x", 2**20), []
+    call, messages = echo.submit("x"), []
     for wrong in (
         call.done,
         lambda: call.result(timeout_s=1),
@@ -94,7 +94,7 @@ def misuse():
         lambda: ThreadPoolExecutor().submit(echo.submit, 1).result(),
         lambda: echo.options(detached=True).submit(1),
         lambda: echo.call(call.id),
-        call.result,
+        jobd.step(call.result),
     ):
         try:
             wrong()

@@ -23,9 +23,9 @@ def send_file(node, name: str, content: bytes) -> str:
     return node.call("POST", "/filesets", data.getvalue(), headers=headers)["set"]
 
 
-def leave(node, job_id: str) -> str:
+def leave(node, job_id: str, **more) -> str:
     ending = Ending(
-        "succeeded", "exit", artifacts=ArtifactRecord(set=send(node), files=1, size_bytes=1)
+        "succeeded", "exit", artifacts=ArtifactRecord(set=send(node), files=1, size_bytes=1, **more)
     )
     node.do(lambda: node.node.end(node.node.start(job_id), ending))
     return job_id

@@ -13,6 +13,7 @@ from actors.model import keys
 from actors.model.call import CallRecord
 from actors.model.codec import SCHEMA, decode, encode
 from actors.model.job import Job
+from actors.model.job_files import ArtifactRecord
 from actors.model.level import Level
 from tests.integration.node_process import Refused, until
 from tests.unit.limits.kept import DAY_S, OUTPUT, TEXT
@@ -110,6 +111,15 @@ def test_a_step_keeps_its_first_outcome_up_to_the_limit(node, parent) -> None:
     for outcome in ("1234", "5"):
         assert parent.call(1, "charge", outcome=outcome)["output_json"] == "1234"
     assert encode(CallRecord("charge", "", outcome="1"))[0] == 7
+
+
+def test_the_files_of_a_result_stay_as_long_as_finished_jobs_do(node, parent) -> None:
+    leave(node, node.call("POST", "/jobs", JOB)["id"], has_result=True)
+    node.pass_time(13 * DAY_S)
+    assert node.stored("result")
+    until(lambda: node.pass_time(DAY_S) or not node.stored("result"))
+    stored = b"\x05" + msgspec.msgpack.encode(["s", 1, 1, [], [], 1, 0, "", 0, 0, False])
+    assert decode("result", stored) == ArtifactRecord(set="s", files=1, size_bytes=1)
 
 
 def test_only_the_running_attempt_makes_calls(node, parent) -> None:

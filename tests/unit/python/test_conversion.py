@@ -126,7 +126,6 @@ def test_an_annotation_of_plain_json_changes_nothing(annotation, value):
         (Box, Box(inner=Crate()), "x.inner would arrive as Box instead of Crate"),
         (Box, Box(note={"at": NOW}), "x.note['at'] would arrive as str instead of datetime"),
         (Box, Box(note=object()), "the type object is not JSON"),
-        (Pair, Pair(UUID(int=1), float("nan")), "x[1] is nan"),
         (list[Cat], [{"Lives": 0}], "greater than 0 - at `$.0.Lives`"),
         (Login, Login(password="hunter2"), "x.password would arrive with another value"),
     ],

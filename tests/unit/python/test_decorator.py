@@ -195,7 +195,12 @@ _TYPED = """
     @app.server(idle="1m")
     class Till(jobd.Server): ...
 
-    assert_type(bill.submit(1).result(), bytes)
+    @jobd.step(retry={"max_attempts": 2})
+    def render(order: int) -> jobd.File: return jobd.File("a")
+
+    assert_type(render(1), jobd.File)
+    render("1")  # wrong
+    assert_type(bill.submit(1).result(logs=True), bytes)
     assert_type(ping.submit().result(), str)
     assert_type(Till.deploy(check=True), Till)
     assert_type(app.deploy()[0].name, str)

@@ -70,6 +70,12 @@ _FORM: Final = {
         "convert the function's arguments and result by their annotations, such as dataclasses",
         "false",
     ),
+    "tagged_input": Field(
+        "tagged_input",
+        BOOLEAN,
+        "set by the library for an input, such as an array, that older nodes would misread",
+        "false",
+    ),
     "durable": Field(
         "durable",
         BOOLEAN,

@@ -37,6 +37,7 @@ _SOURCES: Final = (
     "actors/folders/removing.py",
     "actors/folders/uv_program.py",
     "actors/moved_modules.py",
+    "actors/values/*.py",
     "jobd/__init__.py",
     "jobd/functions/__init__.py",
     "jobd/functions/app.py",

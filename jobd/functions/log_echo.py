@@ -1,0 +1,56 @@
+"""Print a job's log in the program that waits for its result."""
+
+from __future__ import annotations
+
+import logging
+import sys
+import threading
+from typing import Final
+
+from actors.errors import JobdError
+from jobd.client import Client, LogLine
+
+_SILENCE_S: Final = 10  # after which a finished job's result no longer waits for its log
+_warn: Final = logging.getLogger("jobd.client").warning
+
+
+class LogEcho:
+    """Prints a log for the duration of a `with` block. A missing log never costs the result."""
+
+    def __init__(self, client: Client, job_id: str) -> None:
+        self._client, self._job_id = client, job_id
+        self._thread = threading.Thread(target=self._print, name="jobd-logs", daemon=True)
+        self._records = 0
+        self._is_stopped = False
+
+    def __enter__(self) -> LogEcho:
+        self._thread.start()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._is_stopped = True
+
+    def finish(self) -> None:
+        """Wait for the rest of a finished job's log."""
+        before = -1
+        while before < self._records:
+            before = self._records
+            self._thread.join(_SILENCE_S)
+        if self._thread.is_alive():
+            _warn("the end of the log didn't arrive; try `jobctl job logs %s`", self._job_id)
+
+    def _print(self) -> None:
+        try:
+            for record in self._client.logs(self._job_id, follow=True, attempt=1):
+                if self._is_stopped:
+                    return
+                self._records += 1
+                if not isinstance(record, LogLine):
+                    _warn("some lines of the log of job %s are missing", self._job_id)
+                    continue
+                stream = sys.stdout if record.stream == "stdout" else sys.stderr
+                stream.write(record.text or (record.base64 or b"").decode(errors="replace"))
+                stream.flush()
+        except JobdError as error:
+            if not self._is_stopped:
+                _warn("the log of job %s can't be shown: %s", self._job_id, error.message)
