@@ -76,6 +76,12 @@ class Remains:
         busy = self._settled_threads()
         if not all(thread.daemon for thread in busy) or children() - self._own_children:
             return False
+        if names := ", ".join(
+            sorted(each.name for each in busy - self._muted if _is_foreign(each))
+        ):
+            note = f"further output of these threads, which are still running, is dropped: {names}"
+            with suppress(OSError):
+                os.write(2, f"JobD: {note}\n".encode(errors="replace"))
         self._muted = busy
         return True
 
@@ -105,6 +111,10 @@ def _busy_threads() -> set[threading.Thread]:
     frames = sys._current_frames() if others else {}
     frames.pop(threading.get_ident(), None)  # this frame would refer to itself
     return {each for each in others if each.ident in frames and not _waits(frames[each.ident])}
+
+
+def _is_foreign(thread: threading.Thread) -> bool:
+    return not thread.name.startswith("jobd")
 
 
 def _waits(frame: FrameType) -> bool:

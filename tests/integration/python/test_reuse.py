@@ -84,8 +84,8 @@ def test_calls_with_another_submitter_variable_or_secret_revision_get_another_wo
     for value in ("first-value", "second-value", "second-value"):
         client.secrets.put("reused", value.encode())
         pids.append(calls.value())
-        assert calls.value("os.environ['KEY'][:3], os.getpid()") == [value[:3], pids[-1]]
-    assert "value" not in calls.log("print(os.environ['KEY'])")
+        assert calls.value("os.environ.pop('KEY')[:3], os.getpid()") == [value[:3], pids[-1]]
+    assert calls.log("print(os.environ['KEY'])") == "***\n"
     pids += calls.value(environment=secret | {"A": "1"}), calls.value(setup="os:getpid")
     calls.node = copy.copy(calls.node)
     made = calls.node.call("POST", "/tokens", {"name": "other", "scopes": ["admin"]})
@@ -95,7 +95,7 @@ def test_calls_with_another_submitter_variable_or_secret_revision_get_another_wo
 
 def test_threads_cost_no_worker_and_stay_out_of_other_logs(calls):
     pid = calls.value()
-    calls.value("threading.Thread(target=chatter, daemon=True).start()")
+    assert "is dropped" in calls.log("threading.Thread(target=chatter, daemon=True).start()")
     for n in range(2):
         assert calls.log(f"POOL.submit(print, {n}).result(), time.sleep(0.05)") == f"{n}\n"
     assert calls.value() == pid

@@ -15,6 +15,7 @@ from jobd.client import Client
 from jobd.dev.free_port import free_port
 from tests.bench.processes import tree
 from tests.integration.node_process import running, until
+from tests.integration.python.jobs import log_of, output_of, submit_code
 from tests.integration.python.workflows import STUBBORN
 
 KILLS = int(os.environ.get("JOBD_KILLS", "4"))
@@ -97,3 +98,22 @@ def test_no_call_is_lost_or_gets_the_result_log_or_secret_of_another(tmp_path, m
             until(lambda victim=victim: campaign.kill(victim, dice))
         until(lambda: campaign.check_finished() or not campaign.open)
     assert len(set(campaign.pids)) < len(campaign.pids)
+
+
+def test_a_call_without_retries_survives_its_node(tmp_path):
+    code = """
+        import os, time
+        def run(gate):
+            print("began")
+            while not os.path.exists(gate): time.sleep(0.01)
+            return os.getpid()
+    """
+    with running(tmp_path / "data") as node:
+        pid = output_of(node, code, reuse=True, input="/")
+        job_id = submit_code(node, code, reuse=True, input=str(tmp_path / "gate"))
+        until(lambda: log_of(node, job_id))
+        node.kill()
+        (tmp_path / "gate").touch()
+        node.start()
+        assert node.ended(job_id)["attempt"] == 1
+        assert node.call("GET", f"/jobs/{job_id}/output") == pid

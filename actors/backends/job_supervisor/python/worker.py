@@ -78,13 +78,15 @@ class Worker:
         """Give it a call. Raises OSError."""
         python = attempt.launch.python
         assert python is not None, "only Python jobs come here"
+        secrets = attempt.launch.secrets.by_variable  # an earlier call may have removed them
+        own = {k: v for k, v in plan.environment.items() if k.startswith(PER_ATTEMPT)}
         call = WorkerCall(
             module=python.module,
             code=python.code if self.calls and python.module not in self._sources else None,
             function=python.function or "",
             args=python.args,
-            variables={k: v for k, v in plan.environment.items() if k.startswith(PER_ATTEMPT)},
-            secrets=tuple(attempt.launch.secrets.by_variable),
+            variables=secrets | own,
+            secrets=tuple(secrets),
             mark=mark_of(attempt.key),
             folder="" if self._has_cwd else plan.cwd,
         )
