@@ -9,17 +9,25 @@ import functools
 import os
 import types
 from collections.abc import Awaitable, Callable
-from typing import Any
+from typing import Any, Final
 
 from actors.backends.python.tracebacks import ArgumentError, ResultError
 from actors.core.python.conversion import Annotations, form_of_results
 from actors.core.python.plain_json import NotJson
 
+_known: Final[dict[int, tuple[object, Annotations]]] = {}  # a callable may not be hashable
+
+
+def _annotations_of(function: Callable[..., Any]) -> Annotations:
+    if id(function) not in _known:
+        _known[id(function)] = function, Annotations(function)
+    return _known[id(function)][1]
+
 
 def converting(function: Callable[..., Any]) -> Callable[..., Any]:
     """Return the wrapper, which raises ArgumentError and ResultError. Raises ArgumentError."""
     try:
-        annotated = Annotations(function)
+        annotated = _annotations_of(function)
     except NotJson as error:
         raise ArgumentError(error) from None
     form = form_of_results(os.environ)

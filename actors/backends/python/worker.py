@@ -29,6 +29,7 @@ from actors.core.python.stop import stop
 from actors.core.python.worker_packets import CallEnd, WorkerCall
 from actors.limits import REUSED_WORKER_EXIT_S
 
+_BUFFER: Final = memoryview(bytearray(PACKET_BYTES))
 _DECODER: Final = msgspec.msgpack.Decoder(WorkerCall)
 _function_of: Final = cache(JobModule.function)
 _LIBC: Final = ctypes.CDLL(None)
@@ -63,8 +64,8 @@ def work(first: JobModule) -> NoReturn:
 
 def _receive(channel: socket.socket) -> WorkerCall | None:
     with suppress(OSError):
-        if packet := channel.recv(PACKET_BYTES):
-            return _DECODER.decode(packet)
+        if size := channel.recv_into(_BUFFER):
+            return _DECODER.decode(_BUFFER[:size])
     return None
 
 

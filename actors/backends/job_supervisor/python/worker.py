@@ -12,6 +12,7 @@ from typing import Final
 
 import msgspec
 
+from actors.backends.fork_server.server import PACKET_BYTES
 from actors.backends.job_supervisor.attempt import Attempt
 from actors.backends.job_supervisor.commands.cgroup import Group
 from actors.backends.job_supervisor.commands.spawn import Child, Plan
@@ -90,7 +91,9 @@ class Worker:
             mark=mark_of(attempt.key),
             folder="" if self._has_cwd else plan.cwd,
         )
-        self.channel.send(msgspec.msgpack.encode(call))
+        if len(packet := msgspec.msgpack.encode(call)) > PACKET_BYTES:
+            raise OSError("its variables and `args` are too large")
+        self.channel.send(packet)
         self._sources.setdefault(python.module, python.code)
         self.call, self.calls = (attempt, plan), self.calls + 1
 
