@@ -24,9 +24,7 @@ _URL_WITH_PASSWORD: Final = re.compile(r"\w+://[^/:@]*:[^/@]+@")
 
 def read_env_file(file: Path) -> dict[str, str]:
     """Return a file's variables. Raises InvalidInput, which never quotes the file's contents."""
-    from dotenv.parser import (
-        parse_stream,  # a job's own environment may lack it  # most uploads need no parser
-    )
+    from dotenv.parser import parse_stream  # environments of earlier releases lack it
 
     variables = {}
     for name, value, original, is_invalid in parse_stream(io.StringIO(_text(file), newline=None)):

@@ -42,6 +42,7 @@ _CLIENT: Final = {
     "typing_extensions": "typing-extensions",
     "tzdata": "tzdata",
     "dulwich": "dulwich",
+    "dotenv": "python-dotenv",
 }
 # The packages that calls to a warm class import. Other jobs don't see them, because many libraries
 # behave differently if they can import these.
