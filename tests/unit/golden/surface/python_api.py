@@ -66,7 +66,8 @@ class _Walk:
         self._listed.add(name)
         if issubclass(kind, Exception):
             yield from ((f"python {name}", f"is:{base.__name__}") for base in kind.__mro__[1:-2])
-            yield f"python {name}", f"code={kind.code}"
+            if hasattr(kind, "code"):
+                yield f"python {name}", f"code={kind.code}"
         is_made_by_users = kind.__module__.startswith(("actors.errors", "jobd.client"))
         if is_made_by_users and inspect.isfunction(kind.__init__):
             yield from self.callable(name, kind.__init__)
