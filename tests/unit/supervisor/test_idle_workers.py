@@ -45,16 +45,19 @@ def held(tmp_path):
         yield made
 
 
+@pytest.mark.limits("REUSED_WORKERS")
 def test_the_least_recently_used_worker_exits_at_the_limit(held):
     (_, first), *others = (held.add() for _ in range(REUSED_WORKERS + 1))
     assert first.wait(30) == 0
     assert not any(worker.is_spoiled for worker, _ in others)
 
 
+@pytest.mark.limits("REUSED_WORKER_CALLS")
 def test_a_worker_exits_after_its_last_call(held):
     assert held.add(calls=REUSED_WORKER_CALLS)[1].wait(30) == 0
 
 
+@pytest.mark.limits("REUSED_WORKER_IDLE_S", "REUSED_WORKER_EXIT_S")
 def test_an_unused_worker_is_asked_to_exit_and_then_killed(held):
     (_, willing), (_, stuck) = held.add(), held.add("sleep", "60")
     held.idle.on_time(now := time.monotonic() + REUSED_WORKER_IDLE_S)
@@ -74,6 +77,7 @@ def test_workers_give_way_to_a_large_job_and_when_memory_runs_out(held):
     assert process.wait(30) == 0
 
 
+@pytest.mark.limits("REUSED_WORKER_FREE_PERCENT")
 def test_the_limit_of_an_outer_cgroup_counts_but_not_its_file_cache(tmp_path, monkeypatch):
     monkeypatch.setattr(f"{spare_bytes.__module__}.machine_memory", lambda: (2**30, 2**30))
     texts = {"max": "100\n", "current": "95\n", "stat": "inactive_file 20\nactive_file 5\n"}
