@@ -24,6 +24,7 @@ from actors.core.python.durable import DurableAttempt, running
 from actors.core.python.failures import class_name, reason_for, split_reason
 from actors.core.python.plain_json import NotJson, is_scalar
 from actors.core.python.recorded_error import rebuild_error, record_error
+from actors.core.python.stop import Stopped, stop
 from actors.core.python.tags import kind_of
 from actors.errors import TooLarge
 from actors.model.spec import Retry
@@ -86,6 +87,8 @@ class RecordedStep:
             return record_error(error, attempt.masked), True
         finally:
             running.attempt = outer
+            if stop.is_requested:  # an interrupted step must run again, whatever it made of that
+                raise Stopped
 
     def _text_of(self, result: Any) -> str:
         text = to_tagged_json(self._result.encode(result, self._subject, "marked"), self._subject)

@@ -43,9 +43,11 @@ def parent():
         call.result()
     finally:
         print("cleaned")
+@jobd.step
+def step(): swallows()
 def submits():
     try:
-        sleeps()
+        step()
     finally:
         child.submit()
 """
@@ -66,7 +68,7 @@ def test_a_cancelled_function_cleans_up(node, reuse, function):
 
 
 def test_a_function_that_swallows_its_timeout_still_fails(node, reuse):
-    job = node.ended(submit_code(node, _CODE, function="swallows", reuse=reuse, timeout="1s"))
+    job = node.ended(submit_code(node, _CODE, function="swallows", reuse=reuse, timeout="2s"))
     assert (job["reason"], log_of(node, job["id"])) == ("timeout", "ready\ncleaned\n")
 
 
@@ -76,6 +78,9 @@ def test_a_parent_also_cancels_the_child_that_it_awaits(node, reuse):
 
 
 def test_a_stopped_durable_function_records_no_call_that_a_replay_would_lack(node, reuse):
-    log = _cancelled(node, function="submits", reuse=reuse, durable=True)
+    job_id = submit_code(node, _CODE, function="submits", reuse=reuse, durable=True, timeout="2s")
+    assert node.ended(job_id)["reason"] == "timeout"
+    assert node.call("GET", f"/jobs/{job_id}/calls")["items"] == []
+    log = log_of(node, job_id)
     assert "cleaned\n" in log
     assert "while it is stopped" in log
