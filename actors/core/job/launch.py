@@ -92,8 +92,7 @@ def launch(
         _check(spec, can)
         common = Launch(
             argv=spec.argv,
-            environment={"TRACEPARENT": trace.traceparent}  # a spec may name another
-            | _given(JOBD_DATE=date)  # likewise
+            environment=_given(TRACEPARENT=trace.traceparent, JOBD_DATE=date)  # a spec may set them
             | _environment(spec, job_id, task_index, n, fence, node)
             | _given(JOBD_RUN_ID=run, JOBD_STEP=step, JOBD_NOMINAL_TIME=nominal),
             cwd=spec.cwd,
