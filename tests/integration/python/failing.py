@@ -17,6 +17,7 @@ def fail(how: str) -> None:
         "fatal": jobd.Fatal("no order"),
         "retry": jobd.Retry(),
         "later": jobd.Retry(after="2h"),
+        "soon": jobd.Retry(after=0.3),
         "exit": SystemExit(65),
         "group": ExceptionGroup("both", [KeyError(), ConnectionResetError()]),
     }[how]

@@ -37,6 +37,13 @@ def test_a_map_repeats_no_final_failure(client):
     assert not any("map.repeats" in job.labels for job in client.list_jobs(name="final"))
 
 
+def test_an_item_of_a_map_chooses_its_delay(client):
+    (failure,) = fail.map(["soon"], return_exceptions=True)
+    job = client.get_job(failure.job_id)
+    waited = datetime.fromisoformat(job.started_at) - datetime.fromisoformat(job.submitted_at)
+    assert waited >= timedelta(seconds=0.3) and "map.repeats" in job.labels
+
+
 def test_a_function_chooses_its_delay(client):
     call = fail.submit("later")
     job = until(lambda: (seen := client.get_job(call)).state == "scheduled" and seen)
