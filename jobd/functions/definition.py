@@ -111,12 +111,13 @@ class Definition:
         """The client that was given, or else the one that `Client()` would be."""
         return blocking_client(self._client)
 
-    def prepared(self, spec: dict[str, Any]) -> dict[str, Any]:
+    def prepared(self, spec: dict[str, Any], client: Client | None = None) -> dict[str, Any]:
         """Upload the files of a spec, and return the spec that this library sends to a node."""
-        spec = with_app_version(self._app, spec, self._loaded, self.client)
+        client = client or self.client
+        spec = with_app_version(self._app, spec, self._loaded, client)
         if self._wants_marks:
             spec = with_defaults(spec, {"environment": {MARK_UNSET: "1"}})
-        sent: dict[str, Any] = self.client.run(sent_values(with_argument_files(spec)))
+        sent: dict[str, Any] = client.run(sent_values(with_argument_files(spec)))
         return sent
 
     def submit(self, spec: dict[str, Any]) -> Accepted:
@@ -128,11 +129,12 @@ class Definition:
         return accepted
 
     def _send(self, spec: dict[str, Any]) -> Accepted:
+        client = self.client
         if self._tries_large_code:
             with suppress(TooLarge):  # as in a cluster with older nodes
-                whole = self.prepared(with_large_code(spec, self.code))
-                return self.client.run(self._repeated.submit(whole))
-        accepted = self.client.run(self._repeated.submit(self.prepared(spec)))
+                whole = self.prepared(with_large_code(spec, self.code), client)
+                return client.run(self._repeated.submit(whole))
+        accepted = client.run(self._repeated.submit(self.prepared(spec, client)))
         self._tries_large_code = False
         return accepted
 
