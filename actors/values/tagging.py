@@ -12,6 +12,8 @@ from actors.values.value_files import ValueFiles
 
 def to_tagged_json(value: Any, name: str, files: ValueFiles | None = None) -> str:
     """Return a value as JSON. Without `files`, its tags hold all data. Raises NotJson."""
+    if type(value) is int and value.bit_length() < 64:  # the encoder takes far longer to start
+        return str(value)
     try:
         if TAG not in (text := to_json(value, name)):
             return text

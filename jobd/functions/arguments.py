@@ -25,18 +25,15 @@ class Arguments(dict[str, Any]):
         self.files = ValueFiles()
         self.tagged: set[str] = set()
         self._room_bytes = room_bytes
+        self._sizes: dict[str, int] = {}
 
     def add(self, key: str, value: Any, name: str, conversion: Conversion, form: Form) -> str:
-        """Add an argument, and return its JSON. Raises NotJson, which mentions `name`."""
+        """Set an argument, and return its JSON. Raises NotJson, which mentions `name`."""
         value = conversion.encode(value, name, form)
         text = to_tagged_json(value, name, self.files)
-        size = len(text) if text.isascii() else len(text.encode())
-        is_too_large = size + len(key) + 5 > self._room_bytes or (
-            size > SPEC_VALUES and _count(value) > SPEC_VALUES
-        )
-        if size > INLINE_VALUE_BYTES and (is_too_large or has_tags(text)):
-            size = len(text := moved_to_file(text, name, self.files))
-        self._room_bytes -= size + len(key) + 4
+        size = self._sizes[key] = len(key) + 4 + len(text if text.isascii() else text.encode())
+        if size > INLINE_VALUE_BYTES and (has_tags(text) or self._is_too_large(value)):
+            self._sizes[key] = len(key) + 4 + len(text := moved_to_file(text, name, self.files))
         if has_tags(text):
             if conversion.is_plain and (why := mismatch(value, conversion.schema_type)):
                 raise NotJson(f"{name} doesn't fit its annotation: {why}")  # no node can check it
@@ -44,6 +41,10 @@ class Arguments(dict[str, Any]):
         is_same = type(value) in (str, float) or (type(value) is int and len(text) < 19)
         self[key] = value if is_same and key not in self.tagged else _parsed(text, name)
         return text
+
+    def _is_too_large(self, value: Any) -> bool:
+        size = sum(self._sizes.values())
+        return size >= self._room_bytes or (size > SPEC_VALUES and _count(value) > SPEC_VALUES)
 
     def having(self, named: dict[str, Any]) -> Arguments:
         """Return another input with the same files."""

@@ -40,6 +40,7 @@ class Items:
         self._texts = (self._text_of(item, index) for index, item in enumerate(items))
         self._ahead = ""  # an item that didn't fit into the last group
         self._taken = 0
+        self._arguments = Arguments(_ITEM_BYTES)  # plain items take turns in it
 
     @property
     def remaining(self) -> int | None:
@@ -62,12 +63,12 @@ class Items:
 
     def _text_of(self, item: object, index: int) -> str:
         wanted = self._definition.signature.item
-        key, given = self._definition.signature.item_name, Arguments(_ITEM_BYTES)
+        key, given = self._definition.signature.item_name, self._arguments
         text = given.add(key, item, f"item {index}", wanted, self._definition.form)
         is_unchecked = wanted.is_plain and not given.tagged
         if is_unchecked and (problem := mismatch(given[key], wanted.schema_type)):
             raise TypeError(f"item {index} doesn't fit {self._definition.name}: {problem}")
         if given.tagged or self._definition.options.get("cache"):
             text = Item(text)
-            text.arguments = given
+            text.arguments, self._arguments = given, Arguments(_ITEM_BYTES)
         return text
