@@ -22,6 +22,7 @@ from msgspec import inspect as types
 from actors.core.python.difference import differences
 from actors.core.python.other_types import (
     binary_bytes,
+    describes_itself,
     dump_for_tags,
     dump_other,
     is_known,
@@ -277,7 +278,12 @@ def conversion_of(annotation: Any) -> Conversion:
     """Return the conversion for a type. Raises TypeError, or pydantic's errors, if it has none."""
     if _mentions_pydantic(annotation):
         return _ByPydantic(annotation)
-    parts = list(_parts(types.type_info(annotation), set()))
+    try:
+        parts = list(_parts(types.type_info(annotation), set()))
+    except TypeError:  # msgspec has no unions such as `np.ndarray | list[float]`
+        if describes_itself(annotation):
+            return UNCHANGED
+        raise
     if any(_mentions_pydantic(getattr(part, "cls", None)) for part in parts):
         return _ByPydantic(annotation)
     for part in parts:

@@ -6,7 +6,8 @@ import importlib
 from collections import Counter
 from collections.abc import Callable
 from pathlib import PurePath
-from typing import Any, get_args, get_origin
+from types import NoneType, UnionType
+from typing import Any, Union, get_args, get_origin
 
 import msgspec
 
@@ -20,6 +21,16 @@ def is_known(annotation: Any) -> bool:
     return isinstance(cls, type) and (
         issubclass(cls, PurePath) or cls is Counter or bool(kind_of(cls))
     )
+
+
+def describes_itself(annotation: Any) -> bool:
+    """Return whether all values of a type arrive in that type without a conversion."""
+    cls = get_origin(annotation) or annotation
+    cls = get_origin(getattr(cls, "__value__", None)) or cls  # `NDArray` may be an alias
+    if cls in (Union, UnionType, list, dict):
+        return all(map(describes_itself, get_args(annotation)))
+    is_tagged = isinstance(cls, type) and bool(kind_of(cls))
+    return is_tagged or cls in (Any, NoneType, bool, int, float, str)
 
 
 def dump_other(value: Any) -> Any:

@@ -36,7 +36,7 @@ def Make_Size(tree: Tree, kind: Literal["a", "b"] | None = None, **rest: int) ->
 
 
 def takes_a_box(boxes: list[Box]): ...
-def returns_either() -> str | bytes: ...
+def returns_either() -> str | Path: ...
 def takes_any_number(*numbers): ...
 def yields():
     yield
@@ -86,7 +86,7 @@ def _from_a_prompt():
         (functools.partial(yields), "defined with def"),
         (_from_a_prompt(), "in a notebook or at a prompt"),
         (takes_a_box, r"the parameter boxes of takes_a_box has the type list\[.*Box\]"),
-        (returns_either, "the result of returns_either has the type str . bytes"),
+        (returns_either, "the result of returns_either has the type str . pathlib"),
         (takes_any_number, "numbers is positional"),
         (yields, "because it yields"),
     ],

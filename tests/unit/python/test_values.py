@@ -73,6 +73,7 @@ def received(request, monkeypatch):
         (tuple[Score, np.ndarray], (Score(loss=1), np.ones(2))),
         (tuple[Path, Counter[int], Counter], (Path("a/b"), Counter([1, 1]), Counter("a"))),
         (pd.Timestamp, DAYS[0]),
+        (dict[str, NDArray[np.int8] | float | str | bytes], {"a": np.ones(1, "i1"), "b": b""}),
     ],
 )
 def test_a_value_arrives_unchanged(received, annotation, value):
