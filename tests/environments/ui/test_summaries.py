@@ -15,6 +15,7 @@ from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.event import Event
+from actors.model.health import HealthFinding, HealthRecord
 from actors.model.hook import Delivery
 from tests.unit.cli.contact import lose_contact
 from tests.unit.http.members import populate
@@ -70,6 +71,21 @@ def test_a_schedule_stays_failed_until_its_own_spec_succeeds(memory_tab):
     run(f"/jobs/{failed}/retry")
     tab.go("Overview")
     expect(broken).to_contain_text("✔ has succeeded since")
+
+
+def test_an_unhealthy_schedule_has_one_row_however_old_its_failure_is(memory_tab):
+    tab, served = memory_tab, memory_tab.node
+    served.call("PUT", "/schedules/nightly", JOB | {"trigger": {"every": "1h"}})
+    health = HealthRecord(problem=HealthFinding("failed", 1, "exit code 11"), since_ms=1)
+    served.node.commit(Txn((), ((keys.health("schedule/nightly"), encode(health)),)))
+    tab.log_in()
+    rows = tab.main.get_by_role("listitem", name="nightly")
+    expect(rows).to_contain_text("Exit code 11")
+
+    job = served.call("POST", "/schedules/nightly/fire")["id"]
+    served.do(lambda: served.node.run(job, code=1))
+    expect(rows).to_contain_text(["has not succeeded since"])
+    expect(rows).to_have_count(1)
 
 
 def test_a_dead_voter_missed_runs_and_failed_deliveries_are_shown(memory_tab):

@@ -148,6 +148,14 @@ function oncePerMap(failures: Breakage[], warnings: Warning[]) {
   };
 }
 
+/** Unhealthy work needs no second row while its failed or stuck job has one. */
+function isRepeated({ name, health = "" }: Warning, failures: Breakage[], warnings: Warning[]) {
+  if (health === "stuck") return warnings.some((other) => !other.health && other.name === name);
+  return (
+    FAILED.includes(health) && failures.some((each) => each.name === name && !hasRecovered(each))
+  );
+}
+
 async function readAttention() {
   const [jobs, pipelines, runs, nodes, problems] = await Promise.all([
     brokenJobs(),
@@ -156,7 +164,9 @@ async function readAttention() {
     get("/nodes"),
     readWarnings(SINCE_MS),
   ]);
-  const { failures, warnings } = oncePerMap([...pipelines, ...jobs.names], problems);
+  const broken = [...pipelines, ...jobs.names];
+  const distinct = problems.filter((each) => !isRepeated(each, broken, problems));
+  const { failures, warnings } = oncePerMap(broken, distinct);
   const gated = runs.items.filter((run) => run.steps.waiting);
   const lost = nodes.items.filter((node) => node.state === "lost");
   const failing = failures.filter((failure) => !hasRecovered(failure));

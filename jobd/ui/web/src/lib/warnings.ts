@@ -22,6 +22,8 @@ export interface Warning {
   text: string;
   detail?: string | null;
   at?: string | null;
+  /** The state of an unhealthy schedule, trigger or pipeline. */
+  health?: string;
 }
 
 /** Return what is wrong with a topic's partitions, if anything is. */
@@ -120,6 +122,7 @@ async function unhealthy(kind: "schedule" | "trigger" | "pipeline"): Promise<War
           text: `${kind} is unhealthy`,
           detail: health.problem,
           at: health.since,
+          health: health.state,
         }
       : [],
   );
