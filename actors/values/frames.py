@@ -58,7 +58,8 @@ def _cells_of(column: Any) -> str:
 
 
 def _write_table(frame: Any, form: str, stream: IO[bytes]) -> None:
-    with warnings.catch_warnings(action="ignore"):  # the comparison reports any loss
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore")  # the comparison reports any loss
         table = import_module("pyarrow").Table.from_pandas(frame, nthreads=1)
     if form == "parquet":
         import_module("pyarrow.parquet").write_table(table, stream)
