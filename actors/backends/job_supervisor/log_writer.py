@@ -32,7 +32,8 @@ class LogWriter:
         self.chunks = LogChunks(directory, log_bytes or LOG_ATTEMPT_BYTES)
         self._line_bytes = min(line_bytes or LOG_LINE_BYTES, self.chunks.piece_bytes)
         self._open_lines: dict[int, bytes] = {}  # what came behind the last newline, by stream
-        self._redactors = {stream: Redactor(masked) for stream in (STDOUT, STDERR) if masked}
+        self._masked = masked
+        self._redactors: dict[int, Redactor] = {}  # a silent job needs none
         self._overlaps: dict[int, Overlap] = {}
 
     def expect_repetition(self, seq: int) -> None:
@@ -51,6 +52,8 @@ class LogWriter:
 
     def feed(self, stream: int, data: bytes, now_ms: int) -> None:
         """Add output of a stream; whole lines are on disk when this returns."""
+        if self._masked and not self._redactors:
+            self._redactors = {each: Redactor(self._masked) for each in (STDOUT, STDERR)}
         self._feed(stream, self._redactors[stream].feed(data) if self._redactors else data, now_ms)
 
     def _feed(self, stream: int, data: bytes, now_ms: int) -> None:

@@ -57,5 +57,6 @@ def with_texts(record: _Record, change: Callable[[str], str]) -> _Record:
         assert value is None or isinstance(value, int | float | bytes), "it may contain texts"
         return value
 
-    names = (name for name in record.__struct_fields__ if name not in _CODES)
-    return msgspec.structs.replace(record, **{n: changed(getattr(record, n)) for n in names})
+    fields = msgspec.structs.asdict(record).items()
+    texts = {name: changed(value) for name, value in fields if value and name not in _CODES}
+    return msgspec.structs.replace(record, **texts)

@@ -127,8 +127,9 @@ class Reads:
 
     async def wait(self, subject: str, there: Callable[[], bool], timeout_s: float) -> None:
         """Return once `there` says so of a job, a run or ANYTHING, or at the timeout."""
-        async with self.wakeups(subject) as wakeup:
-            await _until(there, wakeup, timeout_s)
+        if not there():
+            async with self.wakeups(subject) as wakeup:
+                await _until(there, wakeup, timeout_s)
 
     async def wait_for_change(self, watched: Sequence[str], timeout_s: float) -> None:
         """Return once one of these jobs or triggers has changed, or at the timeout."""
@@ -258,16 +259,11 @@ class Reads:
 
 
 async def _until(there: Callable[[], bool], wakeup: asyncio.Event, timeout_s: float) -> None:
-    deadline = asyncio.get_running_loop().time() + timeout_s
-    while not there():
-        left = deadline - asyncio.get_running_loop().time()
-        if left <= 0:
-            return
-        try:
-            await asyncio.wait_for(wakeup.wait(), left)
-        except TimeoutError:
-            return
-        wakeup.clear()
+    with suppress(TimeoutError):
+        async with asyncio.timeout(timeout_s):
+            while not there():
+                await wakeup.wait()
+                wakeup.clear()
 
 
 async def _first(read: _ReadAt[_T], places: list[str | None]) -> _T | None:
