@@ -35,17 +35,19 @@ class Callers:
         self._remotes: dict[int, Socket] = {}  # by descriptor
         self._silent: dict[int, float] = {}  # since when, of those that have said no hello
         self._ungreeted: Counter[str] = Counter()  # of these, by address
-        self._early: dict[int, Socket] = {}  # whose hello was read before its connection's event
+        self._greeted: dict[int, Socket] = {}
         self.cut = 0
 
     def on_event(self, event: int, descriptor: int) -> None:
-        """Have a connection, or have it no more."""
+        """Add or remove a connection. Its descriptor may already belong to a later connection."""
         self._forget(descriptor)
-        ends = ends_of(descriptor) if event == _ACCEPTED else None
-        if ends is None:
+        ends = ends_of(descriptor)
+        if ends is None or self._greeted.get(descriptor) != ends[1]:
+            self._greeted.pop(descriptor, None)
+        if ends is None or event != _ACCEPTED:
             return
         remote = self._remotes[descriptor] = ends[1]
-        if self._early.pop(descriptor, None) == remote:
+        if descriptor in self._greeted:
             return
         self._silent[descriptor] = self._now_s()
         self._ungreeted[remote[0]] += 1
@@ -60,8 +62,7 @@ class Callers:
         """Remember that this process was admitted."""
         if self._remotes.get(origin.descriptor) == origin.remote:
             self._heard(origin.descriptor)
-        else:
-            self._early[origin.descriptor] = origin.remote
+        self._greeted[origin.descriptor] = origin.remote
 
     def tick(self) -> None:
         """Cut off who has been silent for too long."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import socket
 
+import pytest
 import zmq
 
 from actors import limits
@@ -11,7 +12,16 @@ from actors.runtime.transport.callers import Callers
 from actors.runtime.transport.origin import Origin, ends_of
 
 
-def test_a_hello_that_is_read_before_its_connections_event_counts() -> None:
+# A client first probes the port, and its real connection often gets the same descriptor.
+@pytest.mark.parametrize(
+    "order",
+    [
+        "hello ACCEPTED",
+        "hello ACCEPTED DISCONNECTED ACCEPTED",
+        "ACCEPTED hello DISCONNECTED ACCEPTED",
+    ],
+)
+def test_a_hello_that_is_read_before_its_connections_event_counts(order: str) -> None:
     now_s = [0.0]
     callers = Callers(lambda: now_s[0])
     with (
@@ -21,8 +31,11 @@ def test_a_hello_that_is_read_before_its_connections_event_counts() -> None:
     ):
         ends = ends_of(here.fileno())
         assert ends is not None
-        callers.said_hello(Origin(b"", *ends, here.fileno()))
-        callers.on_event(zmq.EVENT_ACCEPTED, here.fileno())
+        for step in order.split():
+            if step == "hello":
+                callers.said_hello(Origin(b"", *ends, here.fileno()))
+            else:
+                callers.on_event(zmq.Event[step], here.fileno())
         now_s[0] = limits.HELLO_S + 1
         callers.tick()
         assert callers.cut == 0
