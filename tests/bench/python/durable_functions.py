@@ -6,19 +6,13 @@ DBOS runs its child workflows as threads of one process, while each child in Job
 from __future__ import annotations
 
 import os
-import shutil
-import subprocess
 import sys
-import tempfile
 import time
-from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 from unittest import mock
 
 from actors.limits import DURABLE_CALLS
 from jobd.client import Client
-from jobd.dev.free_port import free_port
 from tests.bench import workflows
 from tests.bench.driver import driver
 from tests.bench.environments import interpreter
@@ -26,6 +20,7 @@ from tests.bench.processes import tree
 from tests.bench.python.bench import Bench
 from tests.bench.python.workloads import CHAIN, EMPTY, for_jobd
 from tests.integration.node_process import running, until
+from tests.support.postgres import find_pg_ctl, postgres
 
 
 def durable(bench: Bench) -> None:
@@ -52,10 +47,11 @@ def children(bench: Bench) -> None:
 
 def _chains(bench: Bench, kind: str, code: str, goal: float) -> None:
     """DBOS gets no variable that could name its cloud."""
-    debian = Path("/usr/lib/postgresql").glob("*/bin/pg_ctl")
-    if not (pg_ctl := shutil.which("pg_ctl") or next(map(str, debian), None)):
+    if not (pg_ctl := find_pg_ctl()):
         sys.exit("DBOS needs PostgreSQL (apt-get install postgresql)")
-    url, pid = bench.enter_context(_postgres(pg_ctl, bench.asked.dir))
+    bench.directory.chmod(0o711)  # it may run as another user
+    url = bench.enter_context(postgres(pg_ctl, str(bench.directory)))
+    pid = int(next(bench.directory.glob("*/postmaster.pid")).read_text().split()[0])
     script = Path(__file__).parents[1] / "dbos_chain.py"
     command = [interpreter("dbos", ("dbos==3.9.0",)), "-I", str(script), url, kind]
     systems = {
@@ -88,23 +84,3 @@ def _one_slot(bench: Bench) -> None:
         nested, began = workflows.nested.options(client=client), time.perf_counter()
         assert all(call.result() == 1 for call in [nested.submit(3) for _ in range(100)])
         bench.report.add("100 parents of three levels, one slot", time.perf_counter() - began, "s")
-
-
-@contextmanager
-def _postgres(pg_ctl: str, place: str | None) -> Iterator[tuple[str, int]]:
-    """Run a server with its default settings on loopback, and give its URL and its pid."""
-    user, port = "nobody" if os.getuid() == 0 else None, free_port()
-    with tempfile.TemporaryDirectory(dir=place) as data:
-        if user:
-            shutil.chown(data, user)
-
-        def control(*args: str) -> None:
-            subprocess.run([pg_ctl, "-s", "-D", data, *args], user=user, cwd="/", check=True)
-
-        control("initdb", "-o", "-U bench -A trust -E UTF8 --no-locale --no-sync")
-        control("start", "-l", f"{data}/log", "-o", f"-h 127.0.0.1 -p {port} -k {data}")
-        try:
-            pid = int(Path(data, "postmaster.pid").read_text().split()[0])
-            yield f"postgresql://bench@127.0.0.1:{port}/postgres", pid
-        finally:
-            control("stop")
