@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import logging
+import math
+import time
 from collections.abc import Generator, Iterable, Mapping
 from contextlib import suppress
 from datetime import timedelta
@@ -80,13 +82,22 @@ def submit(spec: Spec, idempotency_key: str | None, *, wait: bool) -> Flow[Accep
         raise InvalidInput(
             f"{accepted.defined} was created, but it is not a job that you can wait for"
         )
-    return (yield from _wait(accepted, "terminal", None))
+    return (yield from wait_for(accepted, "terminal", None))
 
 
-def _wait(job: JobLike, state: Until, timeout_s: float | None) -> Flow[JobDetail]:
+def wait_for_output(job_id: str, timeout_s: float | None) -> Flow[JobDetail]:
+    """Wait for a job's end, and get a small output instead of the spec if the node can send it."""
+    deadline = math.inf if timeout_s is None else time.monotonic() + timeout_s
+    with suppress(InvalidInput):  # nodes of 0.3.0 reject the parameter
+        return (yield from wait_for(job_id, "terminal", timeout_s, output=True))
+    return (yield from wait_for(job_id, "terminal", max(0, round(deadline - time.monotonic(), 1))))
+
+
+def wait_for(job: JobLike, state: Until, timeout_s: float | None, **query: bool) -> Flow[JobDetail]:
+    """Wait until a job has reached a state. Raises AskTimeout."""
     states = _ENDED if state == "terminal" else _ENDED | {"running"}
     remedy = "Call explain() to see what it is waiting for."
-    get = Ops.get_job(id_of(job), until=state).into(JobDetail)
+    get = Ops.get_job(id_of(job), until=state, **query).into(JobDetail)
     return until(states, get, "job", timeout_s, remedy)
 
 
@@ -144,7 +155,7 @@ class JobVerbs(Verbs[C]):
         self, job: JobLike, *, until: Until = "terminal", timeout_s: float | None = None
     ) -> Flow[JobDetail]:
         """Wait until a job has finished, or is `running`. Raises AskTimeout on timeout."""
-        return _wait(job, until, timeout_s)
+        return wait_for(job, until, timeout_s)
 
     @verb
     def cancel(self, job: JobLike, reason: str = "") -> Operation[JobDetail]:

@@ -16,6 +16,8 @@ from actors.core.python.durable import WARNING, running
 from actors.errors import InvalidInput, JobdError, NotFound
 from actors.model.job import TERMINAL
 from jobd.client import Accepted, Client, JobDetail, JobProgress, LogLine
+from jobd.client.flow import Flow
+from jobd.client.jobs import wait_for, wait_for_output
 from jobd.client.retry import REFUSALS, outlasting
 from jobd.functions.awaited import cancelling_kept_calls, kept
 from jobd.functions.clients import async_client, blocking_client
@@ -101,7 +103,7 @@ class Call(Generic[R]):
         deadline = _deadline(timeout_s)
         with cancelling_kept_calls(), outlasting(deadline_s=deadline, unless=REFUSALS):
             with self._echo(logs) as echo:
-                job = self._client.wait(self.id, timeout_s=timeout_s)
+                job = self._client.run(self._wait(timeout_s))
                 if echo is not None:
                     echo.finish()
             return self._outcome(job)
@@ -112,10 +114,15 @@ class Call(Generic[R]):
         client = async_client(self._client, asyncio.get_running_loop())
         with cancelling_kept_calls(), outlasting(deadline_s=deadline, unless=REFUSALS):
             with await asyncio.to_thread(self._echo, logs) if logs else nullcontext() as echo:
-                job = await client.wait(self.id, timeout_s=timeout_s)
+                job = await client.run(self._wait(timeout_s))
                 if echo is not None:
                     await asyncio.to_thread(echo.finish)
             return await asyncio.to_thread(self._outcome, job)
+
+    def _wait(self, timeout_s: float | None) -> Flow[JobDetail]:
+        if self._function:  # checking it takes the spec
+            return wait_for(self.id, "terminal", timeout_s)
+        return wait_for_output(self.id, timeout_s)
 
     def _echo(self, logs: bool) -> AbstractContextManager[LogEcho | None]:
         if not logs or self._checked(self._client.get_job(self.id)).reason == "cached":
@@ -136,7 +143,8 @@ class Call(Generic[R]):
             raise failure_of(self._client, job)
         if warning := (job.detail or "").partition(WARNING)[2]:
             logging.getLogger("jobd.client").warning("%s (job %s): %s", job.name, job.id, warning)
-        outputs = (marked_output(self._client, job.id, task) for task in range(job.tasks))
+        text = (job.output_json or "").encode()
+        outputs = (marked_output(self._client, job.id, task, text) for task in range(job.tasks))
         name = f"the result of job {job.id}"
         results: Any = [self._conversion.decode(output, name) for output in outputs]
         result: R = results if job.tasks > 1 else results[0]

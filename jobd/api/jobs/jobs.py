@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import hashlib
 from collections.abc import Sequence
+from contextlib import suppress
 from functools import partial
 from typing import Annotated, Any, Final
 
@@ -16,6 +17,7 @@ from actors import limits
 from actors.core.consumer.definition import stream_warnings
 from actors.core.history.list_order import Order
 from actors.core.job.checkpoint import saved
+from actors.core.job.output import output_of
 from actors.core.records.source_text import with_source
 from actors.core.spec import job_schema, parse_job
 from actors.core.store.view import View
@@ -53,6 +55,7 @@ class JobGet(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
 
     wait: Wait | None = None
     until: Until = "terminal"
+    output: bool = False
 
 
 class SubmitQuery(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -180,13 +183,19 @@ async def list_jobs(call: Call[SortedJobList, None]) -> Reply:
 
 
 async def get_job(call: Call[JobGet, None]) -> Reply:
-    """Return a job. With `wait`, first wait for it to reach the state given by `until`."""
+    """Return a job. With `wait`, first wait for it to reach the state given by `until`.
+
+    With `output`, the response has a small output in `output_json`, and an empty `spec`.
+    """
     job_id = call.path("id")
     view = await view_of(call.gateway, job_id)
     if call.query.wait is not None and view is call.gateway.view:
         await call.gateway.wait_job(job_id, call.query.until, wait_seconds(call.query.wait))
         view = await view_of(call.gateway, job_id)
-    detail = detail_of(view, job_id, find_job(view, job_id))
+    detail = detail_of(view, job_id, find_job(view, job_id), has_spec=not call.query.output)
+    if call.query.output and detail.tasks == 1 and (output := output_of(view, job_id, 0)):
+        with suppress(UnicodeDecodeError):  # the output's own route returns any bytes
+            detail = replace(detail, output_json=output.json.decode() if output.json else None)
     (shown,) = await with_progress(call.gateway, await with_pool_waits(call.gateway, [detail]))
     return Reply(shown_to(call.principal, shown), etag=shown.revision)
 

@@ -46,7 +46,7 @@ def job_view(view: View, job_id: str, entry: Entry[Job]) -> JobView:
     return JobView(**_fields(view, job_id, entry))
 
 
-def detail_of(view: View, job_id: str, entry: Entry[Job]) -> JobDetail:
+def detail_of(view: View, job_id: str, entry: Entry[Job], *, has_spec: bool = True) -> JobDetail:
     """Return how a job looks by itself."""
     job = entry.noun
     spec = view.get(keys.spec(job_id))
@@ -58,7 +58,7 @@ def detail_of(view: View, job_id: str, entry: Entry[Job]) -> JobDetail:
     kept = {} if isinstance(view, PastJob) else saved(view, job_id)
     return JobDetail(
         **shown,
-        spec=_shown_spec(whole(view, spec.noun)) if spec is not None else {},
+        spec=_shown_spec(whole(view, spec.noun)) if spec is not None and has_spec else {},
         checkpoints=[CheckpointView(where, list(tasks)) for where, tasks in kept.items()],
         resumed_by=resumed_by(view, job_id, job) or None,
         commits=job.commits or {},

@@ -128,6 +128,7 @@ class JobDetail(JobView, frozen=True, kw_only=True):
     failed_task: int | None = None
     checkpoints: list[CheckpointView] = []
     resumed_by: str | None = None
+    output_json: str | None = None
     commits: dict[str, str] = {}
 
 

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from actors import limits
+from actors.core.job import Ending
 from actors.core.store.txn import Txn
 from actors.errors import Busy, OutcomeUnknown, ReadOnly
 from actors.model import keys
@@ -281,3 +282,13 @@ def test_what_is_hardly_meant_is_said_wherever_a_spec_is_taken(served: Facade) -
     for (warning,) in (single, item["warnings"], put):
         assert (warning["path"], "max_attempts" in warning["message"]) == ("$.retry", True)
     assert served.api("GET", "/schedules/a").json["warnings"] == []
+
+
+def test_a_small_output_can_come_in_place_of_the_spec(served: Facade) -> None:
+    job_id = submit(served)
+    assert served.api("GET", f"/jobs/{job_id}?output=true").json["output_json"] is None
+    ending = Ending("succeeded", "exit", exit_code=0, output=Output(json=b"[1]", size_bytes=3))
+    served.do(served.node.end, served.do(served.node.start, job_id), ending)
+    job = served.api("GET", f"/jobs/{job_id}?output=true").json
+    assert (job["output_json"], job["spec"]) == ("[1]", {})
+    assert served.api("GET", f"/jobs/{job_id}").json["output_json"] is None
