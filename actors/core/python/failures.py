@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import builtins
 import re
 from collections.abc import Collection, Iterator
-from typing import Final
+from typing import Any, Final
 
 FATAL: Final = "fatal"  # the reason of a failure that the function has declared final
 _RETRY_AFTER: Final = "retry_after_"  # with milliseconds; in a detail, digits may be masked
@@ -37,7 +38,8 @@ def reason_for(error: BaseException, retry_for: Collection[str]) -> str:
 
 def _with_members(error: BaseException) -> Iterator[BaseException]:
     yield error
-    for member in error.exceptions if isinstance(error, BaseExceptionGroup) else ():
+    group: Any = getattr(builtins, "BaseExceptionGroup", ())  # Ray may run Python 3.10
+    for member in error.exceptions if isinstance(error, group) else ():
         yield from _with_members(member)
 
 
