@@ -36,7 +36,7 @@ from jobd.functions.loaded import LoadedModule
 from jobd.functions.module_copy import file_with
 from jobd.functions.own_code import with_own_code
 from jobd.functions.signature import Signature, naming_arguments
-from jobd.functions.snapshots import with_app_version, with_one_version
+from jobd.functions.snapshots import validity, with_app_version, with_one_version
 from jobd.functions.source import source_of
 from jobd.functions.spec_keys import name_for
 
@@ -101,6 +101,7 @@ class Definition:
         is_file = "code" not in self._keys and isinstance(self._keys["files"], list)
         self._tries_large_code = is_file and len(self.code) <= CODE_BYTES and "trigger" not in keys
         self._repeated = RepeatedSpec()
+        self._last_prepared: tuple[object, dict[str, Any]] = (None, {})
         self._schemas = _given(
             input_schema=self.signature.input_schema(accepts_whole=False),
             output_schema=self.signature.output_schema(),
@@ -114,11 +115,17 @@ class Definition:
     def prepared(self, spec: dict[str, Any], client: Client | None = None) -> dict[str, Any]:
         """Upload the files of a spec, and return the spec that this library sends to a node."""
         client = client or self.client
-        spec = with_app_version(self._app, spec, self._loaded, client)
-        if self._wants_marks:
-            spec = with_defaults(spec, {"environment": {MARK_UNSET: "1"}})
-        sent: dict[str, Any] = client.run(sent_values(with_argument_files(spec)))
-        return sent
+        keys = dict(with_argument_files(spec))
+        own = {"input": keys.pop("input")} if "input" in keys else {}
+        valid, (asked, sent) = validity(self._app, client), self._last_prepared
+        if asked != (valid, keys):
+            with_code = with_app_version(self._app, keys, self._loaded, client)
+            if self._wants_marks:
+                with_code = with_defaults(with_code, {"environment": {MARK_UNSET: "1"}})
+            sent = client.run(sent_values(with_code))
+            if valid and sent is with_code:  # other local files are read for each call
+                self._last_prepared = (valid, keys), sent
+        return sent | own
 
     def submit(self, spec: dict[str, Any]) -> Accepted:
         """Submit a spec of the function, and log the node's warnings."""

@@ -16,7 +16,7 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from actors.core.python.variables import HASHES
+from actors.core.python.variables import ARGUMENT_FILES, HASHES
 from jobd.client import Client
 from jobd.client.endpoints import Ops
 from jobd.client.sent_files import sent_values
@@ -40,8 +40,7 @@ class _Snapshot(NamedTuple):
 
 class _Latest:
     snapshot: _Snapshot | None = None
-    seen_in: Client | None = None
-    seen_at = 0.0
+    checked: object = None  # the `validity` at which an app last checked it
 
 
 @lru_cache(maxsize=256)
@@ -49,28 +48,33 @@ def _latest(_code_keys: str, _app: object = None) -> _Latest:
     return _Latest()
 
 
+def validity(app: object, client: Client) -> object:
+    """Return a value that changes when an app's snapshot needs a check, or None without one."""
+    if app is None or "IPython.extensions.autoreload" in sys.modules:
+        return None
+    return client, time.time() // _TRUSTED_S, imports.reloaded_ns
+
+
 def with_app_version(
     app: object, spec: dict[str, Any], loaded: LoadedModule, client: Client
 ) -> dict[str, Any]:
     """Return a spec with the snapshot of its app, if it has one. Raises InvalidInput."""
-    if app is None or "IPython.extensions.autoreload" in sys.modules:
+    if (now := validity(app, client)) is None:
         return with_one_version(spec, loaded, client)
     wanted = repr(_code_keys(spec))
-    kept, now = _latest(wanted, app), time.time()
+    kept = _latest(wanted, app)
     snapshot = kept.snapshot
     if snapshot and snapshot.taken_ns < imports.reloaded_ns:
         snapshot = None
     is_usable = snapshot and (
         loaded.written_ns <= snapshot.taken_ns or snapshot.module_text == loaded.text()
     )
-    if snapshot and is_usable and kept.seen_in is client and abs(now - kept.seen_at) < _TRUSTED_S:
-        return _with_code(spec, snapshot.keys)
-    if snapshot and is_usable and _is_stored(snapshot, client):
+    if snapshot and is_usable and (kept.checked == now or _is_stored(snapshot, client)):
         spec = _with_code(spec, snapshot.keys)
     else:
         spec = with_one_version(spec, loaded, client)
         kept.snapshot = _latest(wanted).snapshot
-    kept.seen_in, kept.seen_at = client, now
+    kept.checked = now
     return spec
 
 
@@ -139,7 +143,7 @@ def _with_code(spec: dict[str, Any], sent: dict[str, Any]) -> dict[str, Any]:
 def _is_code(entry: Any, spec: dict[str, Any]) -> bool:
     match entry:
         case {"source": str(source), "target": target} if len(entry) == 2:
-            return target != spec["module"] and _has_modules(source)
+            return target not in (spec["module"], ARGUMENT_FILES) and _has_modules(source)
     return False
 
 

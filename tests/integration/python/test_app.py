@@ -83,6 +83,13 @@ def test_calls_share_the_first_snapshot_and_merged_defaults(kiosk, tmp_path):
     assert kiosk.tasks.look.submit().result(60)[-1] == "500"
 
 
+def test_data_files_are_read_for_each_call(kiosk, tmp_path):
+    look = kiosk.tasks.look.options(files=["price.txt"])
+    for price in "6", "70":
+        (tmp_path / "price.txt").write_text(price)
+        assert look.submit().result(60)[-1] == price
+
+
 def test_deploy_reports_changes_and_prunes_only_on_request(kiosk, capsys):
     assert kiosk.jobs.deployed == [("created", "schedule", "kiosk-nightly")]
     assert kiosk.jobs.app.deploy() == [("created", "server", "kiosk-till")]
