@@ -12,8 +12,10 @@ from jobd.cli.importers import (
     github_checkout,
     github_matrix,
     github_steps,
+    github_uses,
     k8s_cronjob,
     nomad,
+    systemd,
 )
 from jobd.cli.importers.keys import Keys
 
@@ -23,11 +25,12 @@ These tables show how `jobctl import` converts each setting of another scheduler
 use the command, see [Import from other schedulers](../guides/import.md).
 
 If a job uses a setting marked *noted*, it is imported without that setting, and the report says
-so. If it uses a setting marked *left out*, it is not imported, and `jobctl` exits with 78. The
+so. If it uses a setting marked *left out*, you get at most a draft, and `jobctl` exits with 78. The
 container of a Cloud Run job has the same keys as a Kubernetes container.
 """
 SECTIONS: dict[str, dict[str, Keys]] = {
     "crontab": {"setting": crontab.SETTINGS, "part of a line": crontab.LINE},
+    "systemd": {"setting": systemd.SETTINGS},
     "k8s-cronjob": {
         "`metadata` key": k8s_cronjob.METADATA,
         "CronJob key": k8s_cronjob.CRONJOB,
@@ -59,6 +62,7 @@ SECTIONS: dict[str, dict[str, Keys]] = {
         "`container` key": github_actions.CONTAINER,
         "step key": github_steps.STEP,
         "`actions/checkout` input": github_checkout.CHECKOUT,
+        "action": github_uses.ACTIONS,
     },
 }
 

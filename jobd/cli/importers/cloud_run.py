@@ -30,7 +30,7 @@ TASK: Final[Keys] = {
     "containers": same("the step's container; a job with several containers is left out"),
     "maxRetries": same("`retry`; the default is 3 retries"),
     "timeoutSeconds": same("`timeout`; the default is 10 minutes"),
-    "volumes": same("`shm_size` for /dev/shm; other volumes are left out"),
+    "volumes": same("as for a Kubernetes pod"),
     "serviceAccountName": noted(
         "the job has no Google Cloud service account: pass a key as a secret"
     ),
@@ -64,7 +64,7 @@ def read_cloud_run(text: bytes) -> Imported:
                 name,
                 "the file has no schedule: add the cron expression from the Cloud Scheduler job",
             )
-            made.add(name, {"jobs": {"run": without_empty(step)}})
+            made.add_or_draft(name, {"jobs": {"run": without_empty(step)}})
     return made
 
 
@@ -77,20 +77,19 @@ def _step(made: Imported, name: str, document: dict[str, Any]) -> dict[str, Any]
         for key, value in mapping(mapping(template.get("metadata")).get("annotations")).items()
         if key in ANNOTATIONS
     }
-    fits = made.look(name, "execution.", execution, EXECUTION)
-    fits &= made.look(name, "task.", task, TASK)
-    fits &= made.look(name, "annotations.", annotations, ANNOTATIONS)
+    made.look(name, "execution.", execution, EXECUTION)
+    made.look(name, "task.", task, TASK)
+    made.look(name, "annotations.", annotations, ANNOTATIONS)
     containers = [mapping(each) for each in listing(task.get("containers"))]
     if len(containers) != 1:
         made.leave_out(name, f"containers: a job can have only one, but this has {len(containers)}")
+    if not containers:
         return None
     given = mapping(containers[0].get("resources"))
     resources = {**given, "limits": {**_LIMITS, **mapping(given.get("limits"))}}
     container = container_spec(
-        made, name, {**containers[0], "resources": resources}, listing(task.get("volumes")), {}
+        made, name, {**containers[0], "resources": resources}, listing(task.get("volumes")), {}, {}
     )
-    if container is None or not fits:
-        return None
     if "@" not in container["image"]:
         made.note(
             name,
@@ -102,9 +101,7 @@ def _step(made: Imported, name: str, document: dict[str, Any]) -> dict[str, Any]
         count = container["resources"].get("gpu", 1)
         container["resources"]["gpu"] = {"count": count, "model": model}
     made.note(
-        name,
-        "the CLOUD_RUN_… variables are not set: with several tasks, the index is in "
-        "JOBD_TASK_INDEX",
+        name, "CLOUD_RUN_JOB holds the name of the step's job, and CLOUD_RUN_EXECUTION its id"
     )
     retries = whole(task.get("maxRetries"), _RETRIES)
     return {

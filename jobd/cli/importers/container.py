@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from decimal import Decimal
 from typing import Any, Final
 
 from jobd.cli.importers.imported import Imported
+from jobd.cli.importers.k8s_volumes import Objects, mounts_of, secret_for
 from jobd.cli.importers.keys import Keys, noted, refused, same
-from jobd.cli.importers.source import is_true, listing, mapping, text_of, whole
+from jobd.cli.importers.quantities import bytes_of, quantity_of, size_of
+from jobd.cli.importers.source import listing, mapping, text_of, whole
 
 CONTAINER: Final[Keys] = {
     "name": same("ignored: a job has only one container"),
@@ -19,9 +20,9 @@ CONTAINER: Final[Keys] = {
     "workingDir": same("`cwd`"),
     "ports": same("ignored: these are only informational in Kubernetes too"),
     "env": same(
-        "`environment`; a key of a Secret or ConfigMap becomes a secret that you must create"
+        "`environment`; a Secret's key becomes a secret, and a missing ConfigMap an `env_file`"
     ),
-    "envFrom": refused("these variables are not in the file: add them to env"),
+    "envFrom": same("as for `env`; a Secret must be in the file"),
     "resources": same("`resources`, taken from the limits"),
     "resizePolicy": noted(),
     "restartPolicy": refused("sidecar containers have no equivalent"),
@@ -69,28 +70,7 @@ SECURITY: Final[Keys] = {
     "seLinuxChangePolicy": noted(),
     "sysctls": refused("kernel settings have no equivalent"),
 }
-_MOUNT: Final[Keys] = {
-    "name": same(""),
-    "mountPath": same(""),
-    "readOnly": same(""),
-    "subPath": same(""),
-    "recursiveReadOnly": noted(),
-    "mountPropagation": noted(usual=("None",)),
-    "bindMountOptions": noted(),
-    "subPathExpr": refused("write the path out in full"),
-}
 _PULL: Final = {"Always": "always", "IfNotPresent": "missing", "Never": "never"}
-_QUANTITY: Final = re.compile(r"([0-9]{1,15}(?:\.[0-9]{1,9})?)(m|k|[KMGTP]i?|[eE][0-9]{1,2})?")
-_FACTORS: Final[Mapping[str, Decimal]] = {
-    "": Decimal(1),
-    "m": Decimal("0.001"),
-    "k": Decimal(1000),
-    **{
-        f"{letter}{i}": Decimal(base) ** power
-        for power, letter in enumerate("KMGTP", 1)
-        for i, base in (("i", 1024), ("", 1000))
-    },
-}
 _REFERENCE: Final = re.compile(r"\$(?:\$|\(([^)]*)\))")
 
 
@@ -119,35 +99,27 @@ def container_spec(
     container: dict[str, Any],
     volumes: list[Any],
     fields: Mapping[str, str],
-) -> dict[str, Any] | None:
-    """Return the keys of a container job; None for one that can't be the same here.
+    objects: Objects,
+) -> dict[str, Any]:
+    """Return the keys of a container job, and report the parts that are left out.
 
     `fields` are what `fieldRef` may ask for, by path.
     """
-    fits = made.look(about, "container.", container, CONTAINER)
+    made.look(about, "container.", container, CONTAINER)
     security = mapping(container.get("securityContext"))
-    fits &= made.look(about, "container.securityContext.", security, SECURITY)
-    environment = _environment(made, about, listing(container.get("env")), fields)
-    mounts = _volumes(
-        made,
-        about,
-        listing(container.get("volumeMounts")),
-        volumes,
-        has_directory=bool(container.get("workingDir")),
-    )
+    made.look(about, "container.securityContext.", security, SECURITY)
+    environment, env_files = _environment(made, about, container, fields, objects)
+    mounts = mounts_of(made, about, container, volumes, objects)
     resources = _resources(made, about, mapping(container.get("resources")))
-    words: dict[str, list[str]] = {}
+    words = {key: list(map(text_of, listing(container.get(key)))) for key in ("command", "args")}
     try:
-        for key in ("command", "args"):
-            given = listing(container.get(key))
-            words[key] = [_filled(text_of(word), environment) for word in given]
+        words = {key: [_filled(word, environment) for word in words[key]] for key in words}
     except _SecretReferenceError as e:
         made.leave_out(
             about, f"$({e}) is a secret, which can't be passed as an argument: read ${e} in a shell"
         )
-        return None
-    if not fits or mounts is None or resources is None:
-        return None
+    if env_files and (unfilled := re.search(r"\$\([A-Z_][A-Z0-9_]*\)", str([words, environment]))):
+        made.leave_out(about, f"{unfilled[0]} may come from a ConfigMap: add it to the file")
     image = text_of(container.get("image"))
     usual = "always" if is_latest(image) else None
     return {
@@ -159,6 +131,7 @@ def container_spec(
         "pull": _PULL.get(str(container.get("imagePullPolicy")), usual),
         "user": user_of(security),
         "environment": environment,
+        "env_file": env_files,
         **mounts,
         "resources": resources,
     }
@@ -177,16 +150,56 @@ def user_of(security: dict[str, Any]) -> str | None:
     return f"{user or 0}" if group is None else f"{user or 0}:{group}"
 
 
-def _environment(
-    made: Imported, about: str, given: list[Any], fields: Mapping[str, str]
-) -> dict[str, Any]:
+def _env_from(
+    made: Imported, about: str, sources: list[Any], objects: Objects
+) -> tuple[dict[str, Any], list[str]]:
+    """Return the variables of whole ConfigMaps and Secrets, and env files for missing maps."""
     found: dict[str, Any] = {}
-    for entry in map(mapping, given):
+    env_files = []
+    for source in map(mapping, sources):
+        kind = "Secret" if "secretRef" in source else "ConfigMap"
+        name = str(mapping(source.get("secretRef") or source.get("configMapRef")).get("name"))
+        prefix = text_of(source.get("prefix"))
+        if (kind, name) in objects:
+            for key, value in objects[kind, name].items():
+                found[prefix + key] = (
+                    secret_for(made, about, prefix + key, f"{name}-{key}")
+                    if kind == "Secret"
+                    else value
+                )
+        elif kind == "ConfigMap" and not prefix:
+            made.note(about, f"add the ConfigMap {name} to the file, or write it to {name}.env")
+            env_files.append(f"{name}.env")
+        else:
+            made.leave_out(about, f"envFrom: add the {kind} {name} to the file, to name its keys")
+    return found, env_files
+
+
+def _environment(
+    made: Imported,
+    about: str,
+    container: dict[str, Any],
+    fields: Mapping[str, str],
+    objects: Objects,
+) -> tuple[dict[str, Any], list[str]]:
+    """Return `environment` and `env_file`."""
+    found, env_files = _env_from(made, about, listing(container.get("envFrom")), objects)
+    for entry in map(mapping, listing(container.get("env"))):
         name, source = str(entry.get("name")), mapping(entry.get("valueFrom"))
         reference = mapping(source.get("secretKeyRef") or source.get("configMapKeyRef"))
         field = str(mapping(source.get("fieldRef")).get("fieldPath"))
-        if reference:
-            found[name] = _secret(
+        if "configMapKeyRef" in source:
+            owner, key = str(reference.get("name")), str(reference.get("key"))
+            if key in objects.get(("ConfigMap", owner), {}):
+                found[name] = objects["ConfigMap", owner][key]
+            else:
+                made.note(
+                    about, f"set {name} in {about}.env, or add the ConfigMap {owner} to the file"
+                )
+                found.pop(name, None)
+                env_files.append(f"{about}.env")
+        elif reference:
+            found[name] = secret_for(
                 made, about, name, f"{reference.get('name')}-{reference.get('key')}"
             )
         elif field in fields:
@@ -199,106 +212,29 @@ def _environment(
             try:
                 found[name] = _filled(text, found)
             except _SecretReferenceError:
-                found[name] = _secret(made, about, name, f"{about}-{name}", f", which is {text}")
-    return found
+                found[name] = secret_for(made, about, name, f"{about}-{name}", f", which is {text}")
+    return found, list(dict.fromkeys(env_files))
 
 
-def _secret(
-    made: Imported, about: str, variable: str, name: str, value: str = ""
-) -> dict[str, str]:
-    secret = re.sub(r"[^a-z0-9.-]+", "-", name.lower()).strip("-.")
-    made.note(about, f"store the value of {variable}{value}: `jobctl secret put {secret}`")
-    return {"secret": secret}
-
-
-def _volumes(
-    made: Imported, about: str, mounts: list[Any], volumes: list[Any], *, has_directory: bool
-) -> dict[str, Any] | None:
-    """Return `volumes` and `shm_size`, None where the container would lack files."""
-    known = {str(each.get("name")): each for each in map(mapping, volumes)}
-    found, fits = [], True
-    size = None
-    for mount in map(mapping, mounts):
-        name, target = str(mount.get("name")), str(mount.get("mountPath"))
-        fits &= made.look(about, f"volumeMounts {name}: ", mount, _MOUNT)
-        volume = known.get(name, {})
-        path = mapping(volume.get("hostPath")).get("path")
-        if "emptyDir" in volume:
-            limit = _bytes(mapping(volume.get("emptyDir")).get("sizeLimit"))
-            if target == "/dev/shm" and limit:  # noqa: S108 - the name of a mount
-                size = _size(limit)
-            else:
-                made.note(
-                    about,
-                    f"volume {name}: an emptyDir is not created: add {target} to `tmpfs` or to "
-                    "the image",
-                )
-        elif path:
-            if "Create" in str(mapping(volume.get("hostPath")).get("type")):
-                made.note(about, f"volume {name}: {path} must exist on the node")
-            source = "/".join(filter(None, [str(path).rstrip("/"), mount.get("subPath")])) or "/"
-            read_only = {"read_only": True} if is_true(mount.get("readOnly")) else {}
-            found.append({"source": source, "target": target, **read_only})
-        else:
-            kind = next((key for key in volume if key != "name"), "an undefined volume")
-            made.leave_out(
-                about, f"volume {name}: {kind} has no equivalent: put its files on a node"
-            )
-            fits = False
-    if not fits:
-        return None
-    if found and not has_directory:
-        made.note(
-            about, f"no workingDir: if the image has none, the job starts in {found[0]['target']}"
-        )
-    return {"volumes": found, "shm_size": size}
-
-
-def _resources(made: Imported, about: str, given: dict[str, Any]) -> dict[str, Any] | None:
+def _resources(made: Imported, about: str, given: dict[str, Any]) -> dict[str, Any]:
     """Return `resources` by the limits: what is only requested bounds nothing there."""
     limits, requests = mapping(given.get("limits")), mapping(given.get("requests"))
     for key in ("cpu", "memory"):
         if key in requests and key not in limits:
             made.note(about, f"resources.requests.{key}: ignored, because a request is not a limit")
-        elif _quantity(requests.get(key, limits.get(key))) != _quantity(limits.get(key)):
+        elif quantity_of(requests.get(key, limits.get(key))) != quantity_of(limits.get(key)):
             made.note(about, f"resources.limits.{key}: JobD also reserves the full amount")
     claims = {"claims"} if given.get("claims") else set()
     if others := (requests.keys() | limits.keys() | claims) - RESOURCES.keys():
         made.leave_out(about, f"resources: {', '.join(sorted(others))} has no equivalent")
-        return None
     made.look(about, "resources.limits.", limits, RESOURCES)
-    cpu, memory = _quantity(limits.get("cpu")), _bytes(limits.get("memory"))
+    cpu, memory = quantity_of(limits.get("cpu")), bytes_of(limits.get("memory"))
     for key, value in (("cpu", cpu), ("memory", memory)):
         if value is None and limits.get(key) is not None:
             made.leave_out(about, f"resources.limits.{key}: {limits[key]} is not a quantity")
-            return None
     found: dict[str, Any] = {"cpu": float(cpu)} if cpu else {}
     if memory:
-        found["memory"] = _size(memory)
+        found["memory"] = size_of(memory)
     if gpus := whole(limits.get("nvidia.com/gpu")):
         found["gpu"] = gpus
     return found
-
-
-def _quantity(text: Any) -> Decimal | None:
-    """Return a quantity of Kubernetes: `250m`, `1.5Gi`, `129e6`."""
-    match = _QUANTITY.fullmatch(text_of(text))
-    if match is None:
-        return None
-    number, unit = match.groups(default="")
-    if unit[:1] in ("e", "E"):
-        return Decimal(number).scaleb(int(unit[1:]))
-    return Decimal(number) * _FACTORS[unit]
-
-
-def _bytes(text: Any) -> int | None:
-    quantity = _quantity(text)
-    return None if quantity is None else int(quantity)
-
-
-def _size(count: int) -> str | int:
-    """Return a number of bytes as a spec has it."""
-    for unit, name in ((1 << 30, "GiB"), (1 << 20, "MiB")):
-        if count % unit == 0:
-            return f"{count // unit}{name}"
-    return count

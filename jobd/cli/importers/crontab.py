@@ -7,18 +7,19 @@ import shutil
 from pathlib import Path, PurePosixPath
 from typing import Any, Final
 
+from actors.limits import CRON_EXPRESSIONS
 from jobd.cli.base.failure import INVALID_SPEC, Failure
-from jobd.cli.importers.imported import Imported
+from jobd.cli.importers.imported import HOME_NOTE, Imported
 from jobd.cli.importers.keys import Keys, noted, refused, same
 from jobd.cli.importers.source import read_text
 
 # A setting holds for the lines below it; others than these are the commands' own.
-_NO_MAIL: Final = noted("output is not mailed: use `jobctl job logs`, and a hook for notifications")
+_NO_MAIL: Final = noted("output is not mailed: use `jobctl job logs`, and `jobctl alert add`")
 SETTINGS: Final[Keys] = {
     "CRON_TZ": same("`trigger.timezone`"),
     "RANDOM_DELAY": same("`trigger.jitter`, in minutes"),
     "SHELL": same("the shell of the command"),
-    "HOME": same("`cwd`"),
+    "HOME": same("`cwd`; the default is the home directory"),
     "PATH": same("`environment`; the default is `/usr/bin:/bin`"),
     "USER": same("ignored: cron doesn't let you set these either"),
     "LOGNAME": same("ignored: cron doesn't let you set these either"),
@@ -45,7 +46,11 @@ _QUOTED: Final = re.compile(r"""(["'])(.*)\1""", re.DOTALL)
 _PERCENT: Final = re.compile(r"(?<!\\)%")
 _FLAG: Final = re.compile(r"-([nqs])\s+")
 _OF_CRON: Final = SETTINGS.keys() - {"PATH"}
-_CONDITION: Final = re.compile(r"\[ .*? \]|\b(cd|test -\w|command -v) \S+( > ?/dev/null)?")
+_CONDITION: Final = re.compile(
+    r"\[ .*? \]|(?<![^\s;&|({])"
+    r"(cd|test -\w|command -v|set( [-+]\w*o)?|source|\.|umask|sleep|(\S*/)?flock( -\S+| \d+)*)"
+    r" [^\s;&|]+( > ?/dev/null)?"
+)
 _WRAPPERS: Final = frozenset(
     [
         "!",
@@ -55,6 +60,7 @@ _WRAPPERS: Final = frozenset(
         "command",
         "env",
         "exec",
+        "export",
         "if",
         "ionice",
         "nice",
@@ -69,14 +75,16 @@ _BEGINNINGS: Final = frozenset({"[", "bash", "cd", "command", "if", "nice", "php
 _ACCOUNTS: Final = frozenset({"root", "www-data", "nobody", "daemon", "postgres", "mysql"})
 
 
-def read_crontab(text: bytes, *, system: bool = False, file: Path | None = None) -> Imported:
+def read_crontab(
+    text: bytes, *, system: bool = False, file: Path | None = None, timezone: str | None = None
+) -> Imported:
     """Return a schedule for each line; `system` files name a user before the command.
 
     One that lies in a `cron.d`, or names root there, or another account that is not a program, is
     such a file. Raises Failure for an anacrontab.
     """
     made = Imported()
-    settings: dict[str, str] = {}
+    settings = {"CRON_TZ": timezone} if timezone else {}
     lines = [line.strip() for line in read_text(text).split("\n")]
     is_entry = [bool(line) and line[0] != "#" and not _SETTING.fullmatch(line) for line in lines]
     first_words = [
@@ -102,7 +110,27 @@ def read_crontab(text: bytes, *, system: bool = False, file: Path | None = None)
                 )
             settings[name] = value
             made.look(about, "", {name: value} if name in SETTINGS else {}, SETTINGS)
+    _merge_times(made)
     return made
+
+
+def _merge_times(made: Imported) -> None:
+    """Merge schedules that differ only in their times. The first schedule gives the name."""
+    groups: dict[str, list[dict[str, Any]]] = {}
+    for spec in made.specs:
+        rest = {**spec, "name": "", "trigger": {**spec["trigger"], "cron": ""}}
+        may_overlap = spec["trigger"]["overlap"] == "allow"  # `-s` applies to each line separately
+        groups.setdefault(repr(rest if may_overlap else spec), []).append(spec)
+    made.specs = []
+    for group in groups.values():
+        for start in range(0, len(group), CRON_EXPRESSIONS):
+            first, *others = group[start : start + CRON_EXPRESSIONS]
+            if others:
+                first["trigger"]["cron"] = [each["trigger"]["cron"] for each in (first, *others)]
+                made.note(
+                    first["name"], "several lines are merged: if times coincide, it runs once"
+                )
+            made.specs.append(first)
 
 
 def _is_of_etc(file: Path | None) -> bool:
@@ -122,10 +150,9 @@ def _line(made: Imported, about: str, line: str, settings: dict[str, str], *, sy
         made.leave_out(about, "the line has no command")
         return
     when, command = " ".join(parts[:count]).removeprefix("-"), parts[-1]
-    if when.lower() == "@reboot" or _wants_both_days(when):
+    if is_refused := when.lower() == "@reboot" or _wants_both_days(when):
         key = when.lower() if when.startswith("@") else _BOTH_DAYS
         made.leave_out(about, f"{when}: {LINE[key].says}")
-        return
     if not system and (user := _perhaps_user(_command(line))):
         made.note(about, f"if {user} is a user and not a program, add --system")
     overlap = "allow"
@@ -135,36 +162,45 @@ def _line(made: Imported, about: str, line: str, settings: dict[str, str], *, sy
         made.look(about, "", {f"-{flag[1]}": True}, LINE)
     command, *given = (part.replace("\\%", "%") for part in _PERCENT.split(command))
     if "CRON_TZ" not in settings:
-        made.note(about, "cron uses the machine's local time, but JobD uses UTC: set timezone")
-    if "HOME" not in settings:
-        made.note(
-            about,
-            "cron runs commands in the user's home directory, but JobD uses a new directory: set "
-            "cwd",
-        )
+        made.note(about, "cron uses the machine's local time, but JobD uses UTC: pass --timezone")
+    home = settings.get("HOME") or (_home_of(parts[count]) if system else "~")
+    if home == "~":
+        made.note(about, HOME_NOTE)
+    elif not home:
+        made.note(about, f"cron runs the command in the home directory of {parts[count]}: set cwd")
     if system:
         made.note(about, "only a node that runs as root can run a job as another user")
-    made.add(
-        _name(command),
-        {
-            "type": "command",
-            **_runs(command.rstrip(), given, settings.get("SHELL", "/bin/sh")),
-            "user": parts[count] if system else None,
-            "cwd": settings.get("HOME"),
-            "umask": "022",
-            "environment": {
-                "PATH": "/usr/bin:/bin",
-                **{key: value for key, value in settings.items() if key not in _OF_CRON},
-            },
-            "trigger": {
-                "cron": when,
-                **_zone(settings),
-                "overlap": overlap,
-                "catchup": {"mode": "none"},
-            },
+    spec = {
+        "type": "command",
+        **_runs(command.rstrip(), given, settings.get("SHELL", "/bin/sh")),
+        "user": parts[count] if system else None,
+        "cwd": settings.get("HOME"),
+        "umask": "022",
+        "environment": {
+            "PATH": "/usr/bin:/bin",
+            **{key: value for key, value in settings.items() if key not in _OF_CRON},
         },
-        by_digest=True,
-    )
+        "trigger": {
+            "cron": when,
+            **_zone(settings),
+            "overlap": overlap,
+            "catchup": {"mode": "none"},
+        },
+    }
+    if is_refused:
+        made.add_or_draft(_name(command), spec | {"cwd": home}, about)
+    else:
+        made.add(_name(command), spec, by_digest=True)
+        if home:  # not part of the digest, so that a name doesn't depend on the machine
+            made.specs[-1]["cwd"] = home
+
+
+def _home_of(user: str) -> str | None:
+    """Return the home directory of a user of this machine."""
+    try:
+        return str(Path(f"~{user}").expanduser())
+    except (RuntimeError, ValueError):
+        return None
 
 
 def _perhaps_user(words: list[str]) -> str:

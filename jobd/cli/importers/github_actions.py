@@ -18,6 +18,7 @@ from jobd.cli.importers.github_expressions import (
 )
 from jobd.cli.importers.github_matrix import map_of_matrix
 from jobd.cli.importers.github_steps import script_of
+from jobd.cli.importers.github_uses import artifacts_of
 from jobd.cli.importers.imported import Imported, without_empty
 from jobd.cli.importers.keys import Keys, noted, refused, same
 from jobd.cli.importers.source import is_true, listing, literal, mapping, read_yaml, text_of, whole
@@ -45,7 +46,7 @@ _EVENT: Final = (
     "this event starts no run: trigger the pipeline yourself, or add a webhook `trigger`"
 )
 JOB: Final[Keys] = {
-    "name": noted("the step is named after the job's key"),
+    "name": same("`description`"),
     "permissions": WORKFLOW["permissions"],
     "needs": same("`needs`; a job that is left out becomes a gate for the jobs that need it"),
     "if": same("`depends` for states, `if` for data; text comparisons are case-sensitive"),
@@ -77,6 +78,7 @@ CONTAINER: Final[Keys] = {
     "options": refused("options for `docker create` are not supported"),
 }
 _GATE: Final = {"gate": {"timeout": "1d", "on_timeout": "reject"}}
+_VARIABLES_FILE: Final = "vars.env"
 _OTHER_SYSTEMS: Final = ("windows", "macos")
 _AXIS: Final = re.compile(r"\$\{\{\s*matrix\.([\w-]+)\s*\}\}")
 
@@ -116,7 +118,7 @@ class _Pipeline:
             _inputs(called),
             constants=self._constants(),
             steps=_step_names(self._jobs),
-            is_scheduled=bool(self._events.get("schedule")),
+            scheduled=self._scheduled_values() if self._schedule else {},
         )
         if self._schedule and any("default" in mapping(each) for each in called.values()):
             made.note(
@@ -133,6 +135,7 @@ class _Pipeline:
         steps = {key: self._step(key) for key in order if key in self._jobs}
         if not any(steps.values()):
             self._made.leave_out(self._name, "it runs no command")
+            self._add_draft()
             return
         wanted = {each for key in needs for each in needs[key]}
         for key in self._jobs:
@@ -150,7 +153,9 @@ class _Pipeline:
         self._made.add(
             "-".join(filter(None, [self._repository.directory, self._name])),
             {
-                "schedule": self._schedule,
+                "schedule": without_empty(
+                    {**self._schedule, "inputs": self._workflow.schedule_inputs}
+                ),
                 "inputs": without_empty(
                     {
                         "properties": asked,
@@ -165,6 +170,36 @@ class _Pipeline:
                 },
             },
         )
+
+    def _add_draft(self) -> None:
+        """Add an outline with the original commands, for a workflow of which nothing can run."""
+        jobs = {}
+        for key, job in self._jobs.items():
+            lines = [
+                text_of(step.get("run")).strip() or f"exit 1 # replace {step.get('uses')}"
+                for step in map(mapping, listing(job.get("steps")) or [job])
+            ]
+            jobs[self._step_name(key)] = without_empty(
+                {
+                    "type": "command",
+                    "shell": "\n".join(["#!/bin/bash -e", *lines, ""]),
+                    "needs": [self._step_name(each) for each in self._needs(key)],
+                }
+            )
+        self._made.leave_out(
+            self._name, "the draft has only commands: add variables and conditions"
+        )
+        self._made.add_or_draft(
+            self._name, {"schedule": self._schedule, "jobs": jobs}, *map(self._about, self._jobs)
+        )
+
+    def _scheduled_values(self) -> dict[str, str]:
+        known = {"github.event_name": "schedule", "github.head_ref": "", "github.base_ref": ""}
+        if branch := self._repository.default_branch:
+            known |= {"github.ref": f"refs/heads/{branch}", "github.ref_name": branch}
+        if isinstance(self._schedule["cron"], str):
+            known["github.event.schedule"] = self._schedule["cron"]
+        return known
 
     def _constants(self) -> dict[str, str]:
         """Return what GitHub would say in each run."""
@@ -263,6 +298,7 @@ class _Pipeline:
                 "counts",
             )
         return {
+            "description": literal(text_of(job.get("name"))),
             **step,
             "continue_on_failure": may_fail if may_fail is True else None,
             "concurrency": [limit] if limit else [],
@@ -296,11 +332,19 @@ class _Pipeline:
             self._workflow.outputs[key] = expressions.outputs
         for name, secret in expressions.secrets.items():
             self._made.note(self._name, f"create the secret {name}: `jobctl secret put {secret}`")
-        runs = {"type": "command", "shell": script, "umask": "022"}
+        for name in sorted(expressions.from_file):
+            self._made.note(self._name, f"set {name} in {_VARIABLES_FILE}, beside the spec")
+        artifacts = [
+            path for step in listing(job.get("steps")) for path in artifacts_of(mapping(step))
+        ]
+        runs: Values = {"type": "command", "shell": script, "umask": "022"}
         if container:
             runs = self._container(about, container, expressions, script)
+        if artifacts:  # they are collected from the default working directory
+            runs |= {"artifacts": artifacts, "cwd": None}
         return {
             **runs,
+            "env_file": _VARIABLES_FILE if expressions.from_file else None,
             "environment": environment | expressions.variables,
             "timeout": self._timeout(about, job.get("timeout-minutes")),
             "map": matrix,

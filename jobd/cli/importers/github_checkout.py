@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from jobd.cli.importers.github_expressions import NoEquivalentError
-from jobd.cli.importers.keys import Keys, noted, refused, same
+from jobd.cli.importers.keys import Keys, noted, same
 from jobd.cli.importers.source import is_true, mapping, text_of
 
 CHECKOUT: Final[Keys] = {
@@ -26,13 +26,14 @@ CHECKOUT: Final[Keys] = {
     "fetch-tags": noted(usual=(False,)),
     "show-progress": noted(usual=(True, False)),
     "set-safe-directory": noted(usual=(True, False)),
-    "lfs": refused("the repository's large files would be missing", usual=(False,)),
-    "sparse-checkout": refused("the whole repository would be checked out"),
+    "lfs": same("`git lfs pull`"),
+    "sparse-checkout": noted("the whole repository is checked out"),
     "filter": noted(),
 }
 _ORIGIN: Final = re.compile(r'^\[remote "origin"\][^[]*?^\s*url\s*=\s*(\S+)', re.MULTILINE)
 _URL: Final = re.compile(
-    r"(?:https?://|ssh://)?(?:[^@/\s]*@)?([\w.-]+)[:/]([\w.-]+/[\w.-]+?)(?:\.git)?/?"
+    r"(?:(?P<scheme>https?|ssh|git)://)?(?P<user>[^@/\s]*@)?(?P<host>[\w.-]+)"
+    r"(?(scheme)(?P<port>:\d+)?/|:)(?P<name>[\w./~-]+?)(?:\.git)?/?"
 )
 
 
@@ -42,6 +43,8 @@ class Repository(NamedTuple):
     directory: str = ""
     server: str = "https://github.com"
     name: str = ""
+    clone_prefix: str = "https://github.com/"
+    default_branch: str = ""
 
 
 def repository_of(file: Path | None) -> Repository:
@@ -49,14 +52,20 @@ def repository_of(file: Path | None) -> Repository:
     places = file.resolve().parents if file else ()
     if len(places) < 4 or (places[0].name, places[1].name) != ("workflows", ".github"):
         return Repository()
-    config = ""
+    config = head = ""
     with suppress(OSError, UnicodeDecodeError):
         config = (places[2] / ".git" / "config").read_text("utf-8")
+        head = (places[2] / ".git/refs/remotes/origin/HEAD").read_text("utf-8")
     origin = _ORIGIN.search(config)
     url = _URL.fullmatch(origin[1]) if origin else None
     if url is None:
         return Repository(places[2].name)
-    return Repository(places[2].name, f"https://{url[1]}", url[2])
+    server, prefix = f"https://{url['host']}", url.string[: url.start("name")]
+    if url["scheme"] in ("http", "https"):  # the user part may hold a token
+        server = f"{url['scheme']}://{url['host']}{url['port'] or ''}"
+        prefix = f"{server}/"
+    branch = head.partition("refs/remotes/origin/")[2].strip()
+    return Repository(places[2].name, server, url["name"], prefix, branch)
 
 
 def checkout(step: Mapping[str, Any], repository: Repository) -> dict[str, Any]:
@@ -65,17 +74,24 @@ def checkout(step: Mapping[str, Any], repository: Repository) -> dict[str, Any]:
     name = text_of(given.get("repository")) or repository.name
     if not name:
         raise NoEquivalentError(
-            "the repository to clone is unknown: run the import inside a clone of it"
+            "the repository to clone is unknown: import the file from .github/workflows"
+            " in a clone whose origin is a URL"
         )
     depth = text_of(given.get("fetch-depth")) or "1"
     words = ["git", "clone", "--quiet"]
     words += ["--depth", depth] if depth != "0" else []
     words += ["--recurse-submodules"] if _asks(given.get("submodules")) else []
-    words += ["--branch", text_of(given["ref"])] if given.get("ref") else []
-    words += [f"{repository.server}/{name}", text_of(given.get("path")) or "."]
-    command = " ".join(word if "${{" in word else shlex.quote(word) for word in words)
-    kept = {key: step[key] for key in ("id", "if", "continue-on-error") if key in step}
-    return {**kept, "run": command, "shell": "sh", "working-directory": "."}
+    ref = text_of(given.get("ref"))
+    is_computed = "${{" in ref
+    words += ["--branch", ref] if ref and not is_computed else []
+    words += [f"{repository.clone_prefix}{name}", text_of(given.get("path")) or "."]
+    words = [word if "${{" in word else shlex.quote(word) for word in words]
+    if is_computed:  # it may be empty, or a full name such as refs/heads/main
+        words.insert(-2, '${REF:+"--branch=${REF#refs/*/}"}')
+    command = " ".join(words)
+    if is_true(given.get("lfs")):
+        command += f"\ngit -C {words[-1]} lfs pull"
+    return {"run": command, "env": {"REF": ref} if is_computed else {}}
 
 
 def _asks(value: Any) -> bool:

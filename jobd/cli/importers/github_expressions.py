@@ -34,6 +34,7 @@ _STATES: Final = {  # of a step, for the results of a job
     "skipped": ("skipped", "omitted"),
 }
 _TEXTS: Final = ("env.", "needs.", "secrets.", "steps.", "vars.")  # true unless they are empty
+_OF_MANUAL_RUN: Final = {"github.event_name": "workflow_dispatch", "github.event.schedule": ""}
 _OF_SCRIPT: Final = frozenset({"env", "output", "path", "step_summary", "workspace", "temp"})
 
 
@@ -52,7 +53,7 @@ class Workflow:
     """What all expressions of a workflow share.
 
     `inputs` are those of its runs, by name, with their schemas. What GitHub knows of an event, such
-    as `github.ref`, becomes one: who starts a run says it. The clock can't.
+    as `github.ref`, becomes one: who starts a run says it. A schedule can supply only some.
     """
 
     def __init__(
@@ -61,21 +62,29 @@ class Workflow:
         *,
         constants: Mapping[str, str],
         steps: Mapping[str, str],
-        is_scheduled: bool,
+        scheduled: Mapping[str, str],
     ) -> None:
-        """`constants` are the same for all runs, `steps` the names of its jobs by their keys."""
+        """`constants` are the same for all runs, `steps` the names of its jobs by their keys.
+
+        `scheduled` has the values that are known in scheduled runs, if there are such runs.
+        """
         self.inputs = inputs
         self.constants = constants
         self.steps = steps
-        self.is_scheduled = is_scheduled
+        self.scheduled = scheduled
+        self.schedule_inputs: dict[str, str] = {}
         self.outputs: dict[str, frozenset[str]] = {}  # of the jobs that were read
 
     def ask(self, name: str) -> str:
         """Return the input for a name that only GitHub knows."""
-        if self.is_scheduled:
-            raise NoEquivalentError(f"only GitHub knows {name}, and scheduled runs get no inputs")
         wanted = re.sub(r"\W", "_", name)
-        self.inputs.setdefault(wanted, {"type": "string", "description": f"{name} of GitHub"})
+        schema = {"type": "string", "description": f"{name} of GitHub"}
+        if name in self.scheduled:
+            schema["default"] = _OF_MANUAL_RUN.get(name, self.scheduled[name])
+            self.schedule_inputs[wanted] = self.scheduled[name]
+        elif self.scheduled:
+            raise NoEquivalentError(f"only GitHub knows {name} in a scheduled run")
+        self.inputs.setdefault(wanted, schema)
         return wanted
 
 
@@ -90,6 +99,7 @@ class Expressions:
         self._job = job
         self.items = tuple(items)
         self.variables: dict[str, Any] = {}
+        self.from_file: set[str] = set()  # variables that an `env_file` must set
         self.secrets: dict[str, str] = {}
         self.outputs: frozenset[str] = frozenset()  # of the job, as far as its script has them
         self.steps: set[str] = set()  # with their ids, as far as the script has them
@@ -240,6 +250,9 @@ class Expressions:
         match name.split("."):
             case ["secrets", secret] | ["github", "token" as secret]:
                 return self._secret(secret)
+            case ["vars", _] if self._workflow.scheduled:
+                self.from_file.add(_variable_of(name))
+                return Data(None, _variable_of(name))
             case ["env", variable]:
                 return Data(None, variable)
             case ["matrix", _, *_]:

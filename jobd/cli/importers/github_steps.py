@@ -17,6 +17,7 @@ from jobd.cli.importers.github_expressions import (
     NoEquivalentError,
     status_of,
 )
+from jobd.cli.importers.github_uses import replacement
 from jobd.cli.importers.imported import Imported
 from jobd.cli.importers.keys import Keys, noted, refused, same
 from jobd.cli.importers.source import listing, mapping, text_of, whole
@@ -33,7 +34,7 @@ STEP: Final[Keys] = {
     "env": same("the shell's environment"),
     "continue-on-error": same("the step's failure is ignored"),
     "timeout-minutes": same("`timeout`"),
-    "uses": refused("actions have no equivalent, except `actions/checkout`"),
+    "uses": refused("only `actions/checkout` and the actions below have an equivalent"),
     "with": noted("the action's inputs"),
 }
 
@@ -51,7 +52,24 @@ _WORKFLOW_COMMANDS: Final = {
     "::add-path": "write to $GITHUB_PATH",
     "::add-mask": "the log would show the value; make it a secret",
 }
+_ON_A_NODE: Final = {
+    "git push": "the node's git needs write access",
+    "git config --global": "this changes the settings of the node's user: remove --global",
+}
 
+# Enough for steps that all run in turn, and pass on no more than single-line variables.
+_SHORT_RUNNER: Final = """\
+export GITHUB_WORKSPACE="$PWD" RUNNER_TEMP="$(mktemp -d)" GITHUB_STEP_SUMMARY=/dev/null
+export GITHUB_ENV="$RUNNER_TEMP/ENV" GITHUB_PATH="$RUNNER_TEMP/PATH" GITHUB_OUTPUT=/dev/null
+trap 'rm -rf "$RUNNER_TEMP"' EXIT
+line() { IFS= read -r _line || [ -n "$_line" ]; }
+step() { # ID DIRECTORY SHELL
+  : > "$GITHUB_ENV" > "$GITHUB_PATH"
+  (cd "$2" && shift 2 && "$@" -c "$(cat)" < /dev/null) || exit
+  while line; do [ -z "$_line" ] || export "$_line" || exit; done < "$GITHUB_ENV"
+  while line; do PATH=$_line:$PATH; done < "$GITHUB_PATH"
+}
+"""
 _RUNNER: Final = """\
 export GITHUB_WORKSPACE="$PWD" RUNNER_TEMP="$(mktemp -d)"
 trap 'rm -rf "$RUNNER_TEMP"' EXIT
@@ -142,8 +160,9 @@ def script_of(
             step = _commands(made, f"{about}: {title}", given, repository)
             if step:
                 steps.append(_step(title, {**defaults, **step}, expressions, own, shell))
-                expressions.steps.add(str(given.get("id")))
                 runs = runs or not given.get("uses")
+            if _has_outputs(given):
+                expressions.steps.add(str(given.get("id")))
         except NoEquivalentError as e:
             made.leave_out(f"{about}: {title}", str(e))
     if not runs:  # a clone alone is for what was left out
@@ -158,6 +177,12 @@ def script_of(
     return "".join(_lines(steps, outputs))
 
 
+def _has_outputs(step: Mapping[str, Any]) -> bool:
+    """Return whether later steps can refer to a step. A cache without outputs means a miss."""
+    action = text_of(step.get("uses"))
+    return not action or action.startswith(("actions/checkout@", "actions/cache@"))
+
+
 def _commands(
     made: Imported, about: str, given: dict[str, Any], repository: Repository
 ) -> dict[str, Any]:
@@ -169,11 +194,19 @@ def _commands(
         step = checkout(given, repository)
         if not mapping(given.get("with")).get("ref"):
             made.note(about.partition(":")[0], "it clones the default branch, as for a schedule")
-        return step
+        return _in_place_of(given, step)
     if action:
-        raise NoEquivalentError(f"uses {action}: an action has no equivalent")
+        return _in_place_of(given, replacement(made, about, given))
+    for command, effect in _ON_A_NODE.items():
+        if command in str(given.get("run")):
+            made.note(about, f"{command}: {effect}")
     has_commands = bool(str(given.get("run") or "").strip())
     return given if made.look(about, "", given, STEP) and has_commands else {}
+
+
+def _in_place_of(action: dict[str, Any], commands: dict[str, Any]) -> dict[str, Any]:
+    """Return a step that runs commands whenever an action would run."""
+    return commands and {**action, **commands, "shell": "sh", "working-directory": "."}
 
 
 def _step(
@@ -238,8 +271,18 @@ def _before(condition: str, expressions: Expressions) -> str:
     return before[status] + (f"{expressions.test(rest)} && " if rest else "")
 
 
+def _is_plain(step: _Step) -> bool:
+    """Return whether the short runner is enough for a step."""
+    is_unconditional = re.fullmatch(r"ok && [^&]*step", step.call) is not None
+    needs_parsing = "GITHUB_ENV" in step.commands and (
+        "<<" in step.commands or re.search(r"\w[-.]\w+=", step.commands)
+    )
+    return is_unconditional and not step.id and not needs_parsing
+
+
 def _lines(steps: list[_Step], outputs: dict[str, str]) -> Iterator[str]:
-    yield _RUNNER
+    is_short = not outputs and all(map(_is_plain, steps))
+    yield _SHORT_RUNNER if is_short else _RUNNER
     if any(re.search(r"\bsame ", step.call) for step in steps):
         yield _SAME
     for step in steps:
@@ -247,10 +290,12 @@ def _lines(steps: list[_Step], outputs: dict[str, str]) -> Iterator[str]:
         while end in step.commands.splitlines():
             end += "_"
         call = f"{step.call} '{step.id}' {step.place} {step.shell}"
+        call = call.removeprefix("ok && ") if is_short else call
         yield f"# {step.title}\n{call} <<'{end}'\n{step.commands}\n{end}\n"
     if outputs:
         yield _OUTPUT
         pairs = ", ".join(f'"{name}": %s' for name in outputs)
         values = " ".join(f'"$(json {value})"' for value in outputs.values())
         yield f"printf '{{{pairs}}}' {values} > \"$JOBD_OUTPUT\"\n"
-    yield 'exit "$_failed"\n'
+    if not is_short:
+        yield 'exit "$_failed"\n'

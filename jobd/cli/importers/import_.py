@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
@@ -18,7 +18,8 @@ if TYPE_CHECKING:
     from jobd.cli.importers.imported import Imported
 
 
-FORMATS: Final = ("crontab", "k8s-cronjob", "cloud-run", "nomad", "github-actions")
+FORMATS: Final = ("crontab", "systemd", "k8s-cronjob", "cloud-run", "nomad", "github-actions")
+_IN_LOCAL_TIME: Final = ("crontab", "systemd", "k8s-cronjob")
 
 
 @click.command("import")
@@ -29,23 +30,36 @@ FORMATS: Final = ("crontab", "k8s-cronjob", "cloud-run", "nomad", "github-action
     is_flag=True,
     help="Read a system crontab, which has a user name before each command.",
 )
-def import_(format_: str, file: str, system: bool) -> None:
+@click.option(
+    "--timezone",
+    metavar="ZONE",
+    help="The time zone of the old scheduler's machine, for schedules that name no zone.",
+)
+def import_(format_: str, file: str, system: bool, timezone: str | None) -> None:
     """Convert another scheduler's configuration to JobD specs.
 
-    FORMAT is crontab, k8s-cronjob, cloud-run, nomad (in JSON form) or github-actions. The specs are
-    printed to stdout, and no node is contacted.
+    FORMAT is crontab, systemd (a timer with its service), k8s-cronjob, cloud-run, nomad (in JSON
+    form) or github-actions. The specs are printed to stdout, and no node is contacted.
 
     Anything that behaves differently in JobD is listed on stderr. Read those notes before you apply
     the specs. Anything that JobD can't run in the same way is left out, and the exit code is then
-    78.
+    78. An incomplete spec is printed as a draft, which is commented out.
     """
     from actors.core.spec.yaml_writer import as_yaml
+    from jobd.cli.importers.imported import Draft
 
     if system and format_ != "crontab":
         raise Failure("--system applies only to crontab", exit_code=USAGE)
-    made = _reader(format_, system, file)(read_argument(f"@{file}"))
-    good = [spec for spec in made.specs if _is_valid(file, spec)]
+    if timezone is not None:
+        _check_timezone(format_, timezone)
+    made = _reader(format_, system, file, timezone)(read_argument(f"@{file}"))
+    checked = [Draft(spec, _problems(file, spec)) for spec in made.specs]
+    good = [spec for spec, problems in checked if not problems]
     click.echo(as_yaml(good), nl=False)
+    for spec, problems in [*made.drafts, *checked]:
+        if problems:
+            heading = _commented("\n".join(["DRAFT: solve these problems first.", *problems]))
+            click.echo("\n" + _commented(f"---\n{heading}{as_yaml([spec])}"), nl=False)
     for line in made.notes:
         note(line)
     for line in made.left_out:
@@ -57,20 +71,42 @@ def import_(format_: str, file: str, system: bool) -> None:
         raise Failure(said, exit_code=INVALID_SPEC)
 
 
+def _commented(text: str) -> str:
+    return "".join(f"# {line}\n" for line in text.splitlines())
+
+
+def _check_timezone(format_: str, timezone: str) -> None:
+    from actors.core.recurrence.zone import UnknownZoneError, check_zone
+
+    try:
+        check_zone(timezone)
+    except UnknownZoneError as e:
+        raise Failure(f"--timezone: {e}", exit_code=USAGE) from None
+    if format_ not in _IN_LOCAL_TIME:
+        note(f"--timezone has no effect, because {format_} doesn't use a machine's local time")
+
+
 def _count(number: int, noun: str) -> str:
     return f"{number} {noun}{'s' * (number != 1)}"
 
 
-def _reader(format_: str, system: bool, file: str = "-") -> Callable[[bytes], Imported]:
+def _reader(
+    format_: str, system: bool, file: str = "-", timezone: str | None = None
+) -> Callable[[bytes], Imported]:
+    path = Path(file) if file != "-" else None
     match format_:  # each loads its own
         case "crontab":
             from jobd.cli.importers.crontab import read_crontab
 
-            return partial(read_crontab, system=system, file=Path(file) if file != "-" else None)
+            return partial(read_crontab, system=system, file=path, timezone=timezone)
+        case "systemd":
+            from jobd.cli.importers.systemd import read_timer
+
+            return partial(read_timer, file=path, timezone=timezone)
         case "k8s-cronjob":
             from jobd.cli.importers.k8s_cronjob import read_cronjobs
 
-            return read_cronjobs
+            return partial(read_cronjobs, timezone=timezone)
         case "cloud-run":
             from jobd.cli.importers.cloud_run import read_cloud_run
 
@@ -81,11 +117,23 @@ def _reader(format_: str, system: bool, file: str = "-") -> Callable[[bytes], Im
             return read_nomad
     from jobd.cli.importers.github_actions import read_workflow
 
-    return partial(read_workflow, file=Path(file)) if file != "-" else read_workflow
+    return partial(read_workflow, file=path)
 
 
-def _is_valid(file: str, spec: dict[str, object]) -> bool:
-    """Return whether a spec is one; what is wrong with it is told."""
+def _without_local_files(spec: dict[str, Any]) -> dict[str, Any]:
+    """Return a spec without the local paths that `apply` resolves, which may not exist yet."""
+    kept = {key: value for key, value in spec.items() if key != "env_file"}
+    if spec.get("cwd") == "~":
+        del kept["cwd"]
+    if "jobs" in spec:
+        kept["jobs"] = {name: _without_local_files(step) for name, step in spec["jobs"].items()}
+    if "files" in spec:
+        kept["files"] = [entry for entry in spec["files"] if "source" not in entry]
+    return kept
+
+
+def _problems(file: str, spec: dict[str, Any]) -> list[str]:
+    """Validate a spec, and print and return its problems."""
     from actors.core.pipeline_spec import pipeline_from_mapping
     from actors.core.spec import job_from_mapping
     from actors.errors import InvalidSpec
@@ -93,10 +141,10 @@ def _is_valid(file: str, spec: dict[str, object]) -> bool:
     now_ms = time.time_ns() // 1_000_000
     try:
         if "jobs" in spec:
-            pipeline_from_mapping(spec, now_ms=now_ms)
+            pipeline_from_mapping(_without_local_files(spec), now_ms=now_ms)
         else:
-            job_from_mapping(spec, now_ms=now_ms)
+            job_from_mapping(_without_local_files(spec), now_ms=now_ms)
     except InvalidSpec as e:
         note_problems(f"{file}: {spec['name']}", [problem._asdict() for problem in e.problems])
-        return False
-    return True
+        return [f"{problem.path}: {problem.message}" for problem in e.problems]
+    return []

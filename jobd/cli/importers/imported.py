@@ -7,10 +7,13 @@ import json
 import re
 import unicodedata
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from jobd.cli.importers.keys import Keys, noted
 
+HOME_NOTE: Final = (
+    "`cwd: ~` is your home directory: apply the spec on the machine that should run it"
+)
 _UNKNOWN: Final = noted("unknown key; ignored")
 _NAME_CHARS: Final = 63
 _DIGEST_CHARS: Final = 6
@@ -19,11 +22,19 @@ _COMMAND_KEYS: Final = ("shell", "cmd", "args", "entrypoint", "command")
 _SUDO: Final = re.compile(r"(?<![\w.-])sudo(?![\w./-])")
 
 
+class Draft(NamedTuple):
+    """An incomplete spec, which must not run until its problems are solved."""
+
+    spec: dict[str, Any]
+    problems: list[str]
+
+
 class Imported:
     """Specs in the order of the file, each with a name of its own, and a report about them."""
 
     def __init__(self) -> None:
         self.specs: list[dict[str, Any]] = []
+        self.drafts: list[Draft] = []
         self._notes: dict[str, list[str]] = {}
         self._left_out: dict[tuple[str, str], None] = {}
 
@@ -65,6 +76,13 @@ class Imported:
             self._note_obstacles(unique, job)
         return unique
 
+    def add_or_draft(self, name: str, spec: Mapping[str, Any], *parts: str) -> None:
+        """Take a spec. It is only a draft if anything of `name` or of `parts` was left out."""
+        if problems := [text for about, text in self._left_out if about in (name, *parts)]:
+            self.drafts.append(Draft({"name": _spelled(name), **without_empty(spec)}, problems))
+        else:
+            self.add(name, spec)
+
     def _note_obstacles(self, about: str, job: Mapping[str, Any]) -> None:
         """Report settings that are imported faithfully, but make the job fail or wait here."""
         given = [job.get(key) or "" for key in _COMMAND_KEYS]
@@ -75,6 +93,10 @@ class Imported:
                 "sudo can't give a job more privileges here: remove it, and either prepare the node"
                 " beforehand or set `user`",
             )
+        if job.get("cwd") == "~":
+            self.note(about, HOME_NOTE)
+        if job.get("network") == "host":
+            self.note(about, "add the image to the node's `execution.container.host_network`")
         gpu = (job.get("resources") or {}).get("gpu")
         if isinstance(gpu, dict) and "model" in gpu:
             self.note(

@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from jobd.cli.importers.container import SECURITY, container_spec, user_of
 from jobd.cli.importers.imported import Imported, without_empty
+from jobd.cli.importers.k8s_volumes import Objects
 from jobd.cli.importers.keys import Keys, noted, refused, same
 from jobd.cli.importers.source import (
     is_true,
@@ -64,7 +65,7 @@ JOB: Final[Keys] = {
     ),
     "backoffLimitPerIndex": same("`retry`, without `fail_fast`"),
     "maxFailedIndexes": noted("the other tasks keep running however many fail: set `fail_fast`"),
-    "podFailurePolicy": refused("use `retry.no_retry_exit` for exit codes"),
+    "podFailurePolicy": same("`retry.no_retry_exit`, for FailJob rules that list exit codes"),
     "successPolicy": refused("give `min_success`"),
     "suspend": refused("suspended jobs have no equivalent", usual=(False,)),
     "ttlSecondsAfterFinished": noted("the history's retention decides how long jobs are kept"),
@@ -78,7 +79,9 @@ POD: Final[Keys] = {
     "containers": same("the job's container; a job with several containers is left out"),
     "initContainers": refused("init containers have no equivalent: make them steps of a pipeline"),
     "ephemeralContainers": noted(),
-    "volumes": same("`volumes` for a hostPath, `shm_size` for /dev/shm"),
+    "volumes": same(
+        "`volumes` for a hostPath or a claim, `files` for a Secret or ConfigMap, or `tmpfs`"
+    ),
     "restartPolicy": same("ignored: `retry` covers this"),
     "terminationGracePeriodSeconds": same("`kill_grace`; the default is 30 s"),
     "activeDeadlineSeconds": same("`timeout`"),
@@ -94,11 +97,11 @@ POD: Final[Keys] = {
     "automountServiceAccountToken": noted(
         "the job has no Kubernetes service account", usual=(False,)
     ),
-    "hostNetwork": refused("a container has a network of its own", usual=(False,)),
+    "hostNetwork": same("`network: host`"),
     "hostPID": refused("a container sees only its own processes", usual=(False,)),
     "hostIPC": refused("a container has memory of its own", usual=(False,)),
     "hostUsers": noted(usual=(True,)),
-    "hostAliases": refused("host names have no equivalent"),
+    "hostAliases": same("`extra_hosts`"),
     "shareProcessNamespace": noted(usual=(False,)),
     "dnsPolicy": noted("names are resolved as on the node", usual=("ClusterFirst", "Default")),
     "dnsConfig": noted("names are resolved as on the node"),
@@ -132,36 +135,71 @@ _BACKOFF: Final = {"delay": "10s", "max_delay": "6m", "jitter": "none"}
 _GRACE_S: Final = 30
 _ANY_TIME: Final = "365d"  # without a deadline Kubernetes starts the last one however late
 _KUBECTL: Final = re.compile(r"kubectl\.kubernetes\.io/|batch\.kubernetes\.io/")
+_OF_CLUSTER: Final = (
+    "Namespace",
+    "ServiceAccount",
+    "Role",
+    "RoleBinding",
+    "ClusterRole",
+    "ClusterRoleBinding",
+    "PersistentVolume",
+    "PersistentVolumeClaim",
+)
 
 Values = dict[str, Any]
 
 
-def read_cronjobs(text: bytes) -> Imported:
+def read_cronjobs(text: bytes, *, timezone: str | None = None) -> Imported:
     """Return a schedule for each CronJob of a file, a job for each Job."""
     made = Imported()
-    for document in read_yaml(text):
+    documents = list(read_yaml(text))
+    for document in documents:
         metadata = mapping(document.get("metadata"))
         name = str(metadata.get("name") or metadata.get("generateName") or "job").rstrip("-")
         if (namespace := str(metadata.get("namespace") or "default")) != "default":
             name = f"{namespace}-{name}"  # a name is unique in its namespace only
         spec = mapping(document.get("spec"))
-        if document.get("kind") == "Job":
-            _job(made, name, document, spec, {})
-        elif document.get("kind") != "CronJob":
-            made.leave_out(name, f"a {document.get('kind')} is neither a CronJob nor a Job")
-        elif made.look(name, "spec.", spec, CRONJOB):
-            if "timeZone" not in spec and not _ZONE.match(str(spec.get("schedule"))):
+        kind = document.get("kind")
+        if kind == "Job":
+            _job(made, name, document, _objects(documents, namespace), spec, {})
+        elif kind == "CronJob":
+            made.look(name, "spec.", spec, CRONJOB)
+            trigger = _trigger(spec, timezone)
+            if "cron" in trigger and "timezone" not in trigger:
                 made.note(
-                    name,
-                    "no timeZone: Kubernetes uses its controller's time zone, but JobD uses UTC",
+                    name, "no timeZone: pass the controller's zone as --timezone, or JobD uses UTC"
                 )
             template = mapping(spec.get("jobTemplate"))
-            _job(made, name, document, mapping(template.get("spec")), _trigger(spec), template)
+            job = mapping(template.get("spec"))
+            _job(made, name, document, _objects(documents, namespace), job, trigger, template)
+        elif kind in _OF_CLUSTER:
+            made.note(f"{kind} {name}", "ignored, because it only configures Kubernetes")
+        elif kind not in ("ConfigMap", "Secret"):
+            made.leave_out(f"{kind} {name}", "it is neither a CronJob nor a Job")
     return made
 
 
+def _objects(documents: list[Values], namespace: str) -> Objects:
+    """Return the data of the ConfigMaps and Secrets that a job in a namespace can refer to."""
+    found = {}
+    for document in documents:
+        metadata = mapping(document.get("metadata"))
+        if (metadata.get("namespace") or namespace) == namespace:
+            data = mapping(document.get("data")) | mapping(document.get("stringData"))
+            found[str(document.get("kind")), str(metadata.get("name"))] = {
+                str(key): text_of(value) for key, value in data.items()
+            }
+    return found
+
+
 def _job(
-    made: Imported, name: str, document: Values, job: Values, trigger: Values, *templates: Values
+    made: Imported,
+    name: str,
+    document: Values,
+    objects: Objects,
+    job: Values,
+    trigger: Values,
+    *templates: Values,
 ) -> None:
     """Add the job of a document; `templates` are those around its own."""
     template = mapping(job.get("template"))
@@ -173,23 +211,22 @@ def _job(
         annotations = mapping(metadata.get("annotations"))
         own = {key: value for key, value in annotations.items() if not _KUBECTL.match(key)}
         made.look(name, "metadata.", {**metadata, "annotations": own}, METADATA)
-    fits = made.look(name, "job.", job, JOB) & made.look(name, "pod.", pod, POD)
+    made.look(name, "job.", job, JOB)
+    made.look(name, "pod.", pod, POD)
     security = mapping(pod.get("securityContext"))
-    fits &= made.look(name, "pod.securityContext.", security, SECURITY)
+    made.look(name, "pod.securityContext.", security, SECURITY)
     containers = [mapping(each) for each in listing(pod.get("containers"))]
     if len(containers) != 1:
         names = ", ".join(str(each.get("name")) for each in containers) or "none"
         made.leave_out(name, f"containers: a job can have only one, but this has {names}")
+    if not containers:
         return
     fields = {
         "metadata.namespace": str(mapping(document.get("metadata")).get("namespace") or "default"),
         **{f"metadata.labels['{key}']": str(value) for key, value in labels.items()},
     }
     volumes = listing(pod.get("volumes"))
-    container = container_spec(made, name, containers[0], volumes, fields)
-    tasks = _tasks(made, name, job)
-    if not fits or container is None or tasks is None:
-        return
+    container = container_spec(made, name, containers[0], volumes, fields, objects)
     grace = whole(pod.get("terminationGracePeriodSeconds"), _GRACE_S)
     spec = {
         **container,
@@ -199,7 +236,8 @@ def _job(
         "placement": without_empty(
             {"labels": mapping(pod.get("nodeSelector")), "node": pod.get("nodeName")}
         ),
-        **tasks,
+        **_network(pod),
+        **_tasks(made, name, job),
         "timeout": seconds(pod.get("activeDeadlineSeconds")),
         "total_timeout": seconds(job.get("activeDeadlineSeconds")),
         "trigger": trigger,
@@ -207,17 +245,43 @@ def _job(
     if login := mapping(next(iter(listing(pod.get("imagePullSecrets"))), None)).get("name"):
         made.note(name, f"put USER:PASSWORD of its registry: `jobctl secret put {login}`")
         spec["registry_auth"] = f"secret/{login}"
-    made.add(name, spec)
+    made.add_or_draft(name, spec)
 
 
-def _tasks(made: Imported, about: str, job: Values) -> Values | None:
-    """Return how many pods there are, and how often each is tried; None for none at all."""
+def _network(pod: Values) -> Values:
+    return {
+        "network": "host" if is_true(pod.get("hostNetwork")) else None,
+        "extra_hosts": [
+            f"{host}:{alias.get('ip')}"
+            for alias in map(mapping, listing(pod.get("hostAliases")))
+            for host in listing(alias.get("hostnames"))
+        ],
+    }
+
+
+def _fatal_exit_codes(made: Imported, about: str, job: Values) -> list[Any]:
+    codes = []
+    for rule in map(mapping, listing(mapping(job.get("podFailurePolicy")).get("rules"))):
+        exits = mapping(rule.get("onExitCodes"))
+        if (rule.get("action"), exits.get("operator")) == (
+            "FailJob",
+            "In",
+        ) and "backoffLimitPerIndex" not in job:
+            codes += listing(exits.get("values"))
+        else:
+            made.leave_out(
+                about, f"podFailurePolicy: this {rule.get('action')} rule has no equivalent"
+            )
+    return codes
+
+
+def _tasks(made: Imported, about: str, job: Values) -> Values:
+    """Return how many pods there are, and how often each is tried."""
     completions, parallelism = job.get("completions"), job.get("parallelism")
     if parallelism == 0 or completions == 0:
         made.leave_out(
             about, "parallelism or completions is 0, so the job runs nothing until you change it"
         )
-        return None
     tasks, at_once = whole(completions), whole(parallelism) or 1
     found: Values = {}
     if not tasks and at_once > 1:
@@ -237,12 +301,13 @@ def _tasks(made: Imported, about: str, job: Values) -> Values | None:
                 about, f"backoffLimit: each task gets {limit} retries, instead of sharing them"
             )
     retry = {"max_attempts": whole(limit) + 1, **_BACKOFF} if whole(limit) else {}
-    return found | {"retry": retry}
+    fatal = without_empty({"no_retry_exit": _fatal_exit_codes(made, about, job)})
+    return found | {"retry": retry | fatal}
 
 
-def _trigger(spec: Values) -> Values:
+def _trigger(spec: Values, timezone: str | None) -> Values:
     schedule = text_of(spec.get("schedule")).strip()
-    zone = spec.get("timeZone")
+    zone = spec.get("timeZone") or timezone
     if prefix := _ZONE.fullmatch(schedule):  # older versions took it
         zone, schedule = prefix.groups()
     when = {"cron": schedule}
@@ -250,7 +315,7 @@ def _trigger(spec: Values) -> Values:
         when = {"every": schedule.removeprefix("@every ").strip()}
     found: Values = {
         **when,
-        **(zone_of_go(zone) if zone else {}),
+        **(zone_of_go(zone) if zone and "cron" in when else {}),
         "overlap": _OVERLAP.get(str(spec.get("concurrencyPolicy", "Allow")), "allow"),
     }
     if deadline := seconds(spec.get("startingDeadlineSeconds")):

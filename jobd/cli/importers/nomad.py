@@ -91,8 +91,8 @@ GROUP: Final[Keys] = {
     "Affinities": _PLACES,
     "Spreads": JOB["Spreads"],
     "ReschedulePolicy": JOB["Reschedule"],
-    "Volumes": refused("use a container's `volumes`, or a path on the node"),
-    "Networks": refused("port and network settings have no equivalent"),
+    "Volumes": same("the names of `volumes`"),
+    "Networks": same("the task's own network applies; ports, DNS and CNI networks are left out"),
     "EphemeralDisk": noted("the tasks don't share a directory", usual=(_DISK,)),
     "Disconnect": noted("give `node_lost`"),
     "MaxClientDisconnect": noted("give `node_lost`"),
@@ -119,10 +119,10 @@ TASK: Final[Keys] = {
     "Constraints": _PLACES,
     "Affinities": _PLACES,
     "Lifecycle": refused("the task runs before or after another: make them steps of a pipeline"),
-    "Artifacts": refused("artifacts are not downloaded: download them in the command"),
-    "Templates": refused("templates are not rendered: put the files on the node"),
+    "Artifacts": refused("add each to `files`, as a `url` with its `sha256`, or as `git`"),
+    "Templates": refused("templates are not rendered: use `files`, `env_file` or secrets"),
     "DispatchPayload": refused("dispatch payloads have no equivalent"),
-    "VolumeMounts": refused("use a container's `volumes`, or a path on the node"),
+    "VolumeMounts": same("`volumes`, for docker"),
     "CSIPluginConfig": refused("plugins have no equivalent"),
     "Vault": _VAULT,
     "Secrets": _VAULT,
@@ -173,16 +173,16 @@ DOCKER: Final[Keys] = {
     "entrypoint": same("`entrypoint`"),
     "force_pull": same("`pull: always`"),
     "volumes": same("`volumes`, for absolute paths and named volumes"),
-    "mount": refused("write it as `volumes` or `tmpfs`"),
-    "mounts": refused("write it as `volumes` or `tmpfs`"),
-    "network_mode": same("`network`; a job that uses host is left out"),
+    "mount": same("`volumes`, for bind mounts and named volumes"),
+    "mounts": same("`volumes`, for bind mounts and named volumes"),
+    "network_mode": same("`network`"),
     "pids_limit": same("`limits.nproc`"),
     "shm_size": same("`shm_size`"),
     "auth": same("`registry_auth`, a secret that you must create"),
     "privileged": refused("a job can't get extra privileges", usual=(False,)),
     "devices": refused("devices have no equivalent"),
     "cap_add": refused("a job can't get extra privileges"),
-    "extra_hosts": refused("write it as the job's `extra_hosts`"),
+    "extra_hosts": same("`extra_hosts`"),
     "load": refused("load the image on the node"),
     "sysctl": refused("kernel settings have no equivalent"),
     "hostname": noted(),
@@ -231,8 +231,7 @@ def read_nomad(text: bytes) -> Imported:
         made.leave_out(name, f"a job of type {job.get('Type') or 'service'} {why}")
         return made
     trigger = _trigger(made, name, mapping(job.get("Periodic")))
-    if not made.look(name, "job.", job, JOB) or trigger is None:
-        return made
+    made.look(name, "job.", job, JOB)
     groups = [mapping(each) for each in listing(job.get("TaskGroups"))]
     several = sum(len(listing(group.get("Tasks"))) for group in groups) > 1
     if several:
@@ -240,26 +239,28 @@ def read_nomad(text: bytes) -> Imported:
             name, "the tasks run side by side in Nomad, but each becomes a separate job in JobD"
         )
     for group in groups:
-        if not made.look(name, "group.", group, GROUP):
-            continue
         for task in map(mapping, listing(group.get("Tasks"))):
             own = f"{name}-{task.get('Name')}" if several else name
             spec = _task(made, own, job, group, task)
             if spec is not None:
-                made.add(own, {**spec, "trigger": trigger})
+                made.add_or_draft(own, {**spec, "trigger": trigger}, name)
     return made
 
 
 def _task(made: Imported, name: str, job: Values, group: Values, task: Values) -> Values | None:
-    """Return what a task is, None for one that can't be the same here."""
+    """Return what a task is, or None if its driver is unknown."""
     driver, config = str(task.get("Driver")), mapping(task.get("Config"))
     if driver not in _TAKES:
         made.leave_out(name, f"the driver {driver} has no equivalent")
         return None
     resources = mapping(task.get("Resources"))
-    fits = made.look(name, "task.", task, TASK)
-    fits &= made.look(name, "config.", config, _TAKES[driver])
-    fits &= made.look(name, "resources.", resources, RESOURCES)
+    _check_networks(
+        made, name, driver, listing(group.get("Networks")) + listing(resources.get("Networks"))
+    )
+    made.look(name, "group.", group, GROUP)
+    made.look(name, "task.", task, TASK)
+    made.look(name, "config.", config, _TAKES[driver])
+    made.look(name, "resources.", resources, RESOURCES)
     meta = {**mapping(job.get("Meta")), **mapping(group.get("Meta")), **mapping(task.get("Meta"))}
     environment = {
         **{key: text_of(value) for each in meta for key, value in _meta(each, meta[each])},
@@ -276,13 +277,13 @@ def _task(made: Imported, name: str, job: Values, group: Values, task: Values) -
     read = {each[2] for each in found if each[2]}
     if unknown := ({each[1] or "" for each in found if not each[2]} | read) - known.keys():
         made.leave_out(name, f"only Nomad fills in ${{{sorted(unknown)[0]}}}")
-        return None
-    runs = _docker(made, name, _filled(config, known)) if driver == "docker" else None
-    if driver != "docker":
+        known |= {key: f"${{{key}}}" for key in unknown}
+    if driver == "docker":
+        runs = _docker(made, name, _filled(config, known))
+        runs["volumes"] += _group_volumes(made, name, group, task)
+    else:
         runs = _exec(made, name, driver, _filled(config, known), task)
-    gpu = _gpu(made, name, listing(resources.get("Devices")))
-    if not fits or runs is None or gpu is None:
-        return None
+    gpu = _gpu(made, name, listing(resources.get("Devices"))) or {}
     signal = str(task.get("KillSignal") or "").removeprefix("SIG")
     return {
         **runs,
@@ -330,6 +331,8 @@ def _words(config: Values) -> list[str]:
 
 
 def _exec(made: Imported, name: str, driver: str, config: Values, task: Values) -> Values:
+    if task.get("VolumeMounts"):
+        made.leave_out(name, "task.VolumeMounts: a command has no mounts: use a path on the node")
     if task.get("User"):
         made.note(name, "only a node that runs as root can run a job as another user")
     if driver != "raw_exec":
@@ -344,18 +347,52 @@ def _exec(made: Imported, name: str, driver: str, config: Values, task: Values) 
     }
 
 
-def _docker(made: Imported, name: str, config: Values) -> Values | None:
-    network = config.get("network_mode")
-    volumes = [volume_of(text_of(each)) for each in listing(config.get("volumes"))]
-    relative = [each["source"] for each in volumes if is_relative(each["source"])]
-    if network == "host" or relative:
-        what = (
-            f"volume {relative[0]}: the path is inside Nomad's task directory"
-            if relative
-            else "network_mode: host"
+def _check_networks(made: Imported, name: str, driver: str, networks: list[Any]) -> None:
+    """Report a group's networks. The mode `host` is Nomad's default, and changes nothing."""
+    for network in map(mapping, networks):
+        mode = network.get("Mode") or "host"
+        if mode != "host" and (mode, driver) != ("bridge", "docker"):
+            made.leave_out(name, f"Networks: for the mode {mode}, set a container's `network`")
+        for key, value in network.items():
+            if value and key not in ("Mode", "MBits"):
+                made.leave_out(name, f"Networks.{key}: use a container's `ports` or `extra_hosts`")
+
+
+def _volume(source: Any, target: Any, read_only: Any) -> Values:
+    volume: Values = {"source": text_of(source), "target": text_of(target)}
+    return volume | {"read_only": True} if is_true(read_only) else volume
+
+
+def _group_volumes(made: Imported, name: str, group: Values, task: Values) -> Iterator[Values]:
+    for mount in map(mapping, listing(task.get("VolumeMounts"))):
+        volume = mapping(mapping(group.get("Volumes")).get(str(mount.get("Volume"))))
+        source = volume.get("Source")
+        made.note(name, f"volume {source} starts empty: set its `source` to the path of the data")
+        yield _volume(
+            source, mount.get("Destination"), mount.get("ReadOnly") or volume.get("ReadOnly")
         )
-        made.leave_out(name, f"config.{what}")
-        return None
+
+
+def _mounts(made: Imported, name: str, config: Values) -> Iterator[Values]:
+    for mount in map(mapping, listing(config.get("mount")) + listing(config.get("mounts"))):
+        kind, source = mount.get("type", "volume"), text_of(mount.get("source"))
+        if kind not in ("bind", "volume") or mount.keys() - {
+            "type",
+            "source",
+            "target",
+            "readonly",
+        }:
+            made.leave_out(name, f"config.mount {mount.get('target')}: use `volumes` or `tmpfs`")
+        else:
+            prefix = "./" if kind == "bind" and not source.startswith("/") else ""
+            yield _volume(prefix + source, mount.get("target"), mount.get("readonly"))
+
+
+def _docker(made: Imported, name: str, config: Values) -> Values:
+    volumes = [volume_of(text_of(each)) for each in listing(config.get("volumes"))]
+    volumes += _mounts(made, name, config)
+    for source in filter(is_relative, [each["source"] for each in volumes]):
+        made.leave_out(name, f"config.volume {source}: the path is inside Nomad's task directory")
     if config.get("auth"):
         made.note(
             name, f"store USER:PASSWORD for the registry: `jobctl secret put {name}-registry`"
@@ -369,7 +406,8 @@ def _docker(made: Imported, name: str, config: Values) -> Values | None:
         "cwd": config.get("work_dir"),
         "pull": "always" if is_true(config.get("force_pull")) or is_latest(image) else None,
         "volumes": volumes,
-        "network": network,
+        "network": config.get("network_mode"),
+        "extra_hosts": config.get("extra_hosts"),
         "shm_size": whole(config.get("shm_size")) or None,
         "limits": {"nproc": limit} if limit else {},
         "registry_auth": f"secret/{name}-registry" if config.get("auth") else None,

@@ -295,3 +295,68 @@ def test_a_workflow_in_a_clone_gets_what_that_is_a_clone_of(tmp_path: Path) -> N
     assert spec["jobs"]["a"]["if"] == "('shop/site' == 'shop/site' && 'schedule' == 'schedule')"
     assert pipeline_from_mapping(spec, now_ms=0)
     assert read_workflow(text).specs == [], "what it asks for is not known elsewhere"
+
+
+@pytest.mark.parametrize(
+    "origin", ["git@host:a/b", "ssh://git@host:2222/a/b", "http://host:3000/a/b"]
+)
+def test_a_checkout_uses_the_origins_protocol_and_port(origin: str, tmp_path: Path) -> None:
+    (tmp_path / ".git").mkdir()
+    (tmp_path / ".git/config").write_text(f'[remote "origin"]\nurl = {origin}.git\n')
+    text = b"jobs: {j: {steps: [{uses: actions/checkout@v4}, {run: ls}]}}"
+    (spec,) = read_workflow(text, file=tmp_path / ".github/workflows/a.yml").specs
+    assert f" {origin} .\n" in spec["jobs"]["j"]["shell"]
+
+
+def test_later_steps_get_the_python_that_was_set_up(tmp_path: Path) -> None:
+    steps = """
+    - {uses: actions/setup-python@v5, with: {python-version: 3.x, cache: pip}}
+    - run: python -c 'import os, sys; print(sys.prefix.startswith(os.environ["RUNNER_TEMP"]))'
+    """
+    script = script_of(steps).replace("--seed", "--offline")  # pip would be downloaded
+    assert ran(["sh"], script, tmp_path).stdout == "True\n"
+    assert len(script.splitlines()) < 25
+
+
+def test_changes_are_committed_and_pushed(tmp_path: Path) -> None:
+    steps = """
+    - run: git init -q --bare ../origin && git clone -q ../origin . && touch a.csv b.txt
+    - &commit
+      uses: stefanzweifel/git-auto-commit-action@v5
+      with: {commit_message: It's new, file_pattern: "*.csv"}
+    - *commit
+    - {uses: ad-m/github-push-action@master, with: {branch: copy}}
+    - run: git -C ../origin log --format=%s --name-only copy
+    """
+    assert ran(["sh"], script_of(steps), tmp_path).stdout.endswith("It's new\n\na.csv\n")
+
+
+def test_a_scheduled_workflow_gets_inputs_variables_and_artifacts() -> None:
+    made = read_workflow(b"""
+    on: {schedule: [{cron: 0 3 * * *}], workflow_dispatch: }
+    jobs:
+      j:
+        steps:
+          - run: echo ${{ github.event_name }} ${{ vars.CITY }}
+          - {uses: actions/upload-artifact@v4, with: {path: ./out/}}
+    """)
+    (spec,) = made.specs
+    assert (made.left_out, spec["schedule"]["inputs"]) == ([], {"github_event_name": "schedule"})
+    assert (spec["jobs"]["j"].pop("env_file"), spec["jobs"]["j"]["artifacts"]) == (
+        "vars.env",
+        ["out"],
+    )
+    pipeline_from_mapping(spec, now_ms=0)
+
+
+@pytest.mark.parametrize(("ref", "branch"), [("", "main"), ("refs/heads/a/b", "a/b")])
+def test_a_checkout_takes_a_computed_ref(ref: str, branch: str, tmp_path: Path) -> None:
+    steps = """
+    - run: |
+        git init -q -b main ../origin && cd ../origin
+        git -c user.name=a -c user.email=a@example.com commit -qm a --allow-empty && git branch a/b
+    - {uses: actions/checkout@v4, with: {repository: origin, ref: "${{ env.WANTED }}"}}
+    - run: git branch --show-current
+    """
+    script = script_of(steps).replace("https://github.com/", "../")
+    assert ran(["sh"], f"WANTED={ref}\n{script}", tmp_path).stdout == f"{branch}\n"

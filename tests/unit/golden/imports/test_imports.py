@@ -68,7 +68,7 @@ def test_the_zone_of_a_crontabs_commands_is_not_that_of_its_times(
     file = tmp_path / "crontab"
     file.write_text("TZ=Europe/Berlin\n0 9 * * * date\n")
     _, out, err = ran(capsys, "crontab", str(file))
-    assert ("TZ: Europe/Berlin" in out, "timezone" in out, "set timezone" in err) == (
+    assert ("TZ: Europe/Berlin" in out, "timezone" in out, "pass --timezone" in err) == (
         True,
         False,
         True,
@@ -102,6 +102,8 @@ def test_a_line_keeps_its_name_wherever_it_stands(
         ),
         ("command -v sa1 > /dev/null && sa1 1 1", "sa1"),
         ("cd /srv/app && nice -n 10 php cron.php", "php"),
+        ("set -a; . /srv/.env; set +a; /srv/sync.sh", "sync"),
+        ("/usr/bin/flock -n /run/a.lock report", "report"),
         ("A=1 /srv/backup.sh a", "backup"),
     ],
 )
@@ -206,7 +208,7 @@ def places(value: Any) -> Iterator[tuple[Any, Any]]:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", [name for name in FORMATS if name != "crontab"])
+@pytest.mark.parametrize("name", [name for name in FORMATS if name not in ("crontab", "systemd")])
 def test_no_wrong_form_anywhere_ends_in_a_traceback(name: str) -> None:
     read = _reader(name, system=False)
     for document in yaml.safe_load_all((CASES / name).read_text()):
@@ -235,15 +237,88 @@ def test_a_shell_gets_the_variables_that_nomad_sets(
     assert made.left_out_count == 1 - len(environments)
 
 
-def test_a_cloud_run_job_lacks_the_variables_of_google(
-    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.chdir(CASES)
-    assert "index is in JOBD_TASK_INDEX" in ran(capsys, "cloud-run", "cloud-run")[2]
-
-
 def test_an_anacrontab_is_no_crontab(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
     file = tmp_path / "tab"
     file.write_text("START_HOURS_RANGE=3-22\n@monthly 45 cron.monthly nice run-parts /etc/m\n")
     code, out, err = ran(capsys, "crontab", str(file))
     assert (code, out, "this is an anacrontab" in err) == (78, "", True)
+
+
+def test_the_times_of_one_command_become_one_schedule(
+    capsys: pytest.CaptureFixture[str], tmp_path: Path
+) -> None:
+    file = tmp_path / "crontab"
+    file.write_text("0 1 * * * a\n30 2 * * * a\nCRON_TZ=UTC\n0 3 * * * a\n")
+    code, out, _ = ran(capsys, "crontab", str(file), "--timezone", "Asia/Tokyo")
+    found = [
+        (each["cwd"], each["trigger"]["cron"], each["trigger"]["timezone"])
+        for each in yaml.safe_load_all(out)
+    ]
+    assert (code, found) == (
+        0,
+        [("~", ["0 1 * * *", "30 2 * * *"], "Asia/Tokyo"), ("~", "0 3 * * *", "UTC")],
+    )
+    assert ran(capsys, "crontab", str(file), "--timezone", "Asia/Nowhere")[0] == 64
+
+
+@pytest.mark.parametrize(
+    ("name", "text"),
+    [
+        ("crontab", "@reboot work"),
+        ("crontab", "0 99 * * * work"),
+        ("systemd", "[Service]\nExecStart=work"),
+        ("k8s-cronjob", "kind: Job\nspec: {template: {spec: {containers: [{image: work}, {}]}}}"),
+        ("github-actions", "jobs: {a: {services: {db: postgres}, steps: [{run: work}]}}"),
+    ],
+)
+def test_a_draft_is_a_spec_only_without_its_comment_signs(
+    name: str, text: str, capsys: pytest.CaptureFixture[str], tmp_path: Path
+) -> None:
+    (tmp_path / "file").write_text(text)
+    code, out, _ = ran(capsys, name, str(tmp_path / "file"))
+    assert (code, yaml.safe_load(out)) == (78, None)
+    assert "work" in str(yaml.safe_load(re.sub("(?m)^# ", "", out)))
+
+
+MANIFESTS = """
+{kind: ConfigMap, metadata: {name: app}, data: {DB: shop}}
+---
+{kind: ConfigMap, metadata: {name: app, namespace: other}, data: {DB: wrong}}
+---
+{kind: Secret, metadata: {name: login}, stringData: {KEY: hunter2}}
+---
+kind: Job
+metadata: {name: app}
+spec:
+  template:
+    spec:
+      volumes:
+        - {name: a, persistentVolumeClaim: {claimName: data, readOnly: true}}
+        - {name: b, secret: {secretName: login}}
+        - {name: c, configMap: {name: scripts}}
+      containers:
+        - image: a:1
+          envFrom: [{secretRef: {name: login}, prefix: S_}]
+          env:
+            - {name: NAME, valueFrom: {configMapKeyRef: {name: app, key: DB}}}
+            - {name: HOST, valueFrom: {configMapKeyRef: {name: absent, key: host}}}
+          volumeMounts:
+            - {name: a, mountPath: /data}
+            - {name: b, mountPath: /keys}
+            - {name: c, mountPath: /run.sh, subPath: a.sh}
+"""
+
+
+def test_a_pod_keeps_its_configuration_and_volumes(
+    capsys: pytest.CaptureFixture[str], tmp_path: Path
+) -> None:
+    (tmp_path / "file").write_text(MANIFESTS)
+    code, out, err = ran(capsys, "k8s-cronjob", str(tmp_path / "file"))
+    spec = yaml.safe_load(out)
+    assert (code, "hunter2" in out + err, spec["env_file"]) == (0, False, ["app.env"])
+    assert spec["environment"] == {"S_KEY": {"secret": "login-key"}, "NAME": "shop"}
+    assert spec["volumes"] == [{"source": "data", "target": "/data", "read_only": True}]
+    assert spec["files"] == [
+        {"secret": "login-key", "target": "/keys/KEY"},
+        {"source": "scripts/a.sh", "target": "/run.sh"},
+    ]

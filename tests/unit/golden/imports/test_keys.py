@@ -168,6 +168,10 @@ SAME: Final[dict[str, dict[str, tuple[Any, Values | None]]]] = {
     },
     "job": {
         "template": (..., {"image": "a:1"}),
+        "podFailurePolicy": (
+            {"rules": [{"action": "FailJob", "onExitCodes": {"operator": "In", "values": [4]}}]},
+            {"retry": {"no_retry_exit": [4]}},
+        ),
         "completions": (4, {"tasks": 4, "parallelism": 1, "fail_fast": True}),
         "parallelism": (3, {"tasks": 3, "min_success": 1}),
         "completionMode": ("NonIndexed", None),
@@ -182,6 +186,11 @@ SAME: Final[dict[str, dict[str, tuple[Any, Values | None]]]] = {
         "terminationGracePeriodSeconds": (5, {"kill_grace": "5s"}),
         "activeDeadlineSeconds": (60, {"timeout": "60s"}),
         "nodeSelector": ({"disk": "ssd"}, {"placement": {"labels": {"disk": "ssd"}}}),
+        "hostNetwork": (True, {"network": "host"}),
+        "hostAliases": (
+            [{"ip": "192.0.2.1", "hostnames": ["db"]}],
+            {"extra_hosts": ["db:192.0.2.1"]},
+        ),
         "nodeName": ("n1", {"placement": {"node": "n1"}}),
         "imagePullSecrets": ([{"name": "login"}], {"registry_auth": "secret/login"}),
         "securityContext": ({"runAsUser": 7}, {"user": "7"}),
@@ -191,6 +200,7 @@ SAME: Final[dict[str, dict[str, tuple[Any, Values | None]]]] = {
         "image": ("b", {"image": "b", "pull": "always"}),
         "command": (["run", 1.10], {"entrypoint": ["run", "1.1"]}),
         "args": (["$(A)", "$$(A) $$$$ $A"], {"command": ["$(A)", "$(A) $$ $A"]}),
+        "envFrom": ([{"configMapRef": {"name": "app"}}], {"env_file": ["app.env"]}),
         "workingDir": ("/srv", {"cwd": "/srv"}),
         "ports": ([{"containerPort": 80}], None),
         "env": (
@@ -253,6 +263,8 @@ SAME: Final[dict[str, dict[str, tuple[Any, Values | None]]]] = {
     },
     "Group": {
         "Name": ("g", None),
+        "Networks": ([{"Mode": "host"}], None),
+        "Volumes": ({"v": {"Source": "data"}}, None),
         "Count": (3, {"tasks": 3}),
         "Tasks": (..., {"cmd": "/bin/x"}),
         "RestartPolicy": ({"Attempts": 1}, {"retry": {"max_attempts": 2, "delay_ms": 15_000}}),
@@ -263,6 +275,7 @@ SAME: Final[dict[str, dict[str, tuple[Any, Values | None]]]] = {
         "Driver": ("raw_exec", None),
         "Config": (..., {"cmd": "/bin/x"}),
         "Env": ({"A": 1, "B": "${NOMAD_TASK_NAME}"}, {"environment": {"A": "1", "B": "t"}}),
+        "VolumeMounts": ([], None),
         "User": ("www", {"user": "www"}),
         "Resources": ({"Cores": 2}, {"resources": {"cpu": 2}}),
         "RestartPolicy": ({"Attempts": 1}, {"retry": {"max_attempts": 2}}),
@@ -272,6 +285,7 @@ SAME: Final[dict[str, dict[str, tuple[Any, Values | None]]]] = {
     },
     "Resources": {
         "Cores": (2, {"resources": {"cpu": 2}}),
+        "Networks": ([{"Mode": "bridge"}], None),
         "MemoryMB": (64, {"resources": {"memory": "64MiB"}}),
         "MemoryMaxMB": (900, {"resources": {"memory": "900MiB"}}),
         "Devices": ([{"Name": "nvidia/gpu", "Count": 2}], {"resources": {"gpu": 2}}),
@@ -289,6 +303,14 @@ SAME: Final[dict[str, dict[str, tuple[Any, Values | None]]]] = {
             {"volumes": [{"source": "/a", "target": "/b", "read_only": True}]},
         ),
         "network_mode": ("none", {"network": "none"}),
+        "extra_hosts": (["db:192.0.2.1"], {"extra_hosts": ["db:192.0.2.1"]}),
+        **dict.fromkeys(
+            ["mount", "mounts"],
+            (
+                [{"type": "bind", "source": "/a", "target": "/b"}],
+                {"volumes": [{"source": "/a", "target": "/b"}]},
+            ),
+        ),
         "pids_limit": (9, {"limits": {"nproc": 9}}),
         "shm_size": (4096, {"shm_size": 4096}),
         "auth": ({"username": "u"}, {"registry_auth": "secret/n-registry"}),
@@ -321,6 +343,7 @@ SAME: Final[dict[str, dict[str, tuple[Any, Values | None]]]] = {
         ),
     },
     "jobs": {
+        "name": ("Build it", _j(description="Build it")),
         "needs": ("first", _j(needs=["first"])),
         "if": (
             "${{ github.ref == 'refs/heads/main' }}",
@@ -353,12 +376,13 @@ SAME: Final[dict[str, dict[str, tuple[Any, Values | None]]]] = {
         "run": ("ls", _j(shell=Part("\nls\n"))),
         "shell": ("sh", _j(shell=Part("step '' . sh -e <<"))),
         "working-directory": ("a b", _j(shell=Part("step '' 'a b' bash"))),
-        "env": ({"A": "b c"}, _j(shell=Part(" A='b c' step '' ."))),
+        "env": ({"A": "b c"}, _j(shell=Part("A='b c' step '' ."))),
         "continue-on-error": (True, _j(shell=Part("may_fail '' ."))),
         "timeout-minutes": (2, _j(shell=Part("timeout 120 bash -e"))),
     },
     "checkout": {
         "repository": ("a/b", _j(shell=Part("https://github.com/a/b ."))),
+        "lfs": (True, _j(shell=Part("git -C . lfs pull"))),
         "ref": ("dev", _j(shell=Part("--branch dev"))),
         "path": ("src", _j(shell=Part("o/n src"))),
         "fetch-depth": (3, _j(shell=Part("--depth 3"))),
