@@ -38,6 +38,7 @@ __all__ = [
 ]
 
 KILL_GRACE_MS: Final = 10_000
+_INLINE_CHARACTERS: Final = 2048
 
 Backoff = Literal["constant", "linear", "exponential", "fibonacci"]
 Jitter = Literal["none", "full", "equal", "decorrelated"]
@@ -260,10 +261,11 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
         return self.tasks > 1
 
     @property
-    def function_code(self) -> str:
-        """The text of a Python function's module, or "" if the spec has none."""
+    def shareable_code(self) -> str:
+        """The text of a Python function's module, or "" if it is too short to be worth a blob."""
         is_call = self.type == "python" and "function" in self.backend
-        return str(self.backend.get("code", "")) if is_call else ""
+        code: str = self.backend.get("code", "") if is_call else ""
+        return code if len(code) > _INLINE_CHARACTERS else ""
 
     @property
     def registry_secret(self) -> str:

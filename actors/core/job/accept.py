@@ -79,7 +79,7 @@ def accept(
     """
     if busy := rates.lack_of_permits(view, spec):
         raise busy
-    code = spec.function_code
+    code = spec.shareable_code
     spec, held = keep_content(view, job_id, spec, is_step=bool(run or parent))
     directory = ""
     if resumes:

@@ -23,7 +23,6 @@ from actors.model.codec import encode
 from actors.model.spec import JobSpec
 
 _SCHEMA: Final = 7  # an older node would retry such a job without referring to its blob
-_INLINE_CHARACTERS: Final = 2048  # shorter code costs less than a reference
 
 
 def can_share_code(view: View) -> bool:
@@ -41,15 +40,15 @@ def share_code(view: View, job_id: str, spec: JobSpec) -> tuple[JobSpec, Change]
 
     Raises Busy if there is no space for a blob, and the code doesn't fit into the spec either.
     """
-    code, owner = spec.function_code, keys.spec(job_id)
+    code, owner = spec.shareable_code, keys.spec(job_id)
     if has_shared_code(spec):
         return spec, hold_again(view, owner, spec.module_digest)
-    if not (code and can_share_code(view)) or (len(code) <= _INLINE_CHARACTERS and _fits(spec)):
+    if not (code and can_share_code(view)):
         return spec, Change()
     digest, data = _blob(code)
     if view.get(keys.content(digest)) is not None:
         held = hold_again(view, owner, digest)
-    elif lack_of_space(view) and _fits(spec):
+    elif lack_of_space(view) and len(encode(replace(spec, input=None))) <= limits.SPEC_BYTES:
         return spec, Change()
     else:
         _, held = hold(view, owner, "the code", data)
@@ -60,10 +59,6 @@ def share_code(view: View, job_id: str, spec: JobSpec) -> tuple[JobSpec, Change]
 def with_shared_code(view: View, spec: JobSpec) -> JobSpec:
     """Return a stored spec with the code that was submitted in it."""
     return with_module(view, spec) if has_shared_code(spec) else spec
-
-
-def _fits(spec: JobSpec) -> bool:
-    return len(encode(replace(spec, input=None))) <= limits.SPEC_BYTES
 
 
 @lru_cache(maxsize=32)

@@ -96,7 +96,7 @@ def parse_job(
     document = read_document(source, filename, AS_WRITTEN)
     reading = document.reading
     spec = _accept(document.value, reading.problems, reading.place, now_ms)
-    code = spec.function_code if shares_code and not spec.trigger.defines else ""
+    code = spec.shareable_code if shares_code and not spec.trigger.defines else ""
     if code and len(json.dumps(code)) <= CODE_BYTES:  # in the form that a fork server gets
         check_size(msgspec.structs.replace(spec, backend=spec.backend | {"code": ""}))
     else:
