@@ -2,7 +2,7 @@
 
 They run a short script in the job, as `jobctl job exec` would. The script sees the files as the job
 does, also in a container, and no link can lead it to a file that the job couldn't read. Secrets in
-the files aren't masked, so reading them needs the scope `run`.
+the files aren't masked, so reading them needs the scope `run`, and is audited.
 """
 
 from __future__ import annotations
@@ -123,7 +123,8 @@ ROUTES: Final = (
         "List a folder of a running job",
         query=LivePathQuery,
         returns=LiveFolderView,
-        errors=("conflict", "node_unreachable"),
+        command="path",
+        errors=("conflict", "node_unreachable", "read_only"),
     ),
     Route(
         "GET",
@@ -134,6 +135,7 @@ ROUTES: Final = (
         query=LiveFileQuery,
         returns=bytes,
         produces=BYTES,
-        errors=("conflict", "node_unreachable", "too_large"),
+        command="path",
+        errors=("conflict", "node_unreachable", "read_only", "too_large"),
     ),
 )

@@ -95,7 +95,7 @@ class Route:
     confidential: bool = False  # its body or its response holds a secret
     counted: bool = False  # it is so frequent that the audit trail only counts its repeats
     frees_space: bool = False  # it works on a full disk, and its audit record is written later
-    command: str = ""  # a query parameter with a command line, which the audit trail records
+    command: str = ""  # a query parameter with a command's arguments, for the audit trail
     etag: bool = False  # its response has the object's revision
     conditional: bool = False  # takes If-Match
     headers: tuple[str, ...] = ()  # response headers, besides those of every response
@@ -145,8 +145,8 @@ class Route:
 
     @cached_property
     def is_audited(self) -> bool:
-        """Whether the audit trail records its requests: changes, and the tunnels of clients."""
-        return self.changes or (self.http_only and self.scope != "public")
+        """Whether the audit trail records its requests: changes, commands and clients' tunnels."""
+        return self.changes or bool(self.command) or (self.http_only and self.scope != "public")
 
     @cached_property
     def http_only(self) -> bool:
@@ -197,7 +197,8 @@ async def perform(route: Route, gateway: Gateway, clock: Clock, request: Request
                 call = await _call(route, gateway, clock, request)
                 validity.check()
                 change = _change(route, call, catch_up)
-                answer = await (validity.during(change) if route.streams_body else change)
+                may_wait = route.streams_body or route.command
+                answer = await (validity.during(change) if may_wait else change)
                 if isinstance(answer, Reply) and answer.actor:
                     record.attribute_to(answer.actor)
                 if isinstance(answer, Reply) and not route.counted:

@@ -273,6 +273,18 @@ def test_a_python_job_that_listens_on_ipv6_is_reached(node):
         node.ended(job)
 
 
+def test_reading_live_files_is_audited(node, job):
+    def outcomes():
+        return {each["subject"]: each["outcome"] for each in node.call("GET", "/audit")["items"]}
+
+    live = f"/jobs/{job.job}/live"
+    node.call("GET", f"{live}/folder")
+    with pytest.raises(Refused, match="has no file"):
+        node.call("GET", f"{live}/file?path=.env")
+    assert until(lambda: outcomes().get(f"{live}/file .env"), 10) == "not_found"
+    assert outcomes()[f"{live}/folder"] == "ok"
+
+
 def test_a_live_file_that_never_arrives_times_out(node, tmp_path):
     (tmp_path / "head").write_text("#!/bin/sh\nexec sleep 600")
     (tmp_path / "head").chmod(0o755)
