@@ -100,6 +100,8 @@ def test_pieces_and_nested_bars_arrive_as_whole_lines(tab, tmp_path):
         expect(log).to_contain_text(f"batch {batch}")
     expect(log.locator(".line > span")).to_have_text(["loading... failed", "epoch 1", "batch 2"])
     expect(log.locator(".line > a")).to_have_text(["1", "2", "3"])
+    tab.main.get_by_label("Search the log").fill("batch")
+    expect(log).to_have_text("3batch 2")
     tab.node.call("POST", f"/jobs/{job}/cancel", {})
 
 

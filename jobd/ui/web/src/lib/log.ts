@@ -61,6 +61,15 @@ export interface Excerpt {
   hasLater?: boolean;
   hasGaps: boolean;
   hasExpired?: boolean;
+  /** The unfiltered end of the log, if this excerpt is a search or a line's surroundings. */
+  tail?: Excerpt;
+}
+
+/** Count the lines of a short log. A long log has only sequence numbers, which count redraws too. */
+export function lineNumber({ seq }: Line, excerpt: Excerpt) {
+  const { lines, hasEarlier, hasGaps } = excerpt.tail ?? excerpt;
+  if (hasEarlier || hasGaps || lines.length > READ_LINES) return seq + 1;
+  return lines.findLastIndex((line) => line.seq < seq) + 2;
 }
 
 async function read(id: string, { around, ...params }: Selection, signal: AbortSignal) {
@@ -83,6 +92,10 @@ async function read(id: string, { around, ...params }: Selection, signal: AbortS
     hasGaps: last.gaps.length > 0,
     hasExpired: last.expired,
   };
+  if (items.length && (params.q || around !== undefined)) {
+    const unfiltered = { task: params.task, attempt: String(excerpt.attempt) };
+    excerpt.tail = (await read(id, unfiltered, signal)).excerpt;
+  }
   return { excerpt, from: last.next_from };
 }
 

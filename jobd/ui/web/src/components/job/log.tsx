@@ -3,7 +3,7 @@
 import { memo, useLayoutEffect, useRef, useState } from "react";
 import { pushParams, setParams, useParams, withParams } from "@/lib/address";
 import { count, exact, shortId, stamp } from "@/lib/format";
-import { useLog, type Excerpt, type Line } from "@/lib/log";
+import { lineNumber, useLog, type Excerpt, type Line } from "@/lib/log";
 import { ROOT } from "@/lib/root";
 import type { JobDetail } from "@/lib/schema";
 import { readWholeLog } from "@/lib/whole-log";
@@ -61,8 +61,6 @@ function Lines({ excerpt, term, around }: { excerpt: Excerpt; term?: string; aro
   const following = atEnd && around === undefined;
   const { lines, attempt, hasEarlier, hasLater } = excerpt;
   const [first, last] = [lines[0], lines.at(-1)];
-  // Without all earlier lines, only the sequence number is known, which also counts redraws.
-  const canCount = !hasEarlier && !excerpt.hasGaps && !term;
 
   useLayoutEffect(() => {
     if (following) box.current?.scrollTo(0, box.current.scrollHeight);
@@ -91,11 +89,11 @@ function Lines({ excerpt, term, around }: { excerpt: Excerpt; term?: string; aro
         {hasEarlier && first && !term && (
           <button onClick={() => setParams(placeOf(first, attempt))}>Show earlier lines</button>
         )}
-        {lines.map((line, at) => (
+        {lines.map((line) => (
           <Row
             key={line.seq}
             line={line}
-            number={canCount ? at + 1 : line.seq + 1}
+            number={lineNumber(line, excerpt)}
             attempt={attempt}
             term={term}
             time={timestamps && stamp(line.time)}
