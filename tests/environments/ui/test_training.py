@@ -92,3 +92,14 @@ def test_an_idle_gpu_does_not_look_full(memory_tab, sees_processes, shown):
     tab.sees(shown)
     tab.go("GPUs")
     tab.sees("Load40%Memory in use9 GiBReserved24 GiBTemperature71 °C")
+
+
+def test_a_job_keeps_the_charts_of_its_cpu_and_memory(tab):
+    job = tab.node.submit(shell="sleep 600")
+    tab.log_in(f"/job?id={job}")
+    charts = tab.main.get_by_role("img", name=re.compile(r"^(CPU cores|Memory), peak \d"))
+    expect(charts).to_have_count(2, timeout=90_000)
+    tab.node.call("POST", f"/jobs/{job}/cancel", {})
+    tab.node.ended(job)
+    tab.page.reload()
+    expect(charts).to_have_count(2)
