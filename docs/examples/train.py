@@ -53,7 +53,7 @@ texts = texts.map(
 trainer = Trainer(
     model=AutoModelForCausalLM.from_pretrained(MODEL),
     args=TrainingArguments(
-        str(CHECKPOINTS), num_train_epochs=3, save_steps=200, save_total_limit=2
+        str(CHECKPOINTS), num_train_epochs=3, logging_steps=10, save_steps=200, save_total_limit=2
     ),
     train_dataset=texts,
     data_collator=DataCollatorForLanguageModeling(tokenizer, mlm=False),
