@@ -279,6 +279,7 @@ def _job(draft: Draft, name: str, mapping: dict[str, Any], resumes: str) -> Step
             cause=Cause("run", draft.run_id, _depth(run.cause) + 1, _via(run.cause)),
             run=draft.run_id,
             step=name,
+            retry_of=resumes or None,
             resumes=resumes,
         )
     except Conflict as error:

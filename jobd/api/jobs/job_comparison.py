@@ -14,6 +14,7 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.job import output_of
 from actors.core.job.shared_code import with_shared_code
+from actors.core.metrics.series import merged
 from actors.core.python.groups import ERRORS, FIRST, ITEMS, VALUES
 from actors.core.python.map_progress import RANGE, REPEATS, TOTAL
 from actors.core.scheduling.waiting import spec_of
@@ -24,7 +25,7 @@ from actors.model.job import TERMINAL
 from jobd.api.base.reading import beside_loop
 from jobd.api.history.past_jobs import merged_jobs, view_of
 from jobd.api.jobs.job_filter import JobList, matching_jobs, past_filter
-from jobd.api.jobs.job_metrics import latest_findings
+from jobd.api.jobs.job_metrics import latest_findings, resumed_metrics
 from jobd.api.jobs.written_job import written_job
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.query import ReadQuery
@@ -91,11 +92,12 @@ async def _with_metrics(
 ) -> ComparedJob:
     if row.item is not None and not _is_only_item(view, row):
         return row  # the log mixes the numbers of several items
+    earlier = await resumed_metrics(call.gateway, view, row.id, row.task or 0)
     findings, is_outdated = await latest_findings(call.gateway, view, row.id, row.task or 0)
     if is_outdated:
         warnings.add("a node is not responding, so some running jobs lack their latest metrics")
     results: dict[str, int | float | str] = {}
-    for name, metric in metric_views(findings.metrics).items():
+    for name, metric in metric_views(merged((*earlier, *findings.metrics))).items():
         results[name] = metric.last
         if metric.best is not None:
             results[f"{name}.best"] = metric.best

@@ -125,6 +125,15 @@ async def latest_findings(
     return stored, False
 
 
+async def resumed_metrics(gateway: Gateway, view: View, job_id: str, task: int) -> list[Metric]:
+    """Return a task's metrics in the jobs that its job resumes, oldest first."""
+    job, attempts = job_with_task(view, job_id, task), []
+    if job.resumes and job.retry_of:
+        with suppress(NotFound):  # the earlier job has been deleted
+            attempts = await _attempts(gateway, job.retry_of, task)
+    return [metric for attempt in attempts for metric in attempt.recorded]
+
+
 async def with_progress(gateway: Gateway, jobs: Sequence[_Job]) -> list[_Job]:
     """Add their progress and their latest metrics to the running jobs."""
 

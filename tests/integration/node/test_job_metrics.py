@@ -18,6 +18,7 @@ printf '\rEpoch 2:  40%%|####  | 4/10 [40:00<1:05:00, 600s/it, loss=0.5]' >&2
 until test -e go; do sleep 0.05; done
 printf loss=nan
 """
+EPOCH = 'cd "$JOBD_CHECKPOINT"; echo >> epochs; echo loss=$(wc -l < epochs); exit 1'
 
 
 def test_progress_is_live_and_curves_continue_across_attempts(node, tmp_path):
@@ -48,16 +49,30 @@ def test_curves_continue_when_a_job_is_resumed_but_not_when_it_starts_over(node)
         (loss,) = node.call("GET", f"/jobs/{job_id}/metrics")["series"]
         return [(point["job"], point["value"]) for point in loss["points"]]
 
-    script = 'cd "$JOBD_CHECKPOINT"; echo >> epochs; echo loss=$(wc -l < epochs); exit 1'
-    jobs = [node.submit(shell=script, checkpoint={})]
+    jobs = [node.submit(shell=EPOCH, checkpoint={})]
     with Client(node.url, token=node.token) as client:
         for resume in (True, True, False):
             node.ended(jobs[-1])
             jobs.append(client.retry(jobs[-1], resume=resume).id)
     assert curve(jobs[2]) == [(jobs[0], 1), (jobs[1], 2), (jobs[2], 3)]
+    rows = node.call("GET", f"/jobs/compare?job={jobs[2]}")["items"]
+    assert rows[0]["results"] == {"loss": 3, "loss.best": 1}
     assert curve(jobs[3]) == [(jobs[3], 1)]
     node.call("DELETE", f"/jobs/{jobs[0]}")
     until(lambda: curve(jobs[2]) == [(jobs[1], 2), (jobs[2], 3)])
+
+
+def test_the_curve_of_a_resumed_step_continues(node):
+    steps = {"train": {"type": "command", "shell": EPOCH, "checkpoint": {}}}
+    node.call("PUT", "/pipelines/epochs", {"name": "epochs", "jobs": steps})
+    run_id = node.call("POST", "/pipelines/epochs/trigger", {})["run_id"]
+    with Client(node.url, token=node.token) as client:
+        for _ in range(2):
+            assert node.call("GET", f"/runs/{run_id}?wait=60s")["state"] == "failed"
+            run_id = client.runs.rerun(run_id, resume=True).run_id
+    (job,) = until(lambda: node.call("GET", f"/jobs?run={run_id}&state=failed")["items"])
+    (loss,) = node.call("GET", f"/jobs/{job['id']}/metrics")["series"]
+    assert [point["value"] for point in loss["points"]] == [1, 2, 3]
 
 
 def test_a_script_reports(node):
