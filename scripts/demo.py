@@ -12,17 +12,22 @@ import signal
 import subprocess
 import sys
 import time
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
-from actors.errors import JobdError
+from actors.errors import Conflict, JobdError
 from jobd.cli.base.client import Client
 from jobd.cli.ui import invitation
 from jobd.client.endpoints import Ops
 from jobd.dev.demo import PIPELINE, demo_jobs
 from jobd.discovery.choice import Given, discover
+from jobd.ui.export import is_skipped
 
 REPOSITORY = Path(__file__).parent.parent.absolute()
+JOBCTL = (sys.executable, "-m", "jobd.cli")
+LEARNING_RATES = ("0.0001", "0.001", "0.01")
 
 
 def main() -> int:
@@ -35,8 +40,13 @@ def main() -> int:
     try:
         client = find_node(node)
         if client is not None:
-            run_id = begin_pipeline(client)
-            show(client, run_jobs(client), run_id)
+            with building_ui(node):
+                sweep = time.strftime("demo-%Y%m%d-%H%M%S")
+                trainings = begin_sweep(client, sweep)
+                run_id = begin_pipeline(client)
+                show(client, run_jobs(client), run_id)
+                compare(client, trainings)
+            suggest(client, sweep, trainings[0], run_id)
         node.wait()
     except KeyboardInterrupt:
         print("\nstopping …", flush=True)
@@ -77,6 +87,67 @@ def find_node(node: subprocess.Popen[bytes]) -> Client | None:
     return None
 
 
+@contextmanager
+def building_ui(node: subprocess.Popen[bytes]) -> Iterator[None]:
+    """Build the UI during the block, and then wait for it. A failed build only prints its error."""
+    if is_skipped():
+        yield
+        return
+    command = [*JOBCTL, "ui", "build"]
+    with subprocess.Popen(command, stdin=subprocess.DEVNULL, start_new_session=True) as build:
+        try:
+            yield
+            if build.poll() is None:
+                print("\nwaiting for the admin UI's build …", flush=True)
+            while build.poll() is None and node.poll() is None:
+                time.sleep(0.1)
+        finally:
+            if build.poll() is None:
+                os.killpg(build.pid, signal.SIGINT)
+
+
+def begin_sweep(client: Client, sweep: str) -> list[str]:
+    """Submit a training job for each learning rate, interrupt the first, and return their ids."""
+    ids = []
+    for rate in LEARNING_RATES:
+        spec = {
+            "name": "train",
+            "type": "command",
+            "cmd": sys.executable,
+            "args": [str(REPOSITORY / "scripts" / "demo_training.py"), "--lr", rate],
+            "labels": {"sweep": sweep},
+            "checkpoint": {},
+            "artifacts": ["model.json"],
+        }
+        ids.append(client.call(Ops.submit_job(body=spec))["id"])
+        print(f"submitted {'train':12} {ids[-1]}  fit a model at learning rate {rate}", flush=True)
+    with suppress(Conflict):  # the job has ended already
+        interrupt(client, ids[0])
+    return ids
+
+
+def interrupt(client: Client, job_id: str) -> None:
+    """Stop a training job once it has made some progress, and put it back in the queue."""
+    while client.call(Ops.get_job(job_id, until="running").waiting(30))["state"] == "running":
+        if any("loss" in line["text"] for line in client.call(Ops.read_logs(job_id))["items"]):
+            client.call(Ops.hold_job(job_id))
+            while client.call(Ops.get_job(job_id))["state"] == "running":
+                time.sleep(0.05)
+            client.call(Ops.release_job(job_id))
+            print(f"stopped   {'train':12} {job_id}  it resumes from its checkpoint", flush=True)
+            return
+        time.sleep(0.2)
+
+
+def compare(client: Client, trainings: list[str]) -> None:
+    """Wait for the training jobs, and print their ranking."""
+    for job_id in trainings:
+        client.call(Ops.get_job(job_id, until="terminal").waiting(30))
+    print("\nThe training runs, best first:", flush=True)
+    command = ["--data", data_directory(), "job", "compare", "--sort", "loss", *trainings]
+    subprocess.run([*JOBCTL, *command], check=False)
+
+
 def begin_pipeline(client: Client) -> str:
     """Put the demo pipeline and begin a run of it; return its id."""
     client.call(Ops.put_pipeline(str(PIPELINE["name"]), body=PIPELINE))
@@ -105,7 +176,7 @@ def run_jobs(client: Client) -> dict[str, dict[str, Any]]:
 
 
 def show(client: Client, jobs: dict[str, dict[str, Any]], run_id: str) -> None:
-    """Print the results of the jobs and the run, what they produced and what to try next."""
+    """Print the results of the jobs and the run, and their outputs."""
     print()
     for job in jobs.values():
         detail = job["detail"] or job["reason"]
@@ -117,6 +188,10 @@ def show(client: Client, jobs: dict[str, dict[str, Any]], run_id: str) -> None:
     total = sum(client.call(Ops.get_output(words["id"], task=task)) for task in range(10))
     print(f"\ndocs.tgz has {archive['bytes']:,} bytes, sha256 {archive['sha256'][:16]}…")
     print(f"the documentation has {total:,} words")
+
+
+def suggest(client: Client, sweep: str, interrupted: str, run_id: str) -> None:
+    """Print commands to try next, and the link to the UI."""
     data = data_directory()
     found = "" if data == "jobd-data" else f"\n    export JOBD_DATA={data}"
     print(
@@ -125,7 +200,8 @@ The node serves {client.url}, its token is in {data}/admin.token. In another ter
 
     source .venv/bin/activate{found}
     jobctl job list
-    jobctl job logs {checksum["id"]}
+    jobctl job logs {interrupted}
+    jobctl job compare --label sweep={sweep} --sort loss
     jobctl runs graph {run_id}
     jobctl run --cwd "$PWD" -- sha256sum README.md
     jobctl job create hello "echo 'Hello, World!'"

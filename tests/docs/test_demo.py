@@ -25,7 +25,7 @@ def test_the_demo(tmp_path: Path) -> None:
     demo = subprocess.Popen(
         command,
         cwd=ROOT,
-        env=environment(tmp_path),
+        env=environment(tmp_path) | {"JOBD_SKIP_UI": "1"},
         stdout=subprocess.PIPE,
         text=True,
         start_new_session=True,  # a terminal's group of processes, for its Ctrl-C
@@ -41,6 +41,9 @@ def test_the_demo(tmp_path: Path) -> None:
             assert re.search(rf"^{name} +{ended}  ", said, re.MULTILINE), said
         assert "nightly-report succeeded_with_warnings  failures ignored: validate" in said
         assert re.search(r"^http://127.0.0.1:\d+/#login=\w+$", said, re.MULTILINE), said
+        ranking = said.partition("best first:")[2]
+        rates = re.findall(r"succeeded.*? (0\.0+1) ", ranking)
+        assert rates == ["0.01", "0.001", "0.0001"], said
         suggested = re.findall(r"^    (?!source )(.+)$", said, re.MULTILINE)
         assert len(suggested) > 5, said
         tried = subprocess.run(
@@ -54,6 +57,7 @@ def test_the_demo(tmp_path: Path) -> None:
         )
         assert tried.returncode == 0, tried.stderr
         assert "README.md" in tried.stdout
+        assert "resuming after epoch" in tried.stdout
         os.killpg(demo.pid, signal.SIGINT)
         assert demo.wait(20) == 0
     finally:
