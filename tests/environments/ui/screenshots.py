@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from contextlib import ExitStack
 from pathlib import Path
 
@@ -10,8 +11,10 @@ import pytest
 from jobd.dev.free_port import free_port
 from tests.integration.node_process import running
 
-IMAGES = Path(__file__).parents[3] / "docs" / "images"
+ROOT = Path(__file__).parents[3]
+IMAGES = ROOT / "docs" / "images"
 WIDTH = 1200
+RATES = ("0.0001", "0.0002", "0.0005", "0.001", "0.002")
 
 # Stand-ins for a user's scripts.
 SCRIPTS = {
@@ -20,7 +23,9 @@ SCRIPTS = {
     "test.sh": "sleep 2",
     "lint.sh": "sleep 1",
     "publish.sh": "true",
-    "train.sh": "sleep 120",
+    # The demo's training. The third run stands still part of the way, for its picture.
+    "train.sh": f"""'{sys.executable}' '{ROOT}/scripts/demo_training.py' "$@" 2>/dev/null |
+        if [ "$2" = {RATES[2]} ]; then sed -u 32q; sleep 300; else cat; fi""",
 }
 SCHEDULE = {
     "Name": "backup",
@@ -44,7 +49,7 @@ def cloud(tmp_path):
 
         voter = start("cloud", "--slots=2", f"--cluster={address}")
         token = voter.call("POST", "/cluster/join-tokens", {"ttl": "10m"})["token"]
-        start("pc", "--slots=8", f"--join={address}", f"--join-token={token}")
+        start("pc", "--slots=1", f"--join={address}", f"--join-token={token}")
         yield voter
 
 
@@ -60,10 +65,15 @@ def run_id(cloud, tmp_path):
         return command | {"placement": {"node": node}} | keys
 
     cloud.ended(cloud.submit(name="backup", **job("backup", "cloud")))
-    training = cloud.submit(name="train", **job("train", "pc"))
+    sweep = {"labels": {"sweep": "rates"}, "checkpoint": {}}
+    trainings = [
+        cloud.submit(name="train", **job("train", "pc", shell=f"./train.sh --lr {rate}", **sweep))
+        for rate in RATES
+    ]
+    cloud.ended(trainings[1])
     steps = {
-        "build": job("build", "pc"),
-        "test": job("test", "pc", needs="build"),
+        "build": job("build", "cloud"),
+        "test": job("test", "cloud", needs="build"),
         "lint": job("lint", "cloud", needs="build"),
         "confirm": {"needs": ["test", "lint"], "gate": {"description": "Replaces the live site"}},
         "publish": job("publish", "cloud", needs="confirm"),
@@ -71,7 +81,8 @@ def run_id(cloud, tmp_path):
     inputs = {"properties": {"version": {"type": "string"}}}
     cloud.call("PUT", "/pipelines/deploy", {"name": "deploy", "inputs": inputs, "jobs": steps})
     yield cloud.call("POST", "/pipelines/deploy/trigger", {"inputs": {"version": "2.4"}})["run_id"]
-    cloud.call("POST", f"/jobs/{training}/cancel", {})
+    for training in reversed(trainings[2:]):
+        cloud.call("POST", f"/jobs/{training}/cancel", {})
 
 
 def test_take_screenshots(cloud, run_id, new_tab, tmp_path):
@@ -89,14 +100,22 @@ def test_take_screenshots(cloud, run_id, new_tab, tmp_path):
     tab.sees("Replaces the live site")
     take("run", 508)
 
-    tab.go("Overview")
+    tab.page.goto("/")
     tab.sees("no space left on device")
     tab.sees("Replaces the live site")
-    take("overview", 676)
+    tab.sees("64%")
+    take("overview", 867)
 
-    tab.go("Schedules")
+    tab.page.goto("/jobs?state=running")
+    tab.link("train").click()
+    tab.link("Compare its jobs").click()
+    tab.sees("Curves")
+    tab.main.get_by_role("combobox").last.select_option(index=2)
+    take("training", 656)
+
+    tab.page.goto("/schedules")
     tab.button("New schedule").click()
     for label, value in SCHEDULE.items():
         tab.main.get_by_label(label, exact=True).fill(value)
     tab.sees("At 03:30, every day")
-    take("schedule", 730)
+    take("schedule", 790)
