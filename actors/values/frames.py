@@ -13,11 +13,12 @@ from importlib import import_module
 from typing import IO, Any
 
 from actors.core.python.tags import kind_of
+from actors.values.flat_frames import flatten_frame, rebuild_frame
 
 
 def write_frame(value: Any, stream: IO[bytes]) -> dict[str, Any]:
     """Write a DataFrame or a Series, and return the keys of its tag. Raises ValueError."""
-    arrow = import_module("pyarrow")
+    arrow = _safe_arrow()
     is_unnamed = value.ndim == 1 and value.name is None
     frame = value.to_frame() if value.ndim == 1 else value
     objects = [i for i, dtype in enumerate(frame.dtypes) if str(dtype) == "object"]
@@ -27,11 +28,13 @@ def write_frame(value: Any, stream: IO[bytes]) -> dict[str, Any]:
         "series": value.ndim == 1,
         "unnamed": is_unnamed,
     }
-    for tag["format"] in ("parquet", "arrow"):
+    causes = []
+    for tag["format"], is_flat in (("parquet", False), ("arrow", False), ("arrow", True)):
         try:
+            table, tag["layout"] = flatten_frame(frame) if is_flat else (frame, None)
             stream.seek(0)
             stream.truncate()
-            _write_table(frame, tag["format"], stream)
+            _write_table(table, tag["format"], stream)
             stream.seek(0)
             _compare(frame, read_frame(tag | {"series": False}, stream), objects)
         except (
@@ -41,10 +44,17 @@ def write_frame(value: Any, stream: IO[bytes]) -> dict[str, Any]:
             ValueError,
             arrow.ArrowException,
         ) as error:
-            cause = " ".join(str(error).split())[:300]
+            causes.append(" ".join(str(error).split())[:300])
         else:
             return {key: each for key, each in tag.items() if each}
-    raise ValueError(f"it would arrive changed ({cause}); convert that part with astype()")
+    raise ValueError(f"it would arrive changed ({causes[1]}); convert that part with astype()")
+
+
+def _safe_arrow() -> Any:
+    arrow = import_module("pyarrow")
+    if int(arrow.__version__.partition(".")[0]) < 15:  # it may unpickle a type (CVE-2023-47248)
+        raise ImportError(name="pyarrow>=15")
+    return arrow
 
 
 def _cells_of(column: Any) -> str:
@@ -85,6 +95,7 @@ def _exact(cell: Any) -> object:
 def read_frame(tag: dict[str, Any], stream: IO[bytes]) -> Any:
     """Return the DataFrame or the Series of a tag."""
     pandas = import_module("pandas")
+    _safe_arrow()
     if tag["format"] == "parquet":
         table = import_module("pyarrow.parquet").ParquetFile(stream).read(use_threads=False)
     else:
@@ -96,6 +107,8 @@ def read_frame(tag: dict[str, Any], stream: IO[bytes]) -> Any:
         gap = math.nan if kind == "nan" else None
         cells = [gap if each is None else each for each in table.column(i).to_pylist()]
         frame.isetitem(i, pandas.Series(cells, index=frame.index, dtype=object))
+    if tag.get("layout"):
+        frame = rebuild_frame(frame, tag["layout"])
     if tag.get("freq") and frame.index.freq is None:
         frame.index.freq = tag["freq"]
     if not tag.get("series"):

@@ -96,6 +96,11 @@ def test_the_scalars_of_pandas_and_numpy_fit_the_types_of_python(received):
         pd.DataFrame({"a": [[1], []], "b": ["x", math.nan], "c": [1, None]}, dtype=object),
         pd.DataFrame({"a": list(np.eye(2, dtype="f4"))}),
         pd.DataFrame({"a": [1], "b": [2], "c": [3]}).groupby(["a", "b"]).agg(["min", "max"]),
+        pd.DataFrame({"a": pd.cut([1.5, math.nan], 2), "b": [[1], []]}, index=DAYS),
+        pd.cut(pd.Series([1, 2, 9]), 3).value_counts().to_frame(),
+        pd.get_dummies(pd.Categorical(["x", "y"])),
+        pd.crosstab([pd.cut([1, 2], 2), pd.Series(["x", "y"])], pd.Series([True, False])),
+        pd.DataFrame({"a": [1, 5], "b": [1, 2]}, dtype="int32[pyarrow]").set_index("a"),
     ],
 )
 def test_a_frame_arrives_unchanged_and_writable(received, frame):
@@ -170,3 +175,10 @@ def test_small_values_need_no_folder(tmp_path):
 def test_a_temporary_folder_goes_with_its_last_user():
     folder = ValueFiles().folder()
     assert not folder.exists()
+
+
+def test_no_table_is_read_by_a_pyarrow_that_unpickles(monkeypatch):
+    tag = json.loads(to_tagged_json(pd.DataFrame(), "x"))
+    monkeypatch.setattr("pyarrow.__version__", "14.0.0")
+    with pytest.raises(jobd.NotJson, match="pyarrow>=15"):
+        untagged(tag, "x", ValueFiles())
