@@ -3,7 +3,8 @@
 Whatever the setup and the imports have created belongs to the worker. Of the rest:
 
 - A thread that waits for work stays, and so does any native thread. That is how pools behave.
-- Any other daemon thread stays too, but its output is dropped.
+- A daemon thread that runs only libraries stays too, but its output is dropped. So is the output
+  of the threads that it starts. The call's own code would act with a later call's log and token.
 - Any other thread, and any process, ends the worker with its call, as without reuse.
 - New entries of the working directory go to the call's own folder, unless they are hidden.
 """
@@ -14,10 +15,12 @@ import os
 import sys
 import threading
 import time
+import traceback
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from types import FrameType
+from types import CodeType, FrameType
 from typing import Any, Final
+from weakref import WeakSet
 
 from actors.backends.proc import read_proc
 from actors.system.prctl import SET_CHILD_SUBREAPER, prctl
@@ -29,6 +32,8 @@ _WAITS: Final = (
     ("multiprocessing.pool", "worker"),
     ("logging.handlers", "dequeue"),
 )
+_LIBRARIES: Final = ("/site-packages/", "/dist-packages/", "/jobd/client/", "/jobd/transport/")
+_STANDARD: Final = (threading.__file__.removesuffix("threading.py"), "<frozen ", __file__)
 _PAUSES_S: Final = (0.0005, 0.002, 0.01, 0.04)  # for a pool's thread to get back to its queue
 
 
@@ -41,16 +46,31 @@ class Remains:
         self._own_children: set[int] = set()
         self._own_entries = self._entries()
         self._muted: set[threading.Thread] = set()
+        self._offspring: WeakSet[threading.Thread] = WeakSet()  # of muted threads
         prctl(SET_CHILD_SUBREAPER, 1)  # so that a call's daemons are children too
         for stream in (sys.stdout, sys.stderr):
             self._filter(stream.buffer)
+        self._pass_on_muting(threading.Thread)
+
+    def _pass_on_muting(self, cls: Any) -> None:
+        start = cls.start
+
+        def start_like_parent(thread: threading.Thread) -> None:
+            if self._is_muted():
+                self._offspring.add(thread)
+            start(thread)
+
+        cls.start = start_like_parent
+
+    def _is_muted(self) -> bool:
+        thread = threading.current_thread()
+        return thread in self._muted or thread in self._offspring
 
     def _filter(self, file: Any) -> None:
         write = file.write
 
         def write_unless_muted(data: bytes) -> Any:
-            is_muted = self._muted and threading.current_thread() in self._muted
-            return len(data) if is_muted else write(data)
+            return len(data) if self._is_muted() else write(data)
 
         file.write = write_unless_muted
 
@@ -76,13 +96,15 @@ class Remains:
         busy = self._settled_threads()
         if not all(thread.daemon for thread in busy) or children() - self._own_children:
             return False
-        if names := ", ".join(
-            sorted(each.name for each in busy - self._muted if _is_foreign(each))
-        ):
-            note = f"further output of these threads, which are still running, is dropped: {names}"
-            with suppress(OSError):
-                os.write(2, f"JobD: {note}\n".encode(errors="replace"))
+        foreign = set(filter(_is_foreign, busy))
+        if own := set(filter(_runs_own_code, foreign)):
+            _note("the worker exits to end these threads; to keep it, start them in `setup`", own)
+            return False
+        if new := {each for each in foreign - self._muted if each not in self._offspring}:
+            _note("further output of these threads, which are still running, is dropped", new)
         self._muted = busy
+        if self._offspring:  # a pool's thread may work for the next call, whoever has started it
+            self._offspring -= {each for each, frame in _frames().items() if _waits(frame)}
         return True
 
     def _settled_threads(self) -> set[threading.Thread]:
@@ -106,11 +128,34 @@ def children() -> set[int]:
     return set()
 
 
+def is_library(code: CodeType) -> bool:
+    """Return whether code belongs to an installed package."""
+    return any(folder in code.co_filename for folder in _LIBRARIES)
+
+
+def _runs_own_code(thread: threading.Thread) -> bool:
+    top = _frames().get(thread)
+    codes = [frame.f_code for frame, _ in traceback.walk_stack(top)] if top else []
+    if isinstance(thread, threading.Timer) and hasattr(thread.function, "__code__"):
+        codes.append(thread.function.__code__)
+    return not all(is_library(code) or code.co_filename.startswith(_STANDARD) for code in codes)
+
+
+def _note(text: str, threads: set[threading.Thread]) -> None:
+    names = ", ".join(sorted(each.name for each in threads))
+    with suppress(OSError):
+        os.write(2, f"JobD: {text}: {names}\n".encode(errors="replace"))
+
+
 def _busy_threads() -> set[threading.Thread]:
+    return {each for each, frame in _frames().items() if not _waits(frame)}
+
+
+def _frames() -> dict[threading.Thread, FrameType]:
     others = set(threading.enumerate()) - {threading.main_thread()}
     frames = sys._current_frames() if others else {}
     frames.pop(threading.get_ident(), None)  # this frame would refer to itself
-    return {each for each in others if each.ident in frames and not _waits(frames[each.ident])}
+    return {each: frames[each.ident] for each in others if each.ident in frames}
 
 
 def _is_foreign(thread: threading.Thread) -> bool:

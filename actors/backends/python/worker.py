@@ -21,7 +21,7 @@ import msgspec
 from actors.backends.fork_server.server import PACKET_BYTES
 from actors.backends.python.calls import EventLoop, call_function
 from actors.backends.python.job_module import JobModule
-from actors.backends.python.remains import Remains, children
+from actors.backends.python.remains import Remains, children, is_library
 from actors.backends.python.running import clean_up
 from actors.backends.python.unwinding import die_if_stopped, flush_output
 from actors.core.python.durable import running
@@ -33,7 +33,6 @@ _BUFFER: Final = memoryview(bytearray(PACKET_BYTES))
 _DECODER: Final = msgspec.msgpack.Decoder(WorkerCall)
 _function_of: Final = cache(JobModule.function)
 _LIBC: Final = ctypes.CDLL(None)
-_LIBRARIES: Final = ("/site-packages/", "/dist-packages/", "/jobd/client/", "/jobd/transport/")
 
 
 def work(first: JobModule) -> NoReturn:
@@ -42,6 +41,7 @@ def work(first: JobModule) -> NoReturn:
     os.dup2(null := os.open(os.devnull, os.O_RDONLY), 0)
     os.close(null)
     os.register_at_fork(after_in_child=channel.close)
+    os.environ.setdefault("OMP_WAIT_POLICY", "PASSIVE")  # or PyTorch spins after each short call
     worker, code = None, 0
     while call := _receive(channel):
         worker = worker or _Worker(first, has_cwd=not call.folder)
@@ -85,8 +85,7 @@ class _KeptLoop(EventLoop):
         """Whether tasks are left, other than those with which libraries keep their connections."""
         tasks = sys.modules["asyncio"].all_tasks(self._runner.get_loop()) if self._runner else ()
         codes = (getattr(task.get_coro(), "cr_code", None) for task in tasks)
-        files = (code.co_filename for code in codes if code)
-        return any(not any(folder in file for folder in _LIBRARIES) for file in files)
+        return not all(is_library(code) for code in codes if code)
 
 
 class _Worker:

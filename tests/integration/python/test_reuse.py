@@ -21,10 +21,15 @@ pytestmark = pytest.mark.slow
 _EVALUATES = """
 import asyncio, concurrent.futures, os, subprocess, threading, time
 def run(text): return eval(text)
-def chatter():
+CHATTER = '''
+def chatter(write=print):
     while True:
-        print("chatter")
+        write("chatter")
         time.sleep(0.005)
+def in_thread(text): threading.Thread(target=print, args=[text], daemon=True).start()
+'''
+exec(compile(CHATTER, "/site-packages/library.py", "exec"))
+def leave(thread): thread.daemon = True; thread.start()
 async def leave_task(): globals().update(task=asyncio.create_task(asyncio.sleep(60)))
 async def loop_id(): return id(asyncio.get_running_loop())
 POOL = concurrent.futures.ThreadPoolExecutor(1)
@@ -95,10 +100,31 @@ def test_calls_with_another_submitter_variable_or_secret_revision_get_another_wo
 
 def test_threads_cost_no_worker_and_stay_out_of_other_logs(calls):
     pid = calls.value()
-    assert "is dropped" in calls.log("threading.Thread(target=chatter, daemon=True).start()")
+    for write in ("print", "in_thread"):
+        assert "is dropped" in calls.log(f"leave(threading.Thread(target=chatter, args=[{write}]))")
     for n in range(2):
         assert calls.log(f"POOL.submit(print, {n}).result(), time.sleep(0.05)") == f"{n}\n"
     assert calls.value() == pid
+
+
+@pytest.mark.parametrize(
+    "thread",
+    [
+        "Thread(target=lambda: chatter(lambda text: os.write(1, text.encode())))",
+        "Timer(60, lambda: os.write(1, b'late'))",
+    ],
+)
+def test_the_own_code_of_a_call_never_runs_during_a_later_call(calls, thread):
+    pid, log = calls.value(), calls.log(f"leave(threading.{thread})")
+    assert calls.log("time.sleep(0.05)") == ""
+    assert calls.value() != pid
+    assert "start them in `setup`" in log
+
+
+def test_the_idle_threads_of_openmp_sleep_unless_the_job_says_otherwise(calls):
+    policy = "os.environ.get('OMP_WAIT_POLICY')"
+    assert calls.value(policy) == "PASSIVE"
+    assert calls.value(policy, environment={"OMP_WAIT_POLICY": "ACTIVE"}) == "ACTIVE"
 
 
 def test_a_worker_is_replaced_after_leftovers_crashes_and_timeouts(calls):
