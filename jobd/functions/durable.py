@@ -2,6 +2,9 @@
 
 The function sees only outcomes that are the same on every replay. Any other error, such as a
 refused request, fails the attempt without an exception that the function could catch.
+
+A cancelled function is never replayed, so the calls of its cleanup aren't recorded. They are
+ordinary jobs, which outlast its grace period.
 """
 
 from __future__ import annotations
@@ -17,15 +20,16 @@ import msgspec
 
 from actors import limits
 from actors.core.python.durable import DurableAttempt, refuse
+from actors.core.python.stop import stop
 from actors.errors import Busy, JobdError, NodeUnreachable, TooLarge, Unauthenticated
-from actors.model.job import TERMINAL
+from actors.model.job import TERMINAL, JobState
 from jobd.api.views.job_views import CallPage, CallView
 from jobd.client import Accepted
 from jobd.client.endpoints import Ops
 from jobd.client.json_value import json_of
 from jobd.client.retry import outlasting
 from jobd.files.local_paths import map_files
-from jobd.functions.call import Call
+from jobd.functions.call import Call, submit
 from jobd.functions.clients import blocking_client
 from jobd.functions.definition import Definition
 from jobd.functions.failure import JobFailed
@@ -50,12 +54,14 @@ class Calls:
         self._attempt = attempt
         self._client = self.certain(lambda: blocking_client(None))
         self._page: dict[int, CallView] = {}  # the next recorded calls
+        self._unfinished: dict[int, str] = {}  # the ids of children, by call
 
     def submit(
         self, definition: Definition, args: tuple[Any, ...], kwargs: dict[str, Any]
     ) -> Call[Any]:
         """Return the function's next call. Raises TypeError."""
-        self._attempt.check_caller()
+        if self._is_cleanup():
+            return submit(definition, args, kwargs)
         if definition.client is not self._client or definition.detached:
             raise TypeError(
                 "a child of a durable function can't be detached or have a client of its own; "
@@ -73,11 +79,15 @@ class Calls:
                 "action": self.certain(lambda: definition.prepared(definition.call_spec(named)))
             },
         )
+        if made.job and made.state not in TERMINAL:
+            self._unfinished[made.number] = made.job
         return _Child(self, definition, made)
 
     def sleep(self, time_ms: int) -> None:
         """Return once a time has passed since the function first got here."""
-        self._attempt.check_caller()
+        if self._is_cleanup():
+            time.sleep(time_ms / 1000)
+            return
         made = self._next("jobd.sleep", time_ms, {"input": time_ms}, lambda: {"action": time_ms})
         if made.state not in TERMINAL and made.number >= self._attempt.recorded:
             if time_ms > _WAIT_MS:
@@ -93,18 +103,23 @@ class Calls:
             outcome, has_raised = run()
             return {"action": name, "outcome": outcome, "has_raised": has_raised}
 
-        self._attempt.check_caller()
+        if self._is_cleanup():
+            outcome, has_raised = run()
+            state: JobState = "failed" if has_raised else "succeeded"
+            return CallView(number=0, name=name, digest="", state=state, output_json=outcome)
         return self._next(f"the step {name}", arguments, {"step": name}, action)
 
     def finished(self, call: CallView) -> CallView:
         """Return a call once its child has finished, or suspend the function."""
-        self._attempt.check_caller()
+        while self._is_cleanup() and call.state not in TERMINAL:
+            (call,) = self._read(call.number, 1, _WAIT_MS)
         if call.state not in TERMINAL:
             (call,) = self._read(call.number, 1, _START_MS)
         if call.state == "running":
             (call,) = self._read(call.number, 1, _WAIT_MS - _START_MS)
         if call.state not in TERMINAL:
             self._attempt.suspend(call.number)
+        self._unfinished.pop(call.number, None)
         return call
 
     def certain(self, request: Callable[[], T]) -> T:
@@ -121,6 +136,27 @@ class Calls:
             )
         except JobdError as error:
             self._attempt.fail("; ".join(filter(None, (error.message, error.remedy))))
+
+    def _is_cleanup(self) -> bool:
+        """Check the caller. If the function was cancelled, cancel its children and return True."""
+        attempt = self._attempt
+        attempt.check_caller()
+        if not stop.is_requested:
+            return False
+        if attempt.made < attempt.recorded:
+            raise RuntimeError(
+                "this durable function was stopped during a replay, so it can't use calls or "
+                "steps, which may have run already; clean up in its caller"
+            )
+        if not self._client.get_job(attempt.job_id).cancel_requested:
+            raise RuntimeError(
+                "this durable function was stopped but may still be replayed, so it can't use "
+                "calls or steps; set `timeout` on its children instead"
+            )
+        while self._unfinished:  # the latest first, or queued children would start
+            _, child = self._unfinished.popitem()
+            self._client.cancel(child, f"its parent, job {attempt.job_id}, was cancelled")
+        return True
 
     def _recorded(self) -> CallView | None:
         """Return the next call, if an earlier attempt has made it."""

@@ -78,7 +78,7 @@ class RecordedStep:
     def _run(
         self, attempt: DurableAttempt, args: tuple[Any, ...], kwargs: dict[str, Any]
     ) -> tuple[str, bool]:
-        outer = running.attempt
+        outer, is_cleanup = running.attempt, stop.is_requested
         running.attempt = None  # a replay skips the step, so its own calls must not be recorded
         try:
             return self._text_of(self._function(*args, **kwargs)), False
@@ -87,7 +87,7 @@ class RecordedStep:
             return record_error(error, attempt.masked), True
         finally:
             running.attempt = outer
-            if stop.is_requested:  # an interrupted step must run again, whatever it made of that
+            if stop.is_requested and not is_cleanup:  # an interrupted step has no outcome
                 raise Stopped
 
     def _text_of(self, result: Any) -> str:

@@ -18,7 +18,6 @@ from typing import Any, NoReturn
 from actors.backends.fork_server.failure import report_failure
 from actors.backends.python.unwinding import flush_output
 from actors.core.python.durable import RECORDED_CALLS, REPLAY, WARNING, refuse, running, suspension
-from actors.core.python.stop import stop
 
 
 class _Attempt:
@@ -35,8 +34,6 @@ class _Attempt:
         self._caller = (os.getpid(), threading.get_ident())
 
     def check_caller(self) -> None:
-        if stop.is_requested:  # a replay wouldn't repeat the call
-            raise RuntimeError("a durable function can't use calls or steps while it is stopped")
         if self._caller != (os.getpid(), threading.get_ident()):
             raise TypeError(
                 "a durable function can't use calls in other threads or processes, because their "

@@ -50,6 +50,18 @@ def submits():
         step()
     finally:
         child.submit()
+@jobd.step
+def name(): return "machine"
+@jobd.job
+def release(name): return f"released {name}"
+def releases():
+    call = child.submit()
+    try:
+        print(call.id)
+        time.sleep(60)
+    finally:
+        print(release.submit(name()).result())
+        print(jobd.client.Client().get_job(call.id).cancel_requested)
 """
 
 
@@ -83,4 +95,9 @@ def test_a_stopped_durable_function_records_no_call_that_a_replay_would_lack(nod
     assert node.call("GET", f"/jobs/{job_id}/calls")["items"] == []
     log = log_of(node, job_id)
     assert "cleaned\n" in log
-    assert "while it is stopped" in log
+    assert "may still be replayed" in log
+
+
+def test_a_cancelled_durable_function_cleans_up_with_steps_and_calls(node, reuse):
+    log = _cancelled(node, function="releases", reuse=reuse, durable=True)
+    assert log.splitlines()[1:] == ["released machine", "True"]
