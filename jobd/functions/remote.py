@@ -74,6 +74,8 @@ class RemoteMethod:
         self._channel = channel
         self._name = name
         self._annotated = Annotations(local) if local else _UNKNOWN
+        if local:
+            self._annotated.keep_base64()
         self._is_async = inspect.iscoroutinefunction(local)
 
     def __call__(self, /, *args: Any, **kwargs: Any) -> Any:

@@ -13,7 +13,10 @@ from typing import Any, Final
 
 from actors.backends.python.tracebacks import ArgumentError, ResultError
 from actors.core.python.conversion import Annotations, form_of_results
+from actors.core.python.groups import RESULT_BYTES
 from actors.core.python.plain_json import NotJson
+from actors.core.python.variables import SMALL_OUTPUT
+from actors.limits import CONTENT_BYTES, OUTPUT_BYTES
 
 _known: Final[dict[int, tuple[object, Annotations]]] = {}  # a callable may not be hashable
 
@@ -31,6 +34,9 @@ def converting(function: Callable[..., Any]) -> Callable[..., Any]:
     except NotJson as error:
         raise ArgumentError(error) from None
     form = form_of_results(os.environ)
+    # Older clients read no tags, so bytes remain base64 wherever the output has room for them.
+    is_small = SMALL_OUTPUT in os.environ
+    annotated.result.base64_bytes = CONTENT_BYTES if is_small else OUTPUT_BYTES - RESULT_BYTES
 
     def decoded(name: str, value: Any) -> Any:
         try:

@@ -40,6 +40,8 @@ class Instance:
             name: (method, Annotations(method))
             for name, method in public_methods(cls, cls()).items()
         }
+        for _, annotated in self._methods.values():
+            annotated.keep_base64()
         self._loop = asyncio.new_event_loop()  # for all threads, as clients belong to one loop
         threading.Thread(target=self._run_loop, daemon=True).start()
 

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import importlib
 import inspect
+import sys
 import warnings
 from collections.abc import Callable, Container, Iterator, Sequence
 from contextlib import suppress
@@ -49,6 +50,7 @@ class Conversion:
     Both methods raise NotJson, whose message calls the value `name`.
     """
 
+    base64_bytes = CONTENT_BYTES  # annotated bytes that would need more room travel as tags
     is_plain = True
     has_models = False
 
@@ -80,7 +82,7 @@ class _ByMsgspec(Conversion):
     def encode(self, value: Any, name: str, form: Form = "compatible") -> Any:
         with suppress(*_MISFITS):
             size = binary_bytes(dump_for_tags(value)) if self._has_bytes else 0
-            if not self._needs_tags and size <= CONTENT_BYTES * 3 // 4:  # as base64, it still fits
+            if not self._needs_tags and size <= self.base64_bytes * 3 // 4:
                 plain = msgspec.to_builtins(value, str_keys=True, enc_hook=dump_other)
                 return self._checked(with_sorted_sets(plain, value), value, name, form)
         try:
@@ -230,6 +232,11 @@ class Annotations:
         subject = f"the result of {function.__name__}"
         self.result = _resolve(self.signature.return_annotation, names, subject)
         self.is_plain = all(each.is_plain for each in (self.result, *self.parameters.values()))
+
+    def keep_base64(self) -> None:
+        """Send annotated bytes of any size as base64, which older releases read too."""
+        for each in (self.result, *self.parameters.values()):
+            each.base64_bytes = sys.maxsize
 
     def argument(self, name: str) -> Conversion:
         """Return the conversion of a named argument."""
