@@ -169,8 +169,8 @@ INLINE_OUTPUT_BYTES: Final = 48 * 1024
 OUTPUT_BYTES: Final = 64 * 1024 * 1024
 # The nesting depth of an output. A deeper output fails the attempt with the reason `output`.
 OUTPUT_DEPTH: Final = 512
-# The size of an output that has an `output_schema`. A larger output fails the check, but a Python
-# function's result skips it.
+# The size of an output that has an `output_schema`. A larger output fails the check, unless the
+# schema is a return annotation.
 SCHEMA_OUTPUT_BYTES: Final = 1024 * 1024
 # Tasks in one job. More are rejected with InvalidSpec.
 TASKS: Final = 10_000

@@ -148,6 +148,10 @@ class Checkpoint(msgspec.Struct, frozen=True, array_like=True):
     wait_ms: int = 600_000
 
 
+def _uncommented(schema: dict[str, Any]) -> dict[str, Any]:
+    return {key: each for key, each in schema.items() if key != "$comment"}
+
+
 class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=True):
     """What a job is and how it is to be run."""
 
@@ -169,7 +173,7 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
     input: Any = None
     has_input: Annotated[bool, CachePart("input")] = False
     input_schema: Annotated[dict[str, Any] | None, UNCACHED] = None
-    output_schema: dict[str, Any] | None = None
+    output_schema: Annotated[dict[str, Any] | None, CachePart("output_schema", _uncommented)] = None
     labels: Annotated[dict[str, str], UNCACHED] = {}
     # when and where
     trigger: Annotated[Trigger, UNCACHED] = Trigger()

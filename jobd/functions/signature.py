@@ -10,6 +10,7 @@ from typing import Any, Final
 import msgspec
 
 from actors.core.python.conversion import UNCHANGED, Annotations
+from actors.core.python.tags import FROM_ANNOTATION
 from actors.core.python.unset_fields import Form
 from actors.errors import InvalidSpec, Problem
 from jobd.functions.arguments import Arguments
@@ -107,4 +108,5 @@ class Signature:
 
     def output_schema(self) -> dict[str, Any] | None:
         """Return the schema of the result, or None if it has no type."""
-        return msgspec.json.schema(self.result.schema_type) or None
+        schema = msgspec.json.schema(self.result.schema_type)
+        return schema | FROM_ANNOTATION if schema else None

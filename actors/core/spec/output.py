@@ -7,7 +7,7 @@ from typing import Any, Final
 import msgspec
 
 from actors.core.python.groups import summary_in
-from actors.core.python.tags import TAG, as_schemas_see, file_of_output
+from actors.core.python.tags import FROM_ANNOTATION, TAG, as_schemas_see, file_of_output
 from actors.core.spec.json_schema import value_problems
 from actors.core.spec.problems import format_path
 from actors.core.text.json_text import TOO_DEEP, document_of, is_deeper
@@ -42,10 +42,11 @@ def read_output(text: bytes | None, schema: dict[str, Any] | None) -> tuple[byte
         return None, "output", f"$JOBD_OUTPUT is not JSON: {problem}; {wanted}"
     if schema is None:
         return document, "", summary_in(document)
-    if file_of_output(document):
-        return document, "", "the result is too large to be checked against its schema"
-    if len(document) > SCHEMA_OUTPUT_BYTES:
-        size = f"the output is {len(document)} bytes"
+    is_moved = bool(file_of_output(document))
+    if is_moved or len(document) > SCHEMA_OUTPUT_BYTES:
+        if FROM_ANNOTATION.items() <= schema.items():
+            return document, "", "the result is too large to be checked against its annotation"
+        size = "the output is too large" if is_moved else f"the output is {len(document)} bytes"
         return (
             None,
             "output_schema",

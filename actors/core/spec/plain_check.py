@@ -18,7 +18,7 @@ _TYPES: Final[dict[type, tuple[str, ...]]] = {
     dict: ("object",),
 }
 _CHECKED: Final = {"type", "properties", "required", "additionalProperties", "items", "anyOf"}
-_PLAIN: Final = frozenset((*_CHECKED, "title", "description", "default"))
+_PLAIN: Final = frozenset((*_CHECKED, "title", "description", "default", "$comment"))
 _STEPS: Final = 200  # which also bound the depth of the recursion
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import math
 import os
 
@@ -49,6 +50,16 @@ def test_the_schemas_of_annotations_let_them_pass(client, tmp_path):
     assert len(v.score.submit(1, 2_000_000).result(60)["text"]) == 2_000_000
     with pytest.raises(TypeError, match="size"):
         v.score.submit(1, math.nan)
+
+
+def test_a_large_result_never_bypasses_an_explicit_schema():
+    with pytest.raises(jobd.JobFailed, match="SCHEMA_OUTPUT_BYTES"):
+        v.score.options(output_schema={"type": "integer"}).submit(1, 2_000_000).result(60)
+
+
+def test_annotated_bytes_without_a_schema_keep_the_form_that_older_clients_read(client):
+    call = v.chart.options(output_schema=None).submit(DATA)
+    assert call.result(60) == base64.b64decode(client.output(call)) == DATA[::-1]
 
 
 def test_a_retry_gets_the_file_as_it_was_sent_and_all_logs_are_shown(client, tmp_path, capsys):

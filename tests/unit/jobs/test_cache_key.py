@@ -166,3 +166,8 @@ def test_a_path_on_the_node_gets_a_warning_unless_there_is_a_version():
         assert f"even if {path} changes" in warnings(f"cat {path}")[0]
     assert not warnings("sort /srv/data", {"ttl": "1h", "version": 1})
     assert not warnings(f"/usr/bin/sed s/a/b/ ./in/data {URL} 2>/dev/null")
+
+
+def test_a_comment_in_the_output_schema_keeps_the_key_of_an_older_client():
+    old, new = (replace(BASE, output_schema=each) for each in ({}, {"$comment": "new"}))
+    assert parts_of(State(), old) == parts_of(State(), new)

@@ -49,7 +49,11 @@ def test_the_function_stays_callable_and_its_spec_is_an_ordinary_one():
     spec = job_from_mapping(written, now_ms=0)
     assert (spec.name, spec.priority, spec.retry.max_attempts) == ("make_size", 9, 3)
     assert spec.input == {"tree": {"children": []}, "extra": 1}
-    assert spec.output_schema == {"type": "object", "additionalProperties": {"type": "number"}}
+    assert spec.output_schema == {
+        "type": "object",
+        "additionalProperties": {"type": "number"},
+        "$comment": "from the return annotation",
+    }
     assert spec.backend == {
         "module": "tests/unit/python/test_decorator.py",
         "code": Path(__file__).read_text(),

@@ -6,6 +6,7 @@ import json
 
 import pytest
 
+from actors.core.python.tags import FROM_ANNOTATION
 from actors.core.spec import json_schema, read_output
 from actors.limits import OUTPUT_DEPTH
 
@@ -107,3 +108,9 @@ def test_a_schema_that_is_changed_after_a_check_does_not_affect_later_checks():
     schema["items"]["type"] = "string"
     assert read_output(b"[null]", schema)[1] == "output_schema"
     assert read_output(b"[null]", {"items": {"type": "null"}})[1] == ""
+
+
+def test_a_large_result_that_could_not_move_to_a_file_skips_only_its_annotation():
+    text, schema = b'"%s"' % (b"x" * 2**21), {"type": "string"}
+    assert read_output(text, schema | FROM_ANNOTATION)[1] == ""
+    assert read_output(text, schema)[1] == "output_schema"
