@@ -486,6 +486,10 @@ ALERT_FLAP_S: Final = 3 * 3600
 ALERT_SENDS: Final = 2
 # The time for sending an alert's message. Then the attempt fails.
 ALERT_SEND_S: Final = 60
+# The wait for the response to an alert's message. Then the delivery fails without a retry.
+ALERT_ANSWER_S: Final = 40
+# How long a rerun waits for the commits of Git refs. Steps with unresolved refs run again.
+GIT_RESOLVE_S: Final = 10
 
 # -- hooks and webhooks
 # Hooks in a cluster. A further hook is rejected with Busy (429).

@@ -2,7 +2,8 @@
 
 A hook's owner node stores and sends its deliveries, as `actors/core/trigger/deliveries.py` decides.
 The store records which deliveries are outstanding, but only this actor knows which are in flight.
-After a crash or a change of owner, they are sent again with the same IDs.
+After a crash or a change of owner, they are sent again with the same IDs. People can't drop a
+repeat by its ID, so an alert's message is claimed first.
 """
 
 from __future__ import annotations
@@ -14,11 +15,11 @@ from typing import ClassVar, Final, NamedTuple
 import msgspec
 
 from actors import limits
-from actors.core.alert.announce import sent_together
+from actors.core.alert.announce import CLAIM_MS, claim_message, sent_together
 from actors.core.alert.message import AlertMessage, message_of
 from actors.core.cluster.peers import Peers
 from actors.core.security.fetch_port import Outgoing, Received
-from actors.core.store.txn import Result, Txn
+from actors.core.store.txn import Committed, Result, Txn
 from actors.core.store.view import Change, View
 from actors.core.timing.due import DueIndex, earliest
 from actors.core.trigger import Sent, enqueue, sends_for, sent, whole
@@ -29,7 +30,7 @@ from actors.errors import JobdError, NotFound
 from actors.homes.event_reader import EventReader
 from actors.model import keys
 from actors.model.event import Event, Place
-from actors.model.hook import Alert, Delivery, HookRecord
+from actors.model.hook import UNANSWERED, Alert, Delivery, HookRecord
 from actors.model.keys import Key
 from actors.runtime import Context, Effect, Effects, handles
 
@@ -74,6 +75,7 @@ class Hooks(EventReader):
         self._post = post
         self._alert = alert
         self._together: dict[str, list[Key[Delivery]]] = {}  # the parts of each alert in flight
+        self._claiming: dict[str, OutgoingAlert] = {}  # those that wait for their claims
         self._unrecorded: dict[str, Sent] = {}  # of alerts that arrived, until the store says so
         self._open_secret = open_secret
         self._source = source
@@ -211,10 +213,12 @@ class Hooks(EventReader):
     def _send_alert(
         self, key: Key[Delivery], due: Delivery, alert: Alert, now_ms: int
     ) -> Iterator[Effect]:
-        """Send a destination's pending deliveries as one message, after any earlier message."""
-        assert self._alert is not None, "a node with alerts can send them"
+        """Claim a destination's pending deliveries as one message, after any earlier message."""
         parts, secret = sent_together(self.view, key, due), due.event.subject
-        if any(each in self._sending or self.undecided(each) for each in parts):
+        is_claimed = any(part.claimed_until_ms > now_ms for part in parts.values())
+        must_wait = is_claimed or len(self._together) >= limits.ALERT_SENDS
+        is_open = any(each in self._sending or self.undecided(each) for each in parts)
+        if is_open or (must_wait and key not in self._unrecorded):
             self._deliveries[keys.delivery_parts(key)[0]].set(key, now_ms + _TURN_MS)
             return
         if key in self._unrecorded:
@@ -229,7 +233,18 @@ class Hooks(EventReader):
             yield from self._record(key, Sent(0, error.message, 0), now_ms)
             return
         self._sending[key], self._together[key] = self._monotonic_ms(), list(parts)
-        self._alert(key, OutgoingAlert(url, message_of(parts.values()), alert.log_lines))
+        self._claiming[key] = OutgoingAlert(url, message_of(parts.values()), alert.log_lines)
+        yield from self.submit(key, claim_message(self.view, key, parts, now_ms), ends=True)
+
+    def _send_claimed(self, key: str, *, is_granted: bool) -> None:
+        """Send the message that waits for this claim, unless the claim could end too early."""
+        if (alert := self._claiming.pop(key, None)) is None:
+            return
+        assert self._alert is not None, "a node with alerts can send them"
+        if is_granted and self._monotonic_ms() - self._sending[key] < CLAIM_MS // 4:
+            self._alert(key, alert)
+        else:
+            del self._sending[key], self._together[key]
 
     def _monotonic_ms(self) -> int:
         return int(self.clock.monotonic_s() * 1000)
@@ -244,11 +259,12 @@ class Hooks(EventReader):
         status, detail, retry_after = message.received
         result = Sent(status, detail, took_ms, retry_after)
         now_ms, parts = self.clock.now_ms(), self._together.pop(message.key, [])
-        if result.is_delivered:
+        if result.is_delivered or detail == UNANSWERED:
             self._unrecorded |= dict.fromkeys(parts, result)
         else:  # a part that was not due keeps its retries
             parts = [each for each in parts if (self._due_at(each) or 0) <= now_ms]
-        for key in dict.fromkeys((*parts, message.key)):
+        others = [each for each in parts if each != message.key]
+        for key in (*others, message.key):  # the last of them ends the claim
             yield from self._record(key, result, now_ms)
         yield from self.decide()
 
@@ -259,10 +275,12 @@ class Hooks(EventReader):
     def decided(self, entity: str, result: Result) -> Effects:
         """Derive a delivery's time again: the feed may have shown it before the answer came."""
         if entity.startswith("delivery/"):
+            self._send_claimed(entity, is_granted=isinstance(result, Committed))
             self._update_delivery(entity)
         return None
 
     def refused(self, entity: str) -> None:
         """Send a delivery again: its record was not written (the disk is full)."""
         if entity.startswith("delivery/"):
+            self._send_claimed(entity, is_granted=False)
             self._update_delivery(entity)

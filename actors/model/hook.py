@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Literal
+from typing import Any, Final, Literal
 
 import msgspec
 
@@ -12,6 +12,9 @@ from actors.model.trigger import EventSource
 
 BodyFormat = Literal["cloudevents", "slack", "template"]
 DeliveryState = Literal["pending", "delivered", "failed"]
+
+# The detail of an alert's delivery that isn't retried, because the message has probably arrived.
+UNANSWERED: Final = "the service got the message but didn't respond; redeliver it if it is missing"
 
 
 class Sending(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
@@ -79,3 +82,4 @@ class Delivery(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     last_ms: int = 0  # of the last attempt
     took_ms: int = 0
     is_cut: bool = False  # the event's data was too large to be kept
+    claimed_until_ms: int = 0  # of an alert: a node is sending it, so no other node may

@@ -17,8 +17,10 @@ from apprise.attachment.file import AttachFile
 from actors import limits
 from actors.backends.alerts.guard import LOCAL, Guard
 from actors.backends.alerts.process import AppriseOrder
+from actors.backends.alerts.silence import Silence
 from actors.core.alert.body import write_alert
 from actors.core.security.url_policy import parse_networks
+from actors.model.hook import UNANSWERED
 
 _LOCAL_SCHEMES: Final = re.compile(
     r"(blink1|cupss?|dbus|gio|glib|gnome|kde|macosx|qt|syslog|vapid|windows):", re.IGNORECASE
@@ -43,17 +45,20 @@ def send(order: AppriseOrder) -> str:
         failure = _notify(order)
     except Exception as error:  # of any plugin; its text may quote the URL
         failure = f"Apprise failed with {type(error).__name__}"
-    if not failure:
-        return ""
+    if failure in ("", UNANSWERED):
+        return failure
     said = _masked(log.buffer[0].getMessage(), order.url) if log.buffer else ""
     return guard.refusal or (f"{failure} ({said})" if said else failure)
 
 
 def _notify(order: AppriseOrder) -> str:
+    apprise.URLBase.socket_read_timeout = limits.ALERT_ANSWER_S
     asset = apprise.AppriseAsset(app_id="JobD", app_desc="JobD", async_mode=False)
     service: Any = apprise.Apprise.instantiate(order.url, asset=asset)
     if service is None:
         return _NOT_A_URL
+    if order.url.lower().startswith("mailto"):  # which has one timeout for everything
+        service.socket_connect_timeout = service.socket_read_timeout
     text = apprise.NotifyFormat.TEXT  # Apprise escapes it for a service that needs another format
     body = write_alert(
         order.lines,
@@ -62,8 +67,12 @@ def _notify(order: AppriseOrder) -> str:
         most_bytes=service.body_maxlen - len(order.title),
         is_fenced=service.resolve_format(text) == text and not _PLAIN_SCHEMES.match(order.url),
     )
-    result = apprise.Apprise(service, asset=asset).notify(body, order.title, order.tone, text)
-    return "" if result else "the service did not accept the message"
+    silence = Silence(order.title)
+    sys.addaudithook(silence.audit)
+    if apprise.Apprise(service, asset=asset).notify(body, order.title, order.tone, text):
+        return ""
+    is_silent = silence.has_lasted(service.socket_read_timeout)
+    return UNANSWERED if is_silent else "the service did not accept the message"
 
 
 def _masked(text: str, url: str) -> str:

@@ -6,11 +6,13 @@ A1  One transaction writes the health, the news that each destination gets, and 
 A2  Each destination has its own deliveries, so one that fails makes no other repeat a message.
 A3  The pause between a destination's messages grows while they keep coming. All of its pending
     deliveries are sent as one message.
+A4  A node claims a message in the store before it sends it. While the claim lasts, no node sends
+    anything else to that destination, so a new owner neither repeats nor overtakes the message.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Final
 
 import msgspec
@@ -21,15 +23,17 @@ from actors.core.alert.message import Notice
 from actors.core.alert.news import news_for
 from actors.core.health.record import record_health
 from actors.core.health.subjects import subject_name
-from actors.core.store.txn import Txn
+from actors.core.store.txn import Txn, at
 from actors.core.store.view import View
 from actors.core.trigger.deliveries import OwnMessage, enqueue_own, room_of
 from actors.model import keys
+from actors.model.codec import encode
 from actors.model.health import Announced, HealthRecord
 from actors.model.hook import Delivery, HookRecord
 from actors.model.keys import Key
 
 _NEWS: Final = "alert"  # the type of the deliveries' events
+CLAIM_MS: Final = 2 * limits.ALERT_SEND_S * 1000
 _GATHER_MS: Final = 2_000
 _PAUSES_MS: Final = (0, 5_000, 20_000, 60_000, 300_000)  # by the number of recent messages
 _RECENT_MS: Final = 1_200_000
@@ -79,6 +83,16 @@ def sent_together(view: View, key: Key[Delivery], due: Delivery) -> dict[Key[Del
         return {key: due}
     ledger = _ledger(view, keys.delivery_parts(key)[0], due.event.subject)
     return {key: each for key, each in ledger.items() if each.state == "pending"}
+
+
+def claim_message(
+    view: View, key: Key[Delivery], parts: Iterable[Key[Delivery]], now_ms: int
+) -> Txn:
+    """Return the transaction that claims a message in its due delivery (A4)."""
+    entries = {each: entry for each in parts if (entry := view.get(each))}
+    claimed = replace(entries[key].noun, claimed_until_ms=now_ms + CLAIM_MS)
+    checks = tuple(at(each, entry.revision) for each, entry in entries.items())
+    return Txn(checks, ((key, encode(claimed)),), now_ms=now_ms)
 
 
 def _ledger(view: View, name: str, secret: str) -> dict[Key[Delivery], Delivery]:

@@ -36,7 +36,7 @@ from actors.core.webhook.retry_after import asked_pause_ms
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.event import Event, EventDraft, Place, is_where, matches
-from actors.model.hook import Delivery, HookRecord
+from actors.model.hook import UNANSWERED, Delivery, HookRecord
 from actors.model.keys import Key
 
 PER_TXN: Final = 32
@@ -196,6 +196,7 @@ def sent(view: View, key: Key[Delivery], result: Sent, *, now_ms: int) -> Txn | 
         last_ms=now_ms,
         took_ms=result.took_ms,
         due_ms=0,
+        claimed_until_ms=0,
     )
     checks, ops, events = [at(key, entry.revision)], [], []
     hook = view.get(keys.hook(name))
@@ -209,7 +210,7 @@ def sent(view: View, key: Key[Delivery], result: Sent, *, now_ms: int) -> Txn | 
             disabled = msgspec.structs.replace(hook.noun, disabled=why)
             ops.append((keys.hook(name), encode(disabled)))
             events.append(_told("disabled", name, record, reason=why))
-    elif tries > len(RETRIES_MS):
+    elif tries > len(RETRIES_MS) or result.detail == UNANSWERED:
         record = msgspec.structs.replace(record, state="failed")
         events.append(_told("failed", name, record, attempts=record.attempts))
     else:

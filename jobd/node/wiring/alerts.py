@@ -9,13 +9,15 @@ from functools import partial
 from http import HTTPStatus
 from typing import Final
 
-from actors import limits
 from actors.backends.alerts.process import AppriseOrder, run_apprise
 from actors.core.security.authority import public_addresses
 from actors.core.security.fetch_port import Received
+from actors.core.security.sealing import Vault
+from actors.core.security.secret_forms import Masker
 from actors.core.text.terminal import without_escapes
 from actors.errors import JobdError
 from actors.homes.hooks import OutgoingAlert
+from actors.model import keys
 from actors.model.health import HealthFinding
 from jobd.api.gateway.gateway import Gateway
 from jobd.api.history.past_jobs import view_of
@@ -25,16 +27,19 @@ from jobd.config import Config
 
 _log: Final = logging.getLogger(__name__)
 _LOG_S: Final = 5.0
+_FINISH_S: Final = 5.0
 
 
 class AlertSender:
     """`addresses` has the node's bound addresses, once its ports are open."""
 
-    def __init__(self, gateway: Gateway, config: Config, addresses: Mapping[str, str]) -> None:
+    def __init__(
+        self, gateway: Gateway, vault: Vault, config: Config, addresses: Mapping[str, str]
+    ) -> None:
         self._gateway = gateway
         self._config = config
         self._addresses = addresses
-        self._turns = asyncio.Semaphore(limits.ALERT_SENDS)
+        self._vault = vault
         self._tasks: set[asyncio.Task[None]] = set()
 
     def send(self, alert: OutgoingAlert, answer: Callable[[Received], None]) -> None:
@@ -42,6 +47,11 @@ class AlertSender:
         task = asyncio.get_running_loop().create_task(self._send(alert, answer))
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
+
+    async def finish(self) -> None:
+        """Wait briefly for the messages in flight, which a restart would otherwise repeat."""
+        if self._tasks:
+            await asyncio.wait(self._tasks, timeout=_FINISH_S)
 
     async def close(self) -> None:
         """Stop sending. The deliveries stay pending."""
@@ -61,8 +71,7 @@ class AlertSender:
                 link=self._origin() + message.page,
                 tone=message.tone,
             )
-            async with self._turns:
-                failure = await run_apprise(order)
+            failure = await run_apprise(order)
         except Exception:  # the hook waits for an answer
             _log.exception("an alert could not be prepared")
             failure = "the message could not be prepared; the node's log has the cause"
@@ -89,7 +98,10 @@ class AlertSender:
                 node = node_of_attempt(view, *attempt)
                 read = partial(self._gateway.reads.log, *attempt, stream=None, node=node)
                 page, _ = await last_lines(read, line_filter("", None), None, count)
+            spec = view.get(keys.spec(of.job))
+            masker = Masker(list(map(self._vault.open, spec.noun.secret_names if spec else ())))
         except (JobdError, TimeoutError):
             return ["(The log can't be read at the moment.)"]
+        # Colours may have split a secret, so that the log's own masking has missed it.
         lines = (without_escapes(each.data) for each in page.records)
-        return [line.decode(errors="replace").rstrip() for line in lines]
+        return [masker.masked(line.decode(errors="replace").rstrip()) for line in lines]

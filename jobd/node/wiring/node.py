@@ -194,7 +194,7 @@ class Node:
         self._history = HistoryProcess(self.host, directory, config, disk_usage)
         self._inspector = self._make_inspector()
         self.gateway = self._make_gateway()
-        self._alerts = AlertSender(self.gateway, config, self.addresses)
+        self._alerts = AlertSender(self.gateway, self._vault, config, self.addresses)
 
     def _make_inspector(self) -> NodeInspector:
         return NodeInspector(
@@ -568,6 +568,7 @@ class Node:
 
     async def leave(self) -> None:
         """Hand over partitions, and have the others know unless jobs go on without this node."""
+        await self._alerts.finish()
         for address, message in ((addresses.PARTITIONS, HandOver()), (addresses.AGENT, Leave())):
             try:
                 await self.host.ask(address, message, timeout_s=_LEAVE_S)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from itertools import count
@@ -17,7 +18,7 @@ from tests.integration.cluster.three import three
 from tests.integration.doors.conftest import Jobctl
 from tests.integration.faults.full_disk import fill
 from tests.integration.hooks.mail_server import receiving_mail
-from tests.integration.hooks.receiver import receiving
+from tests.integration.hooks.receiver import Answer, receiving
 from tests.integration.node_process import NodeProcess, running, until
 
 SCRIPT = 'grep -q fixed "$JOBD_INPUT" || { echo "No space left for $KEY"; exit 11; }'
@@ -127,3 +128,29 @@ def test_a_full_disk_is_reported_once(tmp_path: Path) -> None:
             assert text().count("is unhealthy (disk full)") == 1
     finally:
         unmount(disk)
+
+
+def test_a_secret_that_colours_have_split_stays_masked(tmp_path: Path) -> None:
+    with alerting(tmp_path / "data") as (node, text):
+        binary = {"Content-Type": "application/octet-stream"}
+        node.call("PUT", "/secrets/db", b"postgres://me:hunter2@db", binary)
+        shell = "echo DB=$DB | grep --color=always postgres"
+        node.submit(type="command", shell=shell, environment={"DB": {"secret": "db"}}, notify=True)
+        until(lambda: "DB=" in text(), 60)
+        assert "DB=***" in text()
+
+
+def test_a_restart_during_a_delivery_repeats_nothing(tmp_path: Path) -> None:
+    def slowly(_: object) -> Answer:
+        time.sleep(3)
+        return 200, {}
+
+    with receiving() as receiver, alerting(tmp_path / "data") as (node, _):
+        Jobctl(node.data)("alert", "add", "web", receiver.url.replace("http", "json"))
+        receiver.answer = slowly
+        node.call("POST", "/hooks/web/test")
+        until(lambda: len(receiver.came) == 2, 60)
+        node.stop()
+        node.start()
+        until(lambda: ledger(node, "web") == ["delivered"] * 2, 60)
+        assert len(receiver.came) == 2

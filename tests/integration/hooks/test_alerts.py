@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import time
 from pathlib import Path
 
 import pytest
@@ -11,8 +12,9 @@ import pytest
 from actors import limits
 from actors.backends.alerts.guard import LOCAL
 from actors.backends.alerts.process import AppriseOrder, run_apprise
+from actors.model.hook import UNANSWERED
 from tests.integration.hooks.mail_server import receiving_mail
-from tests.integration.hooks.receiver import receiving
+from tests.integration.hooks.receiver import Answer, receiving
 
 pytestmark = pytest.mark.slow
 
@@ -66,3 +68,15 @@ def test_a_message_that_takes_too_long_fails(monkeypatch: pytest.MonkeyPatch) ->
     monkeypatch.setattr(limits, "ALERT_SEND_S", 0)
     with receiving_mail() as mailbox:
         assert "ALERT_SEND_S" in send(mailbox.url)
+
+
+@pytest.mark.limits("ALERT_ANSWER_S")
+@pytest.mark.parametrize(("query", "failure"), [("", ""), ("?rto=0.5", UNANSWERED)])
+def test_a_late_response_is_no_reason_to_send_again(query: str, failure: str) -> None:
+    def late(_: object) -> Answer:
+        time.sleep(4.5)  # by itself, Apprise waits for 4 s
+        return 200, {}
+
+    with receiving() as receiver:
+        receiver.answer = late
+        assert send(receiver.url.replace("http", "json") + query, "127.0.0.1/32") == failure

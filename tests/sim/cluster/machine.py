@@ -34,7 +34,8 @@ from actors.execution.supervisor_link import LinkLost, SupervisorLink
 from actors.history.recorder import History
 from actors.homes.broadcasts import BroadcastHome
 from actors.homes.evictor import Evictor
-from actors.homes.hooks import Answer, Hooks
+from actors.homes.health import HealthWatch
+from actors.homes.hooks import Answer, Hooks, OutgoingAlert
 from actors.homes.jobs import JobHome
 from actors.homes.pipeline_run import PipelineRun
 from actors.homes.runs import RunHome
@@ -45,6 +46,7 @@ from actors.homes.wanted_nodes import WantedNodes
 from actors.model import keys
 from actors.model.codec import SCHEMA
 from actors.model.gpu import Card
+from actors.model.health import HEALTH_SCHEMA
 from actors.model.node import NodeRecord
 from actors.store.event_bus import EventBus
 from actors.store.wakeups import Wakeups
@@ -224,6 +226,13 @@ class Process:
             self._spawn(
                 addresses.SCHEDULES, lambda: ScheduleHome(state, self.peers, machine.late_s.append)
             )
+        if machine.level >= HEALTH_SCHEMA:
+            self._spawn(
+                addresses.HEALTH,
+                lambda: HealthWatch(
+                    state, self.peers, lambda: self.actor(addresses.SCHEDULER).rooms, dict
+                ),
+            )
         self.door = self._open_door()
         if machine.receiver is not None:
             self._start_events(machine.receiver)
@@ -255,12 +264,19 @@ class Process:
         def post(key: str, outgoing: Outgoing) -> None:
             receiver.send(outgoing, lambda received: self._sent(Answer(key, received)))
 
+        def alert(key: str, outgoing: OutgoingAlert) -> None:
+            receiver.alert(
+                outgoing.message.title, lambda received: self._sent(Answer(key, received))
+            )
+
         state, peers = self.state, self.peers
         self._spawn(addresses.PEER_DOOR, lambda: PeerDoor(_ignore))
         self._spawn(addresses.TRIGGERS, lambda: Triggers(state, peers))
         self._spawn(
             addresses.HOOKS,
-            lambda: Hooks(state, peers, post=post, open_secret=str, source=lambda: "jobd://sim"),
+            lambda: Hooks(
+                state, peers, post=post, alert=alert, open_secret=str, source=lambda: "jobd://sim"
+            ),
         )
 
     def _sent(self, answer: Answer) -> None:

@@ -9,6 +9,7 @@ from collections.abc import Callable
 from actors.core.security.fetch_port import Outgoing, Received
 from actors.runtime import SimHost
 
+_ALERT_S = 20.0
 _ON_ITS_WAY_S = (0.001, 0.02)
 
 
@@ -21,6 +22,13 @@ class SimReceiver:
         self.came: Counter[str] = Counter()
         self.bodies: dict[str, set[bytes]] = {}
         self.fails = 0
+        self.titles: list[str] = []
+        self.alert_answer = Received(200, "")
+
+    def alert(self, title: str, answer: Callable[[Received], None]) -> None:
+        """Take an alert's message at once, and answer slowly."""
+        self.titles.append(title)
+        self._host.call_later(_ALERT_S, lambda: answer(self.alert_answer))
 
     def send(self, outgoing: Outgoing, answer: Callable[[Received], None]) -> None:
         """Have it arrive, whether or not the node lives that long, then answer."""

@@ -415,3 +415,9 @@ def test_a_text_body_is_sent_without_quotes() -> None:
         write_body(sending, Event(1, 0, 1, "a", ""), source="", is_cut=False).body
         == "a\nü".encode()
     )
+
+
+def test_a_delivery_of_0_3_0_opens_without_a_claim() -> None:
+    old = msgspec.msgpack.encode([EVENT, "pending", 1, 2, 0, 0, 0, "", 0, 0, False])
+    opened = msgspec.msgpack.decode(old, type=Delivery)
+    assert opened == Delivery(event=EVENT, state="pending", created_ms=1, due_ms=2)

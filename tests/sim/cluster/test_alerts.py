@@ -1,0 +1,76 @@
+"""An alert's message arrives once, unless its sender dies during the delivery."""
+
+from __future__ import annotations
+
+import pytest
+
+from actors import addresses, limits
+from actors.core.ownership.homes import ranked
+from actors.core.security.fetch_port import Received
+from actors.core.store.level import level_of
+from actors.core.store.txn import Txn
+from actors.model import keys
+from actors.model.codec import encode
+from actors.model.health import HEALTH_SCHEMA
+from actors.model.hook import UNANSWERED, Alert, HookRecord
+from actors.model.trigger import EventSource
+from actors.store.replica_messages import SubmitTxn
+from tests.sim.cluster.host import at
+from tests.sim.cluster.simulation import Simulation
+from tests.sim.node.receiver import SimReceiver
+
+pytestmark = pytest.mark.slow
+
+
+class Alerting(Simulation):
+    """Three voters, of which the alert's owner is down. `sender` has just begun to report that."""
+
+    def __init__(self) -> None:
+        super().__init__(1)
+        self.receiver = SimReceiver(self.host, self.rng)
+        for machine in self.machines.values():
+            machine.receiver, machine.level = self.receiver, HEALTH_SCHEMA
+        self.boot()
+        truth, key = self.monitor.truth, keys.hook("phone")
+        assert self.run_until(lambda: self.is_ready and level_of(truth) == HEALTH_SCHEMA, 20)
+        self.owner, self.sender, _ = ranked(tuple(self.names), key)
+        hook = HookRecord(
+            principal="me",
+            created_ms=0,
+            updated_ms=0,
+            events=EventSource(()),
+            alert=Alert(to=("url",)),
+        )
+        put = SubmitTxn(Txn((), ((key, encode(hook)),)))
+        self.host.ask(at(self.sender, addresses.REPLICA), put)
+        self.machines[self.owner].crash(power=False)
+        assert self.run_until(lambda: bool(self.receiver.titles), 120)
+
+    def ledger(self) -> list[str]:
+        return [entry.noun.state for _, entry in self.monitor.truth.scan(keys.DELIVERIES)]
+
+
+@pytest.fixture
+def cluster(monkeypatch: pytest.MonkeyPatch) -> Alerting:
+    monkeypatch.setattr(limits, "HEALTH_VOTER_AWAY_S", 1)
+    return Alerting()
+
+
+def test_an_owner_that_returns_waits_for_the_message_in_flight(cluster: Alerting) -> None:
+    cluster.boot()
+    assert cluster.run_until(lambda: cluster.ledger() == ["delivered"] * 2, 90)
+    assert cluster.receiver.titles == [
+        f"Node {cluster.owner} is unhealthy (lost)",
+        f"Node {cluster.owner} has recovered (lost)",
+    ]
+
+
+def test_a_message_is_sent_again_after_its_sender_has_crashed(cluster: Alerting) -> None:
+    cluster.crash(cluster.sender, back_s=1)
+    assert cluster.run_until(lambda: cluster.ledger()[0] == "delivered", 200)
+    assert len(cluster.receiver.titles) == 2
+
+
+def test_a_message_without_a_response_is_not_retried(cluster: Alerting) -> None:
+    cluster.receiver.alert_answer = Received(0, UNANSWERED)
+    assert cluster.run_until(lambda: cluster.ledger() == ["failed"], 30)
