@@ -206,7 +206,7 @@ def _home_of(user: str) -> str | None:
 def _perhaps_user(words: list[str]) -> str:
     """Return the first word of a command that is a user's in a file of /etc, "" for a program."""
     name, argument, *_ = [*words, ""]
-    is_program = "/" in name or name in _WRAPPERS or shutil.which(name) is not None
+    is_program = "/" in name or name in {*_WRAPPERS, ".", "source"} or shutil.which(name)
     begins = argument.startswith("/") or argument in _BEGINNINGS
     return name if begins and not is_program else ""
 

@@ -53,3 +53,7 @@ def test_a_note(format_, text, said):
 def test_no_note_without_a_difference():
     assert "sudo" not in report("github-actions", WORKFLOW.format("./sudoku /etc/sudo.conf"))
     assert "init" not in report("nomad", nomad(Config={"image": "a", "init": True}))
+
+
+def test_a_builtin_is_not_taken_for_a_user():
+    assert "--system" not in report("crontab", "0 3 * * * source /etc/profile && backup\n")
