@@ -276,6 +276,8 @@ class _Pipeline:
             key, cancels = self._name, False
         if "${run." in key:  # each run is a group of its own
             return {}
+        if self._repository.directory:  # other repositories have their own groups of this name
+            key = f"{self._repository.directory}-{key}"
         return {"max": 1, "key": key} | ({"on_limit": "cancel_running"} if cancels is True else {})
 
     # -- a job

@@ -360,3 +360,10 @@ def test_a_checkout_takes_a_computed_ref(ref: str, branch: str, tmp_path: Path) 
     """
     script = script_of(steps).replace("https://github.com/", "../")
     assert ran(["sh"], f"WANTED={ref}\n{script}", tmp_path).stdout == f"{branch}\n"
+
+
+def test_two_repositories_do_not_share_a_concurrency_group(tmp_path: Path) -> None:
+    text = b"{on: push, concurrency: scrape, jobs: {a: {steps: [{run: make}]}}}"
+    files = (tmp_path / name / ".github/workflows/w.yml" for name in ("news", "rates"))
+    found = [read_workflow(text, file=file).specs[0]["concurrency"]["key"] for file in files]
+    assert found == ["news-scrape", "rates-scrape"]
