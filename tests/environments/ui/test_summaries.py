@@ -76,6 +76,9 @@ def test_a_schedule_stays_failed_until_its_own_spec_succeeds(memory_tab):
 def test_an_unhealthy_schedule_has_one_row_however_old_its_failure_is(memory_tab):
     tab, served = memory_tab, memory_tab.node
     served.call("PUT", "/schedules/nightly", JOB | {"trigger": {"every": "1h"}})
+    for number in range(500):  # they fill the first page of the list
+        name = f"a{number}"
+        served.call("PUT", f"/schedules/{name}", JOB | {"name": name, "trigger": {"every": "1h"}})
     health = HealthRecord(problem=HealthFinding("failed", 1, "exit code 11"), since_ms=1)
     served.node.commit(Txn((), ((keys.health("schedule/nightly"), encode(health)),)))
     tab.log_in()

@@ -103,6 +103,12 @@ export function useApi<P extends Path>(path: P, params: Params = {}, options?: O
 export type Item<P extends Path> = Reply<P> extends { items: (infer Row)[] } ? Row : never;
 export type ListPage<Row> = { items: Row[]; next_cursor: string | null; partial?: boolean };
 
+/** Read every page of a list. */
+export async function readAll<P extends Path>(path: P, cursor = ""): Promise<Item<P>[]> {
+  const page = await send<ListPage<Item<P>>>({ path: url(path, { limit: 500, cursor }) });
+  return page.items.concat(page.next_cursor ? await readAll(path, page.next_cursor) : []);
+}
+
 /** Something that is being read. */
 export interface Source<Data> {
   data: Data | undefined;

@@ -7,12 +7,11 @@ import { openDeadLetters } from "./dead-letters";
 import { count, sentence } from "./format";
 import { latestMaps, stateOfMap } from "./maps";
 import { troubleOf } from "./pools";
-import { cache } from "./queries";
+import { cache, readAll } from "./queries";
 import type { TopicView, WorkHealth } from "./schema";
 import { readQueue, unplaceableJobs } from "./waiting";
 
 const REST_MS = 10_000;
-const ALL = { limit: 500 };
 
 export interface Warning {
   name: string;
@@ -53,12 +52,12 @@ async function pools(): Promise<Warning[]> {
 }
 
 async function topics(): Promise<Warning[]> {
-  const [{ items }, triggers] = await Promise.all([get("/streams", ALL), get("/triggers", ALL)]);
+  const [items, triggers] = await Promise.all([readAll("/streams"), readAll("/triggers")]);
   const troubled = items.flatMap((topic) => {
     const trouble = topicTrouble(topic);
     return trouble ? { name: topic.name, href: pageOf("topic", topic.name), ...trouble } : [];
   });
-  const consumers = triggers.items.map(async ({ name, stream }) => {
+  const consumers = triggers.map(async ({ name, stream }) => {
     if (!stream) return [];
     const topic = items.find((each) => each.name === stream.dead_letters);
     const letters = await openDeadLetters(topic, stream.group);
@@ -96,7 +95,7 @@ const sparingly = (name: string, queryFn: () => Promise<Warning[]>) =>
   });
 
 async function hooks(): Promise<Warning[]> {
-  const { items } = await get("/hooks", ALL);
+  const items = await readAll("/hooks");
   return items
     .filter(({ disabled, failure }) => disabled || failure)
     .map(({ name, disabled, failure }) => ({
@@ -110,9 +109,8 @@ async function hooks(): Promise<Warning[]> {
 
 /** A pipeline shares its health with its schedule or trigger, so only the pipeline is listed. */
 async function unhealthy(kind: "schedule" | "trigger" | "pipeline"): Promise<Warning[]> {
-  const items: { name: string; starts?: string | null; health?: WorkHealth | null }[] = (
-    await get(`/${kind}s`, ALL)
-  ).items;
+  const items: { name: string; starts?: string | null; health?: WorkHealth | null }[] =
+    await readAll(`/${kind}s`);
   return items.flatMap(({ name, starts, health }) =>
     health && health.state !== "healthy" && !starts?.startsWith("pipeline")
       ? {
@@ -130,7 +128,7 @@ async function unhealthy(kind: "schedule" | "trigger" | "pipeline"): Promise<War
 
 /** A cluster that still has older nodes records no health. */
 async function misses(sinceMs: number): Promise<Warning[]> {
-  const { items } = await get("/schedules", ALL);
+  const items = await readAll("/schedules");
   return items
     .filter(({ health }) => !health)
     .filter(({ last_missed_at }) => Date.now() - Date.parse(last_missed_at ?? "") < sinceMs)
