@@ -12,6 +12,7 @@ import re
 import shlex
 import signal
 import subprocess
+import tempfile
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -25,12 +26,13 @@ from actors.core.files.listing import check_size
 from actors.core.files.work_port import Check
 from actors.core.security.git_url import parse_git_url
 from actors.core.security.url_policy import Url
-from actors.errors import InvalidInput
+from actors.errors import InvalidInput, JobdError
 from actors.folders.archives import pack_tar
 from actors.folders.packing import Packed, Store
 
 _LOOK_S: Final = 0.25
 _ERROR_BYTES: Final = 2048
+_REF_PLACES: Final = ("", "refs/", "refs/tags/", "refs/heads/")  # in the order that Git tries
 _LOGIN: Final = re.compile(r"(https?://)[^/\s]*@")
 
 
@@ -40,11 +42,30 @@ def fetch_commit(
 ) -> tuple[str, Packed]:
     """Return a ref's commit and files, using an empty `folder`. Raises InvalidInput, TooLarge."""
     git = _Git(folder, check)
-    git.run("init", "--quiet", "--bare", "--template=")
     git.restrict(url, allowed)
     git.run("fetch", "--quiet", "--depth=1", "--keep", "--no-tags", "--no-auto-gc", "--", url, ref)
     commit = git.run("rev-parse", "FETCH_HEAD^{commit}")
     return commit, git.pack(commit, store)
+
+
+def resolve_ref(allowed: Allowed, url: str, ref: str, deadline_s: float) -> str:
+    """Return a ref's commit, or "" if this node can't find it by a monotonic deadline."""
+
+    def check() -> None:
+        if time.monotonic() >= deadline_s:
+            raise TimeoutError
+
+    try:
+        check()
+        with tempfile.TemporaryDirectory() as folder:
+            git = _Git(Path(folder), check)
+            git.restrict(url, allowed)
+            listed = git.run("ls-remote", "--", url, ref, f"{ref}^{{}}")
+    except (JobdError, OSError):
+        return ""
+    commits = {name: commit for commit, name in re.findall(r"(\w+)\t(.+)", listed)}
+    names = (f"{start}{ref}{end}" for start in _REF_PLACES for end in ("^{}", ""))
+    return next((commits[name] for name in names if name in commits), "")
 
 
 class _Git:
@@ -55,6 +76,7 @@ class _Git:
         self._check = check
         self._command = ["git", "-c", "core.hooksPath=/dev/null", "-c", "core.autocrlf=false"]
         self._environment = os.environ | {"GIT_DIR": str(folder), "GIT_TERMINAL_PROMPT": "0"}
+        self.run("init", "--quiet", "--bare", "--template=")
 
     def restrict(self, text: str, allowed: Allowed) -> None:
         """Check the host that a URL has after the machine's `insteadOf`, and bind Git to it."""

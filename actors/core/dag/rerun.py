@@ -1,7 +1,8 @@
 """Repeat a finished run as a new run that reuses the earlier run's results.
 
 The new run has the inputs of the old one. It also has the same definition and datasets, unless it
-asks for the latest. `reused_steps.py` decides which steps it keeps.
+asks for the latest. Then `commits` has the current commits of its Git refs, as far as they are
+known. `reused_steps.py` decides which steps it keeps.
 """
 
 from __future__ import annotations
@@ -14,6 +15,7 @@ from actors.core.dag.definition import current_plan, plan_of
 from actors.core.dag.resumed_steps import steps_with_checkpoints
 from actors.core.dag.states import first_run
 from actors.core.dag.trigger import NotBegun, begin, inputs_of, is_closed, runs_to_reuse
+from actors.core.job.commits import commits_of_run
 from actors.core.store.txn import Txn, at, with_checks
 from actors.core.store.view import View
 from actors.model import keys
@@ -35,9 +37,10 @@ def rerun(
     no_cache: bool = False,
     resume: bool = False,
     latest: bool = False,
+    commits: dict[str, str] | None = None,
 ) -> Txn | NotBegun:
     """Return the rerun of an ended run; `since`: failed, start or a step; `cause`: who asks."""
-    run = repeat_of(view, old_id, since=since, latest=latest, now_ms=now_ms)
+    run = repeat_of(view, old_id, since=since, latest=latest, commits=commits, now_ms=now_ms)
     if isinstance(run, NotBegun):
         return run
     if resume and since == "start":
@@ -62,7 +65,15 @@ def rerun(
     return with_checks(begun, [at(keys.run(old_id), old.revision), *current])
 
 
-def repeat_of(view: View, old_id: str, *, since: str, latest: bool, now_ms: int) -> Run | NotBegun:
+def repeat_of(
+    view: View,
+    old_id: str,
+    *,
+    since: str,
+    latest: bool,
+    commits: dict[str, str] | None,
+    now_ms: int,
+) -> Run | NotBegun:
     """Return the record of a rerun, without the facts of the request that asks for it."""
     entry = view.get(keys.run(old_id))
     if entry is None or entry.noun.state not in RUN_TERMINAL:
@@ -95,7 +106,7 @@ def repeat_of(view: View, old_id: str, *, since: str, latest: bool, now_ms: int)
         labels=old.labels,
         no_cache=old.no_cache,
         latest=latest,
-        commits={} if latest else old.commits,
+        commits=(commits or {}) if latest else commits_of_run(view, old),
     )
 
 

@@ -24,7 +24,7 @@ import msgspec
 from actors.core.dag.definition import plan_of
 from actors.core.dag.graph import Graph, Node
 from actors.core.dag.states import first_step
-from actors.core.dag.step_changes import FILES, GIT_REF, MIN_SUCCESS, Changes
+from actors.core.dag.step_changes import FILES, GIT_COMMIT, GIT_REF, MIN_SUCCESS, Changes
 from actors.core.dag.step_files import entries_of, has_lost_artifacts
 from actors.core.store.view import View
 from actors.model import keys
@@ -120,7 +120,7 @@ def _leading_to(graph: Graph, name: str) -> set[str]:
 
 
 def _are_excused(changes: list[str], name: str, before: set[str]) -> bool:
-    return name in before or (bool(before) and set(changes) <= {FILES, GIT_REF})
+    return name in before or (bool(before) and set(changes) <= {FILES, GIT_COMMIT, GIT_REF})
 
 
 def _sources(node: Node) -> set[str]:

@@ -14,6 +14,7 @@ from actors.core.dag.graph import Node
 from actors.core.dag.rerun import is_outdated
 from actors.core.dag.step_files import entries_of
 from actors.core.dag.template import Ref, read_ref, refs_in
+from actors.core.job.commits import commits_of_run, ref_name
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.job_files import FileSource
@@ -21,7 +22,8 @@ from actors.model.pipeline import StepSpec
 from actors.model.run import Run
 
 FILES: Final = "`files`"
-GIT_REF: Final = "possibly its Git commit"  # which is known only once a step has fetched it
+GIT_COMMIT: Final = "its Git commit"
+GIT_REF: Final = "possibly its Git commit"  # the node that began the rerun couldn't resolve the ref
 MIN_SUCCESS: Final = "`min_success`"
 # These keys can't alter the result of a step that has succeeded.
 _HARMLESS: Final = frozenset(
@@ -38,6 +40,7 @@ class Changes:
         self._view = view
         self._earlier = run.parent_run if earlier is not None else ""
         self.old_nodes = _nodes(view, old)
+        self._commits = commits_of_run(view, old), commits_of_run(view, run)
         self._datasets = _differing(old.datasets, run.datasets)
         self._inputs = (
             _differing(whole(view, old).inputs, whole(view, run).inputs) if earlier else []
@@ -84,11 +87,20 @@ class Changes:
     def _of_contents(self, spec: StepSpec) -> Iterator[str]:
         refs = dict(entries_of(spec.job, "ref"))
         for i, url in entries_of(spec.job, "git"):
-            if FileSource(git=url, ref=refs.get(i, "")).follows_ref:
-                yield GIT_REF
+            if (source := FileSource(git=url, ref=refs.get(i, ""))).follows_ref:
+                yield from self._of_ref(ref_name(source))
         for _, named in entries_of(spec.job, "dataset"):
             is_any = any(refs_in(named))
             yield from (f"the dataset {name}" for name in self._datasets if is_any or name == named)
+
+    def _of_ref(self, named: str) -> Iterator[str]:
+        """A template can name any ref of the run."""
+        old, new = self._commits
+        for name in old if old and any(refs_in(named)) else (named,):
+            if name not in old or name not in new:
+                yield GIT_REF
+            elif old[name] != new[name]:
+                yield GIT_COMMIT
 
     def _of_sub_runs(self, run_id: str, spec: StepSpec, seen: set[str]) -> Iterator[str]:
         for child_id, child in _sub_runs(self._view, run_id, spec):

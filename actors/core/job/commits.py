@@ -17,6 +17,7 @@ from actors.errors import NotFound, TooLarge
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.job_files import FileSource
+from actors.model.run import Run
 
 
 def commit_of(view: View, job_id: str, source: FileSource) -> str:
@@ -24,7 +25,7 @@ def commit_of(view: View, job_id: str, source: FileSource) -> str:
     if not source.follows_ref:
         return source.ref
     commits: dict[str, str] = _owner(view, job_id)[1].noun.commits or {}
-    return commits.get(_name(source), "")
+    return commits.get(ref_name(source), "")
 
 
 def pin_commit(view: View, job_id: str, source: FileSource, commit: str, now_ms: int) -> Txn | None:
@@ -32,7 +33,7 @@ def pin_commit(view: View, job_id: str, source: FileSource, commit: str, now_ms:
     if commit_of(view, job_id, source):
         return None
     key, entry = _owner(view, job_id)
-    commits = (entry.noun.commits or {}) | {_name(source): commit}
+    commits = (entry.noun.commits or {}) | {ref_name(source): commit}
     if len(encode(commits)) > limits.GIT_COMMITS_BYTES:
         raise TooLarge(
             f"the Git refs of a job or a run can have {limits.GIT_COMMITS_BYTES} bytes in total "
@@ -42,7 +43,15 @@ def pin_commit(view: View, job_id: str, source: FileSource, commit: str, now_ms:
     return Txn((at(key, entry.revision),), ((key, pinned),), now_ms=now_ms)
 
 
-def _name(source: FileSource) -> str:
+def commits_of_run(view: View, run: Run) -> dict[str, str]:
+    """Return the commits that a run's steps get."""
+    while run.of_run and (parent := view.get(keys.run(run.of_run))):
+        run = parent.noun
+    return run.commits
+
+
+def ref_name(source: FileSource) -> str:
+    """Return the key under which a ref's commit is recorded."""
     return f"{source.git}#{source.ref or 'HEAD'}"
 
 

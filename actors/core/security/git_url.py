@@ -16,7 +16,7 @@ _SCP: Final = re.compile(rf"{_LOGIN}:(?P<port>)(?!//){_PATH}", re.ASCII)
 
 def parse_git_url(text: str) -> Url:
     """Return a URL whose scheme is http, https or ssh. Raises InvalidInput."""
-    if ".." in re.split("[/:]", text):
+    if ".." in re.split("[/:]", text.lower().replace("%2e", ".").replace("%2f", "/")):
         raise InvalidInput("a Git URL must not contain `..`")
     if re.match("https?://[^/]*@", text):
         raise InvalidInput(

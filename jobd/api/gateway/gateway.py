@@ -132,6 +132,7 @@ class Gateway:
         self.files = own.files
         self.usage_of = own.usage_of
         self.gpu_meter = own.gpu_meter
+        self.resolve_refs = own.resolve_refs
         self.tunnels = own.tunnels
         self.status = own.status
         self.health = own.health

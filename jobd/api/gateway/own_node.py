@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from jobd.tunnel.tunnels import Tunnels
 
 ModuleCheck = Callable[[str, dict[str, Any]], Awaitable[str]]  # given its name and its code
+ResolveRefs = Callable[[Iterable[str]], Awaitable[dict[str, str]]]  # Git commits, by URL#REF
 
 
 class NodeDisk(Protocol):
@@ -89,3 +90,4 @@ class OwnNode(NamedTuple):
     machine: Machine
     identity_providers: ProviderPorts
     release: Release | None = None  # pip installs none
+    resolve_refs: ResolveRefs | None = None

@@ -258,6 +258,7 @@ class Pipelines:
         no_cache: bool = False,
         resume: bool = False,
         latest: bool = False,
+        commits: dict[str, str] | None = None,
     ) -> tuple[Written, str]:
         """Run an ended run again once; return the new id. Raises NotFound, Conflict."""
         new_id, now_ms = self._new_id(), self._clock.now_ms()
@@ -272,6 +273,7 @@ class Pipelines:
                     since=since,
                     resume=resume,
                     latest=latest,
+                    commits=commits,
                     no_cache=no_cache,
                     now_ms=now_ms,
                     cause=cause,

@@ -14,6 +14,7 @@ from actors.core.dag.resumed_steps import steps_with_checkpoints
 from actors.core.dag.reused_steps import Reuse, repeated_for_artifacts
 from actors.core.dag.run_datasets import keep_datasets
 from actors.core.dag.trigger import defaults_of
+from actors.core.job.commits import commits_of_run
 from actors.core.pipeline_spec import written_form
 from actors.core.spec.problems import shown
 from actors.core.store.view import View
@@ -21,6 +22,7 @@ from actors.core.trigger.start import Refused
 from actors.errors import NotFound
 from actors.model import keys
 from actors.model.run import Run
+from jobd.api.gateway.gateway import Gateway
 from jobd.api.gateway.refusal import refusal
 from jobd.api.history.past_runs import check_present, summary_of
 from jobd.api.routing.call import Call, Reply, once
@@ -61,6 +63,7 @@ async def rerun(call: Call[ChangeQuery, RerunBody]) -> Reply:
         call.body.since,
         resume=call.body.resume,
         latest=call.body.latest,
+        commits=await _current_commits(call.gateway, run_id) if call.body.latest else None,
         no_cache=call.body.no_cache,
         principal=call.principal.token_id,
         request=call.request_key(f"rerun {run_id}"),
@@ -79,7 +82,10 @@ async def plan_rerun(call: Call[RerunQuery, None]) -> Reply:
     run_id, view, query = call.path("id"), call.gateway.view, call.query
     old = (await summary_of(call.gateway, run_id)).run
     await check_present(call.gateway, run_id)
-    run = repeat_of(view, run_id, since=query.since, latest=query.latest, now_ms=call.clock())
+    commits = await _current_commits(call.gateway, run_id) if query.latest else None
+    run = repeat_of(
+        view, run_id, since=query.since, latest=query.latest, commits=commits, now_ms=call.clock()
+    )
     if isinstance(run, dag.NotBegun):
         raise refusal(Refused(*run))
     plan = dag.plan_of(view, run.definition)
@@ -90,6 +96,13 @@ async def plan_rerun(call: Call[RerunQuery, None]) -> Reply:
         for name, reason in reuse.reasons.items()
     ]
     return Reply(RerunPlan(steps, list(_input_notes(view, old, run))))
+
+
+async def _current_commits(gateway: Gateway, run_id: str) -> dict[str, str]:
+    """Resolve the Git refs that a run has fetched again, so that unchanged steps can be kept."""
+    run = gateway.view.get(keys.run(run_id))
+    refs = commits_of_run(gateway.view, run.noun) if run else {}
+    return await gateway.resolve_refs(refs) if refs and gateway.resolve_refs else {}
 
 
 def _input_notes(view: View, old: Run, new: Run) -> Iterator[str]:

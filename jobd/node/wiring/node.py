@@ -119,7 +119,7 @@ from jobd.node.wiring.tls import NodeTls
 from jobd.node.wiring.topics import open_topic_log, start_topics
 from jobd.node.wiring.tunnels import open_tunnels
 from jobd.node.wiring.upgrades import FORMATS, NodeUnderChange
-from jobd.node.wiring.workspaces import open_kept_folders
+from jobd.node.wiring.workspaces import open_kept_folders, ref_resolver
 from jobd.release.installed import own_release
 from jobd.tunnel.door import TunnelDoor
 from jobd.upgrade.machine import LocalMachine
@@ -523,6 +523,7 @@ class Node:
                 machine=self.machine,
                 identity_providers=identity_providers(),
                 release=own_release(),
+                resolve_refs=ref_resolver(self._config.execution),
                 diagnostics=NodeDiagnostics(
                     self._config, self._directory.run, self._actors, inspector.pools, self._space
                 ),

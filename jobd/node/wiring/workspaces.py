@@ -4,18 +4,19 @@ from __future__ import annotations
 
 import asyncio
 import os
-from collections.abc import Callable, Sequence
+import time
+from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from itertools import filterfalse
 from pathlib import Path
 from typing import Final
 
-from actors import addresses
+from actors import addresses, limits
 from actors.backends.checkpoints import CheckpointDirectories
 from actors.backends.container_engine import engine_sockets, find_engine, measure_engine
 from actors.backends.engine_address import is_cri
 from actors.backends.fetch.downloads import download
-from actors.backends.fetch.git import fetch_commit
+from actors.backends.fetch.git import fetch_commit, resolve_ref
 from actors.backends.fetch.session import Allowed
 from actors.backends.kept_directories import KeptDirectories, KeptVolumes
 from actors.backends.s3 import S3Objects
@@ -34,6 +35,7 @@ from actors.execution.workspaces import Workspaces
 from actors.files.node_files import NodeFiles
 from actors.homes.expiry import ExpiryHome
 from actors.runtime import Clock
+from jobd.api.gateway.own_node import ResolveRefs
 from jobd.config import Config, ExecutionSection
 from jobd.config_sections.s3 import S3Section
 from jobd.node.wiring.actors import PinnedActors
@@ -93,6 +95,22 @@ def start_workspaces(
         git,
         vault.open,
     )
+
+
+def ref_resolver(settings: ExecutionSection) -> ResolveRefs:
+    """Return a function that resolves Git refs, one at a time, and omits those that it can't."""
+    allowed, turn = Allowed(parse_networks(settings.download_networks), _KEY), asyncio.Lock()
+
+    async def resolve(names: Iterable[str]) -> dict[str, str]:
+        commits, deadline_s = {}, time.monotonic() + limits.GIT_RESOLVE_S
+        async with turn:
+            for name in names:
+                url, _, ref = name.partition("#")
+                if commit := await asyncio.to_thread(resolve_ref, allowed, url, ref, deadline_s):
+                    commits[name] = commit
+        return commits
+
+    return resolve
 
 
 def _open_objects(settings: S3Section, vault: Vault, check: Callable[[], None]) -> S3Objects:

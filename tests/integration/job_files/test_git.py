@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import math
 import tempfile
 from pathlib import Path
 
 import pytest
 
-from actors.backends.fetch.git import fetch_commit
+from actors.backends.fetch.git import fetch_commit, resolve_ref
 from actors.backends.fetch.session import Allowed
 from actors.core.security.url_policy import parse_networks
 from actors.errors import InvalidInput
@@ -39,12 +40,26 @@ def test_a_tag_or_an_older_commit_has_all_of_its_files(repository):
         assert (commit, files["a"]) == (first, b"1")
 
 
+@pytest.mark.limits("GIT_RESOLVE_S")
+def test_a_ref_resolves_to_the_commit_that_a_fetch_gets(repository):
+    repository.commit({"a": "1"})
+    repository.git("tag", "-am", "Release", "v1")
+    repository.commit({"a": "2"})
+    repository.git("branch", "v1")
+    allowed, url = Allowed(parse_networks(LOOPBACK), "download_networks"), repository.url
+    assert resolve_ref(allowed, url, "v1", math.inf) == fetched(url, "v1")[0]
+    assert not resolve_ref(allowed, url, "v1", 0)
+    assert not resolve_ref(Allowed(parse_networks(()), "download_networks"), url, "v1", math.inf)
+
+
 def test_the_rules_for_downloads_apply(repository):
     for url in (repository.url, repository.url.replace("http", "ssh")):
         with pytest.raises(InvalidInput, match="loopback address"):
             fetched(url, networks=())
     with pytest.raises(InvalidInput, match="expected a Git URL"):
         fetched(repository.folder.as_uri())
+    with pytest.raises(InvalidInput, match="must not contain"):  # Git decodes a mirror's path
+        fetched(repository.url.replace("/.git", "/%2e%2E/.git"), networks=())
     with pytest.raises(InvalidInput, match="301"):
         fetched(repository.url.replace("/.git", "/moved/.git"))
     assert repository.requests == 1
@@ -79,4 +94,10 @@ def test_a_run_keeps_its_commit_across_a_push_and_a_restart(repository, tmp_path
         until(lambda: node.call("GET", run)["state"] == "succeeded")
         assert node.call("GET", run)["commits"] == {f"{url}#main": first}
         assert node.ended(node.submit(**step, files=files))["commits"] == {f"{url}#main": second}
+        planned = node.call("GET", f"{run}/rerun?latest=true")["steps"][0]
+        repository.git("reset", "--hard", first)
+        assert node.call("GET", f"{run}/rerun?latest=true")["steps"][0]["kept"]
+        assert planned["reason"] == "its Git commit changed"
+        again = "/runs/" + node.call("POST", f"{run}/rerun", {"latest": True})["run_id"]
+        until(lambda: node.call("GET", again)["state"] == "succeeded")
     assert seen.read_text() == "112"

@@ -6,9 +6,13 @@ import msgspec
 import pytest
 
 from actors.core.job.commits import commit_of, pin_commit
+from actors.core.store.txn import Txn
 from actors.errors import TooLarge
 from actors.limits import GIT_COMMITS_BYTES
+from actors.model import keys
+from actors.model.codec import encode
 from actors.model.job_files import FileSource, without_origins
+from actors.model.level import Level
 from tests.unit.pipelines.world import JOB, World
 
 APP = FileSource(git="git@example.com:app.git")
@@ -44,3 +48,31 @@ def test_files_of_0_3_0_open_and_keep_their_cache_keys():
     old = b'[["d","","","","",null,"","","","",false]]'
     files = msgspec.json.decode(old, type=tuple[FileSource, ...])
     assert msgspec.json.encode(without_origins(files)) == old
+
+
+@pytest.mark.parametrize(
+    ("asked", "is_kept"),
+    [
+        ({}, True),
+        ({"latest": True, "commits": {f"{APP.git}#HEAD": "a" * 40}}, True),
+        ({"latest": True, "commits": {f"{APP.git}#HEAD": "b" * 40}}, False),
+        ({"latest": True}, False),
+    ],
+)
+def test_a_sub_run_keeps_its_steps_only_with_the_same_commit(asked, is_kept):
+    world = World({"inner": {"pipeline": "child"}})
+    world.commit(Txn((), ((keys.LEVEL, encode(Level(7))),)))
+    world.define("child", {"a": JOB, "b": JOB}, files=[{"git": APP.git}])
+    world.go_on()
+    outer, world.run_id = world.run_id, world.step("inner").run
+    world.go_on()
+    world.commit(pin_commit(world.state, world.step("a").job, APP, "a" * 40, 0))
+    world.end_job("a")
+    world.end_job("b", "failed")
+    world.go_on()
+    world.run_id = outer
+    world.go_on()
+    world.run_again(**asked)
+    world.run_id = world.step("inner").run
+    world.go_on()
+    assert bool(world.step("a").reused) == is_kept

@@ -68,7 +68,7 @@ class World(Given):
         while (txn := self.advance()) is not None:
             self.commit(txn)
 
-    def run_again(self, since: str = "failed", **more: bool) -> str:
+    def run_again(self, since: str = "failed", **more: Any) -> str:
         """Begin a rerun, which is the run from now on; return the id of the earlier one."""
         earlier, self.run_id = self.run_id, self.new_id()
         begun = dag.rerun(
