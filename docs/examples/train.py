@@ -16,6 +16,7 @@ from transformers import (
 )
 
 MODEL, CHECKPOINTS = "distilbert/distilgpt2", Path(os.environ["JOBD_CHECKPOINT"])
+LEARNING_RATE = float(os.environ.get("LR", "5e-5"))
 
 
 class SaveOnStop(TrainerCallback):
@@ -53,7 +54,12 @@ texts = texts.map(
 trainer = Trainer(
     model=AutoModelForCausalLM.from_pretrained(MODEL),
     args=TrainingArguments(
-        str(CHECKPOINTS), num_train_epochs=3, logging_steps=10, save_steps=200, save_total_limit=2
+        str(CHECKPOINTS),
+        learning_rate=LEARNING_RATE,
+        num_train_epochs=3,
+        logging_steps=10,
+        save_steps=200,
+        save_total_limit=2,
     ),
     train_dataset=texts,
     data_collator=DataCollatorForLanguageModeling(tokenizer, mlm=False),
