@@ -423,7 +423,6 @@ class DiskChunks:
         """Remove pins last used before a time, and then all chunks that nothing keeps."""
         if not self._exists:
             return
-        self._sync()
         with self._locked() as db, db:
             query = "SELECT digest FROM pin WHERE NOT is_marked AND used_ms < ?"
             old = [row for row in db.execute(query, (before_ms,)) if row[0].hex() not in keep]
@@ -431,6 +430,7 @@ class DiskChunks:
             db.execute("DELETE FROM released WHERE digest NOT IN (SELECT digest FROM pin)")
             has_garbage, self._has_garbage = self._has_garbage or bool(old), False
         try:
+            self._sync()  # lists the chunks of every pin that has been removed so far
             if has_garbage:
                 self._delete_garbage()
             if self._has_leftovers:

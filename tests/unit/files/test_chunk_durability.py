@@ -88,3 +88,16 @@ def test_a_repair_by_another_upload_is_durable_before_the_set_is_complete(chunks
     assert not chunks.missing(SUMMARY.digest, 1).digests
     with after_a_crash(tmp_path) as restarted:
         assert not restarted.missing(SUMMARY.digest, 1).digests
+
+
+def test_an_upload_that_breaks_during_a_sweep_is_deleted_by_the_next(chunks, monkeypatch):
+    def sync_and_upload():
+        monkeypatch.undo()
+        chunks._sync()
+        chunks.collect(NAME, [(DIGEST, DATA)])
+        chunks.unpin(NAME)
+
+    monkeypatch.setattr(chunks, "_sync", sync_and_upload)
+    for _ in range(2):
+        chunks.sweep(0, ())
+    assert chunks.usage().used_bytes == 0
