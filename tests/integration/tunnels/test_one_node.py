@@ -285,6 +285,7 @@ def test_reading_live_files_is_audited(node, job):
     assert outcomes()[f"{live}/folder"] == "ok"
 
 
+@pytest.mark.limits("LIVE_READ_S")
 def test_a_live_file_that_never_arrives_times_out(node, tmp_path):
     (tmp_path / "head").write_text("#!/bin/sh\nexec sleep 600")
     (tmp_path / "head").chmod(0o755)

@@ -279,6 +279,7 @@ def test_live_files_are_current_whatever_their_names(node, tmp_path):
             live_file(client, job, path=path)
 
 
+@pytest.mark.limits("LIVE_FILE_BYTES", "LIVE_LISTING_BYTES")
 def test_live_files_and_listings_are_bounded(node, tmp_path):
     job = sleeping(node, shell=SLEEP, cwd=str(tmp_path))
     (tmp_path / "model").write_bytes(bytes(limits.LIVE_FILE_BYTES + 1))

@@ -82,4 +82,4 @@ def test_what_the_schema_refuses_the_parser_refuses(key: str) -> None:
             continue  # the schema doesn't know which keys go together
         accepted += 1
         assert VALID.is_valid(spec), spec
-    assert accepted
+    assert bool(accepted) == (key != "env_file")  # which the client replaces before it submits
