@@ -1026,6 +1026,10 @@ NODE_LOG_WAITING: Final = 1_000
 NODE_LOG_LINES: Final = 1_000
 # How long the checks of `jobctl node doctor` may take before the request fails (503).
 DOCTOR_S: Final = 45
+# The bytes of a backup in one response. The client then asks for the next piece.
+BACKUP_PIECE_BYTES: Final = 4 * 1024 * 1024
+# How long a node keeps a staged backup that nobody reads. A download then starts over.
+STAGED_BACKUP_S: Final = 86_400
 # How long jobctl waits for a node that is away during its upgrade or restart. It then exits (75).
 # It waits as long for a node to be ready after a rollback, and then reports the rollback anyway.
 NODE_CHANGE_AWAY_S: Final = 600

@@ -14,6 +14,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
+from actors.core.security.recovery import LINK_CONTEXT
 from actors.core.security.sealing import SealBox
 from actors.errors import InvalidInput
 from actors.model.certificate import Authority, CertificateRequest, fingerprint_of
@@ -27,11 +28,20 @@ _ALWAYS: Final = (datetime(2000, 1, 1, tzinfo=UTC), datetime(9999, 12, 31, 23, 5
 
 
 class X509Signer:
-    """Implements actors.core.security.authority.Signer. The box must have this node's key."""
+    """Implements actors.core.security.authority.Signer. The box must have this node's key.
 
-    def __init__(self, box: SealBox) -> None:
+    `link_key` and `link_secret` are the key pair of the node's cluster port.
+    """
+
+    def __init__(self, box: SealBox, link_key: bytes = b"", link_secret: bytes = b"") -> None:
         self._box = box
         self.own_key = box.public_key() or b""
+        self.link_key = link_key
+        self._link_secret = link_secret
+
+    def wrap_link_key(self, recipient: bytes) -> SealKey:
+        """Wrap the secret key of the cluster port for a public X25519 key."""
+        return self._box.wrap(self._link_secret, LINK_CONTEXT, recipient)
 
     def new_authority(self, recipients: Iterable[bytes]) -> Authority:
         """Create a CA, and wrap its private key for these public keys."""

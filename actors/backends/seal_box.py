@@ -32,11 +32,12 @@ class KeyFileBox:
     """Implements actors.core.security.sealing.SealBox with a key file in a directory.
 
     The file holds the private key in hex. It is read once: what a node has begun with, it keeps.
+    A `private` key, such as the recovery key, takes the place of the file.
     """
 
-    def __init__(self, directory: Path) -> None:
+    def __init__(self, directory: Path, private: X25519PrivateKey | None = None) -> None:
         self._file = directory / KEY_FILE
-        self._private: X25519PrivateKey | None = None
+        self._private = private
 
     def public_key(self) -> bytes | None:
         """Return this node's public key, None while it has none. Raises SealingKeyLost."""

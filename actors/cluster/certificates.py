@@ -10,6 +10,7 @@ import msgspec
 
 from actors.core.security import authority
 from actors.core.security.authority import Signer
+from actors.core.security.recovery import seal_link_key
 from actors.core.store.level import level_of
 from actors.core.store.view import Change, View
 from actors.errors import JobdError
@@ -88,6 +89,7 @@ class Certificates(StoreActor):
         view, voters = self.view, self._voters()
         try:
             changed = authority.upkeep(view, self._node, voters, signer, now_ms)
+            changed = changed or seal_link_key(view, voters, signer, now_ms)
         except JobdError as error:
             self._warn(f"the key of the cluster's CA can't be shared: {error.message}")
             changed = None

@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import hashlib
+from typing import Final
 
 import msgspec
 
 from actors.model.secret import SealKey
+
+RECOVERY_PROOF: Final = "jobd-recovery-proof-"  # begins a credential made with the recovery key
 
 
 def fingerprint_of(certificate: bytes) -> bytes:
@@ -14,11 +17,23 @@ def fingerprint_of(certificate: bytes) -> bytes:
     return hashlib.sha256(certificate).digest()
 
 
+class Recovery(msgspec.Struct, frozen=True, array_like=True):
+    """The public X25519 and Ed25519 parts of the recovery key.
+
+    `link_keys` maps each voter's public CURVE key to its secret key, wrapped for `seal_key`.
+    """
+
+    seal_key: bytes
+    verify_key: bytes
+    link_keys: dict[bytes, SealKey] = {}
+
+
 class Authority(msgspec.Struct, frozen=True, array_like=True):
     """authority/cluster: the CA's certificate in DER, and its private key for each voter."""
 
     certificate: bytes
     wraps: tuple[SealKey, ...]
+    recovery: Recovery | None = None
 
     @property
     def fingerprint(self) -> bytes:

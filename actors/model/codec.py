@@ -80,7 +80,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
         if attempt.gpus
         else 1
     ),
-    Authority: lambda _: 5,
+    Authority: lambda authority: 7 if authority.recovery else 5,
     Broadcast: lambda _: 3,
     CachedResult: lambda result: (
         7 if result.child_inputs or (result.artifacts and result.artifacts.has_result) else 6

@@ -307,4 +307,8 @@ class Ops:
     list_actors = Endpoint("GET /actors", "read")
     get_actor = Endpoint("GET /actors/{address:.+}", "read")
     stage_backup = Endpoint("POST /backups", "once")
+    get_backup = Endpoint("GET /backups/{id}", "safe")
+    read_backup = Endpoint("GET /backups/{id}/bytes", "safe")
+    delete_backup = Endpoint("DELETE /backups/{id}", "safe")
+    put_recovery_key = Endpoint("PUT /cluster/ca/recovery", "safe")
     get_status = Endpoint("GET /status", "safe")

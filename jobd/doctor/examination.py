@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import Final
 
 from jobd.api.views.diagnosis_views import Diagnosis, Finding
-from jobd.doctor import containers, extras, gpus, host, network, pools, upgrades
+from jobd.doctor import containers, extras, gpus, host, network, pools, recovery, upgrades
 from jobd.doctor.subject import Subject, problem
 
 Check = Callable[[Subject], Iterable[Finding]]
@@ -18,6 +18,7 @@ CHECKS: Final[tuple[Check, ...]] = (
     network.node,
     network.ports,
     network.voters,
+    recovery.recovery,
     host.disk,
     host.clock,
     host.cgroups,

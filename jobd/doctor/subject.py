@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from actors.core.scheduling.pool_report import PoolReport
+from actors.core.security.recovery import Recoverability
 from actors.core.supervisor.supervisor_protocol import CgroupMode
 from jobd.api.views.cluster_views import ClusterView
 from jobd.api.views.diagnosis_views import Finding
@@ -24,6 +25,7 @@ class Running(NamedTuple):
     cluster: ClusterView
     cgroups: CgroupMode | None
     pools: Sequence[PoolReport] = ()
+    recovery: Recoverability | None = None
 
 
 class Subject(NamedTuple):

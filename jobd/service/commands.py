@@ -77,12 +77,20 @@ def doctor(config_file: Path | None, data: str | None, recording: Path | None) -
     help="Let jobs read this folder, and let containers mount it. Repeatable. When a new node "
     "joins a cluster in a terminal, the command asks for a folder.",
 )
+@click.option(
+    "--restore",
+    metavar="BACKUP",
+    type=click.Path(path_type=Path),
+    help="Restore a lost cluster from this backup. A worker's backup needs the recovery key, "
+    "which you can type or pass on stdin.",
+)
 @click.option("--dry-run", is_flag=True, help="Print the files instead of writing them.")
 def install(
     public: str | None,
     invite: str | None,
     remote_upgrades: bool | None,
     shares: tuple[str, ...],
+    restore: Path | None,
     dry_run: bool,
 ) -> None:
     """Run a node as a service that starts with this machine.
@@ -102,6 +110,8 @@ def install(
     from jobd.service.shareable import ask_for_folders, shareable
     from jobd.service.systemd import Systemd
 
+    if restore is not None and invite is not None:
+        raise click.UsageError("--restore creates a cluster, so it can't be combined with --join")
     try:
         options = installation.Options(
             "" if public is None else public_host(public),
@@ -116,7 +126,7 @@ def install(
         folders = tuple(shareable(text, layout, os.environ) for text in shares)
         if invite is not None and not (folders or dry_run or layout.config.exists()):
             folders = ask_for_folders(layout, os.environ)
-        options = options._replace(shares=folders)
+        options = options._replace(restore=restore, shares=folders)
         installation.install(layout, Systemd.find(is_system=layout.is_system), options, click.echo)
 
 

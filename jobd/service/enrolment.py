@@ -17,6 +17,7 @@ from pathlib import Path
 
 from actors.core.security.invite_text import NodeInvite
 from actors.errors import ConfigError, DataDirectory
+from jobd.node.data.data_directory import restored_from
 from jobd.node.data.link_keys import LinkKeys
 from jobd.release.installed import lasting_program
 from jobd.service.account import as_owner_of, create_system_user, remove_system_user, system_user
@@ -53,6 +54,8 @@ def enrol(plan: Plan, invite: NodeInvite | None, *, home: Path | None) -> None:
                 undo.callback(shutil.rmtree, data)
             if user is not None and {entry.name for entry in data.iterdir()} <= {"lost+found"}:
                 os.chown(data, user.pw_uid, user.pw_gid)
+            elif user is not None and restored_from(data) and not has_served(data):
+                _hand_over(data, user)
         except OSError as error:
             remedy = "Set node.data to a directory that this user can create."
             raise DataDirectory(f"{data} can't be used: {error.strerror}", remedy=remedy) from None
@@ -63,6 +66,14 @@ def enrol(plan: Plan, invite: NodeInvite | None, *, home: Path | None) -> None:
                 undo.pop_all()
             raise
         undo.pop_all()
+
+
+def _hand_over(data: Path, user: pwd.struct_passwd) -> None:
+    """Give the service's user a directory that root has restored, without following links."""
+    for _, folders, files, fd in os.fwalk(data.resolve(), topdown=False):
+        for name in (*folders, *files):
+            os.chown(name, user.pw_uid, user.pw_gid, dir_fd=fd, follow_symlinks=False)
+    os.chown(data, user.pw_uid, user.pw_gid)
 
 
 def _user_with_home(home: Path, undo: ExitStack) -> pwd.struct_passwd:

@@ -7,12 +7,13 @@ import pwd
 import shlex
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import Final, NamedTuple
 
 from actors.core.security.invite_text import NodeInvite
-from actors.errors import ConfigError, DataDirectory, Unavailable
+from actors.errors import ConfigError, Conflict, DataDirectory, Unavailable
 from actors.model.ids import NAME_RE
 from jobd.cli.base.client import Client
 from jobd.cli.base.findings import print_findings
@@ -28,9 +29,11 @@ from jobd.service.layout import SYSTEM_USER, Layout
 from jobd.service.local_node import drained_by_uninstall, running_node, why_not_ready
 from jobd.service.plan import Plan, make_plan
 from jobd.service.remote_upgrades import replaced_release, settle
+from jobd.service.restoring import check_restore, restore_service
 from jobd.service.sharing import share
 from jobd.service.systemd import Systemd
 from jobd.service.wsl import is_under_wsl, windows_steps
+from jobd.tls.recovery_key import RecoveryKey
 
 Say = Callable[[str], None]
 
@@ -62,6 +65,7 @@ class Options(NamedTuple):
     dry_run: bool = False
     remote_upgrades: bool | None = None
     shares: tuple[Path, ...] = ()
+    restore: Path | None = None
 
 
 def install(layout: Layout, systemd: Systemd | None, options: Options, say: Say) -> None:
@@ -87,6 +91,8 @@ def install(layout: Layout, systemd: Systemd | None, options: Options, say: Say)
         remote_upgrades=options.remote_upgrades,
         shares=options.shares,
     )
+    if options.restore:
+        check_restore(plan, options.restore)
     if options.dry_run:
         for file in plan.files:
             say(f"==> {file.path} {_WOULD_WRITE[file.change]} <==\n{file.text}")
@@ -96,6 +102,8 @@ def install(layout: Layout, systemd: Systemd | None, options: Options, say: Say)
             f"the node in {plan.data} is running, and systemd didn't start it",
             remedy="Stop the node with SIGTERM or Ctrl-C, and repeat this command.",
         )
+    if options.restore:
+        restore_service(plan, options.restore, options.public, say)
     _set_up(layout, plan, invite, say)
     if options.invite and not invite:
         as_owner_of(data, partial(leave_contacts, data, options.invite.nodes))
@@ -109,15 +117,20 @@ def install(layout: Layout, systemd: Systemd | None, options: Options, say: Say)
         client = _start(layout, systemd, plan.data, say)
     for line in settle(plan.config, None if systemd is None else layout.unit):
         say(line)
-    say("")
-    findings = diagnose(plan.config).findings
-    print_findings([f for f in findings if client is not None or f.check != "node"])
+    _say_findings(plan, options, client, say)
     if is_under_wsl(os.uname().release):
         is_public = bool(plan.config.http.public)
         say(f"\n{windows_steps(os.environ, has_systemd=systemd is not None, is_public=is_public)}")
     _say_next_steps(layout, plan, options, client, say)
     for folder in options.shares:  # last, so that a failure doesn't waste the invite
         share(folder, plan.data, layout.config, say)
+
+
+def _say_findings(plan: Plan, options: Options, client: Client | None, say: Say) -> None:
+    """Print the doctor's findings, except for those that the next steps take care of."""
+    skipped = "node" if client is None else "recovery" if options.public else ""
+    say("")
+    print_findings([each for each in diagnose(plan.config).findings if each.check != skipped])
 
 
 def _ignored_variables(data: Path) -> list[str]:
@@ -200,11 +213,16 @@ def _say_next_steps(
     say(f"\nOpen the TCP ports {ports} in this machine's firewall.")
     if options.invite:
         return
+    if options.restore:
+        say(f"\nPoint {options.public} at this machine. Your logins then work as before.")
+        say("To bring a worker back, run this on your laptop: `jobctl cluster adopt NODE`")
+        return
     name = os.environ.get("SUDO_USER") or os.environ.get("USER", "")
     name = name if NAME_RE.fullmatch(name) and name != "root" else "owner"
     if client is None:
         say("\nOnce the node is running, invite another node and yourself:")
         say(f"  {jobctl} invite --node\n  {jobctl} invite {name} --scope admin")
+        say(f"Then create a recovery key:\n  {jobctl} backup key")
         return
     # A person's invite waits for the node's certificate, which both lines need.
     person = client.call(Ops.create_invite(body={"name": name, "scopes": ["admin"]}))
@@ -216,6 +234,11 @@ def _say_next_steps(
     say("\nEach invite works once, within 24 hours. Keep them secret. `jobctl invite` makes more.")
     say("\nKeep a spare login in case you lose the laptop. Run this command there, and save its")
     say("output in your password manager: `jobctl context export --name spare --scope admin`")
+    key = RecoveryKey.generate()
+    with suppress(Conflict):  # the cluster has a key, or older nodes: the doctor then asks for one
+        client.call(Ops.put_recovery_key(body=key.public_keys()))
+        say("\nSave this recovery key there too. It is shown only once. If you lose this machine,")
+        say(f"the key lets you restore the cluster from any other node:\n  {key.text}")
 
 
 def _use_of(made: dict[str, str], command: str, notes: tuple[str, ...]) -> str:

@@ -6,7 +6,7 @@ A1  A node that serves TLS writes a request to `certificate/<node>`. Its private
 A2  The first request makes a voter create the CA. A cluster without TLS has none.
 A3  The CA's private key is stored only as wraps for the X25519 keys of the voters. A node that can
     unwrap it adds the wraps of new voters. It drops those of former voters only when every voter
-    has a wrap, so a change of voters never loses the key.
+    has a wrap, so a change of voters never loses the key. The recovery key gets a wrap too.
 A4  A certificate is signed again when a third of its time is left, when the clock is outside its
     time, and when the CA has been replaced.
 A5  Replacing the CA deletes the invites of people, because each contains the old fingerprint. It
@@ -41,6 +41,13 @@ class Signer(Protocol):
     @property
     def own_key(self) -> bytes:
         """This node's public X25519 key."""
+
+    @property
+    def link_key(self) -> bytes:
+        """The public key of this node's cluster port, which is empty without encryption."""
+
+    def wrap_link_key(self, recipient: bytes) -> SealKey:
+        """Wrap the secret key of the cluster port for a public X25519 key."""
 
     def new_authority(self, recipients: Iterable[bytes]) -> Authority:
         """Create a CA, and wrap its private key for these public keys."""
@@ -108,9 +115,11 @@ def upkeep(
     authority = entry.noun
     if not can_sign(authority, signer.own_key):
         return None
+    if authority.recovery is not None:
+        wanted.add(authority.recovery.seal_key)
     kept = [wrap for wrap in authority.wraps if wrap.recipient in wanted or not all(known.values())]
     added = [signer.wrap(authority, key) for key in sorted(wanted) if not can_sign(authority, key)]
-    changed = Authority(authority.certificate, (*kept, *added))
+    changed = Authority(authority.certificate, (*kept, *added), authority.recovery)
     if changed == authority:
         return None
     check = at(keys.AUTHORITY, entry.revision)
@@ -155,6 +164,7 @@ def sign(view: View, node: str, signer: Signer, now_ms: int) -> Txn:
 def replace(view: View, new: Authority, now_ms: int) -> Txn:
     """Return the transaction that replaces the CA (A5). Raises NotFound."""
     old = find_authority(view)
+    new = Authority(new.certificate, new.wraps, old.noun.recovery)
     data = {"fingerprint": new.fingerprint.hex(), "before": old.noun.fingerprint.hex()}
     return Txn(
         (at(keys.AUTHORITY, old.revision),),

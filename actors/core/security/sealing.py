@@ -260,10 +260,11 @@ def _wrapped_for(view: View, generation: int) -> set[str]:
     return {keys.last(place) for place, _ in view.scan(keys.seal_key(generation, ""))}
 
 
-def rewrapped(view: View, box: SealBox, old: str, new: str) -> tuple[Op, ...]:
+def rewrapped(view: View, box: SealBox, old: str, new: str, new_key: bytes = b"") -> tuple[Op, ...]:
     """Return what wraps the sealing keys of one node's name for another name of it (rule 2).
 
     For a restored node, which has the old one's key file; what that does not open stays as it is.
+    If the restored node has a `new_key`, the old node lives on and keeps its wraps.
     Raises SealingKeyLost for a key that is damaged.
     """
     ops: list[Op] = []
@@ -271,8 +272,10 @@ def rewrapped(view: View, box: SealBox, old: str, new: str) -> tuple[Op, ...]:
         if keys.last(place) == old and entry.noun.recipient == box.public_key():
             generation = keys.seal_key_generation(place)
             key = box.unwrap(entry.noun, _wrap_context(old, generation))
-            wrapped = box.wrap(key, _wrap_context(new, generation))
-            ops += [(place, None), (keys.seal_key(generation, new), encode(wrapped))]
+            wrapped = box.wrap(key, _wrap_context(new, generation), new_key)
+            if not new_key:
+                ops.append((place, None))
+            ops.append((keys.seal_key(generation, new), encode(wrapped)))
     return tuple(ops)
 
 

@@ -87,6 +87,7 @@ EVENT_FIELDS: Final = {
         restored="cluster revision",
         forced="cluster new_cluster node revision",
         ca_replaced="before fingerprint",
+        recovery_key_set="replaced",
     ),
     **_types(
         "gpu", "gpu name node reason", yielding="", cordoned="", lost="", unreturned="", ready=""

@@ -34,9 +34,9 @@ def read_key_file(path: Path) -> Curve | None:
     return Curve(public_of(secret), secret)
 
 
-def make_key_file(path: Path) -> Curve:
-    """Draw a pair and write its secret part, durably. Raises Conflict where a file is."""
-    made = new_curve()
+def make_key_file(path: Path, secret: bytes = b"") -> Curve:
+    """Write a secret key durably, by default a new key. Raises Conflict where a file is."""
+    made = Curve(public_of(secret), secret) if secret else new_curve()
     try:
         path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)

@@ -8,13 +8,14 @@ from typing import Final, NamedTuple
 from actors import limits
 from actors.core import revocation
 from actors.core.cluster import joining
-from actors.core.security import authority, invites
+from actors.core.security import authority, invites, recovery
 from actors.core.security.invite_text import NodeInvite, PersonInvite
 from actors.core.security.token_chains import marked
 from actors.core.store.level import not_yet
 from actors.core.store.txn import Txn, at, with_checks
-from actors.errors import Conflict, Unavailable
+from actors.errors import Conflict, Unauthenticated, Unavailable
 from actors.model import keys
+from actors.model.certificate import Recovery
 from actors.model.epoch import Member
 from actors.model.invite import Invite
 from actors.model.join_token import parse_join_token
@@ -28,6 +29,7 @@ from jobd.api.gateway.repeats import Repeats
 from jobd.discovery import is_loopback
 
 _SIGNED_S: Final = 10.0  # how long a request waits for a voter to sign a certificate
+_SEALED_S: Final = 1.0  # and for the voters to wrap their keys, which absent voters do later
 
 
 class Invited(NamedTuple):
@@ -171,7 +173,10 @@ class Access:
         revision = await self._cluster.at_a_voter("replace_ca", {}, b"")
         if revision is None:
             voters = authority.voter_keys(self._state, self._own.group().epoch.nodes)
-            new = await self._own.new_authority(filter(None, voters.values()))
+            recipients = list(filter(None, voters.values()))
+            if (key := recovery.recovery_of(self._state)) is not None:
+                recipients.append(key.seal_key)
+            new = await self._own.new_authority(recipients)
             revision = await self._writer.write(
                 lambda: authority.replace(self._state, new, self._now_ms()), frees=True
             )
@@ -182,6 +187,35 @@ class Access:
 
         await self._reads.wait(ANYTHING, is_in_use, _SIGNED_S)
         return revision
+
+    async def set_recovery_key(self, key: Recovery, *, replaces: bool) -> int:
+        """Store the key, and give the voters time to wrap their keys. Raises NotFound, Conflict."""
+
+        def decide() -> Txn | int:
+            now_ms = self._now_ms()
+            txn = recovery.set_recovery_key(self._state, key, replaces=replaces, now_ms=now_ms)
+            return txn or self._state.revision
+
+        def is_sealed() -> bool:
+            facts = recovery.recoverability(self._state, self._own.group().epoch.nodes)
+            return facts is not None and facts.is_sealed
+
+        if "public" in self._own.view().addresses:  # a new node is still creating the CA
+            await self._reads.wait(ANYTHING, self._is_signed, _SIGNED_S)
+        revision = await self._writer.write(decide)
+        await self._reads.wait(ANYTHING, is_sealed, _SEALED_S)
+        return revision
+
+    def check_recovery_proof(self, proof: str) -> None:
+        """Raise Unauthenticated unless the recovery key has made this proof for this node."""
+        from jobd.tls.recovery_key import is_proof_for  # it loads the cryptography
+
+        key = recovery.recovery_of(self._state)
+        if key is None or not is_proof_for(self._own.status().node, proof, key.verify_key):
+            raise Unauthenticated(
+                "this is not the recovery key of the node's cluster",
+                remedy="Use the newest recovery key, or run `jobctl backup create` on the node.",
+            )
 
 
 def _is_local(address: str) -> bool:

@@ -121,7 +121,7 @@ class Gateway:
 
     def _know(self, own: OwnNode) -> None:
         self._explain = own.explain
-        self._stage_backup = own.stage_backup
+        self.backups = own.backups
         self.event_tail = own.event_tail
         self.list_queue = own.list_queue
         self.forecast = own.forecast
@@ -205,11 +205,11 @@ class Gateway:
         self.jobs.find(job_id)
         return self._explain(job_id)
 
-    async def stage_backup(self) -> StagedBackup:
+    async def stage_backup(self, *, without_files: bool = False) -> StagedBackup:
         """Copy everything that a backup needs. Raises Conflict, ReadOnly, ConfigError."""
         with suppress(Unavailable):
             await self.barrier()
-        return await self._stage_backup()
+        return await self.backups.stage(without_files=without_files)
 
     async def ask_node(
         self,

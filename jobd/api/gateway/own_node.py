@@ -18,6 +18,7 @@ from actors.model.certificate import Authority
 from actors.model.spec import JobSpec
 from jobd.api.base.event_tail import EventTail
 from jobd.api.gateway import StagedBackup
+from jobd.api.views.backup_views import BackupListing
 from jobd.api.views.cluster_views import ClusterView
 from jobd.api.views.diagnosis_views import Diagnosis, NodeLogLine
 from jobd.api.views.disk_views import DiskReport
@@ -40,6 +41,22 @@ class NodeDisk(Protocol):
 
     async def prune(self, named: Collection[tuple[str, str]], *, dry_run: bool) -> DiskReport:
         """Delete the items with these kinds and names, or else the spare ones. Raises Busy."""
+
+
+class NodeBackups(Protocol):
+    """The backup that this node stages in its data directory."""
+
+    async def stage(self, *, without_files: bool) -> StagedBackup:
+        """Replace the staged backup. Raises Conflict, ReadOnly, ConfigError."""
+
+    async def listing(self, backup_id: str) -> BackupListing:
+        """List its files. Raises NotFound."""
+
+    async def read(self, backup_id: str, offset: int) -> bytes:
+        """Return a piece of its files. Raises NotFound."""
+
+    async def discard(self, backup_id: str) -> None:
+        """Delete it, unless it is already gone."""
 
 
 class Diagnostics(Protocol):
@@ -73,7 +90,7 @@ class OwnNode(NamedTuple):
     list_queue: Callable[[int], QueueListing]
     forecast: Callable[[JobSpec], dict[str, Any]]
     event_tail: Callable[[tuple[str, ...], str | None], AbstractContextManager[EventTail]]
-    stage_backup: Callable[[], Awaitable[StagedBackup]]
+    backups: NodeBackups
     group: Callable[[], GroupStatus]
     rooms: Callable[[], Iterable[NodeRoom]]
     load: Callable[[], Load]

@@ -63,8 +63,9 @@ class Taken(NamedTuple):
 class StagedBackup(msgspec.Struct, frozen=True):
     """A copy of the node's data at one revision, in a directory on the node's machine.
 
-    Copy the directory elsewhere and then remove it.
+    Copy the directory elsewhere and then remove it, or download it by its `id`.
     """
 
     path: str
     revision: int
+    id: str = ""

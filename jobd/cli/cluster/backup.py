@@ -1,6 +1,6 @@
 """`jobctl backup`: create, verify and restore backups of a node's data.
 
-`create` backs up the node on this machine, whether or not it is running. `verify` and `restore`
+`create` backs up any running node, or a stopped node on this machine. `verify` and `restore`
 work on files and contact no node.
 """
 
@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import os
 import shutil
+import sys
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -16,13 +17,15 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from actors.errors import Conflict, Corrupt, DataDirectory, JobdError
+from actors.errors import Conflict, Corrupt, DataDirectory, InvalidInput, JobdError
+from jobd.cli.base.client import Client
 from jobd.cli.base.failure import CONFLICT, SERVER_ERROR, UNREACHABLE, Failure, is_local, of_error
 from jobd.cli.base.output import moment, note
 from jobd.cli.base.progress import StatusLine
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.cluster.store import stopped
 from jobd.client.endpoints import Ops
+from jobd.client.operation import body_of
 from jobd.discovery import is_alive
 from jobd.discovery.choice import named_data
 from jobd.system.platforms import require_linux
@@ -47,28 +50,44 @@ def backup() -> None:
 
 @backup.command()
 @click.argument("directory", type=click.Path(file_okay=False, path_type=Path))
+@click.option("--without-files", is_flag=True, help="Leave out datasets, files and logs.")
 @pass_session
-def create(session: Session, directory: Path) -> None:
-    """Back up this machine's node into DIRECTORY and print the backup's path.
+def create(session: Session, directory: Path, without_files: bool) -> None:
+    """Back up a node into DIRECTORY and print the backup's path.
 
     The backup is named after the revision that it contains. A running node keeps working during the
     backup. The output of attempts that are still running is not included.
-    """
-    require_linux("jobctl backup")
-    from jobd.node.backup.backup_files import TOPICS, name_of, save
 
+    If a download from another machine is interrupted, repeat the command to resume it.
+    """
     os.umask(0o077)
-    with _errors(), _staged(session) as (source, origin):
-        dest = name_of(directory, origin, has_topics=(source / TOPICS).exists())
-        if dest.exists():
-            note("nothing has changed since this backup was created")
-        else:
-            with _progress("copying", _size(source)) as progress:
-                manifest = save(source, dest, origin, progress)
-            note(_told(manifest))
-        if damage := _damage_in(dest):
+    with _errors():
+        try:
+            dest = _of_running(session.client, directory, without_files)
+        except JobdError as failure:
+            if of_error(failure) != UNREACHABLE or not (_data_of(session) / "format").exists():
+                raise
+            dest = _of_stopped(session, directory, without_files)
+        if sys.platform == "linux" and (damage := _damage_in(dest)):
             note(f"jobctl: warning: {damage}", f"  {_REPAIR}")
     click.echo(dest)
+
+
+@backup.command()
+@click.option("--replace", is_flag=True, help="Replace a lost or stolen key.")
+@pass_session
+def key(session: Session, replace: bool) -> None:
+    """Create the cluster's recovery key, and print it.
+
+    With this key, a worker's backup can replace a lost voter, and your logins keep working. Each
+    backup needs the key that the cluster had when the backup was created.
+    """
+    from jobd.tls.recovery_key import RecoveryKey
+
+    new = RecoveryKey.generate()
+    session.client.call(Ops.put_recovery_key(body={**new.public_keys(), "replace": replace}))
+    click.echo(new.text)
+    note("Save this key in your password manager. It is secret, and can't be shown again.")
 
 
 @backup.command()
@@ -99,6 +118,8 @@ def restore(session: Session, backup: Path) -> None:
     Choose the directory with `jobctl --data`. The restored node is the first node of a new cluster.
     Attempts that were running at the time of the backup count as lost, and each job's `node_lost`
     policy applies.
+
+    A worker's backup asks for the recovery key, unless it is in JOBD_RECOVERY_KEY or on stdin.
     """
     require_linux("jobctl backup")
     from jobd.node.backup.backup_files import read_manifest
@@ -130,30 +151,60 @@ def _damage_in(backup: Path) -> str:
     return named and f"these file sets were damaged on the node's disk: {named}"
 
 
-@contextmanager
-def _staged(session: Session) -> Iterator[tuple[Path, Origin]]:
-    """Have what is to be copied staged: by the node, or, when none runs, by ourselves."""
-    try:
-        staged = session.client.call(Ops.stage_backup())
-    except JobdError as failure:
-        data = _data_of(session)
-        if of_error(failure) != UNREACHABLE or not (data / "format").exists():
-            raise
-        with stopped(session) as directory:
-            from jobd.node.wiring.backup import stage_stopped
+def _of_running(client: Client, directory: Path, without_files: bool) -> Path:
+    """Resume a download, or else have the node stage a backup, and copy or download it."""
+    from jobd.api.views.backup_views import BackupListing
+    from jobd.node.backup.backup_files import read_manifest
+    from jobd.node.backup.partial_download import PartialDownload
 
-            path = stage_stopped(directory, time.time_ns() // 1_000_000)
-            with _taken(path) as found:
-                yield found
-        return
-    with _taken(_own(staged)) as found:
-        yield found
+    download = PartialDownload(directory, without_files=without_files)
+    listing = download.interrupted()
+    if listing is not None and client.find(Ops.get_backup(listing.id)):
+        note(f"resuming the download of the backup of {moment(listing.origin['made_ms'])}")
+    else:
+        staged = client.call(Ops.stage_backup(without_files=without_files or None))
+        if (path := _own(staged)) is not None:
+            return _copy(path, directory, without_files)
+        listing = client.persist(Ops.get_backup(staged["id"]).into(BackupListing))
+    piece = Ops.read_backup(listing.id).reading(body_of)
+    with _progress("downloading", sum(listing.files.values())) as progress:
+        dest = download.fetch(
+            listing, lambda offset: client.persist(piece.with_query(offset=offset)), progress
+        )
+    note(_told(read_manifest(dest)))
+    with suppress(JobdError):  # the backup is complete, and the node deletes its copy in time
+        client.call(Ops.delete_backup(listing.id))
+    return dest
 
 
-def _own(answer: dict[str, Any]) -> Path:
-    """Return the copy that a node staged: it is removed later, so its word is not enough.
+def _of_stopped(session: Session, directory: Path, without_files: bool) -> Path:
+    require_linux("jobctl backup")
+    from jobd.node.wiring.backup import stage_stopped
 
-    It is one only in the data directory of a node that lives on this machine, in its place there.
+    with stopped(session) as data:
+        staged = stage_stopped(data, time.time_ns() // 1_000_000, without_files=without_files)
+        return _copy(staged, directory, without_files)
+
+
+def _copy(staged: Path, directory: Path, without_files: bool) -> Path:
+    from jobd.node.backup.backup_files import TOPICS, name_of, save
+
+    with _taken(staged) as (source, origin):
+        has_topics = (source / TOPICS).exists()
+        dest = name_of(directory, origin, is_new=has_topics, without_files=without_files)
+        if dest.exists():
+            note("nothing has changed since this backup was created")
+        else:
+            with _progress("copying", _size(source)) as progress:
+                manifest = save(source, dest, origin, progress)
+            note(_told(manifest))
+    return dest
+
+
+def _own(answer: dict[str, Any]) -> Path | None:
+    """Return the path of a staged backup on this machine, or None if it must be downloaded.
+
+    The path is removed later, so it must be in its place in the data directory of a running node.
     """
     from jobd.node.backup.backup_files import is_staged
 
@@ -162,9 +213,11 @@ def _own(answer: dict[str, Any]) -> Path:
         path = Path(named).resolve(strict=True)
         if is_staged(path) and is_alive(path.parent.parent):
             return path
+    if answer.get("id"):
+        return None
     raise Failure(
-        f"the node's data is not on this machine: {named} was not staged by a local node",
-        remedy="Run `jobctl backup create` where the node runs, as its user or as root.",
+        f"the node is too old for downloads, and {named} was not staged by a local node",
+        remedy="Upgrade the node, or run `jobctl backup create` on its machine as root.",
         exit_code=CONFLICT,
     )
 
@@ -222,7 +275,7 @@ def _errors() -> Iterator[None]:
     except JobdError as error:
         if not is_local(error):
             raise
-        yours = isinstance(error, Conflict | DataDirectory)
+        yours = isinstance(error, Conflict | DataDirectory | InvalidInput)
         code = CONFLICT if yours else SERVER_ERROR
         raise Failure(error.message, remedy=error.remedy, exit_code=code) from None
     except OSError as error:

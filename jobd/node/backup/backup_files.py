@@ -13,15 +13,15 @@ Rules:
 
 from __future__ import annotations
 
-import fcntl
 import hashlib
 import itertools
 import os
 import shutil
-from collections.abc import Callable, Iterator
+import sys
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from functools import partial
-from pathlib import Path, PurePosixPath
+from pathlib import Path, PurePath, PurePosixPath
 from typing import BinaryIO, Final
 
 import msgspec
@@ -100,7 +100,7 @@ def remove_staged(data: Path) -> bool:
     held = []
     for path in left:
         try:
-            with _locked(path, fcntl.LOCK_EX):
+            with _locked(path, is_shared=False):
                 shutil.rmtree(path, ignore_errors=True)
         except BlockingIOError:
             held.append(path)
@@ -110,13 +110,16 @@ def remove_staged(data: Path) -> bool:
 @contextmanager
 def holding(staged: Path) -> Iterator[None]:
     """Have what was staged stay while it is copied, also from a node that starts again."""
-    with _locked(staged, fcntl.LOCK_SH):
+    with _locked(staged, is_shared=True):
         yield
 
 
 @contextmanager
-def _locked(path: Path, how: int) -> Iterator[None]:
+def _locked(path: Path, *, is_shared: bool) -> Iterator[None]:
     """Hold a lock on a directory, which ends with this process. Raises BlockingIOError."""
+    import fcntl  # Windows lacks it, and only downloads backups
+
+    how = fcntl.LOCK_SH if is_shared else fcntl.LOCK_EX
     fd = os.open(path, os.O_RDONLY | os.O_CLOEXEC)
     try:
         fcntl.flock(fd, how | fcntl.LOCK_NB)
@@ -133,17 +136,19 @@ def take_origin(staged: Path) -> Origin:
     return origin
 
 
-def name_of(directory: Path, origin: Origin, *, has_topics: bool = False) -> Path:
+def name_of(
+    directory: Path, origin: Origin, *, is_new: bool = False, without_files: bool = False
+) -> Path:
     """Return where a backup is to be kept; it is there already when nothing has changed.
 
     Nodes, and clusters, may be at the same revision: another one's backup keeps its name.
-    Records of topics change no revision, so a backup that has topics is always a new one.
+    Records of topics change no revision, so a backup that has topics always `is_new`.
     """
-    name = f"jobd-{origin.revision}"
+    name = f"jobd-{origin.revision}{'-state' if without_files else ''}"
     names = itertools.chain((name,), (f"{name}-{number}" for number in itertools.count(2)))
     paths = (directory / name for name in names)
     return next(
-        path for path in paths if not path.exists() or (not has_topics and _is_of(path, origin))
+        path for path in paths if not path.exists() or (not is_new and _is_of(path, origin))
     )
 
 
@@ -160,15 +165,21 @@ def save(staged: Path, dest: Path, origin: Origin, progress: Progress) -> Manife
 
     Raises ReadOnly when there is no room, OSError.
     """
-    paths = list(_tree(staged))
+    paths = list(files_below(staged))
     dest.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-    _need_room(dest.parent, sum((staged / path).stat().st_size for path in paths))
+    need_room(dest.parent, sum((staged / path).stat().st_size for path in paths))
     part = dest.with_name(f"{dest.name}.part")
     if part.exists():
         shutil.rmtree(part)
     part.mkdir(mode=0o700)
     files = tuple(_copy(staged / path, part / path, str(path), progress) for path in paths)
+    return complete(part, dest, origin, files)
+
+
+def complete(part: Path, dest: Path, origin: Origin, files: tuple[BackupFile, ...]) -> Manifest:
+    """Add the manifest to a directory of durable files, and rename it to `dest`. Raises OSError."""
     manifest = _signed(Manifest(origin, files))
+    (part / MANIFEST).unlink(missing_ok=True)  # of an interrupted try
     text = msgspec.json.format(msgspec.json.encode(manifest))
     with _create(part / MANIFEST) as file:
         file.write(text)
@@ -201,13 +212,16 @@ def read_manifest(backup: Path) -> Manifest:
         raise Corrupt(f"{file} is damaged: {error}", remedy=_REMEDY) from None
     if manifest != _signed(manifest):
         raise Corrupt(f"{file} is damaged: its checksum is wrong", remedy=_REMEDY)
-    for entry in manifest.files:
-        path = PurePosixPath(entry.path)
-        if path.is_absolute() or ".." in path.parts or not path.parts:
-            raise Corrupt(
-                f"{file} lists {entry.path!r}, which is outside the backup", remedy=_REMEDY
-            )
+    check_inside(str(file), (entry.path for entry in manifest.files))
     return manifest
+
+
+def check_inside(source: str, names: Iterable[str]) -> None:
+    """Raise Corrupt if one of the paths that `source` lists would leave the backup (rule 3)."""
+    for name in names:
+        path = PurePath(name)
+        if path.anchor or ".." in path.parts or not path.parts:
+            raise Corrupt(f"{source} lists {name!r}, which is outside the backup", remedy=_REMEDY)
 
 
 class _Version(msgspec.Struct):
@@ -224,13 +238,17 @@ def check_files(backup: Path, manifest: Manifest, progress: Progress) -> None:
     """Compare every file with the manifest. Raises Corrupt naming the first that differs."""
     _check_names(backup, manifest)
     for entry in manifest.files:
-        path = backup / entry.path
-        digest = hashlib.sha256()
-        with path.open("rb") as file:
-            while part := file.read(_CHUNK):
-                digest.update(part)
-                progress(len(part))
-        _check(path, entry, BackupFile(entry.path, path.stat().st_size, digest.hexdigest()))
+        _check(backup / entry.path, entry, measure(backup, entry.path, progress))
+
+
+def measure(backup: Path, name: str, progress: Progress = lambda _: None) -> BackupFile:
+    """Return the size and checksum of a file. Raises OSError."""
+    digest = hashlib.sha256()
+    with (backup / name).open("rb") as file:
+        while part := file.read(_CHUNK):
+            digest.update(part)
+            progress(len(part))
+        return BackupFile(name, file.tell(), digest.hexdigest())
 
 
 def restore_files(backup: Path, manifest: Manifest, data: Path, progress: Progress) -> None:
@@ -239,7 +257,7 @@ def restore_files(backup: Path, manifest: Manifest, data: Path, progress: Progre
     Raises Corrupt naming the file, ReadOnly when there is no room, OSError.
     """
     _check_names(backup, manifest)
-    _need_room(data, manifest.bytes)
+    need_room(data, manifest.bytes)
     for entry in manifest.files:
         path = backup / entry.path
         _check(path, entry, _copy(path, data / entry.path, entry.path, progress))
@@ -247,7 +265,7 @@ def restore_files(backup: Path, manifest: Manifest, data: Path, progress: Progre
 
 
 def _check_names(backup: Path, manifest: Manifest) -> None:
-    found = {str(path) for path in _tree(backup)} - {MANIFEST}
+    found = {str(path) for path in files_below(backup)} - {MANIFEST}
     named = {entry.path for entry in manifest.files}
     for path in sorted(named - found):
         raise Corrupt(f"{backup / path} is missing", remedy=_REMEDY)
@@ -269,7 +287,7 @@ def _signed(manifest: Manifest) -> Manifest:
     return msgspec.structs.replace(manifest, sha256=hashlib.sha256(body).hexdigest())
 
 
-def _tree(root: Path) -> Iterator[PurePosixPath]:
+def files_below(root: Path) -> Iterator[PurePosixPath]:
     """Yield the files below a directory, in order. Raises Corrupt for what is not a plain file."""
     for folder, folders, names in os.walk(root):
         folders.sort()
@@ -303,7 +321,8 @@ def _sync(file: BinaryIO) -> None:
     os.fsync(file.fileno())
 
 
-def _need_room(directory: Path, needed: int) -> None:
+def need_room(directory: Path, needed: int) -> None:
+    """Raise ReadOnly unless a directory's disk has room for this many bytes."""
     free = shutil.disk_usage(directory).free
     if free < needed + _SPARE_BYTES:
         raise ReadOnly(
@@ -318,6 +337,8 @@ def _sync_directories(root: Path) -> None:
 
 
 def _sync_directory(path: Path) -> None:
+    if sys.platform == "win32":  # it can't open a directory
+        return
     fd = os.open(path, os.O_RDONLY | os.O_DIRECTORY)
     try:
         os.fsync(fd)

@@ -1,9 +1,9 @@
 """Stage a backup: make a point-in-time copy of the node's data inside its data directory.
 
 `<data>/backups/<revision>/` consists mostly of links, so it takes seconds and the node keeps
-running. The caller (`jobctl backup create`) copies it to its destination and removes it. A leftover
-is removed by the next backup or node start. During the copy, a lock protects the staged backup, and
-no other backup can begin.
+running. The caller (`jobctl backup create`) copies or downloads it, and removes it. A leftover is
+removed by the next backup, by a node start, or after STAGED_BACKUP_S. During a local copy, a lock
+protects the staged backup, and no other backup can begin.
 
 The history is copied first, then the state and events of one revision, then topics and files. A
 history that is behind the state can catch up, but one that is ahead would record things that never
@@ -13,23 +13,27 @@ happened. Files come last so that all those the state refers to are included, un
 from __future__ import annotations
 
 import asyncio
+import secrets
 import shutil
-from collections.abc import Callable
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import Final
 
 import msgspec
 
-from actors import addresses
+from actors import addresses, limits
 from actors.core.history.history_port import CopyHistory
-from actors.errors import Conflict, ReadOnly
+from actors.errors import Conflict, NotFound, ReadOnly
 from actors.history.store import WRITER
 from actors.runtime import LoopHost
 from actors.store.image_writer import CopyImage, ImageCopied
 from actors.store.replica import Settle
 from jobd import __version__
 from jobd.api.gateway import StagedBackup
+from jobd.api.views.backup_views import BackupListing
 from jobd.node.backup.backup_files import ORIGIN, Origin, remove_staged, staging
+from jobd.node.backup.staged_download import StagedDownload
 from jobd.node.data.data_directory import NodeDirectory
 from jobd.node.processes.history_process import HistoryProcess
 
@@ -53,7 +57,7 @@ class Backups:
         engine: str,
         state_name: Callable[[], str],
         image_bytes: Callable[[], int],
-        copy_files: Callable[[Path], None],
+        copy_files: Callable[[Path, bool], None],
     ) -> None:
         self._host = host
         self._directory = directory
@@ -63,8 +67,11 @@ class Backups:
         self._image_bytes = image_bytes
         self._copy_files = copy_files
         self._staging = asyncio.Lock()
+        self._staged: StagedBackup | None = None
+        self._download: StagedDownload | None = None
+        self._expiry: asyncio.Task[None] | None = None
 
-    async def stage(self) -> StagedBackup:
+    async def stage(self, *, without_files: bool = False) -> StagedBackup:
         """Make a staged backup. Raises Conflict (one is being made), ReadOnly, ConfigError."""
         state_name = self._state_name()
         if self._staging.locked():
@@ -72,19 +79,66 @@ class Backups:
         async with self._staging:
             self._need_room()
             data = self._directory.path
+            self._staged = self._download = None
             try:
-                return await self._stage(await asyncio.to_thread(new_staging, data), state_name)
+                into = await asyncio.to_thread(new_staging, data)
+                self._staged = await self._stage(into, state_name, without_files)
             except BaseException:
                 remove_staged(data)
                 raise
+            self._keep(self._staged.id)
+            return self._staged
 
-    async def _stage(self, into: Path, state_name: str) -> StagedBackup:
+    async def listing(self, backup_id: str) -> BackupListing:
+        """List the files of the staged backup. Raises NotFound."""
+        async with self._downloading(backup_id) as download:
+            return download.listing
+
+    async def read(self, backup_id: str, offset: int) -> bytes:
+        """Return a piece of the staged backup. Raises NotFound."""
+        async with self._downloading(backup_id) as download:
+            return await asyncio.to_thread(download.read, offset)
+
+    async def discard(self, backup_id: str) -> None:
+        """Delete the staged backup, unless it is already gone."""
+        async with self._staging:
+            if self._staged is not None and self._staged.id == backup_id:
+                self._staged = self._download = None
+                await asyncio.to_thread(remove_staged, self._directory.path)
+
+    @asynccontextmanager
+    async def _downloading(self, backup_id: str) -> AsyncIterator[StagedDownload]:
+        remedy = "Repeat the command to create a new backup."
+        async with self._staging:
+            if self._staged is None or self._staged.id != backup_id:
+                cause = "the node has restarted, or has deleted or replaced the staged backup"
+                raise NotFound(cause, remedy=remedy)
+            self._keep(backup_id)
+            try:
+                if self._download is None:
+                    path = Path(self._staged.path)
+                    self._download = await asyncio.to_thread(StagedDownload, backup_id, path)
+                yield self._download
+            except OSError as error:
+                self._staged = self._download = None
+                raise NotFound(f"the staged backup can't be read: {error}", remedy=remedy) from None
+
+    def _keep(self, backup_id: str) -> None:
+        async def expire() -> None:
+            await asyncio.sleep(limits.STAGED_BACKUP_S)
+            await self.discard(backup_id)
+
+        if self._expiry is not None:
+            self._expiry.cancel()
+        self._expiry = asyncio.create_task(expire())
+
+    async def _stage(self, into: Path, state_name: str, without_files: bool) -> StagedBackup:
         made_ms = self._host.clock.now_ms()
         await self._copy_history(into)
         copied = await self._copy_image(into, state_name)
-        await asyncio.to_thread(self._copy_files, into)
+        await asyncio.to_thread(self._copy_files, into, without_files)
         path = name_staged(into, self._directory, self._engine, copied, made_ms)
-        return StagedBackup(str(path), copied.revision)
+        return StagedBackup(str(path), copied.revision, secrets.token_hex(16))
 
     async def _copy_history(self, into: Path) -> None:
         """Have history copied, if there is any: a node of which nothing has ended has none."""

@@ -22,7 +22,7 @@ import secrets
 import shutil
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import Any, Final
 
@@ -31,6 +31,7 @@ import msgspec
 from actors.core.cluster.lineage import Start, extended
 from actors.errors import DataDirectory, Unavailable
 from actors.model.ids import make_id
+from jobd.node.data.entries import DATA_ENTRIES
 from jobd.system.atomic_file import write_atomically
 
 # 2: the log has records of a cluster's consensus, and the image says where that stands. A node that
@@ -173,36 +174,59 @@ def _make(path: Path) -> None:
 
 
 @contextmanager
-def filling(path: Path, *, new_id: str) -> Iterator[None]:
-    """Have an empty directory filled in the body, and become a new node's of a new cluster.
+def filling(path: Path, *, new_id: str, backup: str = "") -> Iterator[None]:
+    """Have an empty directory filled from a backup, and become a new node's of a new cluster.
 
     Until the block ends, the `format` file holds a value that no node accepts, so no node starts on
-    an unfinished directory. If the block raises, the directory is emptied.
-    Raises DataDirectory when it is not empty, or can't be written to.
+    an unfinished directory. Such a directory counts as empty. If the block raises, the directory is
+    emptied. Raises DataDirectory when it is not empty, or can't be written to.
     """
     path = path.absolute()
-    try:
-        _make(path)
-        found = {entry.name for entry in path.iterdir()} - {_LOST_AND_FOUND}
-    except OSError as error:
-        raise _unusable(path, error.strerror or str(error)) from None
-    if found:
-        raise DataDirectory(
-            f"{path} is not empty: it contains {min(found)}", remedy="choose an empty directory"
-        )
-    write_atomically(path / "format", f"{_UNFINISHED}\n".encode(), sync=True)
-    try:
-        yield
-        identity = {"id": new_id, "cluster": new_id, "incarnation": 0}
-        write_atomically(path / "node.json", json.dumps(identity).encode(), sync=True)
-        write_atomically(path / "format", f"{FORMAT}\n".encode(), sync=True)
-    except BaseException:
-        for entry in path.iterdir():
-            if entry.is_dir() and entry.name != _LOST_AND_FOUND:
-                shutil.rmtree(entry)
-            elif not entry.is_dir():
-                entry.unlink()
-        raise
+    with ExitStack() as stack:
+        try:
+            _make(path)
+            stack.callback(os.close, fd := os.open(path, os.O_RDONLY | os.O_CLOEXEC))
+            fcntl.flock(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            with suppress(FileNotFoundError):
+                if (path / "format").read_bytes().strip() == _UNFINISHED.encode():
+                    _empty(path)
+            found = {entry.name for entry in path.iterdir()} - {_LOST_AND_FOUND}
+        except BlockingIOError:
+            cause = f"another restore into {path} is in progress"
+            raise DataDirectory(cause, remedy="wait until it has finished") from None
+        except OSError as error:
+            raise _unusable(path, error.strerror or str(error)) from None
+        if found:
+            raise DataDirectory(
+                f"{path} is not empty: it contains {min(found)}", remedy="choose an empty directory"
+            )
+        write_atomically(path / "format", f"{_UNFINISHED}\n".encode(), sync=True)
+        try:
+            yield
+            identity = {"id": new_id, "cluster": new_id, "incarnation": 0, "backup": backup}
+            write_atomically(path / "node.json", json.dumps(identity).encode(), sync=True)
+            write_atomically(path / "format", f"{FORMAT}\n".encode(), sync=True)
+        except BaseException:
+            _empty(path)
+            raise
+
+
+def _empty(path: Path) -> None:
+    """Delete an unfinished restore, with its mark last. Files that aren't JobD's are kept."""
+    entries = {entry for pattern in DATA_ENTRIES for entry in path.glob(pattern)}
+    for entry in sorted(entries, key=lambda entry: entry.name == "format"):
+        if entry.is_dir() and entry.name != "backups":  # a restore creates none, but a user may
+            shutil.rmtree(entry)
+        elif not entry.is_dir():
+            entry.unlink()
+
+
+def restored_from(path: Path) -> str:
+    """Return the checksum of the backup from which a directory was completely restored, or ""."""
+    with suppress(OSError, ValueError, KeyError):
+        if (path / "format").read_text().strip() in _READ:
+            return str(json.loads((path / "node.json").read_text())["backup"])
+    return ""
 
 
 def new_node_id() -> str:
@@ -270,7 +294,7 @@ def _check_format(path: Path) -> None:
     if text == _UNFINISHED:
         raise DataDirectory(
             f"the restore into {path} was interrupted",
-            remedy="remove the directory and restore again",
+            remedy="run the restore again",
         )
     if text not in _READ:
         raise DataDirectory(

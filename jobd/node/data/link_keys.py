@@ -50,11 +50,11 @@ class LinkKeys:
         """Return the pair of this machine's clients. Raises ConfigError."""
         return read_key_file(self._folder / "local.curve")
 
-    def make(self) -> Curve:
+    def make(self, secret: bytes = b"") -> Curve:
         """Make the node's pair, and that of this machine's clients. Raises Conflict."""
         if self.local() is None:  # first, so that a node with keys has it
             make_key_file(self._folder / "local.curve")
-        return make_key_file(self._folder / "node.curve")
+        return make_key_file(self._folder / "node.curve", secret)
 
     def allowed(self) -> tuple[AllowedKey, ...]:
         """Return the list; it is read again only when it was changed. Raises ConfigError."""

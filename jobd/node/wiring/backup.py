@@ -19,7 +19,6 @@ from actors.backends.output_files import OutputFiles
 from actors.backends.segment_log import SegmentLog
 from actors.core.cluster.restore import leaped, starting_txns
 from actors.core.files.restore import lacking_sets, only_holder
-from actors.core.security.sealing import rewrapped
 from actors.core.storage.ports import Row, StateStore
 from actors.core.store.state import State
 from actors.core.store.txn import Committed, Op, Txn
@@ -43,7 +42,6 @@ from jobd.node.backup.backups import Backups, name_staged, new_staging
 from jobd.node.data.data_directory import NodeDirectory, filling, new_node_id
 from jobd.node.processes.history_process import HistoryProcess
 from jobd.node.wiring.files import FILES, marked_sets, open_chunks
-from jobd.node.wiring.seal_box import open_seal_box
 from jobd.node.wiring.stopped_disk import StoppedDisk, apply_all
 from jobd.node.wiring.stores import open_store, store_name
 from jobd.node.wiring.topics import open_topic_log
@@ -79,22 +77,25 @@ def backups_of(
 
 
 @refusing("the copy of logs and artifacts")
-def _copy_files(data: Path, topics: TopicLog, chunks: DiskChunks, dest: Path) -> None:
+def _copy_files(
+    data: Path, topics: TopicLog, chunks: DiskChunks, dest: Path, without_files: bool
+) -> None:
     """Copy what is beside the state: topics, file sets, job logs, outputs, audit trail, keys.
 
     After the state: what that names is here by then, and what it does not name yet does no harm.
     Raises ReadOnly, StorageFailed.
     """
     topics.checkpoint(dest / TOPICS)
-    chunks.checkpoint(dest / FILES)
-    OutputFiles(data / "artifacts").checkpoint(dest / "artifacts")
-    copy_archive(data / "joblogs", dest / "joblogs")
+    if not without_files:
+        chunks.checkpoint(dest / FILES)
+        OutputFiles(data / "artifacts").checkpoint(dest / "artifacts")
+        copy_archive(data / "joblogs", dest / "joblogs")
     copy_trail(data / "audit", dest / "audit")
     with suppress(FileNotFoundError):
         shutil.copytree(data / "keys", dest / "keys")
 
 
-def stage_stopped(directory: NodeDirectory, now_ms: int) -> Path:
+def stage_stopped(directory: NodeDirectory, now_ms: int, *, without_files: bool = False) -> Path:
     """Stage a backup of a stopped node's directory. Raises Corrupt, ReadOnly, StorageFailed."""
     data = directory.path
     into = new_staging(data)
@@ -103,11 +104,13 @@ def stage_stopped(directory: NodeDirectory, now_ms: int) -> Path:
 
         with closing(HistoryFile(data / "history")) as history:
             history.copy(into / "history")
-    engine, copied = _copy_stopped(directory, into)
+    engine, copied = _copy_stopped(directory, into, without_files)
     return name_staged(into, directory, engine, copied, now_ms)
 
 
-def _copy_stopped(directory: NodeDirectory, dest: Path) -> tuple[str, ImageCopied]:
+def _copy_stopped(
+    directory: NodeDirectory, dest: Path, without_files: bool
+) -> tuple[str, ImageCopied]:
     """Copy the files, and image and event log with what only the log has; return the engine, too.
 
     What the node had not executed when it was killed is among it: it may have been acknowledged.
@@ -115,7 +118,7 @@ def _copy_stopped(directory: NodeDirectory, dest: Path) -> tuple[str, ImageCopie
     with closing(StoppedDisk(directory)) as disk, closing(open_chunks(directory.path)) as chunks:
         disk.store.checkpoint(dest / store_name(disk.engine))
         disk.events.checkpoint(dest / "events")
-        _copy_files(directory.path, disk.topics, chunks, dest)
+        _copy_files(directory.path, disk.topics, chunks, dest, without_files)
     recovered, state = disk.recovered, disk.recovered.state
     apply_all(recovered, recovered.group.unexecuted())
     with closing(open_store(disk.engine, dest)) as copy:
@@ -159,28 +162,33 @@ def check_file_sets(backup: Path, progress: Progress) -> list[str]:
     return damaged_sets(backup / FILES, progress)
 
 
-def restore(backup: Path, data: Path, *, now_ms: int, progress: Progress) -> Restored:
+def restore(
+    backup: Path, data: Path, *, now_ms: int, progress: Progress, public: str = ""
+) -> Restored:
     """Make an empty directory a node's that goes on from a backup.
 
+    `public` is the host name at which the existing logins must reach the node, if any.
     Raises Corrupt naming the file, DataDirectory, Conflict, ReadOnly, OSError: it is empty then.
     """
     manifest = read_manifest(backup)
     node = new_node_id()
-    with filling(data, new_id=node):
+    with filling(data, new_id=node, backup=manifest.sha256):
         restore_files(backup, manifest, data, progress)
-        return _begin_anew(data, node, manifest.origin, now_ms)
+        return _begin_anew(data, node, manifest.origin, now_ms, public)
 
 
-def _begin_anew(data: Path, node: str, origin: Origin, now_ms: int) -> Restored:
+def _begin_anew(data: Path, node: str, origin: Origin, now_ms: int, public: str) -> Restored:
     """Make a restored image, its event log and its topics a new cluster's.
 
     The rules are in `actors/core/cluster/restore.py`. Raises Corrupt, Conflict (no room to leap).
     """
+    from jobd.node.wiring.restored_keys import restore_keys  # it loads the cryptography
+
     with closing(open_store(origin.engine, data)) as store:
         _check_digest(store, origin)
         stored, state = store.load(), State()
         state.restore(leaped(stored.revision), stored.rows, stored.sessions)
-        sealing = rewrapped(state, open_seal_box(data), origin.node, node)
+        sealing, lacking_keys = restore_keys(state, data, origin.node, node, public)
         rows = _start(state, origin, sealing, now_ms)
         with closing(open_topic_log(data)) as log:
             logs = logs_of(log)
@@ -200,7 +208,9 @@ def _begin_anew(data: Path, node: str, origin: Origin, now_ms: int) -> Restored:
     _append_events(data, state.take_events())
     # The log goes on behind the image: its first record is the one after it.
     SegmentLog.open(data / "log", first_index=stored.applied_index + 1).close()
-    return Restored(state.revision, [*lacking(state, logs), *lacking_sets(state, sets)])
+    return Restored(
+        state.revision, [*lacking(state, logs), *lacking_sets(state, sets), *lacking_keys]
+    )
 
 
 def _start(state: State, origin: Origin, sealing: tuple[Op, ...], now_ms: int) -> list[Row]:

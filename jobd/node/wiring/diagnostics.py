@@ -9,6 +9,7 @@ from pathlib import Path
 
 from actors import addresses, limits
 from actors.core.scheduling.pool_report import PoolReport
+from actors.core.security.recovery import Recoverability
 from actors.errors import Unavailable
 from jobd.api.gateway.own_node import NodeDisk
 from jobd.api.views.cluster_views import ClusterView
@@ -31,19 +32,21 @@ class NodeDiagnostics:
         actors: PinnedActors,
         pools: Callable[[], list[PoolReport]],
         disk: NodeDisk,
+        recovery: Callable[[], Recoverability | None],
     ) -> None:
         self.disk = disk
         self._config = config
         self._log_folder = log_folder
         self._actors = actors
         self._pools = pools
+        self._recovery = recovery
         self._examining: asyncio.Future[Diagnosis] | None = None
 
     async def diagnose(self, node: NodeView, cluster: ClusterView) -> Diagnosis:
         """Run the checks in a thread. Raises Unavailable if they hang."""
         if self._examining is None or self._examining.done():
             cgroups = self._actors[addresses.supervisor("command")].cgroups
-            running = Running(node, cluster, cgroups, self._pools())
+            running = Running(node, cluster, cgroups, self._pools(), self._recovery())
             subject = Subject(self._config, dict(os.environ), running)
             self._examining = asyncio.ensure_future(asyncio.to_thread(examine, subject))
         try:

@@ -32,6 +32,7 @@ from actors.core.consensus.chain import Chain
 from actors.core.ownership.homes import Homes
 from actors.core.placement import Offer
 from actors.core.records import buckets
+from actors.core.security.recovery import recoverability
 from actors.core.security.sealing import Vault
 from actors.core.server.stopping import Served
 from actors.core.storage.disk_users import DiskUser
@@ -507,7 +508,7 @@ class Node:
                 forecast=inspector.forecast,
                 view=inspector.node,
                 event_tail=self._tails.open,
-                stage_backup=backups.stage,
+                backups=backups,
                 group=inspector.group,
                 rooms=lambda: inspector.scheduler.rooms,
                 load=inspector.load,
@@ -524,10 +525,18 @@ class Node:
                 identity_providers=identity_providers(),
                 release=own_release(),
                 resolve_refs=ref_resolver(self._config.execution),
-                diagnostics=NodeDiagnostics(
-                    self._config, self._directory.run, self._actors, inspector.pools, self._space
-                ),
+                diagnostics=self._diagnostics(),
             ),
+        )
+
+    def _diagnostics(self) -> NodeDiagnostics:
+        return NodeDiagnostics(
+            self._config,
+            self._directory.run,
+            self._actors,
+            self._inspector.pools,
+            self._space,
+            lambda: recoverability(self.state, self._inspector.group().epoch.nodes),
         )
 
     def _observe_event(self, event: Event) -> None:

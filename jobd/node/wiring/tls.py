@@ -27,6 +27,7 @@ from actors.runtime import LoopHost
 from jobd.config import Config
 from jobd.config_sections.http import names_of
 from jobd.node.data.data_directory import NodeDirectory
+from jobd.node.data.link_keys import LinkKeys
 from jobd.node.wiring.seal_box import open_seal_box
 from jobd.system.atomic_file import write_atomically
 from jobd.tls.contexts import CertificateFiles, ServerContexts
@@ -139,7 +140,8 @@ def _signer_of(data: Path) -> Signer | None:
     from actors.backends.certificates import X509Signer
 
     with suppress(JobdError):
-        signer = X509Signer(open_seal_box(data))
+        box, link = open_seal_box(data), LinkKeys(data).own()
+        signer = X509Signer(box, link.public, link.secret) if link else X509Signer(box)
         return signer if signer.own_key else None
     return None
 

@@ -32,6 +32,7 @@ def make_parser(name: str | None = None) -> argparse.ArgumentParser:
     add = parser.add_argument
     add("--public", metavar="NAME", help="accept other machines, which reach this one at NAME")
     add("--join", metavar="INVITE", help="join a cluster; INVITE may be a file, or - for stdin")
+    add("--restore", metavar="BACKUP", type=Path, help="restore a lost cluster from a backup")
     add("--remote-upgrades", action="store_true", help="let admins upgrade and configure this node")
     add("--share", metavar="DIR", action="append", default=[], help="let containers mount DIR")
     add(
@@ -185,6 +186,7 @@ def _log_in(folder: Path, invite: str | None) -> int:
 
 def _node_options(options: argparse.Namespace) -> list[str]:
     words = [] if options.public is None else [f"--public={options.public}"]
+    words += [f"--restore={options.restore.absolute()}"] if options.restore else []
     words += ["--remote-upgrades"] if options.remote_upgrades else []
     return words + [f"--share={folder}" for folder in options.share]
 

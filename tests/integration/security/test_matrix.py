@@ -229,6 +229,10 @@ SCOPE_OF: Final = {
         "revoke_token",
         "run_query",
         "stage_backup",
+        "get_backup",
+        "read_backup",
+        "delete_backup",
+        "put_recovery_key",
         "verify_audit",
     },
 }

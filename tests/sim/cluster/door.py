@@ -85,7 +85,7 @@ class Door:
                 forecast=inspector.forecast,
                 view=inspector.node,
                 event_tail=cast(Any, None),
-                stage_backup=cast(Any, None),
+                backups=cast(Any, None),
                 group=inspector.group,
                 rooms=lambda: inspector.scheduler.rooms,
                 load=inspector.load,

@@ -44,7 +44,7 @@ def data(tmp_path: Path) -> Iterator[Path]:
 
 
 def answer(served: Facade, path: Path | str) -> None:
-    async def staged() -> StagedBackup:
+    async def staged(*, without_files: bool) -> StagedBackup:
         return StagedBackup(str(path), 7)
 
     served.node.gateway.stage_backup = staged  # type: ignore[method-assign]

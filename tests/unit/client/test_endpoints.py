@@ -43,7 +43,7 @@ ONLY_IN_LIBRARY = {
 ONLY_IN_JOBCTL = {
     "tunnels": "exec_in_job forward_port forward_server",
     "logging in": "accept_invite sign_in start_sign_in",
-    "on the node's machine": "stage_backup",
+    "backups": "delete_backup get_backup put_recovery_key read_backup stage_backup",
     "other methods cover them": "get_actor list_pipeline_runs list_records stream_broadcast",
 }
 

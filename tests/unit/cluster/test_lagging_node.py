@@ -971,6 +971,19 @@ async def delete_registration(a: Node, b: Node) -> None:
 
 
 @case
+async def put_recovery_key(a: Node, b: Node) -> None:
+    serves_tls(a)
+    await b.ask("put_recovery_key", {"seal_key": "5c" * 32, "verify_key": "a7" * 32})
+    assert seen(a, keys.AUTHORITY).recovery.seal_key.hex() == "5c" * 32
+
+
+@case
+async def delete_backup(a: Node, b: Node) -> None:
+    await a.ask("put_value", b"1", namespace="n", key="k")
+    assert (await b.ask("delete_backup", id="gone")).value is None
+
+
+@case
 async def stage_backup(a: Node, b: Node) -> None:
     put = await a.ask("put_value", b"1", namespace="n", key="k")
     assert (await b.ask("stage_backup")).value.revision >= put.revision

@@ -56,5 +56,5 @@ def test_checks_that_hang(tmp_path, monkeypatch) -> None:
     responds = threading.Event()
     monkeypatch.setattr(diagnostics, "examine", lambda _: responds.wait(60))
     links = {addresses.supervisor("command"): SimpleNamespace(cgroups=None)}
-    doctor = diagnostics.NodeDiagnostics(Config(), tmp_path, links, list, disk=None)
+    doctor = diagnostics.NodeDiagnostics(Config(), tmp_path, links, list, None, lambda: None)
     asyncio.run(scenario())

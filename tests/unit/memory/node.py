@@ -61,7 +61,6 @@ from actors.store.replica_messages import ExtendTxn, SubmitTxn
 from actors.store.wakeups import Grown, Wakeups
 from jobd.api.base.event_tail import EventTails
 from jobd.api.base.message import ApiReply, ApiRequest
-from jobd.api.gateway import StagedBackup
 from jobd.api.gateway.gateway import Gateway
 from jobd.api.gateway.node_view import node_view
 from jobd.api.gateway.own_node import OwnNode
@@ -70,6 +69,7 @@ from jobd.api.views.disk_views import DiskReport
 from jobd.api.views.node_views import NodeStatus, NodeView
 from jobd.tunnel.tickets import Tickets
 from tests.unit.memory.audit import MemoryAudit
+from tests.unit.memory.backups import NoBackups
 from tests.unit.memory.files import MemoryJobLogs, MemoryOutputs
 from tests.unit.memory.machine import MemoryMachine
 from tests.unit.memory.past import MemoryPast
@@ -227,7 +227,7 @@ class MemoryNode:
                 forecast=lambda spec: forecast(self.state, spec, *self._now()),
                 view=self._view,
                 event_tail=self._tails.open,
-                stage_backup=self._stage_backup,
+                backups=NoBackups(self.state),
                 group=lambda: replace(self.group, epoch=self.order.epoch),
                 rooms=lambda: self._now()[0],
                 load=self._load,
@@ -298,9 +298,6 @@ class MemoryNode:
             storage={},
             read_only=self._read_only(),
         )
-
-    async def _stage_backup(self) -> StagedBackup:
-        return StagedBackup("/data/backups/1", self.state.revision)
 
     # -- the store
 
