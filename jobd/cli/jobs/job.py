@@ -73,8 +73,15 @@ _WIDE: Final[tuple[Column, ...]] = (
 )
 
 
-def _progress(page: dict[str, Any]) -> list[Column]:
-    return [("PROGRESS", progress_text)] if any(map(progress_text, page["items"])) else []
+def _swept(job: dict[str, Any]) -> str:
+    labels = (f"{name}={value}" for name, value in job["labels"].items())
+    return " ".join(each.removeprefix("sweep.") for each in labels if each.startswith("sweep."))
+
+
+def _optional(page: dict[str, Any]) -> list[Column]:
+    """Return the columns that appear only if a job on the page has a value for them."""
+    columns: list[Column] = [("SWEEP", _swept), ("PROGRESS", progress_text)]
+    return [(title, cell) for title, cell in columns if any(map(cell, page["items"]))]
 
 
 def _columns(session: Session) -> tuple[Column, ...]:
@@ -200,11 +207,11 @@ def list_(
             session.client,
             form,
             listed,
-            lines=lambda body: table_lines([*columns, *_progress(body)], body["items"]),
+            lines=lambda body: table_lines([*columns, *_optional(body)], body["items"]),
         )
         return
     body = session.client.call(listed)
-    print_items(form, body, kind="job", columns=[*_columns(session), *_progress(body)], wide=_WIDE)
+    print_items(form, body, kind="job", columns=[*_columns(session), *_optional(body)], wide=_WIDE)
     if body["next_cursor"] and form in ("table", "wide"):
         note(f"jobctl: there are more jobs; continue with --cursor {body['next_cursor']}")
 

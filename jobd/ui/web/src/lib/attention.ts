@@ -6,6 +6,7 @@ import { get } from "./api";
 import { mapOf } from "./maps";
 import { cache, useRead, type Source } from "./queries";
 import type { CauseView, JobGroup, JobView, RunView } from "./schema";
+import { sweptValues } from "./sweep";
 import { readWarnings, type Warning } from "./warnings";
 
 export const SINCE = "24h";
@@ -42,8 +43,7 @@ function isAutomatic(execution: Execution, others: Execution[]): boolean {
 /** Jobs with the same name do different work if their commands or their swept values differ. */
 function workOf(execution: Execution) {
   if ("pipeline" in execution) return execution.pipeline;
-  const swept = Object.entries(execution.labels).filter(([name]) => name.startsWith("sweep."));
-  return JSON.stringify([execution.command, swept.sort()]);
+  return JSON.stringify([execution.command, sweptValues(execution)]);
 }
 
 /** Return the newest failure that is the last result of its work. */

@@ -3,6 +3,7 @@ import { pageOf } from "@/lib/address";
 import { UNKNOWN } from "@/lib/format";
 import { useApi } from "@/lib/queries";
 import type { JobView } from "@/lib/schema";
+import { sweptValues } from "@/lib/sweep";
 import { Empty } from "../feedback";
 import { Link } from "../link";
 import { jobCount, MapDuration, MapState, OfMap } from "./map";
@@ -54,7 +55,7 @@ export function useJobColumns(mapOf?: MapOf): Column<JobView>[] {
     {
       ...linkColumn<JobView>(
         "Name",
-        (job) => job.name,
+        (job) => [job.name, ...sweptValues(job)].join(" "),
         (job) => pageOf("job", job.id),
       ),
       apiSort: "name",
