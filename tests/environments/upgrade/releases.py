@@ -5,9 +5,11 @@ from __future__ import annotations
 import fcntl
 import shutil
 import subprocess
+import sys
 import sysconfig
 import tarfile
 import venv
+import zlib
 from pathlib import Path
 
 import uv
@@ -26,7 +28,8 @@ COMMITS = {
 def checkout_of(version):
     """Return a checkout of a release, which is installed in its `.venv` from its own lock file."""
     commit = COMMITS[version]
-    place = cache_folder({}) / "releases" / f"{commit}-{sysconfig.get_python_version()}"
+    build = zlib.crc32(sys.version.encode())  # two builds of Python can differ by a fifth in speed
+    place = cache_folder({}) / "releases" / f"{commit}-{build:08x}"
     place.mkdir(parents=True, exist_ok=True)
     with (place / ".lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # another process of the stage may need the same release
