@@ -28,6 +28,7 @@ TINY_RUNS = {
     "python": "calls map --rounds 1 --calls 32 --items 100",
     "rates": "--max 2 --per 1 --windows 2",
     "restart": "--rounds 1 --queued 500",
+    "short_jobs": "--jobs 20",
     "retention": "jobs",
     "runtime": "",
     "schedules": "2000 5",
