@@ -1012,6 +1012,14 @@ TLS_CONNECTIONS: Final = 1_000
 TLS_HANDSHAKES: Final = 128
 # The time to complete a TLS handshake, after which the connection is closed.
 TLS_HANDSHAKE_S: Final = 10
+# Nodes whose local listeners clients learn of. Clients reach further nodes through a voter.
+LOCAL_LISTENERS: Final = 8
+# Addresses that a local listener reports. To choose another address, name it in `http.local`.
+LOCAL_ADDRESSES: Final = 6
+# The time to connect to a local listener, after which a client goes through a voter.
+LOCAL_CONNECT_S: Final = 0.7
+# The time without contact with the voters after which a local listener rejects all tokens.
+LOCAL_TRUST_HOURS: Final = 72
 # The time to send a request's headers, after which the connection is closed.
 HEAD_TIMEOUT_S: Final = 10
 # Similar lines that a node logs per minute. Further lines are suppressed and counted.

@@ -10,6 +10,7 @@ import msgspec
 from actors.model.secret import SealKey
 
 RECOVERY_PROOF: Final = "jobd-recovery-proof-"  # begins a credential made with the recovery key
+LOCAL_SCHEMA: Final = 7  # of a request with local addresses
 
 
 def fingerprint_of(certificate: bytes) -> bytes:
@@ -47,6 +48,7 @@ class CertificateRequest(msgspec.Struct, frozen=True, array_like=True):
     public_key: bytes
     names: tuple[str, ...]
     addresses: tuple[str, ...]
+    local: tuple[str, ...] = ()  # each IP:PORT of its listener for the local network
 
 
 class Issued(msgspec.Struct, frozen=True, array_like=True):

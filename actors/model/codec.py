@@ -17,7 +17,7 @@ import msgspec
 from actors.model.broadcast import Broadcast
 from actors.model.cache import CachedResult
 from actors.model.call import CallRecord
-from actors.model.certificate import Authority, NodeCertificate
+from actors.model.certificate import LOCAL_SCHEMA, Authority, NodeCertificate
 from actors.model.checkpoint import CUSTODY_SCHEMA, Custody
 from actors.model.client_key import ClientKey
 from actors.model.content import Content
@@ -109,7 +109,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Login: lambda _: 3,
     Module: lambda module: 5 if module.set else 3,
     NodeRecord: lambda node: 5 if node.gpus_paused_until_ms or node.profile or node.kafka else 1,
-    NodeCertificate: lambda _: 5,
+    NodeCertificate: lambda record: LOCAL_SCHEMA if record.request.local else 5,
     Receipt: lambda _: 3,
     Registration: lambda _: 3,
     Permit: lambda permit: 6 if permit.per_ms else 1,

@@ -152,10 +152,10 @@ class AsyncClient(Api[Awaited]):
         """Perform an operation; see `jobd.client.retry` for when it is sent again."""
         retry = Retry(asked, self._nodes, self._runner.patience)
         while True:
-            place = self._nodes.place_for(asked)
+            routed, place = await retry.route_async(asked)
             send = self._http.send if is_url(place) else self._send
             try:
-                return self._nodes.answered(asked, await send(asked, place, retry), place)
+                return self._nodes.answered(asked, await send(routed, place, retry), place)
             except JobdError as error:
                 await asyncio.sleep(retry.after(error, place))
 
@@ -222,10 +222,10 @@ class AsyncClient(Api[Awaited]):
         retry = Retry(stream.operation, self._nodes, self._runner.patience)
         position = StreamPosition(stream.operation, stream.after, self._nodes, retry)
         while True:
-            place = self.address
+            rest, place = await retry.route_async(position.rest)
             listen = self._http.listen if is_url(place) else self._listen
             try:
-                async with aclosing(listen(position.rest, place, retry)) as parts:
+                async with aclosing(listen(rest, place, retry)) as parts:
                     async for part in parts:
                         for told in map(stream.read, position.advance(part, place)):
                             if stream.is_over:

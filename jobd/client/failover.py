@@ -17,8 +17,10 @@ from urllib.parse import urlsplit
 
 from actors.errors import ConfigError, JobdError
 from jobd.api.base.exchange import ApiReply, ClientRequest
+from jobd.api.base.local_listeners import LISTENERS_HEADER
 from jobd.client.endpoints import Ops
 from jobd.client.job_context import worker_token
+from jobd.client.local_network import LocalNetwork
 from jobd.client.notices import Notices
 from jobd.client.operation import Operation, json_body
 from jobd.discovery.choice import GIVEN, Found
@@ -33,6 +35,7 @@ class Nodes:
     def __init__(self, locate: Callable[[], Found], notices: Notices | None = None) -> None:
         self.notices = notices or Notices()
         self.found = locate()
+        self.local = LocalNetwork(self.found)
         self._follows_calls = bool(self.found.token) and self.found.token == worker_token()
         self.reached = False  # whether any node has ever responded
         self._locate = locate
@@ -67,6 +70,10 @@ class Nodes:
     def place_for(self, asked: Operation[Any]) -> str:
         """Return the place to which to send an operation. Raises ConfigError."""
         return self.current if isinstance(asked.request, ClientRequest) else self.cluster_port
+
+    def ca_for(self, url: str) -> str:
+        """Return the only CA or key to trust at a URL, if any."""
+        return self.local.pins.get(url, self.found.ca)
 
     def root_of(self, url: str, timeout_s: float) -> str:
         """Return a URL without its stray path. The first call may block, and raise JobdError."""
@@ -118,6 +125,8 @@ class Nodes:
             if found.source == self.found.source:
                 if (found.token or "") != self.token:  # a new cluster, which counts from 1
                     self._seen = 0
+                if found.ca != self.found.ca:
+                    self.local = LocalNetwork(found)
                 self.found = found
                 self._has_port &= bool(found.addresses)
                 self._list_places()
@@ -139,11 +148,14 @@ class Nodes:
             answer = ApiReply.of(answer)
             with self._lock:
                 self._seen = max(self._seen, int(answer.headers.get("X-JobD-Revision", 0)))
+            is_local = place in self.local.pins
             if "X-JobD-Stale" not in answer.headers:
+                if not is_local and LISTENERS_HEADER in answer.headers:
+                    self.local.learn(answer.headers[LISTENERS_HEADER])
                 self.notices.close(place)
                 if answer.status < 400:
                     self.notices.served()
-            elif asked.awaits_end or (asked.is_read and asked.takes_s):
+            elif is_local or asked.awaits_end or (asked.is_read and asked.takes_s):
                 self.notices.once(
                     place,
                     f"the node at {place} has no contact with a majority of the voters, so its "

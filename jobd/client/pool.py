@@ -30,6 +30,7 @@ class Pool:
         self._nodes = nodes
         self._lock = threading.Lock()
         self._idle: list[Connection | HttpConnection] = []
+        self._idle_local: list[Connection | HttpConnection] = []  # to local listeners
         self._context: ZmqContext | None = None
         self._origin = Origin("client")
         self._is_closed = False
@@ -49,14 +50,14 @@ class Pool:
             self._busy += 1
             if (token := self._nodes.token) != self._token:
                 self._token = token
-                self._reuse("")
+                self._close_idle()
         connection = None
         try:
-            connection = self._reuse(place) or self._open(place, timeout_s)
+            connection = self._reuse(self._idle_for(place), place) or self._open(place, timeout_s)
             yield connection
             with self._lock:
                 if not self._is_closed and token == self._token:
-                    self._idle.append(connection)
+                    self._idle_for(place).append(connection)
                     connection = None
         except ActorUnavailable as error:
             if self._nodes.reached:
@@ -75,7 +76,7 @@ class Pool:
         with self._lock:
             self._is_closed = True
             self._busy += 1
-        self._reuse("")
+        self._close_idle()
         self._leave()
 
     def _leave(self) -> None:
@@ -85,11 +86,20 @@ class Pool:
         if is_last and self._context is not None:
             self._context.term()
 
-    def _reuse(self, place: str) -> Connection | HttpConnection | None:
+    def _idle_for(self, place: str) -> list[Connection | HttpConnection]:
+        return self._idle_local if place in self._nodes.local.pins else self._idle
+
+    def _close_idle(self) -> None:
+        for idle in (self._idle, self._idle_local):
+            self._reuse(idle, "")
+
+    def _reuse(
+        self, idle: list[Connection | HttpConnection], place: str
+    ) -> Connection | HttpConnection | None:
         """Close idle connections until a fresh one leads to this place."""
         while True:
             try:
-                connection = self._idle.pop()  # the last used is the freshest
+                connection = idle.pop()  # the last used is the freshest
             except IndexError:
                 return None
             if connection.address == self._nodes.roots.get(place, place) and connection.is_fresh:
@@ -103,7 +113,9 @@ class Pool:
 
             timeout_s = min(timeout_s, HURRY_S)
             root = nodes.root_of(place, timeout_s)
-            opened = HttpConnection(root, nodes.token, nodes.found.ca, timeout_s)
+            opened = HttpConnection(
+                root, nodes.token, nodes.ca_for(place), nodes.local.connect_s(place, timeout_s)
+            )
             if opened.exposes_token:
                 nodes.notices.once(
                     "exposure",

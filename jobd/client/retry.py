@@ -11,6 +11,7 @@
 5. Giving up on an operation that has a key and may have taken effect raises `OutcomeUnknown`.
 6. Some calls outlast any outage: those in an `outlasting` block, those of a job's own client, and
    a wait for a job or its log. An explicit timeout turns the last two off.
+7. Local listeners come before each round. A first round without any response is repeated with them.
 """
 
 from __future__ import annotations
@@ -125,8 +126,23 @@ class Retry:
         self._deadline_s = self._opened_s + self._timeout_s
         self._round: list[JobdError] = []
         self._rounds = 0
+        self._local_errors: dict[str, JobdError] = {}  # of this round, by URL
+        self._has_begun_outage = False
         self._failing_since_s = 0.0
         self._doubt: JobdError | None = None  # after which the operation may have taken effect
+
+    def route(self, asked: Operation[Any]) -> tuple[Operation[Any], str]:
+        """Return the operation and the place for the next try. Raises ConfigError."""
+        nodes = self._nodes
+        return nodes.local.route(asked, self._local_errors) or (asked, nodes.place_for(asked))
+
+    async def route_async(self, asked: Operation[Any]) -> tuple[Operation[Any], str]:
+        """Like `route`, but a probe of the local network doesn't block the event loop."""
+        if not self._nodes.local.may_serve(asked):
+            return asked, self._nodes.place_for(asked)
+        import asyncio
+
+        return await asyncio.to_thread(self.route, asked)
 
     def receive(self, writer: PieceWriter, piece: bytes) -> None:
         """Write a piece of a download, which is progress unless the next try would repeat it."""
@@ -151,6 +167,8 @@ class Retry:
         if not is_url(place):
             return left_s
         try_s = max(self._patience.silence_s or max(left_s, _SHORTEST_TRY_S), asked.takes_s + 1)
+        if place in self._nodes.local.pins and not self._nodes.local.is_outage:
+            return min(try_s, HURRY_S)
         is_quick = not asked.takes_s and len(asked.request.body) < _QUICK_BYTES
         if is_quick and asked.again == "safe" and len(self._round) + 1 < len(self._nodes.places):
             return min(try_s, HURRY_S)
@@ -174,13 +192,29 @@ class Retry:
                 self._deadline_s = self._failing_since_s + self._timeout_s
         if self._operation.key and not self._insists and time.time() > self._key_expiry_s:
             raise self._final(error)
+        if place in self._nodes.local.pins and place not in self._nodes.places:
+            return self._after_local(error, place)
         self._round.append(error)
         if not stays and len(self._round) < len(self._nodes.places):
             return 0.0
         errors, self._round = self._round, []
-        return self._after_round(max(errors, key=_significance))
+        error = max(errors, key=_significance)
+        is_silent = isinstance(error, ActorUnavailable)
+        if is_silent and self._nodes.local.begin_outage() and not self._has_begun_outage:
+            self._has_begun_outage = True
+            self._local_errors.clear()
+            return 0.0
+        responses = (e for e in self._local_errors.values() if not isinstance(e, ActorUnavailable))
+        return self._after_round(max([error, *responses], key=_significance))
+
+    def _after_local(self, error: JobdError, url: str) -> float:
+        self._nodes.local.failed(url, self._operation, error)
+        self._local_errors[url] = error
+        confirms_outage = self._nodes.local.is_outage and isinstance(error, NoQuorum)
+        return self._after_round(error) if confirms_outage else 0.0
 
     def _after_round(self, error: JobdError) -> float:
+        self._local_errors.clear()
         self._rounds += 1
         bound_s = min(_LONGEST_PAUSE_S, _FIRST_PAUSE_S * 2.0 ** min(self._rounds, 10))
         pause_s = bound_s * (os.urandom(1)[0] + 1) / 256  # `random` would slow the start of jobctl

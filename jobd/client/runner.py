@@ -41,9 +41,9 @@ class Runner:
         """Perform an operation."""
         retry = self._retry(asked)
         while True:
-            place = self.nodes.place_for(asked)
+            routed, place = retry.route(asked)
             try:
-                return self.nodes.answered(asked, self.send(asked, place, retry), place)
+                return self.nodes.answered(asked, self.send(routed, place, retry), place)
             except JobdError as error:
                 time.sleep(retry.after(error, place))
 
@@ -55,9 +55,9 @@ class Runner:
         """Yield the items of a stream, across broken connections, until the caller stops."""
         position = StreamPosition(asked, after, self.nodes, self._retry(asked))
         while True:
-            place = self.nodes.current
+            rest, place = position.retry.route(position.rest)
             try:
-                with closing(self.listen(position.rest, place, position.retry)) as parts:
+                with closing(self.listen(rest, place, position.retry)) as parts:
                     for part in parts:
                         yield from position.advance(part, place)
             except JobdError as error:

@@ -39,9 +39,9 @@ async def _leg(nodes: Nodes, tunnel: Operation[Any]) -> AsyncIterator[Leg]:
         retry = Retry(tunnel, nodes, Patience(0))
     async with AsyncExitStack() as stack:
         while True:
-            url = nodes.current
+            routed, url = await retry.route_async(tunnel)
             try:
-                leg = await _dial(stack, nodes, url, tunnel.request)
+                leg = await _dial(stack, nodes, url, routed.request)
                 break
             except JobdError as error:
                 retry.after(error, url)
@@ -52,13 +52,14 @@ async def _dial(stack: AsyncExitStack, nodes: Nodes, url: str, request: ClientRe
     from jobd.tunnel.websocket import Address, RejectedError, dial  # it loads aiohttp
 
     url = await asyncio.wrap_future(in_thread(nodes.root_of, url, HURRY_S))
-    ca = nodes.found.ca if url.startswith("https://") else ""
+    ca = nodes.ca_for(url) if url.startswith("https://") else ""
     dialling = dial(
         Address(url, pinned_context(ca) if ca else None),
         request.target,
         credential_of(nodes.token) | request.headers,
         who=f"the node at {url}",
         timeout_s=HURRY_S,
+        connect_s=nodes.local.connect_s(url, HURRY_S),
         on_connected=partial(check_listener, url, nodes.token),
     )
     try:

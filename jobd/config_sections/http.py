@@ -34,9 +34,15 @@ class HttpSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     public: str = ""
     advertise: tuple[str, ...] = ()
     tls: TlsSection = TlsSection()
+    local: str = ""  # serves TLS to the private subnets of this machine
 
     def check(self) -> None:
-        """Raise ConfigError for settings of the public listener that can't work."""
+        """Raise ConfigError for settings of the TLS listeners that can't work."""
+        if self.local and not _is_private(self.local):
+            raise ConfigError(
+                f"http.local {self.local!r} is not a private IPv4 address with a port",
+                remedy="use 0.0.0.0:8444 for all private networks of this machine",
+            )
         if self.public and not re.fullmatch(r".+:[0-9]{1,5}", self.public):
             raise ConfigError(
                 f"http.public {self.public!r} is not HOST:PORT",
@@ -70,6 +76,14 @@ class HttpSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
         host = (cluster_address or bound).rpartition(":")[0]
         address = f"{host}:{bound.rpartition(':')[2]}"
         return (address,) if is_reachable(address) else ()
+
+
+def _is_private(address: str) -> bool:
+    host, _, port = address.rpartition(":")
+    try:
+        return port.isdecimal() and ipaddress.IPv4Address(host).is_private
+    except ValueError:
+        return False
 
 
 def names_of(addresses: tuple[str, ...]) -> tuple[str, ...]:

@@ -44,6 +44,7 @@ def ports(subject: Subject) -> Iterator[Finding]:
     wanted = {
         "http.bind": config.http.bind,
         "http.public": config.http.public,
+        "http.local": config.http.local,
         "cluster.bind": config.cluster.bind,
         "telemetry.metrics": config.telemetry.metrics,
         "streams.kafka.bind": config.streams.kafka.bind,

@@ -171,7 +171,11 @@ async def serve(app: web.Application, host: str, port: int) -> tuple[web.AppRunn
 
 
 async def serve_tls(
-    app: web.Application, host: str, port: int, context: Callable[[], ssl.SSLContext | None]
+    app: web.Application,
+    host: str,
+    port: int,
+    context: Callable[[], ssl.SSLContext | None],
+    admits: Callable[[str], bool] | None = None,
 ) -> tuple[web.AppRunner, int]:
     """Like `serve`, but with TLS. Each connection gets the context that `context` then returns."""
     listeners: list[TlsListener] = []
@@ -183,7 +187,7 @@ async def serve_tls(
     app.on_shutdown.insert(0, stop_listening)
     runner = await _runner(app, min(limits.TLS_CONNECTIONS, max(1, _most_connections() // 4)))
     try:
-        listeners.append(TlsListener(host, port, context, runner.server))
+        listeners.append(TlsListener(host, port, context, runner.server, admits))
     except JobdError:
         await runner.cleanup()
         raise

@@ -22,6 +22,7 @@ from actors import limits
 from actors.core.security.audit import AuditDraft
 from actors.errors import Busy, InvalidInput, Unauthenticated
 from jobd.api.base.audit import SUBJECT_CHARS
+from jobd.api.base.local_network import listeners_header
 from jobd.api.gateway.gateway import Gateway
 from jobd.api.routing.call import Clock
 from jobd.api.routing.grants import forbidden
@@ -71,6 +72,8 @@ class Guard:
         response.headers.update(self._rates.headers(exchange.requests_left))
         if "X-JobD-Revision" not in response.headers:
             response.headers["X-JobD-Revision"] = str(self._gateway.view.revision)
+        if exchange.principal is not LOCAL:
+            response.headers.update(listeners_header(self._gateway.view))
         stale_ms = self._gateway.cluster.stale_ms
         if stale_ms:
             response.headers["X-JobD-Stale"] = str(stale_ms)

@@ -54,6 +54,7 @@ from jobd.node.telemetry.own_log import keeping_own_log
 from jobd.node.wiring.entrance import Entrance, is_empty
 from jobd.node.wiring.invited import make_keys
 from jobd.node.wiring.links import NODE_TYPES
+from jobd.node.wiring.local_port import LocalPort
 from jobd.node.wiring.node import Node
 from jobd.node.wiring.port_keys import open_keys
 from jobd.node.wiring.snapshots import install_arrived
@@ -291,7 +292,7 @@ async def _serve(
         node.open_links(link, contacts)
         runner, http = await _serve_http(config, node)
         runners.append(runner)
-        await _serve_remote_clients(config, node, directory.cluster_id, runners)
+        await _serve_remote_clients(config, node, directory, runners)
         metrics = None
         if config.telemetry.metrics:
             runner, metrics = await _serve_metrics(config, node)
@@ -342,6 +343,7 @@ def _at_ports(config: Config, bound: dict[str, str]) -> Config:
             config.http,
             bind=bound.get("http", config.http.bind),
             public=bound.get("public", config.http.public),
+            local=bound.get("local", config.http.local),
         ),
         cluster=replace(config.cluster, bind=bound.get("cluster", config.cluster.bind)),
         streams=replace(
@@ -395,19 +397,26 @@ async def _serve_http(config: Config, node: Node) -> tuple[Any, str]:
 
 
 async def _serve_remote_clients(
-    config: Config, node: Node, cluster: str, runners: list[Any]
+    config: Config, node: Node, directory: NodeDirectory, runners: list[Any]
 ) -> None:
-    """Add the public listener and the one for Kafka to the runners, and ask for a certificate."""
+    """Add the public, local and Kafka listeners to the runners, and ask for a certificate."""
     public: tuple[str, ...] = ()
     others: tuple[str, ...] = ()
     if config.http.public:
         runner, public = await _serve_public(config, node)
         runners.append(runner)
+    if config.http.local:
+        local = LocalPort(node, directory.path)
+        app = _api(config, node, auth_enabled=True, more_hosts=(FIXED_NAME,))
+        await local.open(app, *_address("http.local", "http.local:", config.http.local))
+        runners.append(local)
     if config.streams.kafka.bind:
         from jobd.node.serving.kafka_port import open_kafka_port
 
         context = node.tls.contexts.current if config.streams.kafka.needs_tls else None
-        port = await open_kafka_port(config, node.gateway, node.host.clock.now_ms, cluster, context)
+        port = await open_kafka_port(
+            config, node.gateway, node.host.clock.now_ms, directory.cluster_id, context
+        )
         runners.append(port.listener)
         node.addresses["kafka"] = port.bound
         others = (port.advertised,) if context else ()

@@ -84,6 +84,12 @@ def doctor(config_file: Path | None, data: str | None, recording: Path | None) -
     help="Restore a lost cluster from this backup. A worker's backup needs the recovery key, "
     "which you can type or pass on stdin.",
 )
+@click.option(
+    "--local-network/--no-local-network",
+    default=None,
+    help="Accept or refuse direct TLS connections from the local network. When a new node joins "
+    "a cluster in a terminal, the command asks.  [default: refused, or your earlier choice]",
+)
 @click.option("--dry-run", is_flag=True, help="Print the files instead of writing them.")
 def install(
     public: str | None,
@@ -91,6 +97,7 @@ def install(
     remote_upgrades: bool | None,
     shares: tuple[str, ...],
     restore: Path | None,
+    local_network: bool | None,
     dry_run: bool,
 ) -> None:
     """Run a node as a service that starts with this machine.
@@ -106,7 +113,7 @@ def install(
     from jobd.discovery.invite_source import read_invite
     from jobd.service import install as installation
     from jobd.service.layout import own_layout
-    from jobd.service.settings import public_host
+    from jobd.service.settings import ask_for_local_network, public_host
     from jobd.service.shareable import ask_for_folders, shareable
     from jobd.service.systemd import Systemd
 
@@ -124,9 +131,11 @@ def install(
     layout = own_layout(os.environ)
     with _explaining_failures():
         folders = tuple(shareable(text, layout, os.environ) for text in shares)
-        if invite is not None and not (folders or dry_run or layout.config.exists()):
-            folders = ask_for_folders(layout, os.environ)
-        options = options._replace(restore=restore, shares=folders)
+        if invite is not None and not (dry_run or layout.config.exists()):
+            folders = folders or ask_for_folders(layout, os.environ)
+            if local_network is None and not public:
+                local_network = ask_for_local_network()
+        options = options._replace(restore=restore, shares=folders, local_network=local_network)
         installation.install(layout, Systemd.find(is_system=layout.is_system), options, click.echo)
 
 

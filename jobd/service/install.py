@@ -66,6 +66,7 @@ class Options(NamedTuple):
     remote_upgrades: bool | None = None
     shares: tuple[Path, ...] = ()
     restore: Path | None = None
+    local_network: bool | None = None
 
 
 def install(layout: Layout, systemd: Systemd | None, options: Options, say: Say) -> None:
@@ -90,6 +91,7 @@ def install(layout: Layout, systemd: Systemd | None, options: Options, say: Say)
         joins=bool(invite),
         remote_upgrades=options.remote_upgrades,
         shares=options.shares,
+        local_network=options.local_network,
     )
     if options.restore:
         check_restore(plan, options.restore)
@@ -206,6 +208,10 @@ def _say_next_steps(
 ) -> None:
     jobctl = f"{'sudo ' if layout.is_system else ''}jobctl --data {shlex.quote(str(plan.data))}"
     say(f"\nOn this machine, use the node like this:\n  {jobctl} status")
+    if local_port := plan.config.http.local.rpartition(":")[2]:
+        say(f"\nIf this machine has a firewall, open TCP port {local_port} for the local network.")
+    elif options.invite and options.local_network is None:
+        say("\nTo let a laptop in this network connect directly: `jobd install --local-network`.")
     if not options.public:
         return
     addresses = (plan.config.http.public, plan.config.cluster.bind)

@@ -45,6 +45,7 @@ def make_plan(
     joins: bool,
     remote_upgrades: bool | None = None,
     shares: Sequence[Path] = (),
+    local_network: bool | None = None,
 ) -> Plan:
     """Return the plan for this machine. Raises ConfigError."""
     file = config_file(
@@ -54,6 +55,7 @@ def make_plan(
         is_free=lambda at: not listen_failure(at),
         remote_upgrades=remote_upgrades,
         shares=shares,
+        local_network=local_network,
     )
     written = _config_after(file)
     config = layout.with_data(written)

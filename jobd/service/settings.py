@@ -8,6 +8,7 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any, Final
 
+import click
 import yaml
 
 from actors.errors import ConfigError, InvalidInput
@@ -15,10 +16,12 @@ from jobd.config import Config
 from jobd.discovery import is_loopback
 from jobd.service.layout import Layout
 from jobd.service.managed_file import ManagedFile
+from jobd.service.shareable import is_attended
 
 Settings = dict[str, Any]  # by `section.key`
 
 _PUBLIC_PORT: Final = 8443
+_LOCAL_ADDRESS: Final = "0.0.0.0:8444"
 _PORTS_TO_TRY: Final = 100
 _LABEL: Final = r"[a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9])?"
 _HOST_NAME: Final = re.compile(rf"(?=.{{1,253}}$)({_LABEL}\.)*(?![0-9]+$){_LABEL}")
@@ -41,6 +44,16 @@ def public_host(text: str) -> str:
     )
 
 
+def ask_for_local_network() -> bool | None:
+    """Offer the local listener, unless nobody is there to answer."""
+    question = (
+        "A laptop in the same network can connect to this node directly, with TLS and its login.\n"
+        "Transfers are then faster, and you can reach your jobs while the internet is down.\n"
+        "Listen on the local network?"
+    )
+    return click.confirm(question, default=False) if is_attended() else None
+
+
 def config_file(
     layout: Layout,
     public: str,
@@ -49,6 +62,7 @@ def config_file(
     is_free: Callable[[str], bool],
     remote_upgrades: bool | None = None,
     shares: Sequence[Path] = (),
+    local_network: bool | None = None,
 ) -> ManagedFile:
     """Return the configuration file: an existing file's settings, plus those of the options.
 
@@ -64,6 +78,10 @@ def config_file(
         wanted["cluster.role"] = "worker"
     if remote_upgrades not in (None, present.node.remote_upgrades):
         wanted["node.remote_upgrades"] = remote_upgrades
+    if local_network not in (None, bool(present.http.local)):
+        public_address = wanted.get("http.public")
+        free = _free(_LOCAL_ADDRESS, lambda at: at != public_address and is_free(at))
+        wanted["http.local"] = free if local_network else ""
     roots = present.execution.container.roots
     if added := [folder for folder in dict.fromkeys(map(str, shares)) if folder not in roots]:
         wanted["execution.container.volume_roots"] = [*roots, *added]

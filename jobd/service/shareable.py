@@ -55,9 +55,14 @@ def shareable(text: str, layout: Layout, environment: Mapping[str, str]) -> Path
     return folder
 
 
+def is_attended() -> bool:
+    """Return whether somebody at a terminal can answer questions."""
+    return all(stream is not None and stream.isatty() for stream in (sys.stdin, sys.stdout))
+
+
 def ask_for_folders(layout: Layout, environment: Mapping[str, str]) -> tuple[Path, ...]:
     """Ask for a folder to share, unless nobody is there to answer."""
-    while all(stream is not None and stream.isatty() for stream in (sys.stdin, sys.stdout)):
+    while is_attended():
         if not (text := click.prompt(_QUESTION, default="", show_default=False).strip()):
             break
         try:

@@ -33,7 +33,7 @@ class TlsListener:
 
     `context` returns None while there is no certificate; connections are then closed. A protocol
     is connected only after its handshake. Raises ConfigError when the port is taken, and
-    Unavailable when the address is not this machine's.
+    Unavailable when the address is not this machine's. `admits` restricts the peers' addresses.
     """
 
     def __init__(
@@ -42,7 +42,9 @@ class TlsListener:
         port: int,
         context: Callable[[], ssl.SSLContext | None],
         protocol: Callable[[], asyncio.BaseProtocol],
+        admits: Callable[[str], bool] | None = None,
     ) -> None:
+        self._admits = admits
         self._context = context
         self._protocol = protocol
         self._socket = _listening(host, port)
@@ -66,6 +68,10 @@ class TlsListener:
             except OSError as error:  # for example, the process has no file descriptor left
                 _log.warning("a TLS connection can't be accepted: %s", error)
                 await asyncio.sleep(_PAUSE_S)
+                continue
+            if self._admits is not None and not self._admits(peer[0]):
+                connection.close()
+                await asyncio.sleep(0)
                 continue
             self._make_room()
             task = self._loop.create_task(self._shake_hands(connection, peer[0]))

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from actors.errors import ConfigError
-from jobd.tls import FIXED_NAME
+from jobd.tls import FIXED_NAME, KEY_PIN
 
 if TYPE_CHECKING:
     from asyncio import WriteTransport
@@ -39,7 +39,14 @@ class FixedNameConnection(http.client.HTTPConnection):
 
 @cache
 def pinned_context(ca: str) -> ssl.SSLContext:
-    """Return a context that trusts only this CA: base 64, or a PEM file. Raises ConfigError."""
+    """Return a context that trusts only this CA (base 64 or a PEM file), or only this `KEY_PIN`.
+
+    Raises ConfigError.
+    """
+    if ca.startswith(KEY_PIN):
+        from jobd.tls.pinned_key import requiring_key
+
+        return requiring_key(unverified_context(), ca.removeprefix(KEY_PIN))
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     try:
         # A certificate in DER is a sequence with a length of two bytes, which base 64 shows so.

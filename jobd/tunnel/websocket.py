@@ -178,6 +178,7 @@ async def dial(
     *,
     who: str,
     timeout_s: float,
+    connect_s: float | None = None,
     on_connected: Callable[[], None] = lambda: None,
 ) -> AsyncIterator[WebSocketLeg]:
     """Give a new leg. `on_connected` is called before anything is sent, and may raise.
@@ -201,6 +202,7 @@ async def dial(
         transports.append(response.connection.transport)
         return response
 
+    timeout = aiohttp.ClientTimeout(connect=connect_s)
     tracing = aiohttp.TraceConfig()
     tracing.on_connection_create_end.append(connected)
     options = socket_options()
@@ -208,7 +210,9 @@ async def dial(
         options |= {"ssl": address.pinned, "server_hostname": FIXED_NAME}
         headers = {**headers, "Host": FIXED_NAME}
     async with (
-        aiohttp.ClientSession(middlewares=[look], trace_configs=[tracing]) as session,
+        aiohttp.ClientSession(
+            middlewares=[look], trace_configs=[tracing], timeout=timeout
+        ) as session,
         AsyncExitStack() as stack,
     ):
         try:

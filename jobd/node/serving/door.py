@@ -38,6 +38,7 @@ from actors.runtime.messages.signals import StreamClosed
 from actors.runtime.messages.trace import CURRENT
 from jobd.api.base.audit import SUBJECT_CHARS, Origin
 from jobd.api.base.body_limits import body_too_large
+from jobd.api.base.local_network import listeners_header
 from jobd.api.base.message import ApiItem, ApiReply, ApiRequest
 from jobd.api.base.problem import problem_of
 from jobd.api.gateway.gateway import Gateway
@@ -218,7 +219,7 @@ class ApiDoor(LoopActor):
         shown = self._gateway.view.revision if revision is None else revision
         stale_ms = self._gateway.cluster.stale_ms
         stale = {"X-JobD-Stale": str(stale_ms)} if stale_ms else {}
-        return {"X-JobD-Revision": str(shown)} | stale
+        return {"X-JobD-Revision": str(shown)} | stale | listeners_header(self._gateway.view)
 
 
 def _caller(context: Context) -> Principal:

@@ -16,6 +16,8 @@ from functools import cached_property
 from pathlib import Path
 from typing import Final
 
+from msgspec.structs import replace
+
 from actors import addresses
 from actors.cluster.certificates import Review
 from actors.core.security.authority import Signer
@@ -58,7 +60,10 @@ class NodeTls:
         self._files = CertificateFiles(folder / "node.pem", folder / "node.key")
         self._loading: asyncio.Task[Signer | None] | None = None
         self._written = b""
-        self.serves_tls = bool(config.http.public) or config.streams.kafka.needs_tls
+        self._local: tuple[str, ...] = ()
+        self.serves_tls = (
+            bool(config.http.public or config.http.local) or config.streams.kafka.needs_tls
+        )
         self.request: CertificateRequest | None = None
 
     @cached_property
@@ -77,8 +82,17 @@ class NodeTls:
         Raises DataDirectory.
         """
         public_key = await asyncio.to_thread(_own_public_key, self._files)
-        self.request = CertificateRequest(public_key, names_of((*public, *others)), public)
+        self.request = CertificateRequest(
+            public_key, names_of((*public, *others)), public, self._local
+        )
         self.review()
+
+    def report_local(self, local: tuple[str, ...]) -> None:
+        """Tell the cluster each IP:PORT of the local listener."""
+        self._local = local
+        if self.request is not None and self.request.local != local:
+            self.request = replace(self.request, local=local)
+            self.review()
 
     def review(self) -> None:
         """Make the actor decide again."""
@@ -147,7 +161,7 @@ def _signer_of(data: Path) -> Signer | None:
 
 
 def _own_public_key(files: CertificateFiles) -> bytes:
-    """Return the node's public key. A missing or damaged key is replaced: nobody pins it."""
+    """Return the node's public key. A missing or damaged key is replaced."""
     from actors.backends.certificates import new_private_key, public_key_of
 
     with suppress(OSError, ValueError, TypeError):

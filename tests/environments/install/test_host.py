@@ -39,6 +39,8 @@ def pc(tmp_path_factory):
                     shown += data
                     if shown.endswith(b"share none: "):
                         keys.write(b"~/sets\n" if b"can't be shared" in shown else b"~\n")
+                    if shown.endswith(b"local network? [y/N]: "):
+                        keys.write(b"\n")
             assert run.returncode == 0, shown.decode()
         pc.transcript = shown.decode().replace("\r", "")
         print(pc.transcript)  # noqa: T201
