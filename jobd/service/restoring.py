@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from actors.errors import ConfigError, DataDirectory
+from actors.errors import ConfigError, DataDirectory, InvalidInput
 from jobd.cli.base.output import moment
 from jobd.node.backup.backup_files import read_manifest
 from jobd.node.data.data_directory import restored_from
@@ -40,6 +40,16 @@ def restore_service(plan: Plan, backup: Path, public: str, say: Callable[[str], 
     say(f"Restoring the backup of {moment(manifest.origin.made_ms)}...")
     plan.data.mkdir(mode=0o700, parents=True, exist_ok=True)
     now_ms = time.time_ns() // 1_000_000
-    restored = restore(backup, plan.data, now_ms=now_ms, progress=lambda _: None, public=public)
+    try:
+        restored = restore(backup, plan.data, now_ms=now_ms, progress=lambda _: None, public=public)
+    except InvalidInput as error:
+        raise ConfigError(error.message, remedy=error.remedy) from None
     for sentence in restored.lacking:
         say(f"Warning: {sentence}.")
+    http, cluster = plan.config.http, plan.config.cluster
+    own = {each.rpartition(":")[2] for each in (http.public, *http.advertise, cluster.advertise)}
+    for port in sorted(restored.ports - own):
+        say(
+            f"Warning: your logins expect the port {port}, which this node doesn't use. Correct "
+            f"the ports in {plan.files[0].path}, and run `jobd install` again."
+        )

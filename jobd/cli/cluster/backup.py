@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from actors.errors import Conflict, Corrupt, DataDirectory, InvalidInput, JobdError
+from actors.errors import ConfigError, Conflict, Corrupt, DataDirectory, InvalidInput, JobdError
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import CONFLICT, SERVER_ERROR, UNREACHABLE, Failure, is_local, of_error
 from jobd.cli.base.output import moment, note
@@ -130,7 +130,7 @@ def restore(session: Session, backup: Path) -> None:
     with _errors():
         manifest = read_manifest(backup)
         with _progress("restoring", manifest.bytes) as progress:
-            revision, lacking = restore_to(
+            revision, lacking, _ = restore_to(
                 backup, data, now_ms=time.time_ns() // 1_000_000, progress=progress
             )
     note(f"{_told(manifest)}: restored, continues at revision {revision}")
@@ -275,7 +275,7 @@ def _errors() -> Iterator[None]:
     except JobdError as error:
         if not is_local(error):
             raise
-        yours = isinstance(error, Conflict | DataDirectory | InvalidInput)
+        yours = isinstance(error, ConfigError | Conflict | DataDirectory | InvalidInput)
         code = CONFLICT if yours else SERVER_ERROR
         raise Failure(error.message, remedy=error.remedy, exit_code=code) from None
     except OSError as error:

@@ -100,7 +100,7 @@ def remove_staged(data: Path) -> bool:
     held = []
     for path in left:
         try:
-            with _locked(path, is_shared=False):
+            with locked_directory(path, is_shared=False):
                 shutil.rmtree(path, ignore_errors=True)
         except BlockingIOError:
             held.append(path)
@@ -110,14 +110,17 @@ def remove_staged(data: Path) -> bool:
 @contextmanager
 def holding(staged: Path) -> Iterator[None]:
     """Have what was staged stay while it is copied, also from a node that starts again."""
-    with _locked(staged, is_shared=True):
+    with locked_directory(staged, is_shared=True):
         yield
 
 
 @contextmanager
-def _locked(path: Path, *, is_shared: bool) -> Iterator[None]:
+def locked_directory(path: Path, *, is_shared: bool) -> Iterator[None]:
     """Hold a lock on a directory, which ends with this process. Raises BlockingIOError."""
-    import fcntl  # Windows lacks it, and only downloads backups
+    if sys.platform == "win32":  # it can't lock a directory, and only downloads backups
+        yield
+        return
+    import fcntl
 
     how = fcntl.LOCK_SH if is_shared else fcntl.LOCK_EX
     fd = os.open(path, os.O_RDONLY | os.O_CLOEXEC)

@@ -18,7 +18,7 @@ from pathlib import Path
 import msgspec
 
 from actors import limits
-from actors.errors import Corrupt
+from actors.errors import Conflict, Corrupt
 from jobd.api.views.backup_views import BackupListing
 from jobd.node.backup import backup_files
 from jobd.node.backup.backup_files import Origin, Progress
@@ -43,7 +43,18 @@ class PartialDownload:
     def fetch(
         self, listing: BackupListing, read: Callable[[int], bytes], progress: Progress
     ) -> Path:
-        """Download the missing bytes, and return the backup's path. Raises Corrupt, ReadOnly."""
+        """Download the missing bytes, and return the backup's path. Raises JobdError."""
+        self._directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+        try:
+            with backup_files.locked_directory(self._directory, is_shared=False):
+                return self._fetch(listing, read, progress)
+        except BlockingIOError:
+            cause = f"another download into {self._directory} is in progress"
+            raise Conflict(cause, remedy="Try again when it is done.") from None
+
+    def _fetch(
+        self, listing: BackupListing, read: Callable[[int], bytes], progress: Progress
+    ) -> Path:
         backup_files.check_inside("the node", listing.files)
         origin = msgspec.convert(listing.origin, Origin)
         if self.interrupted() != listing:
@@ -59,6 +70,8 @@ class PartialDownload:
             self._directory, origin, is_new=True, without_files=self._without_files
         )
         files = tuple(backup_files.measure(self._files, name) for name in listing.files)
+        if {file.path: file.bytes for file in files} != listing.files:
+            raise Corrupt(f"another program has changed {self._part}", remedy="Delete it.")
         backup_files.complete(self._files, dest, origin, files)
         shutil.rmtree(self._part)
         return dest

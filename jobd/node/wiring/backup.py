@@ -52,6 +52,7 @@ class Restored(NamedTuple):
 
     revision: int
     lacking: list[str]
+    ports: set[str]  # that the old cluster had at the public host name
 
 
 def backups_of(
@@ -168,7 +169,7 @@ def restore(
     """Make an empty directory a node's that goes on from a backup.
 
     `public` is the host name at which the existing logins must reach the node, if any.
-    Raises Corrupt naming the file, DataDirectory, Conflict, ReadOnly, OSError: it is empty then.
+    Raises JobdError and OSError, and then leaves the directory empty.
     """
     manifest = read_manifest(backup)
     node = new_node_id()
@@ -182,12 +183,13 @@ def _begin_anew(data: Path, node: str, origin: Origin, now_ms: int, public: str)
 
     The rules are in `actors/core/cluster/restore.py`. Raises Corrupt, Conflict (no room to leap).
     """
-    from jobd.node.wiring.restored_keys import restore_keys  # it loads the cryptography
+    from jobd.node.wiring.restored_keys import ports_at, restore_keys  # loads the cryptography
 
     with closing(open_store(origin.engine, data)) as store:
         _check_digest(store, origin)
         stored, state = store.load(), State()
         state.restore(leaped(stored.revision), stored.rows, stored.sessions)
+        ports = ports_at(state, public)
         sealing, lacking_keys = restore_keys(state, data, origin.node, node, public)
         rows = _start(state, origin, sealing, now_ms)
         with closing(open_topic_log(data)) as log:
@@ -209,7 +211,7 @@ def _begin_anew(data: Path, node: str, origin: Origin, now_ms: int, public: str)
     # The log goes on behind the image: its first record is the one after it.
     SegmentLog.open(data / "log", first_index=stored.applied_index + 1).close()
     return Restored(
-        state.revision, [*lacking(state, logs), *lacking_sets(state, sets), *lacking_keys]
+        state.revision, [*lacking(state, logs), *lacking_sets(state, sets), *lacking_keys], ports
     )
 
 

@@ -15,7 +15,7 @@ from actors.core.security.recovery import LINK_CONTEXT, link_key_for
 from actors.core.security.sealing import rewrapped
 from actors.core.store.txn import Op
 from actors.core.store.view import View
-from actors.errors import Conflict
+from actors.errors import ConfigError
 from actors.model import keys
 from actors.model.certificate import Recovery
 from actors.model.codec import encode
@@ -39,7 +39,7 @@ def restore_keys(view: View, data: Path, old: str, new: str, public: str) -> Res
     """Pass the keys of the node `old` on to `new`. A worker's backup asks for the recovery key.
 
     With a host name in `public`, the existing logins must be able to reach the node there.
-    Raises Conflict, InvalidInput, SealingKeyLost.
+    Raises ConfigError, InvalidInput, SealingKeyLost.
     """
     if public:
         _check_name(view, public)
@@ -63,7 +63,7 @@ def _become_voter(
     """Replace the worker's key files (K4). Return the new X25519 key, and the CA wrapped for it."""
     opener = KeyFileBox(data / "keys", key.private_key)
     if opener.public_key() != recovery.seal_key:
-        raise Conflict(
+        raise ConfigError(
             "the recovery key doesn't belong to this backup, which is from the cluster at "
             + (", ".join(_hosts(view)) or "an unknown address"),
             remedy="Check that this is the right backup, and use the recovery key that its cluster "
@@ -77,29 +77,35 @@ def _become_voter(
     return own_key, (keys.AUTHORITY, encode(replace(authority, wraps=wraps)))
 
 
+def ports_at(view: View, host: str) -> set[str]:
+    """Return the ports at which logins and workers expect the cluster on a host."""
+    of_nodes = (entry.noun.address for _, entry in view.scan(keys.NODES))
+    places = (address.rpartition(":") for address in (*public_addresses(view, ""), *of_nodes))
+    return {port for name, _, port in places if name == host and port}
+
+
 def _hosts(view: View) -> list[str]:
     return sorted({address.rpartition(":")[0] for address in public_addresses(view, "")})
 
 
 def _check_name(view: View, public: str) -> None:
     hosts = _hosts(view)
-    of_nodes = (entry.noun.address.rpartition(":")[0] for _, entry in view.scan(keys.NODES))
-    if hosts and public not in (*hosts, *of_nodes):
-        raise Conflict(
+    if hosts and not ports_at(view, public):
+        raise ConfigError(
             f"this is a backup of the cluster at {', '.join(hosts)}, not of a cluster at {public}",
             remedy=f"Check that this is the right backup. To rename the cluster, restore it with "
             f"`--public {hosts[0]}`, and then run `jobd install --public {public}`.",
         )
 
 
-def _no_key(is_sealed: bool) -> Conflict:
+def _no_key(is_sealed: bool) -> ConfigError:
     otherwise = "Otherwise, use a voter's backup, or `jobctl backup restore` and new logins."
     if is_sealed:
-        return Conflict(
+        return ConfigError(
             "this is a worker's backup, so restoring it needs the recovery key",
             remedy=f"Enter the key at the prompt, or pass it on stdin. {otherwise}",
         )
-    return Conflict(
+    return ConfigError(
         "this is a worker's backup, and its cluster had no recovery key",
         remedy=f"If a voter is still running, run `jobctl backup key` first. {otherwise}",
     )

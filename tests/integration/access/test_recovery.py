@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from jobd.client import Client
+from jobd.node.data.link_keys import LinkKeys
 from tests.integration.access.conftest import invite_of, public_node
 from tests.integration.node_process import NodeProcess, until
 
@@ -25,6 +26,7 @@ def test_a_workers_backup_becomes_a_voter_that_the_old_login_reaches(jobctl, tmp
         stack.callback(pc.end)
         pc.start()
 
+        assert "no recovery key" in jobctl("node", "doctor", "pc").out
         old_key = jobctl("backup", "key").out.strip()
         assert old_key.startswith("JOBD-RECOVERY-")
         refused = jobctl("backup", "key")
@@ -49,6 +51,7 @@ def test_a_workers_backup_becomes_a_voter_that_the_old_login_reaches(jobctl, tmp
         assert (restored := restore(key)).code == 0, restored.err
         of_the_pc = {file.read_bytes() for file in (pc.data / "keys").iterdir()}
         assert not of_the_pc & {file.read_bytes() for file in (data / "keys").iterdir()}
+        assert LinkKeys(data).own() == LinkKeys(cloud.data).own()
 
         port = next(word for word in cloud._args if word.startswith("--cluster="))
         new = NodeProcess(data, "--name=new", port)

@@ -139,6 +139,7 @@ def test_a_restore_that_was_cut_short(source: Source, tmp_path: Path) -> None:
     done = subprocess.run(start, capture_output=True, text=True, timeout=30, check=False)
     assert done.returncode == 73
     assert "was interrupted" in done.stderr and "restore again" in done.stderr
+    assert backup(data, "restore", source.path).returncode == 0
 
 
 def test_a_directory_that_is_in_use(source: Source) -> None:
