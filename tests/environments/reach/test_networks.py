@@ -5,14 +5,14 @@ from __future__ import annotations
 import subprocess
 import sys
 import time
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack
 
 import pytest
 
 from actors import limits
 from tests.environments.pools.engine import in_network
 from tests.integration.node_process import until
-from tests.integration.service.three_machines import CLOUD, throttled
+from tests.integration.service.three_machines import CLOUD, filtered, throttled
 from tests.integration.tunnels import server
 from tests.integration.tunnels.forwards import Forwarded, echoes
 
@@ -39,16 +39,6 @@ def jobctl(home):
 
 def offline(inside, machine):
     return filtered(inside, machine, "INPUT ! -i lo -j DROP", "OUTPUT ! -o lo -j DROP")
-
-
-@contextmanager
-def filtered(inside, machine, *rules):
-    for rule in rules:
-        subprocess.run([*inside[machine], "iptables", "-w", "-A", *rule.split()], check=True)
-    try:
-        yield
-    finally:
-        subprocess.run([*inside[machine], "iptables", "-w", "-F"], check=True)
 
 
 def connections_to_the_job(inside):
