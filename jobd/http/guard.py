@@ -21,12 +21,13 @@ from aiohttp.typedefs import Handler, Middleware
 from actors import limits
 from actors.core.security.audit import AuditDraft
 from actors.errors import Busy, InvalidInput, Unauthenticated
+from actors.model.certificate import RECOVERY_PROOF
 from jobd.api.base.audit import SUBJECT_CHARS
 from jobd.api.base.local_network import listeners_header
 from jobd.api.gateway.gateway import Gateway
 from jobd.api.routing.call import Clock
 from jobd.api.routing.grants import forbidden
-from jobd.api.routing.principal import LOCAL, Principal, authenticated, ended_sign_in
+from jobd.api.routing.principal import LOCAL, RECOVERY, Principal, authenticated, ended_sign_in
 from jobd.api.routing.route import ANY_TYPE, JSON, Route
 from jobd.http.exchange import EXCHANGE, Exchange
 from jobd.http.pages import page_for
@@ -104,6 +105,8 @@ class Guard:
         if not self._auth_enabled or (route is not None and route.scope == "public"):
             return LOCAL
         shown = request.headers.get("Authorization")
+        if shown and route is not None and self._has_recovery_proof(request, route, shown):
+            return RECOVERY
         principal = await authenticated(self._gateway, shown, self._clock)
         if principal is None:
             self._deny(request, "credential", route)
@@ -121,6 +124,18 @@ class Guard:
             log_refusal(request, f"scope {route.scope}", principal.token_id)
             raise forbidden(self._gateway.view, principal, f"the scope {route.scope}")
         return principal
+
+    def _has_recovery_proof(self, request: web.Request, route: Route, shown: str) -> bool:
+        """Return whether the recovery key allows a request. Raises Unauthenticated."""
+        proof = shown.removeprefix("Bearer ")
+        if not (route.path.startswith("/backups") and proof.startswith(RECOVERY_PROOF)):
+            return False
+        try:
+            self._gateway.access.check_recovery_proof(proof)
+        except Unauthenticated:
+            self._count_refusal(request, route)
+            raise
+        return True
 
     def _count_refusal(self, request: web.Request, route: Route | None) -> None:
         """Rate-limit a sender whose webhook or login is rejected, as for an invalid token."""

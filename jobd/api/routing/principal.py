@@ -56,7 +56,7 @@ class Principal(msgspec.Struct, frozen=True):
     @property
     def credentials(self) -> tuple[Key[Token | Login], ...]:
         """The keys that must exist for its changes to commit."""
-        if self.token_id == LOCAL.token_id:
+        if self.token_id in _WITHOUT_TOKEN:
             return ()
         token = keys.token(self.token_id)
         return (token, keys.login(self.session)) if self.session else (token,)
@@ -81,6 +81,8 @@ class Principal(msgspec.Struct, frozen=True):
 
 
 LOCAL: Final = Principal("local", SCOPES)  # who everyone is while authentication is off
+RECOVERY: Final = Principal("recovery-key", ("admin",))  # admitted only to /backups
+_WITHOUT_TOKEN: Final = (LOCAL.token_id, RECOVERY.token_id)
 
 
 def authenticate(view: View, authorization: str | None, now_ms: int) -> Principal | None:
@@ -151,7 +153,7 @@ def _token_of(authorization: str | None) -> tuple[str, str] | None:
 
 def is_valid(view: View, principal: Principal, now_ms: int) -> bool:
     """Return whether a principal from an earlier `authenticate` is still valid."""
-    if principal.token_id == LOCAL.token_id:
+    if principal.token_id in _WITHOUT_TOKEN:
         return True
     if principal.attempt and view.get(principal.attempt) is None:
         return False

@@ -17,7 +17,15 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from actors.errors import ConfigError, Conflict, Corrupt, DataDirectory, InvalidInput, JobdError
+from actors.errors import (
+    ConfigError,
+    Conflict,
+    Corrupt,
+    DataDirectory,
+    InvalidInput,
+    JobdError,
+    NotFound,
+)
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import CONFLICT, SERVER_ERROR, UNREACHABLE, Failure, is_local, of_error
 from jobd.cli.base.output import moment, note
@@ -50,9 +58,16 @@ def backup() -> None:
 
 @backup.command()
 @click.argument("directory", type=click.Path(file_okay=False, path_type=Path))
+@click.option(
+    "--from",
+    "node",
+    metavar="NODE",
+    help="Fetch the backup from this node in your local network, even if the cluster is down. "
+    "This asks for the recovery key, and implies --without-files.",
+)
 @click.option("--without-files", is_flag=True, help="Leave out datasets, files and logs.")
 @pass_session
-def create(session: Session, directory: Path, without_files: bool) -> None:
+def create(session: Session, directory: Path, node: str | None, without_files: bool) -> None:
     """Back up a node into DIRECTORY and print the backup's path.
 
     The backup is named after the revision that it contains. A running node keeps working during the
@@ -63,9 +78,10 @@ def create(session: Session, directory: Path, without_files: bool) -> None:
     os.umask(0o077)
     with _errors():
         try:
-            dest = _of_running(session.client, directory, without_files)
+            client = session.client if node is None else _with_recovery_key(session, node)
+            dest = _of_running(client, directory, without_files or node is not None)
         except JobdError as failure:
-            if of_error(failure) != UNREACHABLE or not (_data_of(session) / "format").exists():
+            if node or of_error(failure) != UNREACHABLE or not _means_stopped_node(session):
                 raise
             dest = _of_stopped(session, directory, without_files)
         if sys.platform == "linux" and (damage := _damage_in(dest)):
@@ -149,6 +165,28 @@ def _damage_in(backup: Path) -> str:
     more = f" and {len(sets) - _NAMED_SETS} more" if len(sets) > _NAMED_SETS else ""
     named = ", ".join(sets[:_NAMED_SETS]) + more
     return named and f"these file sets were damaged on the node's disk: {named}"
+
+
+def _with_recovery_key(session: Session, node: str) -> Client:
+    """Return a client for the backups at a node's local listener, which needs no valid token."""
+    from jobd.tls.recovery_key import ask_for_recovery_key
+
+    listener, found = session.client.nodes.local.find(node)
+    if (recovery_key := ask_for_recovery_key()) is None:
+        raise InvalidInput(
+            "--from needs the recovery key",
+            remedy="Enter the key at the prompt, or pass it on stdin or in JOBD_RECOVERY_KEY.",
+        )
+    proof = recovery_key.proof_for(listener.node)
+    return Client(lambda: found._replace(token=proof))
+
+
+def _means_stopped_node(session: Session) -> bool:
+    """Return whether a data directory is meant. It never stands in for the cluster of a login."""
+    with suppress(JobdError):
+        if session.client.ca and not named_data(session.data):
+            return False
+    return (_data_of(session) / "format").exists()
 
 
 def _of_running(client: Client, directory: Path, without_files: bool) -> Path:
@@ -275,7 +313,7 @@ def _errors() -> Iterator[None]:
     except JobdError as error:
         if not is_local(error):
             raise
-        yours = isinstance(error, ConfigError | Conflict | DataDirectory | InvalidInput)
+        yours = isinstance(error, ConfigError | Conflict | DataDirectory | InvalidInput | NotFound)
         code = CONFLICT if yours else SERVER_ERROR
         raise Failure(error.message, remedy=error.remedy, exit_code=code) from None
     except OSError as error:

@@ -8,14 +8,33 @@ from pathlib import Path
 import pytest
 
 from jobd.client import Client
+from jobd.dev.free_port import free_port
+from jobd.node.backup import backup_files
 from jobd.node.data.link_keys import LinkKeys
+from jobd.tls.recovery_key import RecoveryKey
 from tests.integration.access.conftest import invite_of, public_node
-from tests.integration.node_process import NodeProcess, until
+from tests.integration.node_process import NodeProcess, Refused, until
 
 pytestmark = pytest.mark.slow
 
 
+def fetch_from_the_pc(jobctl, monkeypatch, key, old_key):
+    def fetch(key):
+        monkeypatch.setenv("JOBD_RECOVERY_KEY", key)
+        return jobctl("backup", "create", "backups", "--from", "pc")
+
+    monkeypatch.setattr(backup_files, "is_staged", lambda _: False)  # as on another machine
+    assert "not the recovery key" in fetch(old_key).err
+    with monkeypatch.context() as patch:
+        patch.setattr(backup_files, "_SPARE_BYTES", 2**62)
+        assert "MiB free" in fetch(key).err
+    made = fetch(key)
+    assert made.code == 0 and "resuming" in made.err, made.err
+    return Path(made.out.strip())
+
+
 def test_a_workers_backup_becomes_a_voter_that_the_old_login_reaches(jobctl, tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
     with ExitStack() as stack:
         cloud = public_node(tmp_path / "cloud")
         stack.callback(cloud.end)
@@ -24,6 +43,7 @@ def test_a_workers_backup_becomes_a_voter_that_the_old_login_reaches(jobctl, tmp
         invite = jobctl("invite", "--node").out.strip()
         pc = NodeProcess(tmp_path / "pc", "--name=pc", f"--join={invite}")
         stack.callback(pc.end)
+        pc.environment["JOBD_CFG_HTTP__LOCAL"] = f"127.0.0.1:{free_port()}"
         pc.start()
 
         assert "no recovery key" in jobctl("node", "doctor", "pc").out
@@ -34,12 +54,22 @@ def test_a_workers_backup_becomes_a_voter_that_the_old_login_reaches(jobctl, tmp
         key = jobctl("backup", "key", "--replace").out.strip()
         assert jobctl("cluster", "ca", "replace", "--yes").code == 0
         until(lambda: "can be restored from pc" in jobctl("node", "doctor", "pc").out)
-        pc.call("GET", "/status?consistency=linearizable")
+        node = pc.call("GET", "/status?consistency=linearizable")["node"]
+        proof = {"Authorization": f"Bearer {RecoveryKey.parse(key).proof_for(node)}"}
+        for asked, method, path in ((pc, "GET", "/tokens"), (cloud, "POST", "/backups")):
+            with pytest.raises(Refused, match="401"):
+                asked.call(method, path, headers=proof)
         cloud.kill()
 
-        made = jobctl("--data", str(pc.data), "backup", "create", "backups", "--without-files")
-        assert made.code == 0, made.err
-        backup, data = Path(made.out.strip()), tmp_path / "new"
+        assert jobctl("--data", str(pc.data), "backup", "create", "at", "--without-files").code == 0
+        pc.kill()
+        (tmp_path / "jobd-data").symlink_to(pc.data)  # a stopped node must not stand in
+        assert jobctl("backup", "create", "backups").code != 0
+        (pc.data / "tls" / "last-contact").write_text("1")
+        pc.launch()
+        until(lambda: "(LOCAL_TRUST_HOURS)" in jobctl("job", "list").err)
+        backup, data = fetch_from_the_pc(jobctl, monkeypatch, key, old_key), tmp_path / "new"
+        assert not any((pc.data / "backups").iterdir())
 
         def restore(key):
             monkeypatch.setenv("JOBD_RECOVERY_KEY", key)
