@@ -1,6 +1,6 @@
 """Files to a node and back over a link of 1 Gbit/s, beside rsync over ssh.
 
-Run as root: scripts/bench files [--gib N] [--files N] [--dataset-files N] [--only datasets].
+Run as root: scripts/bench files [--gib N] [--files N] [--dataset-files N] [--only PART].
 It needs rsync, sshd, ip, iptables and tc.
 The node and sshd run in a network namespace. jobctl logs in with an invite, so both are encrypted.
 JobD's times are those of a whole `jobctl run`: upload, job, collecting and download.
@@ -21,7 +21,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Final
@@ -30,6 +30,7 @@ from tests.bench.processes import cpu_s, rss_mib
 from tests.bench.report import Report
 from tests.cluster.namespaces import Namespaces, namespaces
 from tests.integration.node_process import NodeProcess, until
+from tests.integration.service.three_machines import home_bytes, networks, set_up, throttled
 
 _MIB: Final = 1024 * 1024
 _NODE: Final = "node"
@@ -58,12 +59,7 @@ class Machines:
 
     def rsync(self, source: str, target: str, flags: str = "--fsync") -> float:
         """Run rsync on the laptop, and return its seconds."""
-        known = f"UserKnownHostsFile={self.place}/known_hosts"
-        options = ["-oStrictHostKeyChecking=accept-new", f"-o{known}", "-oLogLevel=error"]
-        ssh = shlex.join(["ssh", "-F/dev/null", f"-i{self.place}/key", *options])
-        began = time.perf_counter()
-        subprocess.run(["rsync", "-a", flags, "-e", ssh, source, target], check=True)
-        return time.perf_counter() - began
+        return _rsync(self.place, (), flags, source, target)
 
     def received_bytes(self) -> int:
         """Return how many bytes have reached the remote machine."""
@@ -71,10 +67,19 @@ class Machines:
         return int(subprocess.check_output([*self.network.prefix(_NODE), "cat", counter]))
 
 
+def _rsync(place: Path, prefix: Sequence[str], *arguments: str) -> float:
+    known = f"UserKnownHostsFile={place}/known_hosts"
+    options = ["-oStrictHostKeyChecking=accept-new", f"-o{known}", "-oLogLevel=error"]
+    ssh = shlex.join(["ssh", "-F/dev/null", f"-i{place}/key", *options])
+    began = time.perf_counter()
+    subprocess.run([*prefix, "rsync", "-a", "-e", ssh, *arguments], check=True)
+    return time.perf_counter() - began
+
+
 @contextmanager
 def machines(place: Path, rate: str) -> Iterator[Machines]:
     """Start the remote machine, and log the laptop in."""
-    with namespaces([_NODE]) as network, _sshd(place, network):
+    with namespaces([_NODE]) as network, _sshd(place, network.prefix(_NODE)):
         network.limit_rate(_NODE, rate)
         node = NodeProcess(place / "data")
         node.prefix = network.prefix(_NODE)
@@ -95,7 +100,7 @@ def machines(place: Path, rate: str) -> Iterator[Machines]:
 
 
 @contextmanager
-def _sshd(place: Path, network: Namespaces) -> Iterator[None]:
+def _sshd(place: Path, prefix: Sequence[str]) -> Iterator[None]:
     subprocess.run(["ssh-keygen", "-q", "-ted25519", "-N", "", f"-f{place}/key"], check=True)
     Path("/run/sshd").mkdir(exist_ok=True)
     options = [f"AuthorizedKeysFile={place}/key.pub", "StrictModes=no", "PidFile=none"]
@@ -106,7 +111,7 @@ def _sshd(place: Path, network: Namespaces) -> Iterator[None]:
         f"-h{place}/key",
         *(f"-o{o}" for o in options),
     ]
-    with subprocess.Popen([*network.prefix(_NODE), *command]) as server:
+    with subprocess.Popen([*prefix, *command]) as server:
         try:
             yield
         finally:
@@ -162,13 +167,7 @@ def dataset(report: Report, both: Machines, count: int, file_bytes: int) -> tupl
     """Push a dataset and use it. Return the push's seconds, and the MiB of jobctl and the node."""
     name = f"{count}x{file_bytes}"
     folder, remote = both.place / name, both.place / f"remote-{name}"
-    for i in range(count):
-        if i % 1000 == 0:
-            (inner := folder / str(i // 1000)).mkdir(parents=True)
-        with (inner / f"{i}.bin").open("wb") as file:
-            file.writelines(os.urandom(min(_MIB, left)) for left in range(file_bytes, 0, -_MIB))
-    os.sync()
-    _drop_from_page_cache(folder)
+    _write_dataset(folder, count, file_bytes)
     began = time.perf_counter()
     both.rsync(f"{folder}/", f"{both.host}:{remote}", "--whole-file")
     os.sync()
@@ -200,6 +199,16 @@ def dataset(report: Report, both: Machines, count: int, file_bytes: int) -> tupl
     return push_s, jobctl_mib, node_mib
 
 
+def _write_dataset(folder: Path, count: int, file_bytes: int) -> None:
+    for i in range(count):
+        if i % 1000 == 0:
+            (inner := folder / str(i // 1000)).mkdir(parents=True)
+        with (inner / f"{i}.bin").open("wb") as file:
+            file.writelines(os.urandom(min(_MIB, left)) for left in range(file_bytes, 0, -_MIB))
+    os.sync()
+    _drop_from_page_cache(folder)
+
+
 def _drop_from_page_cache(folder: Path) -> None:
     """Make the next transfer read from the disk. Otherwise, only small datasets would be cached."""
     for path in folder.glob("*/*"):
@@ -227,6 +236,34 @@ def datasets(report: Report, both: Machines, count: int, file_bytes: int) -> Non
         report.add(f"{count:,} files / a tenth: {what}", b / a, "x", at_most=12)
 
 
+def push_at_home(report: Report, place: Path, gib: float, rate: str) -> None:
+    """Push a dataset to a PC in the laptop's network. The voter is behind a slow connection."""
+    place.mkdir()
+    folder, file_bytes = place / "dataset", round(gib * 1024 / 10) * _MIB
+    with (
+        networks(at_home=True) as inside,
+        _sshd(place, inside["pc"]),
+        set_up(inside, place, "--local-network") as home,
+        throttled(inside["router"], "wan", "20mbit"),
+        throttled(inside["laptop"], "wan", rate, burst="512kb"),
+    ):
+        until((home.pc.data / "tls/last-contact").exists)
+        _write_dataset(folder, 10, file_bytes)
+        began = time.perf_counter()
+        _rsync(place, inside["laptop"], "--whole-file", f"{folder}/", f"192.168.1.2:{place}/copy")
+        os.sync()
+        rsync_s = time.perf_counter() - began
+        _drop_from_page_cache(folder)
+        before, began = home_bytes(inside), time.perf_counter()
+        home.laptop.run("jobctl", "dataset", "push", "photos", folder, "--node=pc")
+        push_s = time.perf_counter() - began
+        share = (home_bytes(inside) - before) / (10 * file_bytes)
+    report.add(f"{gib:g} GiB at home: rsync", rsync_s, "s")
+    report.add(f"{gib:g} GiB at home: push", push_s, "s")
+    report.add("  push / rsync", push_s / rsync_s, "x", at_most=1.2)
+    report.add("  bytes on the home connection", 100 * share, "%", at_most=1)
+
+
 def main() -> None:
     """Run what the command line asks for."""
     parser = argparse.ArgumentParser(prog="scripts/bench files", description=__doc__)
@@ -234,17 +271,20 @@ def main() -> None:
     parser.add_argument("--files", type=int, default=10_000)
     parser.add_argument("--dataset-files", type=int, default=200_000)
     parser.add_argument("--rate", default="1gbit", help="of the link, as tc writes it")
-    parser.add_argument("--only", choices=["jobs", "datasets"])
+    parser.add_argument("--only", choices=["jobs", "datasets", "home"])
     asked = parser.parse_args()
     with tempfile.TemporaryDirectory() as directory:
         report = Report("files", Path(directory))
-        with machines(Path(directory), asked.rate) as both:
-            if asked.only != "datasets":
-                large_file(report, both, asked.gib)
-                small_files(report, both, asked.files)
-            if asked.only != "jobs":
-                datasets(report, both, asked.dataset_files, 2048)
-                datasets(report, both, 10, round(asked.gib * 1024 / 10) * _MIB)
+        if asked.only != "home":
+            with machines(Path(directory), asked.rate) as both:
+                if asked.only != "datasets":
+                    large_file(report, both, asked.gib)
+                    small_files(report, both, asked.files)
+                if asked.only != "jobs":
+                    datasets(report, both, asked.dataset_files, 2048)
+                    datasets(report, both, 10, round(asked.gib * 1024 / 10) * _MIB)
+        if asked.only in (None, "home"):
+            push_at_home(report, Path(directory, "at-home"), asked.gib, asked.rate)
         report.keep()
 
 
