@@ -20,7 +20,12 @@ from typing import Any, Final
 from actors import limits
 from actors.errors import ActorUnavailable, JobdError, NodeUnreachable, NotFound
 from jobd.api.base.exchange import ClientRequest
-from jobd.api.base.local_listeners import NO_RELAY_HEADER, LocalListener, parse_listeners
+from jobd.api.base.local_listeners import (
+    NO_LISTENERS,
+    NO_RELAY_HEADER,
+    LocalListener,
+    parse_listeners,
+)
 from jobd.client.operation import Operation
 from jobd.discovery.choice import GIVEN, Found
 from jobd.discovery.places import host_of
@@ -56,6 +61,7 @@ class LocalNetwork:
 
     def learn(self, listed: str) -> None:
         """Take the list of listeners from an authenticated response."""
+        listed = "" if listed == NO_LISTENERS else listed
         if self._file is None or listed == self._listed:
             return
         from actors.system.replace_file import replace_file

@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 from urllib.parse import quote, unquote
 
 LISTENERS_HEADER: Final = "X-JobD-Local"
+NO_LISTENERS: Final = "none"  # its value for an empty list, because proxies drop empty headers
 NO_RELAY_HEADER: Final = "X-JobD-No-Relay"  # reject the request if another node has its subject
 
 

@@ -14,7 +14,12 @@ from actors.core.store.view import View
 from actors.model import keys
 from actors.model.certificate import fingerprint_of
 from jobd.api.base.exchange import PREFIX
-from jobd.api.base.local_listeners import LISTENERS_HEADER, LocalListener, format_listeners
+from jobd.api.base.local_listeners import (
+    LISTENERS_HEADER,
+    NO_LISTENERS,
+    LocalListener,
+    format_listeners,
+)
 
 
 def listeners_header(view: View) -> dict[str, str]:
@@ -28,7 +33,7 @@ def listeners_header(view: View) -> dict[str, str]:
             digest = fingerprint_of(request.public_key).hex()
             listeners.append(LocalListener(node, name_of(view, node), digest, request.local))
     text = format_listeners(listeners[: limits.LOCAL_LISTENERS])
-    return {LISTENERS_HEADER: text or "none"}
+    return {LISTENERS_HEADER: text or NO_LISTENERS}
 
 
 def nodes_with_subject(view: View, path: str, params: Mapping[str, str]) -> set[str]:

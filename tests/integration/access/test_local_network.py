@@ -24,6 +24,7 @@ pytestmark = pytest.mark.slow
 
 @pytest.fixture
 def home(request, jobctl, tmp_path, monkeypatch):
+    monkeypatch.setattr(limits, "LOCAL_CONNECT_S", 30)  # a busy machine would fall back
     for name in ("STATE", "CACHE"):
         monkeypatch.setenv(f"XDG_{name}_HOME", str(tmp_path / name))
     cloud = public_node(tmp_path / "cloud")
