@@ -175,7 +175,7 @@ def _run_or_wait(turn: Turn, name: str, nominal_ms: int, now_ms: int) -> bool:
     elif turn.running or schedule.queued:
         match policy:
             case "skip":
-                turn.skip(nominal_ms, "running")
+                turn.skip(nominal_ms)
                 return False
             case "queue_one" if schedule.queued:
                 turn.skip(nominal_ms, "one waits")

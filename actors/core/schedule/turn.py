@@ -11,6 +11,7 @@ from actors.core.dag.definition import current_plan
 from actors.core.job import job_span
 from actors.core.recurrence.times import next_ms
 from actors.core.schedule.moment import fire_id, fire_name, rfc3339
+from actors.core.schedule.overlap import WAITING_FOR_NODE, overlap_reason
 from actors.core.store.txn import Check, Op, Txn, at
 from actors.core.store.view import Entry, View
 from actors.core.trigger.start import Refused, end, is_open, start
@@ -130,8 +131,11 @@ class Turn:
         self._note(fire, count=count, until=rfc3339(until_ms or nominal_ms), detail=detail)
         self._missing = True
 
-    def skip(self, nominal_ms: int, reason: str) -> None:
-        """Record a run that the overlap policy skips."""
+    def skip(self, nominal_ms: int, of_queue: str = "") -> None:
+        """Record a run that the overlap policy skips. An absent node explains a full queue, too."""
+        reason = overlap_reason(self._view, self.running, self._now_ms)
+        if of_queue and not reason.startswith(WAITING_FOR_NODE):
+            reason = of_queue
         by = self.running[-1] if self.running else ""
         self.change(skipped=self.schedule.skipped + 1)
         fire = Fire(nominal_ms, self._now_ms, "skipped_overlap", reason, detail=by)

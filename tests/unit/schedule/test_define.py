@@ -123,7 +123,7 @@ def test_a_fire_by_hand_is_a_job_at_once_and_counts_as_running() -> None:
     assert given.job(new_id).principal == "t2"
     assert (given.last.reason, given.schedule.fires) == ("manual", 0)
     given.commit(schedule.resume(given.state, NAME, given.now))
-    assert given.sleep_until("2026-06-01T13:00:00Z") == ["skipped_overlap 13:00 running"]
+    assert given.sleep_until("2026-06-01T13:00:00Z") == ["skipped_overlap 13:00 waiting"]
     assert given.last.detail == new_id
 
 

@@ -140,7 +140,7 @@ def test_a_year_of_seconds_costs_a_moment_and_is_told() -> None:
     given = Scheduled(cron=("* * * * * *",), overlap="skip")
     said = given.sleep_until("2027-06-01T12:00:00Z")
     assert said[0] == "missed 12:00 catchup x31535952"
-    assert said[-2:] == ["skipped_overlap 12:00 running"] * 2 or "fired" in " ".join(said)
+    assert said[-2:] == ["skipped_overlap 12:00 waiting"] * 2 or "fired" in " ".join(said)
     assert given.schedule.cursor_ms == given.now
 
 
@@ -217,3 +217,9 @@ def test_a_clock_that_is_set_back_fires_nothing_twice() -> None:
     assert given.sleep_until("2026-06-01T12:30:00Z") == []
     assert given.sleep_until("2026-06-01T13:00:01Z") == []
     assert given.sleep_until("2026-06-01T14:00:00Z") == ["fired 14:00"]
+
+
+def test_a_run_that_is_skipped_behind_a_job_that_has_not_started_says_so() -> None:
+    given = Scheduled(overlap="skip")
+    given.sleep_until("2026-06-01T13:00:00Z")
+    assert given.sleep_until("2026-06-01T14:00:00Z") == ["skipped_overlap 14:00 waiting"]
