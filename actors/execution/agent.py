@@ -10,8 +10,8 @@ At startup (R2 on the same page), the node makes its incarnation durable, replay
 lists its attempts, and `/readyz` reports ready. Attempts that the store doesn't know are stopped
 with their grace period, and their logs are archived. Only then may the scheduler claim work.
 
-The node sends the job supervisor nothing before its session is applied. With a stale view, it would
-acknowledge the wrong attempts and start finished ones again.
+The node sends the job supervisor nothing but kills before its session is applied. With a stale
+view, it would acknowledge the wrong attempts and start finished ones again.
 """
 
 from __future__ import annotations

@@ -6,18 +6,19 @@ the actor emits a `jobd:gpu:…` event. The owner's pause applies on top of the 
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Final
 
 import msgspec
 
 from actors import addresses
-from actors.core.cluster.gpu_pause import paused, paused_until_ms
+from actors.core.cluster.gpu_pause import paused
 from actors.core.gpu.cards import Cards
 from actors.core.gpu.load import GpuLoad, gpu_load
 from actors.core.gpu.measurement import GpuProbe, Measured, Unmeasured
 from actors.core.gpu.meter import GpuMeter
 from actors.core.gpu.owner import Running
+from actors.core.job.local_stops import LocalStops
 from actors.core.store.txn import Committed, Txn
 from actors.core.store.view import View
 from actors.core.supervisor.attempt_mark import mark_of
@@ -60,14 +61,27 @@ def _event_of(card: Card) -> str:
 
 
 class Gpus(LoopActor):
-    """One per node. `cards` decides what a measurement means."""
+    """One per node. `cards` decides what a measurement means.
 
-    def __init__(self, view: View, node: str, probe: GpuProbe, cards: Cards) -> None:
+    During an outage, an attempt stays in the view after it `has_ended`.
+    """
+
+    def __init__(
+        self,
+        view: View,
+        node: str,
+        probe: GpuProbe,
+        cards: Cards,
+        local_stops: Callable[[], LocalStops] = LocalStops,
+        has_ended: Callable[[str], bool] = lambda _: False,
+    ) -> None:
         super().__init__()
         self._view = view
         self._node = node
         self._probe = probe
         self._cards = cards
+        self._local_stops = local_stops
+        self._has_ended = has_ended
         self._told: dict[str, str] = {}  # the last event of each, empty: not taken
         self._announced: tuple[Card, ...] = ()
         self.meter = GpuMeter()
@@ -77,7 +91,7 @@ class Gpus(LoopActor):
         """The cards, as they were measured last; none where there is no GPU."""
         if not (present := self._cards.present):
             return ()
-        until_ms = paused_until_ms(self._view, self._node, self.clock.now_ms())
+        until_ms = self._local_stops().pause_end_ms(self._view, self._node, self.clock.now_ms())
         return tuple([paused(card, until_ms) for card in present])
 
     def load_of(self, attempt: str) -> GpuLoad:
@@ -114,7 +128,7 @@ class Gpus(LoopActor):
         """Return the attempts of this node by their marks."""
         found = {}
         for key, entry in self._view.scan(keys.ATTEMPTS):
-            if entry.noun.node == self._node:
+            if entry.noun.node == self._node and not self._has_ended(key):
                 job_id, _, _ = keys.attempt_parts(key)
                 spec = self._view.get(keys.spec(job_id))
                 has_checkpoint = spec is not None and spec.noun.checkpoint is not None

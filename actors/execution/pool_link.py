@@ -130,6 +130,7 @@ class PoolLink(SupervisorLink):
     @handles(Connect)
     def connect(self, message: Connect, context: Context) -> Effects:
         """Open the link."""
+        self._has_session = True
         self._node = message.node
         self._port.open()
         return self._read_lease()

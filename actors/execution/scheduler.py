@@ -29,6 +29,7 @@ from actors.core.cluster.lacked_sets import LackedSets
 from actors.core.cluster.peers import Peers
 from actors.core.gpu.admission import beside, choose
 from actors.core.job.checkpoint import is_kept
+from actors.core.job.local_stops import LocalStops
 from actors.core.job.permits import hash_of, in_use
 from actors.core.placement import (
     NodeCapacity,
@@ -112,6 +113,7 @@ class Scheduler(SlotKeeper):
         cards: Callable[[], Iterable[Card]] = tuple,
         free_port: Callable[[], int] = int,
         idle_servers: Callable[[], Collection[str]] = tuple,
+        local_stops: Callable[[], LocalStops] = LocalStops,
     ) -> None:
         super().__init__(
             state, peers, total.node, SlotTable(slots, total.slots_total, offers, add_slot)
@@ -120,6 +122,7 @@ class Scheduler(SlotKeeper):
         self._cards = cards
         self._free_port = free_port
         self._idle_servers = idle_servers
+        self._local_stops = local_stops
         self._are_cards_withheld = False
         self._claim_as: dict[str, ClaimsAllowed] = {}  # by executor
         self._conditions: dict[str, str] = {}  # by executor: why it can start nothing
@@ -174,7 +177,8 @@ class Scheduler(SlotKeeper):
 
     @property
     def _may_claim(self) -> bool:
-        return bool(self._claim_as) and not (self._is_cut_off or self._machine_stops)
+        must_wait = self._is_cut_off or self._machine_stops or self._local_stops().cancels
+        return bool(self._claim_as) and not must_wait
 
     @property
     def rooms(self) -> list[NodeRoom]:

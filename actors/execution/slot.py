@@ -34,6 +34,7 @@ from actors.core.job.launch import (
     with_calls,
     with_checkpoint,
 )
+from actors.core.job.local_stops import LocalStops
 from actors.core.job.reuse import with_reuse, without_worker_files, worker_files
 from actors.core.job.run_date import date_of
 from actors.core.job.value_files import is_local_call, may_have_result_files, with_value_folders
@@ -165,6 +166,7 @@ class ExecutorSlot(LoopActor):
         workspaces: Workspaces | None = None,
         check_volumes: CheckVolumes | None = None,
         is_worker: Callable[[], bool] = bool,
+        local_stops: Callable[[], LocalStops] = LocalStops,
     ) -> None:
         super().__init__()
         self._name = name
@@ -178,6 +180,7 @@ class ExecutorSlot(LoopActor):
         self._workspaces = workspaces
         self._check_volumes = check_volumes
         self._is_worker = is_worker
+        self._local_stops = local_stops
         self._index = index
         self._node = node
         self._clear()
@@ -228,7 +231,7 @@ class ExecutorSlot(LoopActor):
         if without_worker_files(self._spec).files or self._spec.artifacts is not None:
             self._files = self._new_files()
         self._supervisor = addresses.supervisor(entry.noun.executor)
-        return [Tell(self._supervisor, Follow(message.attempt))]
+        return [Tell(self._supervisor, Follow(message.attempt)), *(self._act() or ())]
 
     def _new_files(self) -> AttemptFiles:
         assert self._spec is not None, "Begin brought the spec"
@@ -266,15 +269,14 @@ class ExecutorSlot(LoopActor):
     # -- comparing store and supervisor
 
     def _act(self) -> Effects:
+        if self.attempt and self._is_cut_off and not self._instance:  # X6 in `local_stops.py`
+            action = self._action(job.HeldAttempt("running"))
+            return self._kill(action.reason) if isinstance(action, job.SendKill) else None
         return self._compare() if self.attempt and self._instance else None
 
-    def _compare(self) -> Iterator[Effect]:
-        if self._exit is not None and not self._archiving and self._archived is None:
-            yield from self._archive()
-        if (self._to_file is not None or self._awaits_metrics) and self._archived is None:
-            return
-        held, gpus = self._seen(), self._gpus
-        action = job.slot_action(
+    def _action(self, held: job.HeldAttempt | None) -> job.SlotAction:
+        gpus = self._gpus
+        return job.slot_action(
             self._view,
             self.attempt,
             held,
@@ -284,8 +286,16 @@ class ExecutorSlot(LoopActor):
             is_cut_off=self._is_cut_off,
             machine_stops=self._machine_stops,
             gives_way=gives_way(gpus, self._cards()) if gpus else "",
+            local_cancel=self._local_stops().cancels.get(self.attempt),
         )
-        match action:
+
+    def _compare(self) -> Iterator[Effect]:
+        if self._exit is not None and not self._archiving and self._archived is None:
+            yield from self._archive()
+        if (self._to_file is not None or self._awaits_metrics) and self._archived is None:
+            return
+        held = self._seen()
+        match self._action(held):
             case job.SendStart(adopts=adopts):
                 yield from self._start(adopts=adopts)
             case job.SendKill(reason=reason):

@@ -7,6 +7,9 @@ are reported to the node agent in the same way.
 
 The supervisor of a rarely used job type may stay *dormant*: it is not started until the scheduler
 wants to claim a job for it, or a slot follows one of its attempts.
+
+A kill that comes before `Connect` opens the link early, for kills alone: the slots and the agent
+learn nothing from it (X6 in `actors/core/job/local_stops.py`).
 """
 
 from __future__ import annotations
@@ -147,6 +150,8 @@ class SupervisorLink(LoopActor):
         self._welcome: Welcome | None = None
         self._ready = False
         self._links = 0
+        self._has_session = False
+        self._early_kills: dict[str, Kill] = {}
         self._held: dict[str, Held] = {}
         self._followers: dict[str, str] = {}
         self._unfollowed: set[str] = set()  # reported to the agent, which waits for their exits
@@ -176,12 +181,17 @@ class SupervisorLink(LoopActor):
         """Return what the supervisor has reported about an attempt, if the mirror has it."""
         return self._held.get(attempt)
 
+    def has_ended(self, attempt: str) -> bool:
+        """Return whether the supervisor has reported an attempt's exit."""
+        return attempt in self._held and self._held[attempt].exit is not None
+
     # -- the link
 
     @handles(Connect)
     def connect(self, message: Connect, context: Context) -> Effects:
         """Open the link, unless the supervisor can stay dormant."""
-        self._is_dormant = not self._followers and self._is_unused()
+        self._is_dormant = not (self._followers or self._early_kills) and self._is_unused()
+        self._has_session, self._early_kills = True, {}
         if self._is_dormant:
             return [Tell(addresses.AGENT, SupervisorDormant(self._executor))]
         self._port.open()
@@ -221,6 +231,9 @@ class SupervisorLink(LoopActor):
         if self._welcome is None:
             return  # asked for by an earlier instance of this actor
         self._held = {held.attempt: held for held in message.held}
+        if self._early_kills:
+            self._send_early_kills()
+            return
         self._ready = True
         self._links += 1
         yield self._tell_agent(self._welcome)
@@ -286,7 +299,7 @@ class SupervisorLink(LoopActor):
     @handles(Call)
     def called(self, message: Call, context: Context) -> Effects:
         """Pass a job's call to the API, which responds with an `Answer`."""
-        return [Tell(addresses.JOB_CALLS, message)]
+        return None if self._early_kills else [Tell(addresses.JOB_CALLS, message)]
 
     # -- what slots and the agent want
 
@@ -304,9 +317,23 @@ class SupervisorLink(LoopActor):
         self._followers.pop(message.attempt, None)
         return None
 
-    @handles(Start, Kill, SetTimeout, Answer, WorkerFiles)
+    @handles(Kill)
+    def kill(self, message: Kill, context: Context) -> Effects:
+        """Pass a kill on, even if the node has had no session since it started."""
+        if self._has_session or self._ready:
+            return self._send(message)
+        self._early_kills[message.attempt] = message
+        self._port.open()
+        return None
+
+    def _send_early_kills(self) -> None:
+        for attempt, kill in self._early_kills.items():
+            if attempt in self._held and not self.has_ended(attempt):
+                self._port.send(kill)
+
+    @handles(Start, SetTimeout, Answer, WorkerFiles)
     def hand_over(
-        self, message: Start | Kill | SetTimeout | Answer | WorkerFiles, context: Context
+        self, message: Start | SetTimeout | Answer | WorkerFiles, context: Context
     ) -> Effects:
         """Pass a frame on. If the link loses it, the next link causes it to be sent again."""
         return self._send(message)

@@ -2,7 +2,7 @@
 
 Every function reads only its view, so two nodes with the same view reach the same decision. The
 transaction checks the revisions that the decision relied on, and the store arbitrates. Nothing here
-submits, waits or keeps state. `docs/internals/job-lifecycle.md` has the rules R1-R13, and the
+submits, waits or keeps state. `docs/internals/job-lifecycle.md` has the rules R1-R14, and the
 invariants that the model checker (`tests/sim/jobs`) verifies.
 """
 

@@ -14,6 +14,7 @@ L4  The supervisor forgets an attempt only once its exit is recorded and the cha
 L5  When a drain requires it, a node kills its attempts just as it does for a stop.
 L6  An attempt that is held or displaced, or whose GPU is lost or reclaimed, ends as in a drain.
 L7  An isolated node starts nothing, and stops the attempts that have `on_isolation: stop`.
+    It still gives way on its GPUs, and obeys a cancel (`local_stops.py`).
 L8  A node does nothing about an attempt in a pool unless its supervisor has the current epoch,
     or the attempt is gone. Above all, it doesn't acknowledge an exit that a new holder still needs.
 L9  An attempt in a pool outlives job supervisors. If this instance doesn't know one that another
@@ -31,7 +32,7 @@ import msgspec
 from actors.core.cluster.node_state import drain_ends
 from actors.core.cluster.pool_lease import heir, is_adopted, lease_of, node_of
 from actors.core.job.finish import Ending
-from actors.core.job.stop_reasons import DRAINED, EVICTED, ISOLATED
+from actors.core.job.stop_reasons import CANCELLED, DRAINED, EVICTED, ISOLATED
 from actors.core.job.work import load
 from actors.core.store.view import View
 from actors.model import keys
@@ -93,13 +94,14 @@ def slot_action(
     is_cut_off: bool = False,
     machine_stops: bool = False,
     gives_way: str = "",
+    local_cancel: str | None = None,
 ) -> SlotAction:
     """Return what this node does about an attempt that the store or its supervisor shows.
 
     `held` is the supervisor's word, None when it does not know the attempt: it includes the exit
     records that a dead instance left. `instance` is the supervisor that runs now. `gives_way` says
     why it is to make room on its GPUs, if it is. `epoch` is that under which the supervisor holds
-    the attempt's pool, or 0.
+    the attempt's pool, or 0. `local_cancel` is the text of an unrecorded cancel.
     """
     entry = view.get(attempt_key)
     if entry is None:
@@ -109,6 +111,9 @@ def slot_action(
     pool = entry.noun.pool
     if pool and lease_of(view, entry.noun).revision != epoch:
         return Leave()
+    if local_cancel is not None:  # X4 in `local_stops.py`
+        is_alive = held is not None and held.phase != "exited"
+        return SendKill(CANCELLED + local_cancel) if is_alive else Leave()
     if held is not None and held.ending is not None:
         return Finish(held.ending)
     if held is None and (entry.noun.supervisor != instance or is_adopted(view, entry)):
@@ -124,9 +129,9 @@ def slot_action(
     elif machine_stops and work.spec.checkpoint is not None:  # K6 in `checkpoint.py`
         kill = EVICTED + "its machine is shutting down"
     elif is_cut_off:
-        if held is None or work.spec.on_isolation != "stop":
+        if held is None or not (gives_way or work.spec.on_isolation == "stop"):
             return Leave()
-        kill = ISOLATED
+        kill = EVICTED + gives_way if gives_way else ISOLATED
     elif drain_ends(view, node_of(view, entry.noun), now_ms) and not (pool and heir(view, pool)):
         kill = DRAINED
     elif gives_way:

@@ -11,7 +11,7 @@ from msgspec import Meta
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.cluster.gpu_pause import UNTIL_RESUMED, paused, paused_until_ms
+from actors.core.cluster.gpu_pause import UNTIL_RESUMED, paused
 from actors.core.gpu.admission import CardRoom
 from actors.core.gpu.meter import GpuMeter
 from actors.core.placement import NodeCapacity, NodeRoom
@@ -51,7 +51,8 @@ async def list_gpus(call: Call[GpuQuery, None]) -> Reply:
 async def _gpus_of(call: Call[GpuQuery, None], room: NodeRoom) -> list[GpuView]:
     """Only a GPU's own node has its measurements. Without them, the last heartbeat must do."""
     gateway = call.gateway
-    gpus = [_shown(gateway.view, room.capacity, card, call.clock()) for card in room.cards]
+    until_ms = gateway.stopping.pause_end_ms(room.node, call.clock())
+    gpus = [_shown(gateway.view, room.capacity, card, until_ms) for card in room.cards]
     if room.node == gateway.node().id:
         return [_measured(gpu, gateway.gpu_meter()) for gpu in gpus]
     query = (("node", room.node), ("min_revision", str(gateway.view.revision)))
@@ -107,10 +108,12 @@ async def resume_gpus(call: Call[ChangeQuery, None]) -> Reply:
 
 async def _pause_until(call: Call[ChangeQuery, Any], until_ms: int) -> Reply:
     node = node_in_path(call)
-    revision = await call.gateway.cluster.pause_gpus(node.id, until_ms)
-    attempts = [entry.noun for _, entry in call.gateway.view.scan(keys.ATTEMPTS)]
-    running = sum(1 for attempt in attempts if attempt.node == node.id and attempt.gpus)
-    pause = GpuPause(node.id, node.name, bool(until_ms), _end_of(until_ms), running)
+    stopping = call.gateway.stopping
+    revision = await stopping.pause_gpus(node.id, until_ms, call.clock())
+    if not (recorded := revision is not None):
+        until_ms = stopping.pause_end_ms(node.id, call.clock())
+    running = stopping.gpu_holders(node.id)
+    pause = GpuPause(node.id, node.name, bool(until_ms), _end_of(until_ms), running, recorded)
     return Reply(pause, revision=revision)
 
 
@@ -118,8 +121,7 @@ def _end_of(until_ms: int) -> str | None:
     return None if until_ms == UNTIL_RESUMED else stamp_or_none(until_ms)
 
 
-def _shown(view: View, node: NodeCapacity, room: CardRoom, now_ms: int) -> GpuView:
-    until_ms = paused_until_ms(view, node.node, now_ms)
+def _shown(view: View, node: NodeCapacity, room: CardRoom, until_ms: int) -> GpuView:
     card = paused(room.card, until_ms)  # the node's next heartbeat will say the same
     return GpuView(
         node=node.node,

@@ -54,6 +54,7 @@ from jobd.api.gateway.schedules import Schedules
 from jobd.api.gateway.secrets import Secrets
 from jobd.api.gateway.servers import Servers
 from jobd.api.gateway.sso import SingleSignOn
+from jobd.api.gateway.stopping import Stopping
 from jobd.api.gateway.tokens import Tokens
 from jobd.api.gateway.topics import Topics
 from jobd.api.gateway.webhooks import Webhooks
@@ -95,6 +96,7 @@ class Gateway:
         self.audit = audit
         self.past = NodeHistory(host, history, self._others)
         self.cluster = Cluster(repeats, peers, contact, self._others, own)
+        self.stopping = Stopping(host, state, peers.node, own, self.jobs, self.cluster)
         self.schedules = Schedules(repeats, self._check_spec)
         self.access = Access(repeats, reads, self.cluster, own)
         self.handout = Handout(state, clock.now_ms, own.view, own.release)

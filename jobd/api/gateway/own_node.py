@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 from actors.core.consensus.group import GroupStatus
 from actors.core.gpu.meter import GpuMeter
+from actors.core.job.local_stops import LocalStops
 from actors.core.placement import NodeRoom
 from actors.core.scheduling.listing import QueueListing
 from actors.core.scheduling.load import Load
@@ -106,5 +107,7 @@ class OwnNode(NamedTuple):
     tunnels: Tunnels
     machine: Machine
     identity_providers: ProviderPorts
+    local_stops: Callable[[], LocalStops] = LocalStops
+    has_ended_unrecorded: Callable[[str], bool] = lambda _: False
     release: Release | None = None  # pip installs none
     resolve_refs: ResolveRefs | None = None

@@ -193,6 +193,7 @@ async def get_job(call: Call[JobGet, None]) -> Reply:
         await call.gateway.wait_job(job_id, call.query.until, wait_seconds(call.query.wait))
         view = await view_of(call.gateway, job_id)
     detail = detail_of(view, job_id, find_job(view, job_id), has_spec=not call.query.output)
+    detail = _with_local_cancel(call, detail)
     if call.query.output and detail.tasks == 1 and (output := output_of(view, job_id, 0)):
         with suppress(UnicodeDecodeError):  # the output's own route returns any bytes
             detail = replace(detail, output_json=output.json.decode() if output.json else None)
@@ -212,8 +213,18 @@ async def cancel_job(call: Call[ChangeQuery, CancelBody]) -> Reply:
     view = await view_of(call.gateway, job_id)
     if view is not call.gateway.view:  # it ended long ago, and stays as it is
         return _detail(view, job_id)
-    revision = await call.gateway.jobs.cancel(job_id, call.body.reason, call.if_match)
-    return replace(_detail(call.gateway.view, job_id), revision=revision)
+    if call.if_match is None and not call.principal.attempt:
+        revision = await call.gateway.stopping.cancel(job_id, call.body.reason)
+    else:  # only the cluster can check a revision, or that the calling attempt is still valid
+        revision = await call.gateway.jobs.cancel(job_id, call.body.reason, call.if_match)
+    reply = _detail(view, job_id)
+    return replace(reply, value=_with_local_cancel(call, reply.value), revision=revision)
+
+
+def _with_local_cancel(call: Call[Any, Any], detail: JobDetail) -> JobDetail:
+    if not call.gateway.stopping.is_cancelled_locally(detail.id):
+        return detail
+    return replace(detail, cancel_requested=True, cancelled_locally=True)
 
 
 async def retry_job(call: Call[RetryQuery, None]) -> Reply:

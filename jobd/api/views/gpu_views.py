@@ -88,10 +88,14 @@ class GpuPage(Page[GpuView], frozen=True):
 
 
 class GpuPause(msgspec.Struct, frozen=True):
-    """Whether a node's GPUs are paused. `running` counts the attempts that still hold one."""
+    """Whether a node's GPUs are paused. `running` counts the attempts that still hold one.
+
+    `recorded` is false if the node is cut off, and has made the change without the cluster.
+    """
 
     node: str
     node_name: str
     paused: bool
     paused_until: Stamp | None
     running: int
+    recorded: bool = True

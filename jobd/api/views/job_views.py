@@ -120,6 +120,9 @@ class JobDetail(JobView, frozen=True, kw_only=True):
     finished, resume it. `resumed_by` is the job that has taken them over.
 
     `commits` has the commit of each Git URL#REF in `files`. A step's commits are in its run.
+
+    `cancelled_locally` means that the responding node is stopping or has stopped its own attempts,
+    but couldn't record the cancel yet because it was cut off.
     """
 
     spec: dict[str, Any]
@@ -130,6 +133,7 @@ class JobDetail(JobView, frozen=True, kw_only=True):
     resumed_by: str | None = None
     output_json: str | None = None
     commits: dict[str, str] = {}
+    cancelled_locally: bool = False
 
 
 class AttemptView(msgspec.Struct, frozen=True, kw_only=True):

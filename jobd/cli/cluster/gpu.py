@@ -175,8 +175,12 @@ def _show_pause(form: str, shown: dict[str, Any]) -> None:
         until = shown["paused_until"] or "you run `jobctl gpu resume`"
         stopping = f"; jobs still stopping: {shown['running']}" if shown["running"] else ""
         note(f"the GPUs of {name} are paused until {until}{stopping}")
+        if not shown.get("recorded", True):
+            note("The node is cut off from the cluster, and will record the pause when it is back.")
     else:
         note(f"the GPUs of {name} are no longer paused")
+        if not shown.get("recorded", True):
+            note("The node is cut off from the cluster, and starts no jobs until it is back.")
 
 
 def _remarks(body: dict[str, Any]) -> list[str]:

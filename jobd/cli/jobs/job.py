@@ -298,6 +298,11 @@ def cancel(session: Session, references: tuple[str, ...], reason: str) -> None:
         before = session.listed.get(job_id, {}).get("state")
         if outcome in ENDED and (outcome != "cancelled" or before == outcome):
             outcome = f"had already finished ({outcome})"
+        elif body.get("cancelled_locally"):
+            outcome = (
+                "is stopping on this node, which is cut off from the cluster. The job will be "
+                "cancelled when the node is back, unless it has finished or restarted elsewhere."
+            )
         elif body["cancel_requested"] and outcome == "running":
             outcome = "is stopping"
         note(f"job/{job_id} {outcome}")

@@ -33,6 +33,7 @@ DATA_ENTRIES: Final = (
     "scripts",
     "spool",
     "state.*",
+    "stops.json",
     "tls",
     "topics",
     "trees",

@@ -51,6 +51,7 @@ from jobd.node.wiring.actors import PinnedActors
 from jobd.node.wiring.containers import ContainerClient
 from jobd.node.wiring.extras import ExtraClient
 from jobd.node.wiring.gpus import start_gpus
+from jobd.node.wiring.local_stops import local_stops, start_local_stops
 from jobd.node.wiring.workspaces import start_workspaces
 
 _log: Final = logging.getLogger(__name__)
@@ -76,6 +77,7 @@ def start_execution(
 ) -> None:
     """Spawn the actors that run attempts, under one parent. `ports` are by executor."""
     parent, node, data = addresses.EXECUTION, directory.node_id, directory.path
+    start_local_stops(actors, state, node, data)
     start_gpus(actors, state, node, probe, settings.gpu)
     pool_link = partial(PoolLink, view=state, cluster=cluster, open_secret=vault.open)
     _start_links(actors, data, ports, settings.pools, pool_link)
@@ -91,6 +93,7 @@ def start_execution(
         job_types=job_types,
         cards=cards,
         is_worker=peers.is_worker,
+        local_stops=partial(local_stops, actors),
         checkpoints=_start_checkpoints(actors, data / "checkpoints"),
         check_volumes=with_checked_volumes,
         workspaces=start_workspaces(actors, state, peers, data, settings, vault, kept, trees),
@@ -125,6 +128,7 @@ def _new_scheduler(
     return scheduler(
         add_slot=partial(_add_slot, actors, slot),
         free_port=free_port,
+        local_stops=partial(local_stops, actors),
         idle_servers=lambda: actors[addresses.SERVERS].idle,
     )
 

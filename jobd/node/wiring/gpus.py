@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from actors import addresses
 from actors.backends.gpu.probe import Probe
 from actors.core.gpu.cards import Cards
@@ -13,6 +15,7 @@ from actors.execution.gpus import Gpus
 from actors.runtime import LoopHost
 from jobd.config import GpuSection
 from jobd.node.wiring.actors import PinnedActors
+from jobd.node.wiring.local_stops import has_ended_unrecorded, local_stops
 
 
 def gpu_probe(host: LoopHost) -> Probe:
@@ -37,4 +40,5 @@ def start_gpus(
             ),
         )
 
-    actors.spawn(addresses.GPUS, lambda: Gpus(view, node, probe, cards()))
+    stops, has_ended = partial(local_stops, actors), partial(has_ended_unrecorded, actors, view)
+    actors.spawn(addresses.GPUS, lambda: Gpus(view, node, probe, cards(), stops, has_ended))

@@ -110,6 +110,7 @@ from jobd.node.wiring.inspector import NodeInspector
 from jobd.node.wiring.invited import is_out_of_reach
 from jobd.node.wiring.job_logs import start_job_logs
 from jobd.node.wiring.links import NodeLinks
+from jobd.node.wiring.local_stops import has_ended_unrecorded, local_stops
 from jobd.node.wiring.old_supervisors import replace_old_supervisors
 from jobd.node.wiring.pipelines import start_pipelines
 from jobd.node.wiring.pools import start_pool_leases
@@ -516,6 +517,8 @@ class Node:
                 pool_waits=inspector.pool_waits,
                 usage_of=usage_of,
                 gpu_meter=lambda: self._gpus.meter,
+                local_stops=partial(local_stops, self._actors),
+                has_ended_unrecorded=partial(has_ended_unrecorded, self._actors, self.state),
                 join_keys=partial(join_keys, self.keys),
                 new_authority=self.tls.new_authority,
                 check_module=check_module,

@@ -9,6 +9,7 @@ from typing import Any, Final, cast
 
 from actors.core.cluster.peers import Peers
 from actors.core.gpu.meter import GpuMeter
+from actors.core.job.local_stops import LocalStops
 from actors.core.security.sealing import Vault
 from actors.core.storage.ports import OutputStore
 from actors.core.store.state import State
@@ -62,6 +63,7 @@ class Door:
         rng: random.Random,
         outputs: OutputStore,
         failure_timeout_ms: int,
+        local_stops: Callable[[], LocalStops] = LocalStops,
     ) -> None:
         own = cast(Any, _OwnNode(host, peers.node))
         self.loop = SimLoop(own)
@@ -94,6 +96,7 @@ class Door:
                 tunnels=cast(Any, None),
                 usage_of=lambda _: None,
                 gpu_meter=GpuMeter,
+                local_stops=local_stops,
                 join_keys=lambda _: (b"", ""),
                 new_authority=cast(Any, None),
                 check_module=cast(Any, None),

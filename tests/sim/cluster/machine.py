@@ -17,6 +17,7 @@ from actors.core.cluster.absence import profile_of
 from actors.core.cluster.peers import Peers
 from actors.core.gpu.load import GpuLoad
 from actors.core.history.history import NodeSample
+from actors.core.job.local_stops import LocalStops
 from actors.core.ownership.homes import Homes
 from actors.core.placement import NodeCapacity
 from actors.core.security.fetch_port import Outgoing
@@ -25,6 +26,7 @@ from actors.core.store.state import State
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.core.timing.cluster_clock import ClusterClock
 from actors.execution.agent import NodeAgent
+from actors.execution.local_stop_keeper import LocalStopKeeper
 from actors.execution.parent import Execution
 from actors.execution.run_log import RunLog
 from actors.execution.scheduler import Scheduler
@@ -85,6 +87,7 @@ class Machine:
         self.history = SimHistory()
         self.incarnation = 0
         self.lives = 0
+        self.stops = LocalStops()
         self.gpu_load: GpuLoad = "none"
         self.cards: tuple[Card, ...] = ()
         self.wait_when_away_ms = 0
@@ -100,6 +103,9 @@ class Machine:
 
     def _forgotten(self, attempt: str, ends: ExitRecord) -> None:
         """Nothing is asked of it here: a node alone is tried for that."""
+
+    def save_stops(self, stops: LocalStops) -> None:
+        self.stops = stops
 
     def next_incarnation(self) -> int:
         self.incarnation += 1
@@ -258,6 +264,7 @@ class Process:
             rng=machine.rng,
             outputs=machine.outputs,
             failure_timeout_ms=TIMEOUT_MS,
+            local_stops=self.local_stops,
         )
 
     def _start_events(self, receiver: SimReceiver) -> None:
@@ -286,6 +293,7 @@ class Process:
 
     def _start_execution(self) -> None:
         state, parent = self.state, addresses.EXECUTION
+        self._spawn(addresses.LOCAL_STOPS, self._local_stop_keeper)
         self._spawn(addresses.SERVERS, self._servers)
         self._spawn(parent, Execution)
         self._spawn(
@@ -312,6 +320,7 @@ class Process:
                 self.peers,
                 total=total,
                 slots=2 * SLOTS,
+                local_stops=self.local_stops,
                 cards=self._cards,
                 idle_servers=lambda: self.actor(addresses.SERVERS).idle,
             ),
@@ -335,6 +344,16 @@ class Process:
             parent,
         )
 
+    def _local_stop_keeper(self) -> LocalStopKeeper:
+        stops, save = self.machine.stops, self.machine.save_stops
+        return LocalStopKeeper(
+            self.state, self.name, stops, save=save, is_ready=lambda: self.is_ready
+        )
+
+    def local_stops(self) -> LocalStops:
+        keeper: LocalStopKeeper = self.actor(addresses.LOCAL_STOPS)
+        return keeper.stops
+
     def _servers(self) -> Servers:
         return Servers(
             self.state,
@@ -354,6 +373,7 @@ class Process:
             name=self.name,
             open_secret=str,
             cards=self._cards,
+            local_stops=self.local_stops,
         )
 
     def _cards(self) -> tuple[Card, ...]:

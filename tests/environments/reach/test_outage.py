@@ -1,0 +1,105 @@
+"""The home connection is down, and the PC still obeys its owner."""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+
+import pytest
+
+from tests.integration.node_process import until
+from tests.integration.service.three_machines import set_up
+from tests.support.nvml.machine import GIB, RTX_4090, Machine
+
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(400)]
+
+TRAIN = """
+import os, pathlib, signal, sys, time
+saved = pathlib.Path(os.environ["JOBD_CHECKPOINT"], "step")
+if saved.exists():
+    print("resumed")
+    sys.exit()
+signal.signal(signal.SIGTERM, lambda *_: saved.touch() or sys.exit(1))
+pathlib.Path(sys.argv[1]).write_text(str(os.getpid()))
+time.sleep(600)
+"""
+EVICTS = {
+    "JOBD_CFG_EXECUTION__GPU__FOREIGN": "evict",
+    "JOBD_CFG_EXECUTION__GPU__FOREIGN_AFTER": "1s",
+}
+
+
+@contextmanager
+def outage(inside):
+    link = (*inside["router"], "ip", "link", "set", "wan")
+    subprocess.run([*link, "down"], check=True)
+    try:
+        yield
+    finally:
+        subprocess.run([*link, "up"], check=True)
+
+
+def jobctl(machine, *words):
+    """Return everything that a command prints."""
+    if machine.config.exists():
+        words = ("--data", machine.data, *words)
+    with machine.start("jobctl", *words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as run:
+        return run.communicate(timeout=100)[0]
+
+
+def start(home, name, **more):
+    """Start a training on the PC, and return the folder of its process."""
+    file = home.pc.home / name
+    spec = {"name": name, "type": "command", "cmd": "python", "args": ["-c", TRAIN, str(file)]}
+    spec |= {"checkpoint": {"wait": "1h"}, **more}
+    home.laptop.run("jobctl", "job", "create", "-f", "-", given=json.dumps(spec))
+    return Path("/proc", until(lambda: file.exists() and file.read_text()))
+
+
+def test_the_owner_gets_the_gpu_back_without_the_cloud_machine(inside, tmp_path):
+    driver = Machine(tmp_path)
+    driver.set(RTX_4090)
+    with set_up(inside, tmp_path, **driver.environment, **EVICTS) as home, ExitStack() as cleanup:
+        pc, laptop = home.pc, home.laptop
+        training = start(home, "train", resources={"gpu": {"memory": "8GiB"}})
+        other = start(home, "other")
+        used = f"{training.name} {6 * GIB}"
+        driver.set(RTX_4090 | {"used": 6 * GIB, "process": used})
+
+        def restart(node):
+            node.kill()
+            node.wait()
+            command = node.args[node.args.index("--clear-groups") + 1 :]
+            log = cleanup.enter_context((pc.home / "node.log").open("a"))
+            node = cleanup.enter_context(pc.start(*command, stderr=log))
+            cleanup.callback(node.kill)
+            until(lambda: "RTX 4090" in jobctl(pc, "gpu", "list"), 60)
+            return node
+
+        with outage(inside):
+            until(lambda: "no contact" in jobctl(pc, "node", "uncordon", "pc"), 60)
+            game = {"used": 15 * GIB, "process": [used, f"{os.getpid()} {9 * GIB}"], "busy": 90}
+            driver.set(RTX_4090 | game | {"loads": "yes", "load": f"{os.getpid()} 60"})
+            until(lambda: not training.exists())
+            driver.set(RTX_4090)
+            said = jobctl(pc, "gpu", "pause")
+            assert "cut off" in said and "still stopping" not in said
+
+            node = restart(home.nodes["pc"])
+            assert "paused" in jobctl(pc, "gpu", "list")
+            assert other.exists()
+            assert "cut off" in jobctl(pc, "job", "cancel", "other")
+            until(lambda: not other.exists())
+            restart(node)
+
+        def state(name):
+            return json.loads(laptop.run("jobctl", "job", "get", name, "-o", "json"))["state"]
+
+        until(lambda: (state("other"), state("train")) == ("cancelled", "pending"), 90)
+        assert "paused" in jobctl(laptop, "gpu", "list")
+        laptop.run("jobctl", "gpu", "resume")
+        until(lambda: state("train") == "succeeded", 60)
+        assert "resumed" in jobctl(laptop, "job", "logs", "train")
