@@ -5,11 +5,11 @@ from __future__ import annotations
 import json
 import os
 from collections.abc import Callable, Generator, Sequence
-from contextlib import closing
+from contextlib import closing, suppress
 from typing import Any, Final, TypeVar
 from urllib.parse import urlsplit
 
-from actors.errors import AskTimeout, JobdError, NotFound, Unavailable
+from actors.errors import AskTimeout, JobdError, NoQuorum, NotFound, Unavailable
 from jobd.api.base.exchange import ApiReply, ClientRequest
 from jobd.api.base.failure import error_of
 from jobd.cli.base.output import note
@@ -47,6 +47,16 @@ class Client(Runner):
     def persist(self, step: Operation[T]) -> T:
         """Perform a step of a longer command, and repeat it while the node is unavailable."""
         return self.call(step._replace(is_step=True))
+
+    def call_unless_cut_off(self, asked: Operation[Any]) -> None:
+        """Perform an operation, but skip it if no node that responds has a quorum."""
+        patience = self.patience._replace(final=(*self.patience.final, NoQuorum.code))
+        before, self.patience = self.patience, patience
+        try:
+            with suppress(NoQuorum):
+                self.call(asked)
+        finally:
+            self.patience = before
 
     def find(self, read: Operation[Any]) -> dict[str, Any] | None:
         """Return the JSON of an object, or None if it doesn't exist."""

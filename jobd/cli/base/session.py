@@ -42,6 +42,7 @@ class Session:
         self.given = given
         self.data = given.data
         self.is_dry_run = False  # whether the command must leave the cluster as it is
+        self.needs_quorum = True  # or else a node that is cut off may resolve names
         self.listed: dict[str, dict[str, Any]] = {}  # by id, as they were when found by name
 
     @cached_property
@@ -54,7 +55,8 @@ class Session:
     @cached_property
     def current(self) -> Client:
         """The API, after its node has caught up. Use it for reads on which a change is based."""
-        self.client.call(Ops.get_status(consistency="linearizable"))
+        call = self.client.call if self.needs_quorum else self.client.call_unless_cut_off
+        call(Ops.get_status(consistency="linearizable"))
         return self.client
 
     @cached_property

@@ -292,6 +292,7 @@ def cancel(session: Session, references: tuple[str, ...], reason: str) -> None:
     You can give a name if exactly one unfinished job has that name. If there are several, they are
     listed and nothing is cancelled.
     """
+    session.needs_quorum = False
     for reference, job_id in [(each, session.one_job(each, ended=False)) for each in references]:
         body = session.client.call(Ops.cancel_job(job_id, body={"reason": reason}))
         outcome = body["state"]

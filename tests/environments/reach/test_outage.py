@@ -80,7 +80,7 @@ def test_the_owner_gets_the_gpu_back_without_the_cloud_machine(inside, tmp_path)
             return node
 
         with outage(inside):
-            until(lambda: "no contact" in jobctl(pc, "node", "uncordon", "pc"), 60)
+            until(lambda: "cut off" in jobctl(pc, "gpu", "resume"))
             game = {"used": 15 * GIB, "process": [used, f"{os.getpid()} {9 * GIB}"], "busy": 90}
             driver.set(RTX_4090 | game | {"loads": "yes", "load": f"{os.getpid()} 60"})
             until(lambda: not training.exists())
