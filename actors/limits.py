@@ -1012,6 +1012,14 @@ TLS_CONNECTIONS: Final = 1_000
 TLS_HANDSHAKES: Final = 128
 # The time to complete a TLS handshake, after which the connection is closed.
 TLS_HANDSHAKE_S: Final = 10
+# The time for ordering a public certificate. Then the order fails.
+ACME_ORDER_S: Final = 180
+# The pause before the second try to order a certificate. Each further pause is twice as long.
+ACME_RETRY_S: Final = 300
+# The longest of those pauses.
+ACME_RETRY_MAX_S: Final = 6 * 3600
+# The longest pause that a certificate authority can ask for.
+ACME_RATE_LIMIT_S: Final = 7 * 24 * 3600
 # Nodes whose local listeners clients learn of. Clients reach further nodes through a voter.
 LOCAL_LISTENERS: Final = 8
 # Addresses that a local listener reports. To choose another address, name it in `http.local`.

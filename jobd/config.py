@@ -426,6 +426,7 @@ def _checked(merged: dict[str, Any], origin: dict[str, str]) -> Config:
     config = msgspec.structs.replace(config, cluster=cluster)
     config.cluster.check()
     config.http.check()
+    config.http.check_acme(config.cluster.advertise)
     config.streams.kafka.check(config.cluster.advertise)
     _check_networks("http.trusted_proxies", config.http.trusted_proxies)
     config.hooks.check()

@@ -11,15 +11,23 @@ import msgspec
 from actors.errors import ConfigError
 from jobd.config_sections.cluster import check_address, is_wildcard
 from jobd.tls import FIXED_NAME
+from jobd.tls.acme import LETS_ENCRYPT
+from jobd.tls.acme.renewal import AcmeOrder
 
 _HOST: Final = re.compile(r"(?=.{1,253}\Z)[a-z0-9_-]{1,63}(\.[a-z0-9_-]{1,63})*", re.ASCII | re.I)
+_DOMAIN: Final = re.compile(r"([a-z0-9-]+\.)+[a-z][a-z0-9-]*")
+_PRIVATE_DOMAINS: Final = (".local", ".internal", ".lan", ".home", ".arpa", ".localdomain")
 
 
 class TlsSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """http.tls: the PEM files of your own certificate chain and of its private key."""
+    """http.tls: the PEM files of your own certificate chain and of its private key.
+
+    Alternatively, `acme` is the directory URL of an authority that supplies the certificate.
+    """
 
     cert: str = ""
     key: str = ""
+    acme: str = ""
 
 
 class HttpSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -65,6 +73,32 @@ class HttpSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
                     f"http.advertise: clients can't connect to {address!r}",
                     remedy="give an ASCII host name or an IP address, as in jobs.example.org:8443",
                 )
+
+    def check_acme(self, cluster_address: str) -> None:
+        """Raise ConfigError if no authority could supply a certificate for these settings."""
+        if not self.tls.acme:
+            return
+        if not re.fullmatch(r"https://[!-~]+", self.tls.acme):
+            raise ConfigError(
+                f"http.tls.acme {self.tls.acme!r} is not an https URL",
+                remedy=f"give the directory of an ACME authority, such as {LETS_ENCRYPT}",
+            )
+        if self.tls.cert:
+            raise ConfigError(
+                "http.tls.acme can't be combined with http.tls.cert",
+                remedy="remove http.tls.cert and http.tls.key to let the node obtain a certificate",
+            )
+        if not self.acme_order(cluster_address).names:
+            raise ConfigError(
+                "ACME needs a public domain name, and this node advertises none",
+                remedy="give a name such as jobs.example.org to --public, or in http.advertise",
+            )
+
+    def acme_order(self, cluster_address: str) -> AcmeOrder:
+        """Return the order for the advertised names that a public certificate can hold."""
+        names = names_of(self.advertised(self.public, cluster_address))
+        public = (name for name in names if not name.endswith(_PRIVATE_DOMAINS))
+        return AcmeOrder(self.tls.acme, tuple(filter(_DOMAIN.fullmatch, public)))
 
     def advertised(self, bound: str, cluster_address: str) -> tuple[str, ...]:
         """Return where clients reach the public listener, which is bound at this HOST:PORT.

@@ -17,6 +17,7 @@ Check = Callable[[Subject], Iterable[Finding]]
 CHECKS: Final[tuple[Check, ...]] = (
     network.node,
     network.ports,
+    network.public_certificate,
     network.voters,
     recovery.recovery,
     host.disk,

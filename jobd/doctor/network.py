@@ -12,6 +12,7 @@ from jobd.api.views.cluster_views import Member
 from jobd.api.views.diagnosis_views import Finding
 from jobd.discovery import is_starting_or_running
 from jobd.doctor.subject import Subject, ok, problem, warning
+from jobd.tls.acme import ACME_FAILED
 
 _CONNECT_S: Final = 1.0
 
@@ -77,6 +78,14 @@ def listen_failure(address: str) -> Exception | None:
     except (OSError, ValueError, OverflowError) as error:
         return error
     return None
+
+
+def public_certificate(subject: Subject) -> Iterator[Finding]:
+    """Report why a running node can't obtain or renew its certificate."""
+    for condition in subject.running.node.conditions if subject.running else ():
+        if condition.type == ACME_FAILED:
+            remedy = "To try sooner, run `sudo jobd install --acme`. Rate limits still apply."
+            yield problem("acme", condition.message, remedy)
 
 
 def voters(subject: Subject) -> Iterator[Finding]:

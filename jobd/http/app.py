@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import logging
 import resource
+import socket
 import ssl
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any, Final
 
@@ -185,13 +186,29 @@ async def serve_tls(
             await listener.close()
 
     app.on_shutdown.insert(0, stop_listening)
-    runner = await _runner(app, min(limits.TLS_CONNECTIONS, max(1, _most_connections() // 4)))
+    runner = await _runner(app, _most_public_connections())
     try:
         listeners.append(TlsListener(host, port, context, runner.server, admits))
     except JobdError:
         await runner.cleanup()
         raise
     return runner, listeners[0].port
+
+
+async def serve_challenges(responses: Mapping[str, str], listener: socket.socket) -> web.AppRunner:
+    """Serve the current ACME responses by their paths, and nothing else."""
+
+    async def respond(request: web.Request) -> web.Response:
+        if request.path not in responses:
+            return web.Response(status=404, text="JobD uses this port only for its certificate.\n")
+        return web.Response(text=responses[request.path])
+
+    app = web.Application()
+    app.router.add_get("/{path:.*}", respond)
+    app.on_response_prepare.append(add_security_headers)
+    runner = await _runner(app, _most_public_connections())
+    await web.SockSite(runner, listener).start()
+    return runner
 
 
 async def _runner(app: web.Application, most_connections: int) -> GuardedRunner:
@@ -212,6 +229,10 @@ def _most_connections() -> int:
     """Leave files to the rest of the node: without one it could not even write its log."""
     allowed, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
     return min(limits.HTTP_CONNECTIONS, max(1, allowed - _OTHER_FILES))
+
+
+def _most_public_connections() -> int:
+    return min(limits.TLS_CONNECTIONS, max(1, _most_connections() // 4))
 
 
 def _in_one_line(record: logging.LogRecord) -> bool:

@@ -12,6 +12,8 @@ import json
 import logging
 import os
 import signal
+import socket
+import ssl
 import sys
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
@@ -60,6 +62,7 @@ from jobd.node.wiring.port_keys import open_keys
 from jobd.node.wiring.snapshots import install_arrived
 from jobd.node.wiring.upgrades import FORMATS, check_next_start
 from jobd.system.atomic_file import write_atomically
+from jobd.system.socket_activation import take_activated_socket
 from jobd.tls import FIXED_NAME
 from jobd.upgrade.launch import Launch
 from jobd.upgrade.machine import LocalMachine
@@ -96,6 +99,7 @@ class Options(NamedTuple):
     launch: Launch | None = None
     reload: Callable[[], Config] = Config
     invite_may_block: bool = False
+    port_80: socket.socket | None = None
 
 
 def run(config: Config, options: Options) -> None:
@@ -103,6 +107,8 @@ def run(config: Config, options: Options) -> None:
     if options.launch is not None and options.launch.checks_only:
         check_formats(options.launch.formats, FORMATS)
         return
+    service_pid = os.getpid() if options.launch is None else os.getppid()
+    options = options._replace(port_80=take_activated_socket(service_pid))
     sys.setswitchinterval(_SWITCH_INTERVAL_S)
     gc.set_threshold(_YOUNG_OBJECTS, _YOUNG_ROUNDS)
     share_arenas()
@@ -184,9 +190,7 @@ async def _main(
     config = entering.result()
     while True:
         install_arrived(directory.path)
-        config = await _serve(
-            config, directory, machine, stopping, contacts, stop_jobs=options.stop_jobs
-        )
+        config = await _serve(config, directory, machine, stopping, contacts, options)
         if signalled.is_set():
             return
         stopping.clear()  # a snapshot has arrived: it goes on from that
@@ -269,8 +273,7 @@ async def _serve(
     machine: LocalMachine,
     stopping: asyncio.Event,
     contacts: Contacts,
-    *,
-    stop_jobs: bool,
+    options: Options,
 ) -> Config:
     """Run a node until it stops or has to restart in place, and return its configuration.
 
@@ -292,7 +295,7 @@ async def _serve(
         node.open_links(link, contacts)
         runner, http = await _serve_http(config, node)
         runners.append(runner)
-        await _serve_remote_clients(config, node, directory, runners)
+        await _serve_remote_clients(config, node, directory, runners, options.port_80)
         metrics = None
         if config.telemetry.metrics:
             runner, metrics = await _serve_metrics(config, node)
@@ -302,7 +305,7 @@ async def _serve(
             await stopping.wait()
         if not (node.fatal.done() or node.arrived.done() or machine.is_restarting):
             stopping.clear()  # the next signal, or the disk's end, is not waited behind a job
-            await _before(stopping, _part_with_jobs(node, cancels=stop_jobs))
+            await _before(stopping, _part_with_jobs(node, cancels=options.stop_jobs))
         if not (node.fatal.done() or node.arrived.done()):
             await node.leave()
     except JobdError:
@@ -397,13 +400,26 @@ async def _serve_http(config: Config, node: Node) -> tuple[Any, str]:
 
 
 async def _serve_remote_clients(
-    config: Config, node: Node, directory: NodeDirectory, runners: list[Any]
+    config: Config,
+    node: Node,
+    directory: NodeDirectory,
+    runners: list[Any],
+    port_80: socket.socket | None,
 ) -> None:
     """Add the public, local and Kafka listeners to the runners, and ask for a certificate."""
     public: tuple[str, ...] = ()
     others: tuple[str, ...] = ()
     if config.http.public:
-        runner, public = await _serve_public(config, node)
+        current = node.tls.contexts.current
+        if config.http.tls.acme:
+            from jobd.node.serving.acme_port import AcmePort
+
+            order = config.http.acme_order(config.cluster.advertise)
+            acme = AcmePort(directory.path, order, node.conditions)
+            await acme.open(port_80)
+            runners.append(acme)
+            current = node.tls.contexts.preferring(acme.files, acme.valid_names)
+        runner, public = await _serve_public(config, node, current)
         runners.append(runner)
     if config.http.local:
         local = LocalPort(node, directory.path)
@@ -424,15 +440,16 @@ async def _serve_remote_clients(
         await node.tls.ask_for_certificate(public, others)
 
 
-async def _serve_public(config: Config, node: Node) -> tuple[Any, tuple[str, ...]]:
+async def _serve_public(
+    config: Config, node: Node, context: Callable[[], ssl.SSLContext | None]
+) -> tuple[Any, tuple[str, ...]]:
     """Serve the API with TLS, always with tokens. Return the runner and where clients reach it."""
     http = config.http
     host, port = _address("http.public", "http.public:", http.public)
     unbound = http.advertised(http.public, config.cluster.advertise)
     app = _api(config, node, auth_enabled=True, more_hosts=(FIXED_NAME, *unbound))
-    contexts = node.tls.contexts
     try:
-        runner, actual = await serve_tls(app, host, port, contexts.current)
+        runner, actual = await serve_tls(app, host, port, context)
     except (ConfigError, Unavailable) as error:
         error.remedy = "choose another address for http.public"
         raise

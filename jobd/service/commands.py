@@ -57,6 +57,14 @@ def doctor(config_file: Path | None, data: str | None, recording: Path | None) -
     help="Accept other machines, which reach this machine at this host name or IP address.",
 )
 @click.option(
+    "--acme",
+    is_flag=False,
+    flag_value="",
+    metavar="[URL]",
+    help="Obtain and renew a certificate that browsers trust, and accept its authority's terms. "
+    "This needs port 80. URL is an ACME directory.  [default: Let's Encrypt, or your earlier URL]",
+)
+@click.option(
     "--join",
     "invite",
     metavar="INVITE|FILE|-",
@@ -93,6 +101,7 @@ def doctor(config_file: Path | None, data: str | None, recording: Path | None) -
 @click.option("--dry-run", is_flag=True, help="Print the files instead of writing them.")
 def install(
     public: str | None,
+    acme: str | None,
     invite: str | None,
     remote_upgrades: bool | None,
     shares: tuple[str, ...],
@@ -125,6 +134,7 @@ def install(
             None if invite is None else parse_node_invite(read_invite(invite)),
             dry_run,
             remote_upgrades,
+            acme=acme,
         )
     except InvalidInput as error:
         raise ConfigError(error.message, remedy=error.remedy) from None

@@ -23,6 +23,7 @@ from jobd.node.data.invite_note import leave_contacts
 from jobd.node.telemetry.own_log import read_own_log
 from jobd.release.line import JOIN_NOTES, LOGIN_NOTES
 from jobd.service.account import as_owner_of
+from jobd.service.acme import await_certificate, end_back_off, switch_port_80
 from jobd.service.diagnosis import diagnose
 from jobd.service.enrolment import enrol, has_joined, has_served
 from jobd.service.layout import SYSTEM_USER, Layout
@@ -67,6 +68,7 @@ class Options(NamedTuple):
     shares: tuple[Path, ...] = ()
     restore: Path | None = None
     local_network: bool | None = None
+    acme: str | None = None  # a directory URL, or "" for the earlier or default authority
 
 
 def install(layout: Layout, systemd: Systemd | None, options: Options, say: Say) -> None:
@@ -75,14 +77,7 @@ def install(layout: Layout, systemd: Systemd | None, options: Options, say: Say)
     if ignored := ", ".join(_ignored_variables(data)):
         say(f"Warning: JobD's service ignores {ignored}. Put its settings in {layout.config}.")
     if invite and has_served(data):
-        if not has_joined(data):
-            raise DataDirectory(
-                f"{data} already belongs to a cluster, so this node can't join another cluster",
-                remedy=f"Run `jobd uninstall`, move {data} and its configuration file elsewhere, "
-                "and repeat this command.",
-            )
-        say(f"The node in {data} already belongs to a cluster, so the invite was not used up.")
-        say("If the invite is from that cluster, the node learns any new address from it.")
+        _decline_invite(data, say)
         invite = None
     plan = make_plan(
         layout,
@@ -92,6 +87,7 @@ def install(layout: Layout, systemd: Systemd | None, options: Options, say: Say)
         remote_upgrades=options.remote_upgrades,
         shares=options.shares,
         local_network=options.local_network,
+        acme=options.acme,
     )
     if options.restore:
         check_restore(plan, options.restore)
@@ -116,7 +112,7 @@ def install(layout: Layout, systemd: Systemd | None, options: Options, say: Say)
         say("\nThis machine doesn't run systemd, so start the node yourself:")
         say(_by_hand(layout, plan))
     else:
-        client = _start(layout, systemd, plan.data, say)
+        client = _start_with_certificate(layout, systemd, plan, options, say)
     for line in settle(plan.config, None if systemd is None else layout.unit):
         say(line)
     _say_findings(plan, options, client, say)
@@ -126,6 +122,17 @@ def install(layout: Layout, systemd: Systemd | None, options: Options, say: Say)
     _say_next_steps(layout, plan, options, client, say)
     for folder in options.shares:  # last, so that a failure doesn't waste the invite
         share(folder, plan.data, layout.config, say)
+
+
+def _decline_invite(data: Path, say: Say) -> None:
+    if not has_joined(data):
+        raise DataDirectory(
+            f"{data} already belongs to a cluster, so this node can't join another cluster",
+            remedy=f"Run `jobd uninstall`, move {data} and its configuration file elsewhere, "
+            "and repeat this command.",
+        )
+    say(f"The node in {data} already belongs to a cluster, so the invite was not used up.")
+    say("If the invite is from that cluster, the node learns any new address from it.")
 
 
 def _say_findings(plan: Plan, options: Options, client: Client | None, say: Say) -> None:
@@ -160,6 +167,18 @@ def _by_hand(layout: Layout, plan: Plan) -> str:
     groups = ["-g", SYSTEM_USER, "-G", plan.group] if plan.group else []
     prefix = ["runuser", "-u", SYSTEM_USER, *groups, "--"] if layout.is_system else []
     return f"  {shlex.join([*prefix, *plan.command])}"
+
+
+def _start_with_certificate(
+    layout: Layout, systemd: Systemd, plan: Plan, options: Options, say: Say
+) -> Client:
+    """Start the service. With `--acme`, also wait for the result of its order."""
+    switch_port_80(layout, systemd, is_wanted=bool(plan.config.http.tls.acme))
+    renewal = None if options.acme is None else end_back_off(plan.config)
+    client = _start(layout, systemd, plan.data, say)
+    if renewal is not None:
+        await_certificate(plan.data, renewal, say)
+    return client
 
 
 def _start(layout: Layout, systemd: Systemd, data: Path, say: Say) -> Client:
@@ -216,6 +235,7 @@ def _say_next_steps(
         return
     addresses = (plan.config.http.public, plan.config.cluster.bind)
     ports = " and ".join(address.rpartition(":")[2] for address in addresses)
+    ports = f"80, {ports}" if plan.config.http.tls.acme else ports
     say(f"\nOpen the TCP ports {ports} in this machine's firewall.")
     if options.invite:
         return

@@ -16,6 +16,7 @@ from jobd.discovery import SYSTEM_DATA
 from jobd.system.user_folders import config_folder, state_folder
 
 UNIT: Final = "jobd.service"
+SOCKET_UNIT: Final = "jobd.socket"
 SYSTEM_USER: Final = "jobd"
 
 
@@ -33,6 +34,11 @@ class Layout(NamedTuple):
     polkit_rule: Path | None = None
     old_polkit_rule: Path | None = None
     home: Path | None = None
+
+    @property
+    def socket_unit(self) -> Path:
+        """The unit that opens port 80 for `--acme`."""
+        return self.unit.with_name(SOCKET_UNIT)
 
     def load_config(self) -> Config:
         """Return the service's configuration, with its data directory. Raises ConfigError."""

@@ -12,6 +12,7 @@ from jobd.config import Config, NodeSection
 from jobd.doctor.network import listen_failure
 from jobd.release.installed import lasting_program
 from jobd.service.account import engine_group
+from jobd.service.acme import check_port_80, socket_file
 from jobd.service.layout import Layout
 from jobd.service.managed_file import ManagedFile
 from jobd.service.remote_upgrades import launcher_command
@@ -46,6 +47,7 @@ def make_plan(
     remote_upgrades: bool | None = None,
     shares: Sequence[Path] = (),
     local_network: bool | None = None,
+    acme: str | None = None,
 ) -> Plan:
     """Return the plan for this machine. Raises ConfigError."""
     file = config_file(
@@ -56,9 +58,12 @@ def make_plan(
         remote_upgrades=remote_upgrades,
         shares=shares,
         local_network=local_network,
+        acme=acme,
     )
     written = _config_after(file)
     config = layout.with_data(written)
+    if acme is not None:
+        check_port_80(layout, systemd)
     program = lasting_program("jobd")
     command = [str(program), "start", "--config", str(layout.config)]
     if written.node.data == NodeSection().data:
@@ -74,6 +79,8 @@ def make_plan(
             group=plan.group,
         )
         plan.files.append(ManagedFile(layout.unit, text))
+        if config.http.tls.acme and layout.is_system:
+            plan.files.append(socket_file(layout))
         rules = (
             (layout.polkit_rule, POLKIT_RULE, "//"),
             (layout.old_polkit_rule, OLD_POLKIT_RULE, "#"),

@@ -17,6 +17,7 @@ from jobd.discovery import is_loopback
 from jobd.service.layout import Layout
 from jobd.service.managed_file import ManagedFile
 from jobd.service.shareable import is_attended
+from jobd.tls.acme import LETS_ENCRYPT
 
 Settings = dict[str, Any]  # by `section.key`
 
@@ -63,6 +64,7 @@ def config_file(
     remote_upgrades: bool | None = None,
     shares: Sequence[Path] = (),
     local_network: bool | None = None,
+    acme: str | None = None,
 ) -> ManagedFile:
     """Return the configuration file: an existing file's settings, plus those of the options.
 
@@ -82,6 +84,8 @@ def config_file(
         public_address = wanted.get("http.public")
         free = _free(_LOCAL_ADDRESS, lambda at: at != public_address and is_free(at))
         wanted["http.local"] = free if local_network else ""
+    if acme is not None:
+        wanted["http.tls.acme"] = _acme_directory(present, public, acme)
     roots = present.execution.container.roots
     if added := [folder for folder in dict.fromkeys(map(str, shares)) if folder not in roots]:
         wanted["execution.container.volume_roots"] = [*roots, *added]
@@ -133,6 +137,14 @@ def _public_settings(
         "cluster.bind": f"{everywhere}:{port}" if is_loopback(bound) else bind,
         "cluster.advertise": f"{host}:{advertised_port}",
     }
+
+
+def _acme_directory(present: Config, public: str, given: str) -> str:
+    if not (public or present.http.public):
+        raise ConfigError(
+            "--acme needs this machine's domain name", remedy="Add --public jobs.example.org."
+        )
+    return given or present.http.tls.acme or LETS_ENCRYPT
 
 
 def _free(address: str, is_free: Callable[[str], bool]) -> str:

@@ -47,20 +47,24 @@ class Systemd:
             return (_LINGERING / user).exists()
         return True
 
+    def enable(self, unit: str) -> None:
+        """Enable a unit without starting it."""
+        self._systemctl("enable", unit)
+
     def restart(self) -> None:
         """Load the unit, enable it, and start or restart the node."""
         self.reload()
-        self._systemctl("enable", UNIT)
+        self.enable(UNIT)
         self._systemctl("restart", UNIT)
 
-    def is_running(self) -> bool:
-        """Return whether the node is running, or systemd is about to start it again."""
-        state = self._systemctl("show", "--property=ActiveState", "--value", UNIT)
+    def is_running(self, unit: str = UNIT) -> bool:
+        """Return whether a unit is running, or systemd is about to start it again."""
+        state = self._systemctl("show", "--property=ActiveState", "--value", unit)
         return state.strip() not in ("failed", "inactive")
 
-    def stop(self) -> None:
-        """Stop the node, and disable the unit."""
-        self._systemctl("disable", "--now", UNIT)
+    def stop(self, unit: str = UNIT) -> None:
+        """Stop and disable a unit."""
+        self._systemctl("disable", "--now", unit)
 
     def reload(self) -> None:
         """Have systemd read the unit files again."""

@@ -16,6 +16,7 @@ from jobd.client.endpoints import Ops
 from jobd.discovery import is_alive
 from jobd.release.installed import remains_of_installation
 from jobd.service.account import as_owner_of
+from jobd.service.acme import switch_port_80
 from jobd.service.layout import SYSTEM, Layout
 from jobd.service.local_node import drained_by_uninstall, running_node
 from jobd.service.managed_file import is_edited
@@ -39,13 +40,14 @@ def uninstall(layout: Layout, systemd: Systemd | None, say: Callable[[str], None
     if systemd is not None and layout.unit.exists():
         _requeue_jobs(data, say)
         systemd.stop()
+        switch_port_80(layout, systemd, is_wanted=False)
     if is_alive(data):
         raise ConfigError(
             f"the node in {data} is running, and systemd didn't start it",
             remedy="Stop the node with SIGTERM or Ctrl-C, and repeat this command.",
         )
     kill_job_supervisors(data)
-    for path in (layout.unit, layout.polkit_rule, layout.old_polkit_rule):
+    for path in (layout.unit, layout.socket_unit, layout.polkit_rule, layout.old_polkit_rule):
         if path is not None and path.exists():
             say(_remove(path))
     if systemd is not None:

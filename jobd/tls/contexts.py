@@ -1,7 +1,8 @@
 """The node's server-side SSL contexts, which every TLS listener of the node shares.
 
 A client that asks for the cluster's fixed name gets the certificate from the cluster's CA. Any
-other client gets the operator's own certificate (`http.tls`), if there is one.
+other client gets the operator's own certificate (`http.tls`), if there is one. A certificate from
+ACME serves only its own names, so clients that use an IP address notice no change.
 """
 
 from __future__ import annotations
@@ -85,9 +86,28 @@ class ServerContexts:
         own.sni_callback = self._choose
         return own
 
+    def preferring(
+        self, files: CertificateFiles, names: Callable[[], tuple[str, ...]]
+    ) -> Callable[[], ssl.SSLContext | None]:
+        """Return a function like `current` that serves these files for the current `names`."""
+        preferred = _Reloading(files)
+
+        def choose(connection: ssl.SSLObject, name: str | None, _: object) -> int | None:
+            return None if name and name.lower() in names() else self._use_cluster(connection)
+
+        def current() -> ssl.SSLContext | None:
+            usual = self.current()
+            if not names() or (context := preferred.current()) is None:
+                return usual
+            context.sni_callback = choose
+            return context
+
+        return current
+
     def _choose(self, connection: ssl.SSLObject, name: str | None, _: object) -> int | None:
-        if name != FIXED_NAME:
-            return None
+        return self._use_cluster(connection) if name == FIXED_NAME else None
+
+    def _use_cluster(self, connection: ssl.SSLObject) -> int | None:
         cluster = self._cluster.current()
         if cluster is None:
             return ssl.ALERT_DESCRIPTION_UNRECOGNIZED_NAME

@@ -24,6 +24,7 @@ from typing import Final
 from actors.errors import DataDirectory
 from actors.system.prctl import SET_PDEATHSIG, prctl
 from jobd.release.installer.manifest import environment_manifest
+from jobd.system.socket_activation import activated_descriptors
 from jobd.upgrade.launch import Launch
 from jobd.upgrade.output_tail import OutputTail
 from jobd.upgrade.state import Installation, State
@@ -86,6 +87,7 @@ class _Host:
                 launch.arguments,
                 env=launch.environment,
                 stderr=None if state.trial is None else subprocess.PIPE,
+                pass_fds=activated_descriptors(os.getpid()),
                 process_group=0,  # the launcher passes a Ctrl-C on
                 preexec_fn=partial(_die_with, os.getpid()),
             )

@@ -20,6 +20,7 @@ PARTS = frozenset(
     | {"history"}  # of Git, with the commits of the releases
     | {"faketime"}  # for the accelerated year
     | {"django"}  # PostgreSQL, and a Python for Django 6
+    | {"pebble"}  # an ACME authority
     | {"ray"}  # of scripts/ray
     | {"zensical"}  # the generator of the website
 )

@@ -31,6 +31,13 @@ def make_parser(name: str | None = None) -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(name, description=_DESCRIPTION, allow_abbrev=False)
     add = parser.add_argument
     add("--public", metavar="NAME", help="accept other machines, which reach this one at NAME")
+    add(
+        "--acme",
+        metavar="URL",
+        nargs="?",
+        const="",
+        help="get a certificate for NAME from Let's Encrypt or from URL, and accept its terms",
+    )
     add("--join", metavar="INVITE", help="join a cluster; INVITE may be a file, or - for stdin")
     add("--restore", metavar="BACKUP", type=Path, help="restore a lost cluster from a backup")
     add("--remote-upgrades", action="store_true", help="let admins upgrade and configure this node")
@@ -187,6 +194,7 @@ def _log_in(folder: Path, invite: str | None) -> int:
 
 def _node_options(options: argparse.Namespace) -> list[str]:
     words = [] if options.public is None else [f"--public={options.public}"]
+    words += [] if options.acme is None else [f"--acme={options.acme}"]
     words += [f"--restore={options.restore.absolute()}"] if options.restore else []
     words += ["--local-network"] if options.local_network else []
     words += ["--remote-upgrades"] if options.remote_upgrades else []

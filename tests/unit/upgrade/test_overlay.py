@@ -20,7 +20,7 @@ ONLY_THE_OWNER = {
     "listeners, keys and authentication": """
         http.bind http.allowed_hosts http.trusted_proxies http.public http.advertise http.tls.cert
         http.tls.key auth.enabled telemetry.metrics streams.kafka.bind streams.kafka.advertise
-        http.local cluster.bind cluster.advertise cluster.keys""",
+        http.tls.acme http.local cluster.bind cluster.advertise cluster.keys""",
     "a mistake can cut the node off, or lose data, after its trial": """
         cluster.enabled cluster.bootstrap_peers cluster.quorum_size cluster.heartbeat_interval_ms
         cluster.failure_timeout_ms cluster.role cluster.durable_decisions""",
