@@ -44,7 +44,7 @@ from actors.model.retention import RetentionPolicy
 from actors.model.run import Run, RunSlot, Step
 from actors.model.schedule import Schedule
 from actors.model.secret import SealKey, Secret
-from actors.model.session import Session
+from actors.model.session import FORMER_SCHEMA, Session
 from actors.model.spec import JobSpec
 from actors.model.spec_needs import schema_of_spec
 from actors.model.token import Token
@@ -126,6 +126,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
         if run.inputs_digest or run.outputs_digest
         else 1
     ),
+    Session: lambda session: FORMER_SCHEMA if session.former else 1,
     Task: lambda task: 7 if any(_TASK_FIELDS_OF_7(task)) else 1,
     Token: lambda token: 6 if token.only or token.identity else 1,
     Topic: lambda _: 4,

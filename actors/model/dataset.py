@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 import msgspec
+
+RECOVERED: Final = "recovered-"  # begins the names of files that a restored cluster didn't know
 
 
 class Dataset(msgspec.Struct, frozen=True, array_like=True):

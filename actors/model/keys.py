@@ -146,6 +146,12 @@ def task(job_id: str, index: int) -> Key[Task]:
     return f"task/{job_id}/{index:05d}"
 
 
+def task_parts(key: str) -> tuple[str, int]:
+    """The job and the index in the key of a task or of its artifacts."""
+    _, job_id, index = key.split("/")
+    return job_id, int(index)
+
+
 def tasks_of(job_id: str) -> Key[Task]:
     """The prefix of a job's members."""
     return f"task/{job_id}/"

@@ -2,9 +2,21 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Final, Literal
 
 import msgspec
+
+from actors.model.node import NodeRecord
+
+FORMER_SCHEMA: Final = 7
+
+
+class Former(msgspec.Struct, frozen=True, array_like=True):
+    """A node's record before a restore, and the clusters to which it may still belong."""
+
+    record: NodeRecord
+    clusters: tuple[str, ...]
+    is_adopted: bool = False
 
 
 class Session(msgspec.Struct, frozen=True, array_like=True):
@@ -14,3 +26,4 @@ class Session(msgspec.Struct, frozen=True, array_like=True):
     incarnation: int
     since_ms: int
     name: str = ""
+    former: Former | None = None  # from a restore until the node's next session

@@ -4,7 +4,7 @@ A node that sleeps sends no heartbeats, so its record has a profile of what it o
 A1  An attempt waits for its lost node for the node's `wait_ms` if the job could run on no node that
     is up. Giving the attempt up would only throw its progress away.
 A2  A1 applies only to jobs with the default `node_lost`. It never shortens a wait.
-A3  A drain in mode `requeue` ends the wait. So does a restore, which deletes the nodes' records.
+A3  A drain in mode `requeue` ends the wait. So does a restore, except for a worker.
 A4  An attempt in a pool is not given up while another node is about to adopt it. Nor is it requeued
     while no node could start it again: it is still running, and the holder may return.
 
@@ -20,6 +20,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
+from actors.core.cluster.adoption import awaited_worker
 from actors.core.cluster.lacked_sets import LackedSets
 from actors.core.cluster.pool_lease import lease_of, standbys, will_be_taken
 from actors.core.gpu.admission import card_rooms
@@ -97,9 +98,10 @@ def obstacles(view: View, node: str, spec: JobSpec) -> list[Reason] | None:
 def patience_ms(view: View, node: str) -> int:
     """Return how long a node has asked the cluster to wait for it, unless that was ended (A3)."""
     entry = view.get(keys.node(node))
-    if entry is None or entry.noun.profile is None or entry.noun.drain == "requeue":
+    record = entry.noun if entry is not None else awaited_worker(view, node)
+    if record is None or record.profile is None or record.drain == "requeue":
         return 0
-    return entry.noun.profile.wait_ms
+    return record.profile.wait_ms
 
 
 def loss_wait_ms(view: View, node: str, spec: JobSpec) -> int:

@@ -3,7 +3,8 @@
 Rules:
 B1  The revision jumps by `LEAP` and stays below `CEILING`. So every fence, ETag and event id that
     the old cluster issued after the backup is lower than any that the restored cluster issues.
-B2  The restored cluster and its node get new ids, so no node of the old cluster can rejoin.
+B2  The restored cluster and its node get new ids, so no node of the old cluster can rejoin by
+    itself. An admin can adopt its workers (`adoption.py`).
 B3  Every session that was up is therefore lost as of the backup. Its attempts are lost as on any
     lost node (R5), each according to its own spec. Attempt numbers continue (R3).
 B4  The encryption keys that were wrapped for the node are wrapped again under its new id.
@@ -12,7 +13,8 @@ B5  The first events after the jump report it, so a client that resumes an event
 B6  A node that continues alone after a permanent loss of quorum keeps its id, session and attempts.
     All other nodes' sessions are lost, and their admin tokens are revoked. B1 and B5 apply, and so
     does B2 for the cluster's id.
-B7  The records of the old cluster's nodes are deleted, so they are no longer dialled.
+B7  The records of the old cluster's nodes are deleted, so they are no longer dialled. After a
+    restore, each node's session keeps a copy for an adoption.
 B8  The node becomes the only replica of every partition, and offsets jump too
     (`topic/only_copy.py`).
 B9  Invites and join tokens are withdrawn, because the old cluster may have used or revoked them.
@@ -23,14 +25,19 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
+from msgspec.structs import replace
+
 from actors.core.cluster.node_tokens import revocations
 from actors.core.cluster.session import end_session
 from actors.core.security.invites import withdrawals
+from actors.core.store.level import level_of
 from actors.core.store.txn import Op, Txn
 from actors.core.store.view import View
 from actors.errors import Conflict
 from actors.model import keys
+from actors.model.codec import encode
 from actors.model.event import EventDraft
+from actors.model.session import FORMER_SCHEMA, Former
 
 LEAP: Final = 1 << 32  # more commits than a cluster makes between a backup and its own end
 CEILING: Final = 1 << 53  # JSON numbers are exact below it
@@ -56,7 +63,7 @@ def starting_txns(
     """
     data = {"cluster": cluster, "revision": backup}
     told = EventDraft("jobd:cluster:restored", "cluster", data)
-    ops = (*sealing, *_records(view), *withdrawals(view))
+    ops = (*sealing, *_formers(view, cluster, made_ms), *_records(view), *withdrawals(view))
     return [*_losses(view, made_ms), Txn((), ops, (told,), now_ms=now_ms)]
 
 
@@ -75,13 +82,28 @@ def forced_txns(
 
 
 def is_former(view: View, node: str) -> bool:
-    """Return whether a node belonged to the cluster before a restore, and so can't return (B7).
+    """Return whether a node belonged to the cluster before a restore, and isn't adopted (B7).
 
     Its session remains, because the loss of its attempts counts from the end of that session.
     """
     session = view.get(keys.session(node))
     has_ended = session is not None and session.noun.state != "up"
     return view.revision >= LEAP and has_ended and view.get(keys.node(node)) is None
+
+
+def _formers(view: View, cluster: str, made_ms: int) -> Iterator[Op]:
+    """A node that an earlier restore has adopted may be in either of the two clusters."""
+    if level_of(view) < FORMER_SCHEMA:
+        return
+    for key, entry in view.scan(keys.SESSIONS):
+        session, record = entry.noun, view.get(keys.node(keys.last(key)))
+        earlier = session.former
+        if record is None or (earlier is not None and not earlier.is_adopted):
+            continue
+        if session.state == "up":
+            session = replace(session, state="lost", since_ms=made_ms)
+        former = Former(record.noun, (*(earlier.clusters if earlier else ()), cluster))
+        yield key, encode(replace(session, former=former))
 
 
 def _records(view: View, but: str = "") -> Iterator[Op]:

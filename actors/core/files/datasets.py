@@ -83,6 +83,11 @@ def check_unchanged(view: View, name: str, expected: Iterable[str]) -> None:
 def put(view: View, name: str, dataset: Dataset) -> Txn:
     """Return the transaction that creates or replaces a dataset. Raises Conflict, NotFound."""
     check_count(view, name)
+    return name_set(view, name, dataset)
+
+
+def name_set(view: View, name: str, dataset: Dataset) -> Txn:
+    """Like `put`, but regardless of the number of datasets. Raises NotFound."""
     key = keys.dataset(name)
     old, gained = view.get(key), gain(view, key, [dataset.set])
     dropped = () if old is None else drop(key, [old.noun.set])

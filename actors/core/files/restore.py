@@ -7,6 +7,8 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from actors.core.cluster.adoption import awaited_worker
+from actors.core.files.references import holders_of
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
 from actors.model import keys
@@ -19,12 +21,21 @@ def only_holder(view: View, node: str, marked: Container[str], now_ms: int) -> l
     """Return the transactions that make a restored node the holder of the sets that it has.
 
     The other sets keep their records, so uploading one again repairs the jobs that name it.
+    Workers remain holders, so that jobs wait for their adoption.
     """
+
+    def holders(digest: str) -> tuple[str, ...]:
+        return tuple(sorted(_workers_with(view, digest) + ([node] if digest in marked else [])))
+
     ops = tuple(
-        (key, encode(replace(entry.noun, holders=(node,) if keys.last(key) in marked else ())))
+        (key, encode(replace(entry.noun, holders=holders(keys.last(key)))))
         for key, entry in view.scan(keys.FILE_SETS)
     )
     return [Txn((), ops, now_ms=now_ms)] if ops else []
+
+
+def _workers_with(view: View, digest: str) -> list[str]:
+    return [node for node in holders_of(view, digest) if awaited_worker(view, node)]
 
 
 def lacking_sets(view: View, marked: Container[str]) -> list[str]:
@@ -32,7 +43,7 @@ def lacking_sets(view: View, marked: Container[str]) -> list[str]:
     users: dict[str, str] = {}
     for key, _ in view.scan(keys.FILE_REFERENCES):
         _, digest, owner = key.split("/", 2)
-        if digest not in marked:
+        if digest not in marked and not _workers_with(view, digest):
             users.setdefault(digest, owner)
     sentences = [
         f"this node doesn't have the file set {digest}, which {owner} uses"

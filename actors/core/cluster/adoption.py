@@ -1,0 +1,111 @@
+"""Adoption: a worker leaves its lost cluster for a cluster that was restored from it.
+
+Rules:
+W1  A worker follows only a cluster that proves its descent. The connection proves the key of one of
+    the worker's own voters, and the restored state names the worker's cluster as an ancestor.
+W2  It follows only after an admin has adopted it in the restored cluster.
+W3  It follows only after `ADOPTION_SILENCE_S` without a link to any of its voters. A voter never
+    follows, because its cluster may depend on its promises.
+W4  The worker fetches the new state while it keeps running. It then stops, checks W3 again, and
+    commits with one rename. So after a crash it belongs entirely to one of the two clusters.
+W5  From then on it has the new cluster's id. It refuses the old cluster, and other restores of it.
+
+`carryover.py` has the rules for the work and the data that are newer than the backup.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+import msgspec
+from msgspec.structs import replace
+
+from actors import limits
+from actors.core.cluster.node_state import describe
+from actors.core.store.txn import Txn, at
+from actors.core.store.view import View
+from actors.errors import Conflict, NotFound
+from actors.model import keys
+from actors.model.codec import encode
+from actors.model.epoch import Epoch
+from actors.model.node import NodeRecord
+from actors.model.session import Former
+
+_JOIN_AGAIN: Final = "Add the machine as a new node with `jobctl invite --node`."
+
+
+class AskDescent(msgspec.Struct, frozen=True):
+    """A worker asks an unknown cluster at its voter's address. Answered with a Descent."""
+
+
+class Descent(msgspec.Struct, frozen=True):
+    """A cluster's id, its ancestors that had the asking node, and whether it has adopted it."""
+
+    cluster: str
+    ancestors: tuple[str, ...] = ()
+    is_adopted: bool = False
+
+
+ADOPTION_TYPES: Final = (AskDescent, Descent)
+
+
+def former_of(view: View, node: str) -> Former | None:
+    """Return a node's membership before a restore, unless it has opened a session since."""
+    session = view.get(keys.session(node))
+    return session.noun.former if session is not None else None
+
+
+def awaited_worker(view: View, node: str) -> NodeRecord | None:
+    """Return the record of a worker that a restored cluster expects back with its work."""
+    former = former_of(view, node)
+    return former.record if former is not None and former.record.worker else None
+
+
+def adopt(view: View, node: str, now_ms: int) -> Txn | None:
+    """Return the transaction that adopts a node (W2), or None if it already is a member.
+
+    Raises NotFound, Conflict.
+    """
+    session = view.get(key := keys.session(node))
+    if session is None:
+        raise NotFound(f"there is no node {node!r}", remedy="`jobctl node list` lists the nodes.")
+    former, name = session.noun.former, session.noun.name
+    if former is None and view.get(keys.node(node)) is None:
+        raise Conflict(
+            f"node {name} can't be adopted, because this cluster wasn't restored from a backup of "
+            "release 0.4.0 or later",
+            remedy=_JOIN_AGAIN,
+        )
+    if former is None or former.is_adopted:
+        return None
+    if former.record.key in {entry.noun.key or None for _, entry in view.scan(keys.NODES)}:
+        raise Conflict(
+            f"node {name} can't be adopted, because the restored node has taken its place",
+            remedy=f"Remove it with `jobctl cluster remove {node}`.",
+        )
+    adopted = replace(session.noun, former=replace(former, is_adopted=True))
+    record = describe(view, node, former.record, now_ms=now_ms) or Txn((), ())
+    checks = (at(key, session.revision), *record.checks)
+    return Txn(checks, ((key, encode(adopted)), *record.ops), now_ms=now_ms)
+
+
+def descent(view: View, cluster: str, node: str) -> Descent:
+    """Return a cluster's response to a node's `AskDescent`."""
+    former = former_of(view, node)
+    return Descent(cluster, former.clusters, former.is_adopted) if former else Descent(cluster)
+
+
+def may_leave(view: View, node: str, epoch: Epoch, silent_s: float, reported: int) -> bool:
+    """Return whether a node may leave its cluster after this long without any voter (W3, W4).
+
+    `reported` is the revision from which it has made its carryover.
+    """
+    is_orphaned = node not in epoch.nodes and silent_s >= limits.ADOPTION_SILENCE_S
+    return is_orphaned and view.revision == reported
+
+
+def why_not_follow(own_cluster: str, other: Descent) -> str:
+    """Return why an orphaned worker must not follow another cluster, or "" (W1, W2, W5)."""
+    if own_cluster not in other.ancestors:
+        return "it wasn't restored from a backup of this node's cluster that includes this node"
+    return "" if other.is_adopted else "no admin has run `jobctl cluster adopt` for this node"

@@ -1,0 +1,152 @@
+"""Tell a restored cluster about the work and the data of a worker that are newer than the backup.
+
+The worker reports them from its old state before it fetches the new state, so it never acts on a
+state that lacks them. A repeated report changes nothing.
+
+Rules:
+O1  An attempt that both states show as running continues. If only the backup shows it, it has
+    ended, and is recorded as lost. Otherwise the worker would start it a second time.
+O2  A job's attempt numbers continue after those that the worker has used. The worker stops an
+    attempt that only the old state shows, with its grace period, before it claims work again (R4).
+O3  A dataset that was pushed after the backup gets its name back. If the restored cluster has used
+    that name since, or if the files are unknown artifacts, the name begins with `RECOVERED`.
+O4  A checkpoint that no job of the restored cluster owns stays until a user deletes it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import chain
+from typing import Final
+
+import msgspec
+from msgspec.structs import replace
+
+from actors import limits
+from actors.core.files import datasets, holders
+from actors.core.files.listing import Summary as SetSummary
+from actors.core.files.references import holders_of, is_referenced
+from actors.core.job.checkpoint import is_kept
+from actors.core.job.finish import LOST, finish
+from actors.core.job.work import load, put
+from actors.core.store.txn import Txn
+from actors.core.store.view import View
+from actors.model import keys
+from actors.model.dataset import RECOVERED, Dataset
+from actors.model.job import TERMINAL, Summary
+
+_PAGE: Final = 200
+_UNDONE: Final = replace(LOST, detail="the cluster was restored from a backup without its result")
+
+
+class HeldFiles(msgspec.Struct, frozen=True):
+    """A dataset with its revision, or the artifacts of the job `name`, whose revision is 0."""
+
+    name: str
+    revision: int
+    contents: Dataset
+
+
+class Carryover(msgspec.Struct, frozen=True):
+    """A page of a worker's report. Answered with CarriedOver.
+
+    Every page lists all `running` attempts. `used` has the worker's last attempt of each task.
+    """
+
+    running: frozenset[str]
+    used: Sequence[str] = ()
+    files: Sequence[HeldFiles] = ()
+    checkpoints: Sequence[tuple[str, int]] = ()
+
+
+class CarriedOver(msgspec.Struct, frozen=True):
+    """The index from which a snapshot includes a page, and that page's unknown checkpoints."""
+
+    index: int
+    unknown: tuple[tuple[str, int], ...]
+
+
+CARRYOVER_TYPES: Final = (Carryover, CarriedOver)
+
+
+def report(old: View, node: str, checkpoints: Sequence[tuple[str, int]]) -> list[Carryover]:
+    """Return a worker's report. Its checkpoints come last, because O2 gives some an owner."""
+    running = frozenset(key for key, entry in old.scan(keys.ATTEMPTS) if entry.noun.node == node)
+    used, files = [*sorted(running), *_ended(old, node)], list(_held(old, node))
+    kept = [each for each in checkpoints if is_kept(old, node, *each)]
+    return [
+        Carryover(running),
+        *(Carryover(running, used=used[page]) for page in _pages(len(used))),
+        *(Carryover(running, files=files[page]) for page in _pages(len(files))),
+        *(Carryover(running, checkpoints=kept[page]) for page in _pages(len(kept))),
+    ]
+
+
+def _pages(count: int) -> list[slice]:
+    return [slice(start, start + _PAGE) for start in range(0, count, _PAGE)]
+
+
+def _ended(old: View, node: str) -> Iterator[str]:
+    jobs = ((keys.last(key), 0, entry.noun.last) for key, entry in old.scan(keys.JOBS))
+    tasks = ((*keys.task_parts(key), entry.noun.last) for key, entry in old.scan(keys.TASKS))
+    for job_id, index, last in chain(jobs, tasks):
+        if numbers := [each.n for each in last if each.node == node]:
+            yield keys.attempt(job_id, index, max(numbers))
+
+
+def _held(old: View, node: str) -> Iterator[HeldFiles]:
+    for key, dataset in old.scan(keys.DATASETS):
+        if node in holders_of(old, dataset.noun.set):
+            yield HeldFiles(keys.last(key), dataset.revision, dataset.noun)
+    for key, entry in old.scan(keys.ARTIFACTS):
+        left = entry.noun
+        if left.files and node in holders_of(old, left.set):
+            contents = Dataset(left.set, left.files, left.size_bytes, node, left.created_ms)
+            yield HeldFiles(keys.task_parts(key)[0], 0, contents)
+
+
+def next_txn(view: View, node: str, page: Carryover, now_ms: int) -> Txn | None:
+    """Return the next transaction for a page, or None once it is recorded. Raises Busy."""
+    txns = chain(
+        _losses(view, node, page.running, now_ms),
+        (_skip_to(view, node, attempt, now_ms) for attempt in page.used),
+        (_keep_files(view, node, held, now_ms) for held in page.files),
+    )
+    return next((txn for txn in txns if txn is not None), None)
+
+
+def unknown_checkpoints(view: View, node: str, page: Carryover) -> tuple[tuple[str, int], ...]:
+    """Return the checkpoints that the worker has to protect from its own cleaning (O4)."""
+    return tuple(each for each in page.checkpoints if not is_kept(view, node, *each))
+
+
+def _losses(view: View, node: str, running: frozenset[str], now_ms: int) -> Iterator[Txn | None]:
+    """O1. An attempt in a pool belongs to the pool's current holder."""
+    for key, entry in view.scan(keys.ATTEMPTS):
+        if entry.noun.node == node and not entry.noun.pool and key not in running:
+            yield finish(view, key, _UNDONE, now_ms=now_ms, rand=0)
+
+
+def _skip_to(view: View, node: str, attempt: str, now_ms: int) -> Txn | None:
+    """O2. The summary also tells the job's next attempt where its checkpoint is."""
+    job_id, index, n = keys.attempt_parts(attempt)
+    work = load(view, job_id, index)
+    if work is None or work.record.n >= n or work.record.state in (*TERMINAL, "running"):
+        return None
+    undone = Summary(n, "lost", _UNDONE.reason, node, now_ms, now_ms, detail=_UNDONE.detail)
+    last = (*work.record.last, undone)[-limits.ATTEMPT_SUMMARIES :]
+    return Txn(work.checks(), (put(work.key, replace(work.record, n=n, last=last)),), (), now_ms)
+
+
+def _keep_files(view: View, node: str, held: HeldFiles, now_ms: int) -> Txn | None:
+    """O3. This may exceed `DATASETS`, because the alternative is to lose the files."""
+    contents, name = held.contents, held.name
+    known = view.get(keys.dataset(name))
+    if not held.revision or (known is not None and known.revision >= held.revision):
+        if (datasets.dataset_of if held.revision else is_referenced)(view, contents.set):
+            return None
+        name = f"{RECOVERED}{name[:40]}-{contents.set[:8]}"
+    summary = SetSummary(contents.set, size_bytes=contents.size_bytes, files=contents.files)
+    if (holds := holders.hold(view, summary, node, now_ms)) is not None:
+        return holds
+    return replace(datasets.name_set(view, name, replace(contents, node=node)), now_ms=now_ms)

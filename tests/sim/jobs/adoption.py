@@ -1,0 +1,170 @@
+"""A model of a worker whose cluster is backed up, cut off and restored, perhaps several times.
+
+Decisions are the product's. The old cluster may come back, and the worker may crash, between any
+two steps of an adoption. `tests/unit/backup/test_switch.py` crashes the switch on a real disk.
+
+Invariants:
+descent    The worker follows only a cluster that descends from its own.
+confirmed  It follows only a cluster whose admin has adopted it.
+orphaned   It never leaves a cluster that it reaches.
+once       No attempt starts twice on the worker.
+alone      Two attempts of one job never run side by side.
+continues  An attempt that both clusters show as running survives the switch.
+data       A switch deletes no dataset and no checkpoint.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from random import Random
+
+from actors import limits
+from actors.core.cluster import adoption, carryover, restore, session
+from actors.core.files import datasets, holders
+from actors.core.files.listing import Summary
+from actors.core.job.checkpoint import is_kept
+from actors.core.store.state import State
+from actors.model import keys
+from actors.model.codec import NOUNS
+from actors.model.dataset import Dataset
+from actors.model.epoch import Epoch, Member
+from actors.model.node import NodeRecord
+from actors.model.spec import Checkpoint, NodeLost
+from tests.sim.violation import need
+from tests.unit.jobs.given import NODE, Given
+from tests.unit.jobs.resuming import NEWEST
+
+
+class Cluster(Given):
+    """A cluster with the worker `NODE`. `ancestors` and `is_confirmed` are the model's truth."""
+
+    def __init__(self, name: str) -> None:
+        super().__init__()
+        self.name, self.ancestors, self.is_confirmed = name, set(), False
+        self.commit(NEWEST)
+        self.open_session()
+
+    def open_session(self) -> None:
+        record = NodeRecord("pc", key=b"pc", worker=True)
+        self.commit(session.open_session(self.state, NODE, 1, "pc", self.now, record=record))
+        self.session = self.state.revision
+
+    def restored(self, name: str) -> Cluster:
+        new, old = Cluster(name), self.state
+        new.ancestors, new.state = {*self.ancestors, self.name}, State()
+        rows = [(key, *old.raw(key)) for kind in NOUNS for key, _ in old.scan(f"{kind}/")]
+        new.state.restore(restore.leaped(old.revision), rows, b"")
+        times = {"made_ms": self.now, "now_ms": self.now}
+        for txn in restore.starting_txns(
+            new.state, cluster=self.name, backup=old.revision, sealing=(), **times
+        ):
+            new.commit(txn)
+        return new
+
+    def attempts(self) -> set[str]:
+        return {key for key, _ in self.state.scan(keys.ATTEMPTS)}
+
+
+class Worker:
+    """The worker's processes and disk, and all clusters."""
+
+    def __init__(self, seed: int) -> None:
+        self.random = Random(seed)
+        self.own = Cluster("first")
+        self.clusters = [self.own, Cluster("unrelated")]
+        self.is_linked, self.step, self.switches = True, 0, 0
+        self.running, self.started, self.checkpoints = set(), set(), set()
+        self.adoption: Iterator[None] = iter(())
+
+    def play(self) -> None:
+        """Raises ViolationError."""
+        work = [self._submit, self._claim, self._claim, self._end, self._push]
+        trouble = [self._restore, self._confirm, self._toggle_link, self._start_over]
+        for self.step in range(80):
+            self.random.choice(trouble + work * self.is_linked)()
+            while self.random.random() < 0.7:
+                next(self.adoption, None)
+
+    def _submit(self) -> None:
+        self.own.minted = self.step
+        self.own.accept(checkpoint=Checkpoint(), node_lost=NodeLost(then="requeue"))
+
+    def _claim(self) -> None:
+        jobs = self.own.state.scan(keys.JOBS)
+        if pending := [keys.last(key) for key, entry in jobs if entry.noun.state == "pending"]:
+            self._start(self.own.claim(self.random.choice(pending)))
+
+    def _start(self, attempt: str) -> None:
+        task = keys.attempt_parts(attempt)[:2]
+        need(all(keys.attempt_parts(each)[:2] != task for each in self.running), "alone", attempt)
+        need(attempt not in self.started, "once", attempt)
+        self.running.add(attempt)
+        self.started.add(attempt)
+        self.checkpoints.add(task)
+
+    def _end(self) -> None:
+        if self.running:
+            self.running.remove(attempt := self.random.choice(sorted(self.running)))
+            self.own.finish(attempt, self.random.choice(["preempted", "preempted", "failed"]))
+
+    def _push(self) -> None:
+        own, digest = self.own, f"{self.step:02x}" * 32
+        own.commit(holders.hold(own.state, Summary(digest, 1, 1), NODE, own.now))
+        contents = Dataset(digest, 1, 1, NODE, own.now)
+        own.commit(datasets.put(own.state, self.random.choice("ab"), contents))
+
+    def _restore(self) -> None:
+        if self.random.random() < 0.4:
+            source = self.random.choice([self.own, self.random.choice(self.clusters)])
+            self.clusters.append(source.restored(f"restored{self.step}"))
+
+    def _confirm(self) -> None:
+        cluster = self.random.choice(self.clusters)
+        if txn := adoption.adopt(cluster.state, NODE, cluster.now):
+            cluster.commit(txn)
+            cluster.is_confirmed = True
+
+    def _toggle_link(self) -> None:
+        self.is_linked = not self.is_linked
+
+    def _start_over(self) -> None:
+        """The worker crashes, or its voter's name now leads to another cluster."""
+        self.adoption = self._follow(self.random.choice(self.clusters))
+
+    def _follow(self, new: Cluster) -> Iterator[None]:
+        old, protected = self.own, set()
+        if adoption.why_not_follow(old.name, adoption.descent(new.state, new.name, NODE)):
+            return
+        reported = old.state.revision
+        if not self._may_leave(reported):
+            return
+        shared = self.running & new.attempts()
+        for page in carryover.report(old.state, NODE, sorted(self.checkpoints)):
+            while txn := carryover.next_txn(new.state, NODE, page, new.now):
+                new.commit(txn)
+                yield
+            protected.update(carryover.unknown_checkpoints(new.state, NODE, page))
+        yield
+        if self._may_leave(reported):
+            need(shared <= new.attempts(), "continues", str(shared))
+            self.checkpoints -= protected
+            self._switch(old, new)
+
+    def _may_leave(self, reported: int) -> bool:
+        epoch = Epoch(1, self.own.name, (Member("cloud"),), 1)
+        silent_s = 0 if self.is_linked else limits.ADOPTION_SILENCE_S
+        return adoption.may_leave(self.own.state, NODE, epoch, silent_s, reported)
+
+    def _switch(self, old: Cluster, new: Cluster) -> None:
+        need(old.name in new.ancestors, "descent", new.name)
+        need(new.is_confirmed, "confirmed", new.name)
+        need(not self.is_linked, "orphaned", new.name)
+        self.own, self.is_linked, self.switches = new, True, self.switches + 1
+        new.open_session()
+        for attempt in sorted(new.attempts() - self.running):  # slots don't wait for the agent
+            self._start(attempt)
+        self.running &= new.attempts()
+        for key, entry in old.state.scan(keys.DATASETS):
+            need(bool(datasets.dataset_of(new.state, entry.noun.set)), "data", key)
+        for each in self.checkpoints:
+            need(is_kept(new.state, NODE, *each), "data", str(each))
