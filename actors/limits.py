@@ -161,7 +161,7 @@ CRI_PULL_S: Final = 2 * 3600
 CRI_UNREAD_BYTES: Final = 256 * 1024 * 1024
 # Entries directly in the absolute targets of `files`, on containerd. With more, the job fails.
 CRI_FILE_MOUNTS: Final = 256
-# How long jobs keep running after their data directory has been removed, unless a node starts there.
+# How long jobs keep running after their data directory is removed, unless a node starts there.
 ABANDONED_S: Final = 600
 # How long a worker must be without any of its voters before it follows a restored cluster.
 ADOPTION_SILENCE_S: Final = 10

@@ -72,6 +72,8 @@ class Attempts:
         """Terminate an attempt. One that has just exited by itself keeps its own result."""
         attempt = self._held.get(key)
         if attempt is not None:
+            if reason == "superseded":  # the node may not know the job, and so its grace period
+                grace_ms = max(grace_ms, attempt.launch.kill_grace_ms)
             self._runner.terminate(attempt, "killed", reason, grace_ms / 1000)
 
     def terminate_all(self, reason: str) -> None:

@@ -12,9 +12,16 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import Final, cast
 
-from actors.backends.job_supervisor.endpoint import RUN_MODE, connect, peer_of, run_directory
+from actors.backends.job_supervisor.endpoint import (
+    RUN_MODE,
+    connect,
+    may_hold_attempts,
+    peer_of,
+    run_directory,
+)
 from actors.backends.job_supervisor.environment import base_environment
 from actors.backends.job_supervisor.origin import is_from_elsewhere
+from actors.backends.job_supervisor.predecessors import stop_predecessors
 from actors.core.supervisor.supervisor_protocol import (
     CAPABILITIES,
     EXEC_ACCEPTED,
@@ -40,6 +47,7 @@ _GREET_S: Final = 5.0
 _START_S: Final = 1.0  # from the end of a starter to the next start; it doubles
 _SHELL_S: Final = 30.0  # a supervisor may only start with the attempt
 _RETRY_S: Final = 0.02
+_PREDECESSOR_S: Final = 0.2
 _TOO_BUSY: Final = (BlockingIOError, TimeoutError)  # errors of a supervisor that does listen
 
 
@@ -116,6 +124,8 @@ class SupervisorClient(asyncio.Protocol):
         Conflict when it refuses this node (a newer incarnation was there, or it speaks another
         version).
         """
+        if not may_hold_attempts(self._data):
+            await self._outwait_predecessors()
         loop = asyncio.get_running_loop()
         deadline = loop.time() + _CONNECT_S
         starts = _Starts(self._start)
@@ -147,6 +157,19 @@ class SupervisorClient(asyncio.Protocol):
         finally:
             while starts.is_under_way(loop.time()):
                 await asyncio.sleep(_RETRY_S)
+
+    async def _outwait_predecessors(self) -> None:
+        """Wait for the jobs from before the directory was emptied. Raises Unavailable."""
+        loop = asyncio.get_running_loop()
+        deadline = loop.time() + _CONNECT_S
+        while pids := await asyncio.to_thread(stop_predecessors, self._data):
+            if loop.time() >= deadline:
+                raise Unavailable(
+                    f"process {pids[0]} is still stopping the jobs of an earlier node that used "
+                    "this data directory",
+                    remedy="wait until their grace period has passed",
+                )
+            await asyncio.sleep(_PREDECESSOR_S)
 
     async def _greet(self, connection: socket.socket) -> Welcome:
         """Send Hello and wait for Welcome. Raises Conflict, or OSError if the connection breaks."""

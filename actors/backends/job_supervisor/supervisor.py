@@ -9,6 +9,7 @@ Invariants
 3. A slow, dead or hostile node is disconnected. It never delays or loses a job.
 4. If the data directory is removed and no node is connected, nobody can collect the results.
    Running jobs get `ABANDONED_S` to finish. Then they are terminated and this process exits.
+   A new node in that directory ends the wait, because it may run the same jobs.
 """
 
 from __future__ import annotations
@@ -30,6 +31,7 @@ from actors.backends.job_supervisor.children import Children
 from actors.backends.job_supervisor.complaints import complain
 from actors.backends.job_supervisor.peer import Peer
 from actors.backends.job_supervisor.poller import Poller
+from actors.backends.job_supervisor.predecessors import MAKE_WAY
 from actors.backends.job_supervisor.removal import spawn_removal
 from actors.backends.job_supervisor.runner import MakeRunner, PoolRunner
 from actors.backends.job_supervisor.shells.shells import Shells
@@ -112,6 +114,7 @@ class Supervisor:
         self._look_at = self._alone_since + _LOOK_S
         self._collect_at = self._alone_since + COLLECT_EVERY_S
         self._end_at = NEVER  # of what runs without its data directory
+        self._has_successor = False
         self._carry_out = self._effect_handlers()
 
     def _effect_handlers(self) -> dict[type, Callable[[Any], None]]:
@@ -137,6 +140,7 @@ class Supervisor:
         wakeup, wakeup_write = os.pipe2(os.O_CLOEXEC | os.O_NONBLOCK)
         signal.set_wakeup_fd(wakeup_write, warn_on_full_buffer=False)
         signal.signal(signal.SIGCHLD, lambda *_: None)
+        signal.signal(MAKE_WAY, self._make_way)
         self._poller.watch(self._listener.fileno(), self._accept)
         self._poller.watch(wakeup, lambda: self._child_ended(wakeup))
         self._remove_trash()
@@ -158,14 +162,18 @@ class Supervisor:
         os.read(wakeup, 4096)
         self._children.reap()
 
+    def _make_way(self, *_: object) -> None:
+        if not self._has_successor:
+            self._has_successor, self._look_at = True, 0.0
+
     def _look(self, now: float) -> None:
         """Terminate the attempts if the data directory has been gone for too long."""
         self._look_at = now + _LOOK_S
         if self._registry.owner is not None or not self._spool.is_removed:
-            self._end_at = NEVER
-        elif self._end_at == NEVER:
-            self._end_at = now + ABANDONED_S
-        elif now >= self._end_at:
+            self._end_at, self._has_successor = NEVER, False
+            return
+        self._end_at = min(self._end_at, now if self._has_successor else now + ABANDONED_S)
+        if now >= self._end_at:
             self._attempts.terminate_all("its data directory was removed")
 
     def _is_over(self) -> bool:

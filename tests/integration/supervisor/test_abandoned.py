@@ -12,7 +12,8 @@ from pathlib import Path
 import pytest
 
 from actors.backends.job_supervisor.endpoint import run_directory
-from actors.core.supervisor.supervisor_protocol import Ack
+from actors.core.supervisor.supervisor_protocol import Ack, Kill
+from tests.integration.node_process import until
 from tests.integration.supervisor.node import (
     WAIT_S,
     Node,
@@ -38,9 +39,9 @@ __main__.serve(Path(sys.argv[1]))
 
 def serve(data: Path, abandoned_s: float) -> subprocess.Popen[bytes]:
     process = subprocess.Popen([sys.executable, "-c", SERVE, str(data), str(abandoned_s)])
-    until = time.monotonic() + WAIT_S
+    deadline = time.monotonic() + WAIT_S
     while not (run_directory(data) / "jobs.sock").exists():
-        assert time.monotonic() < until
+        assert time.monotonic() < deadline
         time.sleep(0.01)
     return process
 
@@ -131,3 +132,36 @@ def test_it_follows_a_moved_directory(tmp_path: Path) -> None:
             await node.end()
 
     asyncio.run(scenario())
+
+
+SAVES = "trap 'sleep 0.3; touch {0}/saved; exit' TERM; touch {0}/ready; sleep 60 & wait"
+
+
+def test_a_new_node_starts_nothing_until_the_old_jobs_have_stopped(tmp_path: Path) -> None:
+    data = tmp_path / "data"
+
+    async def scenario() -> None:
+        old = await Node(data).connect()
+        pid = await old.start(shell(SAVES.format(tmp_path), cwd="/", kill_grace_ms=30_000))
+        await old.client.close()
+        await asyncio.to_thread(until, (tmp_path / "ready").exists)
+        shutil.rmtree(data)
+        new = await Node(data).connect()
+        try:
+            assert not is_alive(pid)
+            assert (tmp_path / "saved").exists()
+        finally:
+            await new.end()
+
+    asyncio.run(scenario())
+
+
+def test_an_attempt_that_the_node_does_not_know_keeps_its_grace_period(tmp_path: Path) -> None:
+    async def scenario(node: Node) -> None:
+        await node.start(shell(SAVES.format(tmp_path), kill_grace_ms=30_000), "unknown")
+        await asyncio.to_thread(until, (tmp_path / "ready").exists)
+        node.client.send(Kill(attempt("unknown"), "superseded", 0))
+        await node.ended("unknown")
+        assert (tmp_path / "saved").exists()
+
+    run(scenario, tmp_path / "data")
