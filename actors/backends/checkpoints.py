@@ -9,8 +9,9 @@ import os
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
+from typing import Final
 
-from actors.backends.disk import refusing
+from actors.backends.disk import refusing, sync_path
 from actors.backends.disk_users.directories import size_of
 from actors.core.files.kept import Selection
 from actors.core.files.patterns import Patterns
@@ -21,6 +22,8 @@ from actors.folders.removing import remove_tree
 from actors.model import keys
 from actors.model.ids import is_id
 
+_PROTECTED: Final = "protected"
+
 
 class CheckpointDirectories:
     """Those below one directory."""
@@ -29,12 +32,20 @@ class CheckpointDirectories:
         self._root = root
 
     def all(self) -> frozenset[tuple[str, int]]:
-        """Return the job and the task of each."""
+        """Return the job and the task of each, except for those that are protected."""
         return frozenset(
             (path.parent.name, int(path.name))
             for path in self._root.glob("*/*")
             if is_id(path.parent.name) and path.name.isdecimal()
+            if not path.with_name(_PROTECTED).exists()
         )
+
+    @refusing("the checkpoints")
+    def protect(self, job_id: str) -> None:
+        """Keep a job's checkpoints although the cluster doesn't know them."""
+        with suppress(FileNotFoundError):
+            (self._root / job_id / _PROTECTED).touch()
+            sync_path(self._root / job_id)
 
     @refusing("the checkpoints")
     def delete(self, job_id: str, task: int | None = None) -> None:

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator
 import msgspec
 
 from actors import addresses
+from actors.core.cluster.adoption import AskDescent, descent
 from actors.core.cluster.joining import JoinCluster, admit, welcome
 from actors.core.store.txn import Committed
 from actors.core.store.view import View
@@ -75,6 +76,12 @@ class JoinDoor(LoopActor):
         except JobdError:
             behind = _Behind(self._asked, message)
             yield Ask(addresses.REPLICA, Barrier(), behind, timeout_s=_DECIDE_S)
+
+    @handles(AskDescent)
+    def tell_descent(self, message: AskDescent, context: Context) -> Iterator[Effect]:
+        """Tell a worker whether this cluster was restored from its own, and has adopted it."""
+        node = node_of(context.sender or "")
+        yield Reply(context.reply, descent(self._view, self._epoch().cluster, node))
 
     def _decide(self, number: int, message: JoinCluster) -> Effect:
         txn = admit(self._view, message, needs_token=self._needs_token, now_ms=self._now_ms())

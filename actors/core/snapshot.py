@@ -75,6 +75,7 @@ class Arrived(msgspec.Struct, frozen=True):
     forced: bool = False
     events: tuple[Event, ...] = ()
     topic_writes: tuple[Write, ...] = ()
+    adopted: bool = False  # it is from a restored cluster, so the log starts over
 
 
 SNAPSHOT_TYPES: Final = (NextRows, OpenSnapshot, SessionsOf, Snapshot)

@@ -52,8 +52,11 @@ class CheckpointSpace:
 
     async def delete(self, item: DiskItem, wanted_bytes: int) -> None:
         """Delete a job's checkpoints, unless a resume comes first."""
-        txn = give_up(self._view, item.name, self._node, item.size_bytes, self._clock.now_ms())
         job = self._view.get(keys.job(item.name))
+        if job is None and not item.is_expendable:
+            await asyncio.to_thread(self._store.delete, item.name)  # a user has named it
+            return
+        txn = give_up(self._view, item.name, self._node, item.size_bytes, self._clock.now_ms())
         assert job is not None, "give_up has found it"
         if not isinstance(await self._submit(txn), Committed):
             raise Conflict("its job has just been resumed or deleted")

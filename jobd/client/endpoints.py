@@ -278,6 +278,7 @@ class Ops:
     list_nodes = Endpoint("GET /nodes", "read")
     get_node = Endpoint("GET /nodes/{id}", "read")
     drain_node = Endpoint("POST /nodes/{id}/drain", "safe")
+    adopt_node = Endpoint("POST /nodes/{id}/adopt", "safe")
     cordon_node = Endpoint("POST /nodes/{id}/cordon", "safe")
     uncordon_node = Endpoint("POST /nodes/{id}/uncordon", "safe")
     get_retention = Endpoint("GET /cluster/retention", "read")

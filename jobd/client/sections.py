@@ -28,6 +28,7 @@ from jobd.api.views.access_views import (
 )
 from jobd.api.views.cluster_views import ClusterView
 from jobd.api.views.kv_views import KvItem, KvPage, Namespace, NamespacePage
+from jobd.api.views.node_views import NodeView
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Flow, Items, pages
 from jobd.client.json_value import json_of
@@ -202,6 +203,11 @@ class Members(Section[C]):
     def remove(self, node: str) -> Operation[None]:
         """Demote a voter to a worker, or remove a lost node. Raises NotFound, Conflict."""
         return Ops.remove_member(node)
+
+    @verb
+    def adopt(self, node: str) -> Operation[NodeView]:
+        """Let a worker from before a restore follow this cluster. Raises NotFound, Conflict."""
+        return Ops.adopt_node(node).into(NodeView)
 
     @verb
     def create_token(self, *, ttl: str = "1h") -> Operation[Minted]:

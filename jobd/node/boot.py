@@ -324,6 +324,7 @@ async def _serve(
     if node.fatal.done():
         raise node.fatal.result()
     if node.arrived.done():
+        node.switch.commit()
         node.host.release()
     return _at_ports(config, node.addresses)
 

@@ -83,6 +83,12 @@ async def remove_member(call: Call[ChangeQuery, Any]) -> Reply:
     return Reply(revision=revision)
 
 
+async def adopt_node(call: Call[ChangeQuery, None]) -> Reply:
+    """Let a worker from before a restore follow this cluster. It connects by itself."""
+    revision = await call.gateway.cluster.adopt(node_in_path(call).id)
+    return Reply(node_in_path(call), revision=revision)
+
+
 def node_in_path(call: Call[Any, Any]) -> NodeView:
     """Return the node that a request names. Raises NotFound."""
     return node_with_id(call, call.path("id"))
@@ -140,6 +146,15 @@ ROUTES: Final = (
         body=DrainBody,
         example={"mode": "requeue", "deadline": "10m"},
         returns=NodeView,
+    ),
+    Route(
+        "POST",
+        "/nodes/{id}/adopt",
+        "admin",
+        adopt_node,
+        "Adopt a worker after a restore",
+        returns=NodeView,
+        errors=("conflict",),
     ),
     Route("POST", "/nodes/{id}/cordon", "write", cordon_node, "Cordon a node", returns=NodeView),
     Route(

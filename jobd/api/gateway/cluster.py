@@ -8,7 +8,7 @@ from collections.abc import Callable
 import msgspec
 
 from actors.core import revocation
-from actors.core.cluster import joining, membership, node_state, node_tokens
+from actors.core.cluster import adoption, joining, membership, node_state, node_tokens
 from actors.core.cluster.absence import patience_ms
 from actors.core.cluster.peers import Peers
 from actors.core.files import references
@@ -187,6 +187,10 @@ class Cluster:
             now_ms=self._clock.now_ms(),
         )
         return ChangeEpoch(change.txn, change.epoch)
+
+    async def adopt(self, node: str) -> int:
+        """Let a worker from before a restore follow this cluster. Raises NotFound, Conflict."""
+        return await self._write(lambda: adoption.adopt(self._state, node, self._clock.now_ms()))
 
     async def remove_member(self, node: str) -> int:
         """Turn a voter into a follower, or forget a lost worker. Raises NotFound, Conflict."""

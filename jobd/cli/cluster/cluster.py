@@ -22,6 +22,7 @@ from jobd.cli.base.output import (
 )
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.watch import watch, watch_option
+from jobd.cli.cluster.adopt import adopt
 from jobd.cli.cluster.ca import ca
 from jobd.cli.cluster.node_names import node_id
 from jobd.cli.cluster.retention import retention
@@ -183,6 +184,7 @@ def _names_with(session: Session, listed: Operation[Any], flag: str) -> list[str
     return [item["name"] for item in session.client.run(all_items(listed)) if item.get(flag)]
 
 
+cluster.add_command(adopt)
 cluster.add_command(ca)
 cluster.add_command(retention)
 

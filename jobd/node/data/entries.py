@@ -8,6 +8,7 @@ from typing import Final
 DATA_ENTRIES: Final = (
     ".*.new",  # a file that is about to replace another
     "admin.token",
+    "adoption",
     "artifacts",
     "audit",
     "backups",

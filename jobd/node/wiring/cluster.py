@@ -7,6 +7,7 @@ from functools import partial
 from typing import NamedTuple
 
 from actors import addresses
+from actors.cluster.carryover_door import CarryoverDoor
 from actors.cluster.certificates import Review
 from actors.cluster.detector import Detector, NodeReport
 from actors.cluster.dialler import Dialler
@@ -146,6 +147,7 @@ def start_cluster(
             now_ms=clock.now_ms,
         ),
     )
+    actors.spawn(addresses.CARRYOVER, lambda: CarryoverDoor(state, lambda: group.index))
     actors.spawn(addresses.SNAPSHOTS, lambda: Snapshots(OutgoingFolder(directory.path, engine)))
     actors.spawn(
         addresses.INCOMING,

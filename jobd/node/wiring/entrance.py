@@ -2,7 +2,7 @@
 
 At this stage, only the cluster port and the actors needed for bootstrapping run. The result is a
 data directory from which a node can start: either its log holds the first epoch of a new cluster,
-or it holds a snapshot from another node.
+or it holds a snapshot from another node. A worker visits a restored cluster in the same way.
 """
 
 from __future__ import annotations
@@ -10,8 +10,9 @@ from __future__ import annotations
 import asyncio
 import logging
 import socket
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import closing
+from functools import partial
 from itertools import count
 from pathlib import Path
 from typing import Any, Final
@@ -39,7 +40,7 @@ from actors.runtime import LoopHost, Principal
 from actors.runtime.codec.hello import Hello
 from actors.runtime.codec.vocabulary import Vocabulary
 from actors.runtime.link.link import Link
-from actors.runtime.link.mesh import Mesh
+from actors.runtime.link.mesh import LinkRow, Mesh
 from actors.runtime.messages.address import at_node
 from actors.runtime.transport.curve import Curve
 from actors.runtime.transport.keys import Keys
@@ -102,6 +103,7 @@ class Entrance:
         self._directory = directory
         self._loop = asyncio.get_running_loop()
         self._failed: asyncio.Future[JobdError] = self._loop.create_future()
+        self._watch: asyncio.Task[None] | None = None
         self._host = LoopHost(on_fatal=self._gave_up)
         self._link = Link(
             self._host,
@@ -237,24 +239,23 @@ class Entrance:
             cluster = await self._let_in(ask, hosts, invite)
         for host, key in hosts.items():
             self._dial("", host, key)  # with its own key, because its token is used up
-        if invite is None:
-            await self._fetch(cluster)
-            return
-        watch = asyncio.create_task(self._fail_without_links(invite))
-        try:
-            await self._fetch(cluster)
-        finally:
-            watch.cancel()
+        if invite is not None:
+            self._watch = asyncio.create_task(
+                self._fail_without_links(partial(why_give_up, invite))
+            )
+        await self._fetch(cluster)
 
-    async def _fail_without_links(self, invite: NodeInvite) -> None:
-        """Give up joining once the node has had no link to the cluster for too long."""
+    async def _fail_without_links(
+        self, why: Callable[[list[LinkRow], float], JobdError | None]
+    ) -> None:
+        """Give up once the node has had no link to the cluster for too long."""
         error, linked_s = None, self._loop.time()
         while error is None:
             await asyncio.sleep(_PAUSE_S)
             if self._mesh.linked():
                 linked_s = self._loop.time()
             else:
-                error = why_give_up(invite, self._mesh.rows(), self._loop.time() - linked_s)
+                error = why(self._mesh.rows(), self._loop.time() - linked_s)
         self._fail(error)
 
     def _dial(self, node: str, address: str, key: bytes, ticket: Curve | None = None) -> None:
@@ -276,9 +277,7 @@ class Entrance:
             reason = f"no response from {', '.join(hosts)}" if tries > _QUIET_TRIES else said
             for node in sorted(self._mesh.guests()):
                 try:
-                    joined: Joined = await self._unless_failed(
-                        self._host.ask(at_node(node, "/join"), ask, timeout_s=_ASK_S)
-                    )
+                    joined: Joined = await self.ask(node, addresses.JOIN, ask)
                 except _LATER as later:
                     reason = later.message
                     continue
@@ -297,22 +296,46 @@ class Entrance:
     async def _fetch(self, cluster: str) -> None:
         """Return when a snapshot of this cluster has arrived."""
         self._directory.belong(cluster)
+        folder = IncomingFolder(self._directory.path, self._config.storage.engine)
+        await self.receive(await self.link_to(cluster), folder, 0)
+
+    # -- steps that leave the directory's cluster unchanged; each raises JobdError
+
+    async def visit(self, hosts: dict[str, bytes]) -> str:
+        """Become the guest of a node with one of these addresses and keys, and return its id."""
+        self._watch = asyncio.create_task(self._fail_without_links(_why_end_visit))
+        for host, key in hosts.items():
+            self._dial("", host, key)
+        while not self._mesh.guests():
+            await self._unless_failed(asyncio.sleep(_PAUSE_S))
+        return min(self._mesh.guests())
+
+    async def ask(self, node: str, address: str, message: object) -> Any:
+        """Return the response of another node's actor."""
+        asked = self._host.ask(at_node(node, address), message, timeout_s=_ASK_S)
+        return await self._unless_failed(asked)
+
+    async def link_to(self, cluster: str) -> str:
+        """Connect as a member of a cluster, and return the id of a linked node."""
         self._mesh.belong(cluster)
-        arrived: asyncio.Future[None] = self._loop.create_future()
         while not self._mesh.linked():
             await self._unless_failed(asyncio.sleep(_PAUSE_S))
-        donor = min(self._mesh.linked())
+        return min(self._mesh.linked())
+
+    async def receive(self, donor: str, folder: IncomingFolder, index: int) -> None:
+        """Fetch a snapshot with at least `index` commands into a folder."""
+        arrived: asyncio.Future[None] = self._loop.create_future()
         self._host.spawn(
             lambda: Incoming(
-                IncomingFolder(self._directory.path, self._config.storage.engine),
-                cluster=cluster,
+                folder,
+                cluster=self._mesh.cluster,
                 donors=lambda: tuple(sorted(self._mesh.linked())),
                 arrived=lambda: self._loop.call_soon_threadsafe(arrived.set_result, None),
                 fatal=lambda error: self._loop.call_soon_threadsafe(self._fail, error),
             ),
             addresses.INCOMING,
         )
-        self._host.tell(addresses.INCOMING, FetchSnapshot(donor, 0))
+        self._host.tell(addresses.INCOMING, FetchSnapshot(donor, index))
         await self._unless_failed(arrived)
 
     # -- the end
@@ -336,9 +359,16 @@ class Entrance:
     async def close(self) -> None:
         """Leave the port to the node."""
         self._trouble.cancel()
+        if self._watch is not None:
+            self._watch.cancel()
         await self._host.shutdown()
         self._mesh.close()
         self._link.close()
+
+
+def _why_end_visit(rows: list[LinkRow], waited_s: float) -> JobdError | None:
+    reasons = "; ".join(f"{row.address}: {row.error}" for row in rows)
+    return Unavailable(f"it can't be reached ({reasons})") if waited_s >= _ASK_S else None
 
 
 def _write_epoch(directory: Path, epoch: Epoch) -> None:

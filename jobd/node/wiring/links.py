@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable
 from typing import Final
 
 from actors import addresses
 from actors.cluster.formation import FORMATION_TYPES
 from actors.cluster.peer_door import PEER_TYPES
+from actors.core.cluster.adoption import ADOPTION_TYPES
+from actors.core.cluster.carryover import CARRYOVER_TYPES
 from actors.core.cluster.heartbeat import Heartbeat
 from actors.core.cluster.joining import JOIN_TYPES, reachable
 from actors.core.cluster.peers import Peers
@@ -20,7 +23,7 @@ from actors.core.store.view import View
 from actors.core.topic.messages import COPY_TYPES
 from actors.core.topic.requests import REQUEST_TYPES
 from actors.core.tunnel import TUNNEL_TYPES
-from actors.errors import Forbidden
+from actors.errors import ConfigError, Forbidden, JobdError
 from actors.execution.folder_keeper import FOLDER_TYPES
 from actors.execution.tree_keeper import TREE_TYPES
 from actors.files.messages import FILE_TYPES
@@ -48,6 +51,8 @@ NODE_TYPES: Final = (
     Packet,
     Batch,
     ReadRange,
+    *ADOPTION_TYPES,
+    *CARRYOVER_TYPES,
     *COPY_TYPES,
     *FILE_TYPES,
     *PUSH_TYPES,
@@ -61,6 +66,7 @@ NODE_TYPES: Final = (
     *TUNNEL_TYPES,
 )
 _REMOVED: Final = (
+    "if the cluster was restored from a backup, run `jobctl cluster adopt` for this node; "
     "if this node was removed from the cluster, empty its data directory and start it with --join"
     " and a new token"
 )
@@ -91,6 +97,9 @@ class NodeLinks:
         self._dialled: set[str] = set()
         self._trouble: LinkTrouble | None = None
         self._timer: TimerHandle | None = None
+        self._contacts: dict[str, bytes] = {}
+        self._voter_left_s = host.clock.monotonic_s()
+        self._another_cluster = asyncio.Event()
 
     def is_linked(self, node: str) -> bool:
         """Return whether a message would reach a node now."""
@@ -104,6 +113,22 @@ class NodeLinks:
         """Return who may have a snapshot, voters first. From any thread."""
         voters = self._epoch().nodes
         return tuple(sorted(self.linked(), key=lambda node: (node not in voters, node)))
+
+    def without_voters_s(self) -> float:
+        """Return how long this node has been dialling without a link to any voter."""
+        is_linked = not self._up.isdisjoint(self._epoch().nodes)
+        return 0.0 if is_linked else self._host.clock.monotonic_s() - self._voter_left_s
+
+    def voter_contacts(self) -> dict[str, bytes]:
+        """Return the key for each known address of a voter, including those from an invite."""
+        epoch = self._epoch()
+        voters = {m.address: m.key for m in reachable(self._view, epoch) if m.node in epoch.nodes}
+        return voters | {at: key for at, key in self._contacts.items() if key in voters.values()}
+
+    async def met_another_cluster(self) -> None:
+        """Return when a dialled node next turns out to belong to another cluster."""
+        self._another_cluster.clear()
+        await self._another_cluster.wait()
 
     def rows(self) -> list[LinkRow]:
         """Return a row for each node that is dialled or linked."""
@@ -119,16 +144,17 @@ class NodeLinks:
             vouch=SameUserCheck(self._host.clock).check,
             on_up=self._came_up,
             on_down=self._went_down,
-            on_refused=self._identities.refused_by,
+            on_refused=self._refused,
             proof=lambda: self._identities.proof(is_linked=bool(self._up)),
             through=self._through,
             silence_s=self._silence_s,
         )
         link.join(self._mesh)
+        self._voter_left_s = self._host.clock.monotonic_s()
         self.follow()
         self._trouble = LinkTrouble(self._host, self.rows, if_unknown=_REMOVED)
         peers = [(at, bytes.fromhex(settings.keys.get(at, ""))) for at in settings.bootstrap_peers]
-        contacts = dict([*peers, *self._known(invited)])
+        contacts = self._contacts = dict([*peers, *self._known(invited)])
         self._timer = self._host.call_later(self._silence_s, self._look_elsewhere, contacts)
 
     def _known(self, invited: Contacts) -> Contacts:
@@ -187,6 +213,13 @@ class NodeLinks:
     def _went_down(self, node: str, reason: str) -> None:
         self._up.discard(node)
         self._identities.note_logged()
+        if node in self._epoch().nodes:
+            self._voter_left_s = self._host.clock.monotonic_s()
+
+    def _refused(self, node: str, error: JobdError) -> None:
+        self._identities.refused_by(node, error)
+        if isinstance(error, ConfigError):
+            self._another_cluster.set()
 
     def _admit(self, hello: Hello, key: bytes) -> None:
         """Let in whom the store names, by its own key; and who is of no cluster, as a guest."""

@@ -98,6 +98,7 @@ from jobd.node.wiring.backup import backups_of
 from jobd.node.wiring.broadcasts import start_broadcasts
 from jobd.node.wiring.capacity import own_capacity
 from jobd.node.wiring.cluster import Callbacks, start_cluster, start_replica
+from jobd.node.wiring.cluster_switch import ClusterSwitch
 from jobd.node.wiring.diagnostics import NodeDiagnostics
 from jobd.node.wiring.disk import open_disk
 from jobd.node.wiring.disk_space import DiskSpace, set_floor
@@ -177,6 +178,7 @@ class Node:
         self._saving = self.host.beside(self._identities.keep_saved())
         self._upkeep: list[asyncio.Task[None]] = []
         self.links = self._make_links()
+        self.switch = ClusterSwitch(config, directory, self.state, self._group, self.links)
         self.metrics = NodeMetrics(self.state)
         self.metrics.registry.register(self.spans)
         self._traces = JobTraces(self.state, self.spans.recorder)
@@ -378,6 +380,7 @@ class Node:
         """Link up with the other nodes, over the port that is open now."""
         if self._config.cluster.enabled:
             self.links.open(link, self._config.cluster, contacts)
+            self._upkeep.append(self.host.beside(self.switch.prepare(self.keys, self._has_arrived)))
 
     @property
     def _gpus(self) -> Gpus:

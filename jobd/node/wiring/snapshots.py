@@ -2,6 +2,7 @@
 
     outgoing/   the checkpoint that other nodes read
     incoming/   the snapshot being received; the file `complete` marks it as ready to install
+    adoption/   the snapshot of a restored cluster, which counts only once it becomes `incoming/`
 
 A snapshot is installed before anything else is opened. Once `complete` is durable, the installation
 is committed. Every step can be repeated, so a crash between two steps loses nothing.
@@ -32,6 +33,7 @@ from jobd.system.atomic_file import write_atomically
 
 _log: Final = logging.getLogger(__name__)
 _COMPLETE: Final = "complete"
+_ADOPTION: Final = "adoption"
 _PLACED: Final = "placed"  # the new image has our log's place in its mark
 
 
@@ -91,12 +93,33 @@ class IncomingFolder:
         write_atomically(self._folder / _COMPLETE, msgspec.json.encode(arrived), sync=True)
 
 
+class AdoptionFolder(IncomingFolder):
+    """Receives a restored cluster's snapshot, which the next start drops unless it is committed."""
+
+    def __init__(self, data: Path, engine: str) -> None:
+        super().__init__(data, engine)
+        self._incoming, self._folder = self._folder, data / _ADOPTION
+
+    def complete(self, arrived: Arrived) -> None:
+        """Make the snapshot durable."""
+        super().complete(msgspec.structs.replace(arrived, adopted=True))
+
+    @refusing("the switch to the restored cluster")
+    def commit(self) -> None:
+        """Make the snapshot the next state of a stopped node."""
+        (self._incoming / _COMPLETE).unlink(missing_ok=True)
+        shutil.rmtree(self._incoming, ignore_errors=True)
+        self._folder.replace(self._incoming)
+        sync_path(self._incoming.parent)
+
+
 @refusing("the change to a snapshot")
 def install_arrived(data: Path) -> Arrived | None:
     """Put what arrived complete in the place of the image; drop what is not complete.
 
     Returns what was put there, None when there was nothing. Raises Corrupt, ConfigError.
     """
+    shutil.rmtree(data / _ADOPTION, ignore_errors=True)
     folder = data / "incoming"
     if not (folder / _COMPLETE).exists():
         shutil.rmtree(folder, ignore_errors=True)
@@ -136,7 +159,7 @@ def _place(data: Path, folder: Path, arrived: Arrived) -> bool:
         stored = store.load()
         applied_index, position = 0, stored.position
         if not arrived.forced:
-            applied_index, own = _own_place(data)
+            applied_index, own = (0, b"") if arrived.adopted else _own_place(data)
             if own and executed(own) >= executed(stored.position):
                 _log.info(
                     "ignoring the snapshot at revision %d, because this node is already past it",
@@ -178,7 +201,8 @@ def _begin_events(data: Path, arrived: Arrived) -> None:
 
 def _begin_log(data: Path, arrived: Arrived) -> None:
     """Begin the log again where nobody is left whom this node has promised anything."""
-    if arrived.forced:
+    if arrived.forced or arrived.adopted:
+        (data / "peers.json").unlink(missing_ok=True)  # the other workers' logs start over too
         shutil.rmtree(data / "log", ignore_errors=True)
         SegmentLog.open(data / "log").close()
 

@@ -197,6 +197,7 @@ SCOPE_OF: Final = {
     },
     "admin": {
         "add_member",
+        "adopt_node",
         "create_invite",
         "create_join_token",
         "create_node_invite",

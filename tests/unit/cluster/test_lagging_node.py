@@ -817,6 +817,12 @@ async def drain_node(a: Node, b: Node) -> None:
 
 
 @case
+async def adopt_node(a: Node, b: Node) -> None:
+    joined(a, "n4")
+    await b.ask("adopt_node", id="n4")
+
+
+@case
 async def add_member(a: Node, b: Node) -> None:
     """Refused for another reason than that the node is not known."""
     joined(a, "n4")

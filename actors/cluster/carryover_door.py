@@ -1,0 +1,75 @@
+"""The actor that records the report of an adopted worker (`actors/core/cluster/carryover.py`)."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import NamedTuple
+
+from actors import addresses
+from actors.core.cluster.adoption import former_of
+from actors.core.cluster.carryover import CarriedOver, Carryover, next_txn, unknown_checkpoints
+from actors.core.store.view import View
+from actors.errors import Forbidden, JobdError
+from actors.runtime import (
+    Answered,
+    Ask,
+    Context,
+    Effect,
+    Effects,
+    Fail,
+    Failed,
+    LoopActor,
+    Reply,
+    ReplyTo,
+    handles,
+)
+from actors.runtime.messages.address import node_of
+from actors.store.replica_messages import SubmitTxn
+
+
+class _Request(NamedTuple):
+    node: str
+    page: Carryover
+    reply: ReplyTo
+
+
+class CarryoverDoor(LoopActor):
+    """One per node. Guests can't reach it, so the sender has proved its key.
+
+    `executed` returns the number of commands that this node has executed.
+    """
+
+    def __init__(self, view: View, executed: Callable[[], int]) -> None:
+        super().__init__()
+        self._view = view
+        self._executed = executed
+
+    @handles(Carryover)
+    def record(self, message: Carryover, context: Context) -> Effects:
+        """Record a page, one transaction at a time."""
+        assert context.reply is not None, "Carryover is an ask"
+        return [self._step(_Request(node_of(context.sender or ""), message, context.reply))]
+
+    @handles(Answered)
+    def answered(self, message: Answered, context: Context) -> Effects:
+        """Decide again, whether the transaction has committed or conflicted."""
+        return [self._step(message.tag)]
+
+    @handles(Failed)
+    def failed(self, message: Failed, context: Context) -> Effects:
+        """Tell the worker, which starts over."""
+        return [Fail(message.tag.reply, message.error)]
+
+    def _step(self, request: _Request) -> Effect:
+        node, page, reply = request
+        former = former_of(self._view, node)
+        if former is None or not former.is_adopted:
+            return Fail(reply, Forbidden(f"node {node} is not being adopted"))
+        try:
+            txn = next_txn(self._view, node, page, self.clock.now_ms())
+        except JobdError as error:
+            return Fail(reply, error)
+        if txn is not None:
+            return Ask(addresses.REPLICA, SubmitTxn(txn), request)
+        unknown = unknown_checkpoints(self._view, node, page)
+        return Reply(reply, CarriedOver(self._executed(), unknown))

@@ -1,0 +1,105 @@
+"""A worker's switch to a restored cluster, by the rules in `actors/core/cluster/adoption.py`.
+
+The worker talks to that cluster through an `Entrance` of its own, so the running node and its links
+stay untouched until the switch is committed.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Callable
+from typing import Final
+
+from actors import addresses
+from actors.backends.checkpoints import CheckpointDirectories
+from actors.core.cluster.adoption import AskDescent, Descent, may_leave, why_not_follow
+from actors.core.cluster.carryover import CarriedOver, report
+from actors.core.consensus.group import Group
+from actors.core.store.view import View
+from actors.errors import JobdError
+from actors.runtime.transport.keys import Keys
+from jobd.config import Config
+from jobd.node.data.data_directory import NodeDirectory
+from jobd.node.serving.cluster_port import endpoint
+from jobd.node.wiring.entrance import Entrance
+from jobd.node.wiring.links import NodeLinks
+from jobd.node.wiring.snapshots import AdoptionFolder
+
+_log: Final = logging.getLogger(__name__)
+
+
+class ClusterSwitch:
+    """Prepares the switch while the node runs, and commits it once the node has stopped."""
+
+    def __init__(
+        self, config: Config, directory: NodeDirectory, view: View, group: Group, links: NodeLinks
+    ) -> None:
+        self._config = config
+        self._directory = directory
+        self._view = view
+        self._group = group
+        self._links = links
+        self._folder = AdoptionFolder(directory.path, config.storage.engine)
+        self._checkpoints = CheckpointDirectories(directory.path / "checkpoints")
+        self._unknown: set[str] = set()
+        self._reported: int | None = None  # the old state's revision, once the new state is here
+
+    async def prepare(self, keys: Keys | None, restart: Callable[[], None]) -> None:
+        """Visit each cluster that responds in a voter's place, until one has adopted this node."""
+        logged = ""
+        while True:
+            await self._links.met_another_cluster()
+            if not self._may_leave(self._view.revision):
+                continue
+            try:
+                obstacle = await self._visit(keys)
+            except JobdError as error:
+                obstacle = error.message
+            if not obstacle:
+                return restart()
+            if obstacle != logged:
+                logged = obstacle
+                _log.warning("not following the cluster at a voter's address: %s", obstacle)
+
+    def _may_leave(self, reported: int) -> bool:
+        node, silent_s = self._directory.node_id, self._links.without_voters_s()
+        return may_leave(self._view, node, self._group.epoch, silent_s, reported)
+
+    async def _visit(self, keys: Keys | None) -> str:
+        """Fetch the other cluster's state, or return why not. Raises JobdError."""
+        where = endpoint(("127.0.0.1", 0), has_keys=keys is not None)
+        only_voters = keys and Keys(keys.own)  # the entrance adds the keys that it dials (W1)
+        entrance = Entrance(self._config, self._directory, where, only_voters)
+        try:
+            voter = await entrance.visit(self._links.voter_contacts())
+            other: Descent = await entrance.ask(voter, addresses.JOIN, AskDescent())
+            obstacle = why_not_follow(self._group.epoch.cluster, other)
+            if not obstacle:
+                await self._move(entrance, other.cluster)
+            return obstacle
+        finally:
+            await entrance.close()
+
+    async def _move(self, entrance: Entrance, cluster: str) -> None:
+        voter = await entrance.link_to(cluster)
+        checkpoints = sorted(await asyncio.to_thread(self._checkpoints.all))
+        revision, index, self._unknown = self._view.revision, 0, set()
+        for page in report(self._view, self._directory.node_id, checkpoints):
+            recorded: CarriedOver = await entrance.ask(voter, addresses.CARRYOVER, page)
+            self._unknown.update(job_id for job_id, _ in recorded.unknown)
+            index = recorded.index
+        await entrance.receive(voter, self._folder, index)
+        self._reported = revision
+
+    def commit(self) -> None:
+        """Make a prepared switch durable (W4). Raises ReadOnly, StorageFailed."""
+        if self._reported is None:
+            return
+        if not self._may_leave(self._reported):
+            _log.warning("staying in this node's own cluster, which has responded again")
+            return
+        for job_id in self._unknown:
+            self._checkpoints.protect(job_id)
+        self._folder.commit()
+        _log.info("left the cluster %s for its restored successor", self._group.epoch.cluster)
