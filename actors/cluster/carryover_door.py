@@ -1,4 +1,4 @@
-"""The actor that records the report of an adopted worker (`actors/core/cluster/carryover.py`)."""
+"""The actor that records the report of an adopted worker (`actors/core/job/carryover.py`)."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from actors import addresses
 from actors.core.cluster.adoption import former_of
-from actors.core.cluster.carryover import CarriedOver, Carryover, next_txn, unknown_checkpoints
+from actors.core.job.carryover import CarriedOver, Carryover, next_txn, unknown_checkpoints
 from actors.core.store.view import View
 from actors.errors import Forbidden, JobdError
 from actors.runtime import (

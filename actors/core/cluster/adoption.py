@@ -10,7 +10,7 @@ W4  The worker fetches the new state while it keeps running. It then stops, chec
     commits with one rename. So after a crash it belongs entirely to one of the two clusters.
 W5  From then on it has the new cluster's id. It refuses the old cluster, and other restores of it.
 
-`carryover.py` has the rules for the work and the data that are newer than the backup.
+`actors/core/job/carryover.py` has the rules for work and data that are newer than the backup.
 """
 
 from __future__ import annotations

@@ -14,8 +14,8 @@ from typing import Final
 from actors import addresses
 from actors.backends.checkpoints import CheckpointDirectories
 from actors.core.cluster.adoption import AskDescent, Descent, may_leave, why_not_follow
-from actors.core.cluster.carryover import CarriedOver, report
 from actors.core.consensus.group import Group
+from actors.core.job.carryover import CarriedOver, report
 from actors.core.store.view import View
 from actors.errors import JobdError
 from actors.runtime.transport.keys import Keys

@@ -10,7 +10,6 @@ from actors import addresses
 from actors.cluster.formation import FORMATION_TYPES
 from actors.cluster.peer_door import PEER_TYPES
 from actors.core.cluster.adoption import ADOPTION_TYPES
-from actors.core.cluster.carryover import CARRYOVER_TYPES
 from actors.core.cluster.heartbeat import Heartbeat
 from actors.core.cluster.joining import JOIN_TYPES, reachable
 from actors.core.cluster.peers import Peers
@@ -18,6 +17,7 @@ from actors.core.consensus.group import Tick
 from actors.core.consensus.messages import Packet
 from actors.core.history.history import Batch
 from actors.core.history.history_port import ReadRange
+from actors.core.job.carryover import CARRYOVER_TYPES
 from actors.core.snapshot import SNAPSHOT_TYPES
 from actors.core.store.view import View
 from actors.core.topic.messages import COPY_TYPES

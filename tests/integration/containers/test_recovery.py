@@ -260,3 +260,17 @@ def test_a_node_with_another_engine_uses_that(tmp_path: Path, engine: Engine) ->
         node.start()
         assert node.ended(submit(node, "true"))["state"] == "succeeded"
         assert node.supervisor_pid(node.data / "containers") != before
+
+
+def test_a_node_in_an_emptied_directory_first_stops_the_old_containers(
+    engine: Engine, tmp_path: Path
+) -> None:
+    with running(tmp_path / "data", environment=engine.environment) as node:
+        others = set(engine.containers())
+        running_job(node, kill_grace="1s")
+        (old,) = set(engine.containers()) - others
+        node.stop()
+        shutil.rmtree(node.data)
+        node.start()
+        assert old not in engine.containers() or engine.exit_code(old) is not None
+        assert node.ended(submit(node, "true"))["state"] == "succeeded"

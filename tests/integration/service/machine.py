@@ -39,7 +39,7 @@ class Machine:
         self.data = home / ".local/state/jobd"
         self.config = home / ".config/jobd/node.yaml"
         self._prefix = (*prefix, *_as_a_user())
-        self._environment = {
+        self.environment = {
             "HOME": str(home),
             "PATH": str(PROGRAMS),
             "DOCKER_HOST": "unix:///none",
@@ -48,7 +48,7 @@ class Machine:
         }
 
     def start(self, *command, **options):
-        options |= {"env": self._environment, "cwd": self.home, "text": True}
+        options |= {"env": self.environment, "cwd": self.home, "text": True}
         return subprocess.Popen([*self._prefix, *command], **options)
 
     def run(self, *command, code=0, given=""):

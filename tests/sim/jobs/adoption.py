@@ -1,7 +1,7 @@
 """A model of a worker whose cluster is backed up, cut off and restored, perhaps several times.
 
 Decisions are the product's. The old cluster may come back, and the worker may crash, between any
-two steps of an adoption. `tests/unit/backup/test_switch.py` crashes the switch on a real disk.
+two steps of an adoption. `tests/unit/cluster/test_snapshots.py` crashes the switch on a real disk.
 
 Invariants:
 descent    The worker follows only a cluster that descends from its own.
@@ -19,9 +19,10 @@ from collections.abc import Iterator
 from random import Random
 
 from actors import limits
-from actors.core.cluster import adoption, carryover, restore, session
+from actors.core.cluster import adoption, restore, session
 from actors.core.files import datasets, holders
 from actors.core.files.listing import Summary
+from actors.core.job import carryover
 from actors.core.job.checkpoint import is_kept
 from actors.core.store.state import State
 from actors.model import keys

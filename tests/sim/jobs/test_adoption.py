@@ -2,7 +2,8 @@
 
 import pytest
 
-from actors.core.cluster import adoption, carryover
+from actors.core.cluster import adoption
+from actors.core.job import carryover
 from tests.sim.jobs.adoption import Worker
 from tests.sim.violation import ViolationError
 

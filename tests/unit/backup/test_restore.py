@@ -7,13 +7,15 @@ from pathlib import Path
 import pytest
 
 from actors.backends.seal_box import KEY_FILE, KeyFileBox
+from actors.core.cluster.adoption import adopt, may_leave
 from actors.core.cluster.restore import CEILING, LEAP, leaped, starting_txns
 from actors.core.security.sealing import Vault, rewrapped
 from actors.core.store.state import State
 from actors.core.store.txn import Committed, Conflict, Txn, absent, at
 from actors.errors import Conflict as ConflictError
 from actors.model import keys
-from actors.model.codec import encode
+from actors.model.codec import decode, encode
+from actors.model.epoch import Epoch, Member
 from actors.model.invite import Invite
 from actors.model.join_token import JoinToken
 from actors.model.session import Session
@@ -93,3 +95,14 @@ def test_invites_and_join_tokens_do_not_come_back() -> None:
     for txn in starting_txns(state, cluster="old", backup=9, made_ms=500, now_ms=900, sealing=()):
         state.apply(txn)
     assert (state.count("invite"), state.count("jointoken")) == (0, 0)
+
+
+def test_a_session_of_an_earlier_release_opens_and_can_not_be_adopted() -> None:
+    assert decode("session", b"\x01\x94\xa2up\x04d\xa1a") == Session("up", 4, 100, "a")
+    with pytest.raises(ConflictError, match="can't be adopted"):
+        adopt(restored_state(), "a", 900)
+
+
+def test_a_voter_never_leaves_its_cluster() -> None:
+    epoch = Epoch(1, "old", (Member("cloud"), Member("nas")), 2)
+    assert [may_leave(State(), node, epoch, 3600, 0) for node in ("nas", "pc")] == [False, True]

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import shutil
 from collections.abc import Callable, Iterator
+from contextlib import closing
+from itertools import groupby
 from pathlib import Path
 from typing import Any
 
@@ -11,6 +13,7 @@ import pytest
 
 from actors import addresses, limits
 from actors.backends.event_segments import EventSegments
+from actors.backends.segment_log import SegmentLog
 from actors.backends.state_sqlite import SqliteStateStore
 from actors.core.consensus.group import Sending
 from actors.core.consensus.position import Position, decode_position, encode_position
@@ -23,7 +26,12 @@ from actors.store.image_writer import ImageWriter
 from actors.store.incoming import FetchSnapshot, Incoming
 from actors.store.snapshots import Snapshots
 from jobd.node.wiring import snapshots
-from jobd.node.wiring.snapshots import IncomingFolder, OutgoingFolder, install_arrived
+from jobd.node.wiring.snapshots import (
+    AdoptionFolder,
+    IncomingFolder,
+    OutgoingFolder,
+    install_arrived,
+)
 from jobd.node.wiring.stores import open_events, open_store
 
 EPOCH = Epoch(3, "c", (Member("n1"), Member("n2"), Member("n3")), 2, 40)
@@ -260,7 +268,9 @@ def arrived(data: Path, own_index: int = 20) -> None:
     files.complete(Arrived("sqlite", "c", KEYS, (KEYS, 4)))
 
 
-def crashed_at(at: int, data: Path, monkeypatch: pytest.MonkeyPatch) -> bool:
+def crashed_at(
+    at: int, data: Path, monkeypatch: pytest.MonkeyPatch, install: Any = install_arrived
+) -> bool:
     """Install, and crash before the step of that number; say whether there was one."""
     steps = 0
 
@@ -280,7 +290,7 @@ def crashed_at(at: int, data: Path, monkeypatch: pytest.MonkeyPatch) -> bool:
         patch.setattr(shutil, "rmtree", counted(shutil.rmtree))
         patch.setattr(snapshots, "sync_path", counted(snapshots.sync_path))
         try:
-            install_arrived(data)
+            install(data)
         except Crash:
             return True
     return False
@@ -327,3 +337,32 @@ def test_what_is_not_complete_is_dropped(tmp_path: Path) -> None:
     store = open_store("sqlite", tmp_path)
     assert store.load().revision == 1
     store.close()
+
+
+@pytest.mark.slow
+def test_a_crash_during_an_adoption_leaves_the_state_and_the_log_of_one_cluster(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def switch(data: Path) -> None:
+        folder = AdoptionFolder(data, "sqlite")
+        with closing(folder.begin()) as store:
+            fill(store)
+        folder.complete(Arrived("sqlite", "restored", KEYS, (KEYS, 4)))
+        folder.commit()
+        install_arrived(data)
+
+    found = []
+    for step in range(1, 100):
+        data = tmp_path / str(step)
+        arrived(data, own_index=500)  # the old cluster has executed more commands than the new
+        SegmentLog.open(data / "log", first_index=13).close()
+        was_cut = crashed_at(step, data, monkeypatch, switch)
+        install_arrived(data)
+        with closing(open_store("sqlite", data)) as store:
+            stored = store.load()
+        with closing(SegmentLog.open(data / "log")) as log:
+            found.append((stored.revision, stored.applied_index, log.last_index))
+        assert not (data / "adoption").exists()
+        if not was_cut:
+            break
+    assert [each for each, _ in groupby(found)] == [(1, 12, 12), (KEYS, 0, 0)]
