@@ -65,7 +65,7 @@ def test_the_owner_gets_the_gpu_back_without_the_cloud_machine(inside, tmp_path)
     with set_up(inside, tmp_path, **driver.environment, **EVICTS) as home, ExitStack() as cleanup:
         pc, laptop = home.pc, home.laptop
         training = start(home, "train", resources={"gpu": {"memory": "8GiB"}})
-        other = start(home, "other")
+        other = start(home, "other", placement={"node": "pc"})
         used = f"{training.name} {6 * GIB}"
         driver.set(RTX_4090 | {"used": 6 * GIB, "process": used})
 
