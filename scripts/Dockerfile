@@ -1,5 +1,5 @@
 # An image that runs a node: see docs/operations/container-image.md. The build context is a folder
-# with a release.
+# with a release, or a checkout if RELEASE is `.`, as in compose.yaml.
 #
 #   python3 -m jobd.release.build dist
 #   docker build --tag jobd --file scripts/Dockerfile dist
@@ -15,7 +15,10 @@ RUN apt-get update \
 FROM base AS installed
 ARG RELEASE=jobd-*.zip
 ARG EXTRAS=""
-COPY ${RELEASE} /jobd.zip
+COPY ${RELEASE} /source/
+RUN cd /source \
+ && if [ -d jobd ]; then python3 -m jobd.release.build /built && cd /built; fi \
+ && mv ./* /jobd.zip && rm -rf ~/.cache ~/.npm
 # The node's user can't write to the environment, so its modules are compiled here.
 RUN python3 -I /jobd.zip --environment /usr/local/jobd/environment \
         $(for extra in ${EXTRAS}; do echo "--extra=$extra"; done) \

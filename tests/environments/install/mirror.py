@@ -24,12 +24,17 @@ _LOGIN = "ann:s3cret"
 
 def conda_python(version, *options):
     """Return the cached folder of conda-forge's Python."""
-    need("conda", bool(shutil.which("micromamba")), "micromamba installs conda-forge's Python")
-    folder = _CACHE / "-".join(("python", version, *options[1:]))
+    return conda_package("python", version, *options)
+
+
+def conda_package(name, version, *options):
+    """Return the cached folder of a package from conda-forge."""
+    need("conda", bool(shutil.which("micromamba")), f"micromamba installs {name}")
+    folder = _CACHE / "-".join((name, version, *options[1:]))
     if not (folder / "complete").exists():
         shutil.rmtree(folder, ignore_errors=True)
         command = ["micromamba", "create", "--quiet", "--yes", "--prefix", folder, *options]
-        command += ["--override-channels", "--channel", "conda-forge", f"python={version}"]
+        command += ["--override-channels", "--channel", "conda-forge", f"{name}={version}"]
         subprocess.run(command, check=True)
         (folder / "complete").touch()
     return folder

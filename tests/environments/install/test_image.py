@@ -3,53 +3,17 @@
 from __future__ import annotations
 
 import json
-import shutil
-import ssl
 import subprocess
-import tarfile
-from contextlib import ExitStack, contextmanager
-from pathlib import Path
 
 import pytest
 
 from tests.docs.pages import ROOT
 from tests.environments.install.archives import archive
+from tests.environments.install.images import import_base, relayed_registries
 from tests.integration.containers.engines import running_engine
 from tests.integration.node_process import until
-from tests.support.machines.machine import blank_root
-from tests.support.machines.registries import registries
-from tests.support.parts import need
 
 pytestmark = pytest.mark.timeout(900)
-
-
-def import_base(engine, folder):
-    """Import a Debian that trusts this machine's authorities, in case a mirror needs them."""
-    bundle = "./etc/ssl/certs/ca-certificates.crt"
-    authorities = Path(ssl.get_default_verify_paths().cafile or blank_root() / bundle)
-    with tarfile.open(folder / "base.tar", "w") as base:
-        base.add(blank_root(), ".", filter=lambda entry: None if entry.name == bundle else entry)
-        base.add(authorities.resolve(), bundle)
-    engine.docker("import", str(folder / "base.tar"), "debian:test")
-    (folder / "base.tar").unlink()
-
-
-@contextmanager
-def relayed_registries(engine):
-    """Relay the package registries into the engine's network. Yield the options of a build."""
-    need("docker", bool(shutil.which("socat")), "socat")
-    options = ["--network=host"]
-    with ExitStack() as undo:
-        for number, (host, port) in enumerate(registries(blank_root()).items(), 1):
-            address, path = f"127.0.1.{number}", engine.directory / f"relay{number}"
-            listen = f"TCP-LISTEN:{port},bind={address},fork,backlog=128"
-            for command in (
-                ["socat", f"UNIX-LISTEN:{path},fork,backlog=128", f"TCP:{host}:{port}"],
-                engine.inside("socat", listen, f"UNIX-CONNECT:{path}"),
-            ):
-                undo.callback(undo.enter_context(subprocess.Popen(command)).terminate)
-            options.append(f"--add-host={host}:{address}")
-        yield options
 
 
 @pytest.fixture(scope="module")
@@ -57,7 +21,8 @@ def engine(tmp_path_factory):
     folder = tmp_path_factory.mktemp("image")
     with running_engine("docker") as engine:
         import_base(engine, folder)
-        with relayed_registries(engine) as options:
+        with relayed_registries(engine) as hosts:
+            options = ["--network=host", *(f"--add-host={host}" for host in hosts)]
             options += ["--build-arg=BASE=debian:test", "--build-arg=EXTRAS=s3 python"]
             options.append(f"--file={ROOT / 'scripts' / 'Dockerfile'}")
             command = ["docker", "build", "--tag=jobd", *options, archive(folder).parent]
