@@ -18,9 +18,12 @@ def plant(directory: Path, *names: str) -> Path:
     return directory
 
 
-def v2_host(tmp_path: Path, leaf: str = "") -> tuple[Cgroups, Path]:
+def v2_host(
+    tmp_path: Path, leaf: str = "", controllers: str = "cpu memory"
+) -> tuple[Cgroups, Path]:
     """A systemd host on which our service has Delegate=yes, and perhaps DelegateSubgroup."""
-    root = plant(tmp_path / "cgroup", "cgroup.controllers")
+    root = plant(tmp_path / "cgroup")
+    (root / "cgroup.controllers").write_text(controllers)
     own = plant(root / "system.slice" / "jobd.service", *V2_FILES)
     ours = plant(own / "jobd", *V2_FILES)
     me = tmp_path / "self"
@@ -71,6 +74,12 @@ def test_v2_from_the_leaf_is_the_same_place(tmp_path: Path) -> None:
     second, _ = v2_host(tmp_path, "/jobd-main")
     assert second.find("j.00000.0001") is not None
     assert limited(second).join_files == [str(ours / "j.00000.0001" / "cgroup.procs")]
+
+
+def test_a_kernel_without_the_memory_controller_still_limits_the_cpu(tmp_path: Path) -> None:
+    cgroups, ours = v2_host(tmp_path, controllers="cpuset cpu io pids")
+    assert (ours / "cgroup.subtree_control").read_text() == "+cpu"
+    assert [path.name for path in (ours / limited(cgroups).name).iterdir()] == ["cpu.max"]
 
 
 def test_hybrid(tmp_path: Path) -> None:

@@ -16,6 +16,7 @@ import os
 from pathlib import Path
 from typing import Final
 
+from actors.backends.memory_controller import lacks_memory_controller
 from actors.core.supervisor.supervisor_protocol import CgroupMode
 
 _OURS: Final = "jobd"
@@ -27,8 +28,11 @@ _MINIMUM_QUOTA_US: Final = 1_000  # the kernel takes no less
 class Group:
     """The group of one attempt: its directory in each hierarchy, the v2 one first."""
 
-    def __init__(self, name: str, directories: dict[str, Path]) -> None:
+    def __init__(
+        self, name: str, directories: dict[str, Path], *, limits_memory: bool = True
+    ) -> None:
         self.name = name
+        self._limits_memory = limits_memory
         self._directories = directories
 
     @property
@@ -39,7 +43,7 @@ class Group:
     def limit(self, *, memory_bytes: int, cpu_milli: int) -> None:
         """Set the limits; 0 is none. Raises OSError."""
         unified = self._directories["unified"]
-        if memory_bytes:
+        if memory_bytes and self._limits_memory:
             if "memory" in self._directories:
                 memory = self._directories["memory"]
                 (memory / "memory.limit_in_bytes").write_text(str(memory_bytes))
@@ -107,6 +111,7 @@ class Cgroups:
     ) -> None:
         self.mode: CgroupMode = "none"
         self._parents: dict[str, Path] = {}
+        self._limits_memory = not lacks_memory_controller(root)
         try:
             paths = _own_paths(own.read_text())
         except OSError:
@@ -121,7 +126,7 @@ class Cgroups:
         directories = {kind: parent / name for kind, parent in self._parents.items()}
         for directory in directories.values():
             directory.mkdir(exist_ok=True)
-        return Group(name, directories)
+        return Group(name, directories, limits_memory=self._limits_memory)
 
     def find(self, name: str) -> Group | None:
         """Return a group that an earlier instance made, if it is still there."""
@@ -145,17 +150,17 @@ class Cgroups:
         if (parent / "cgroup.kill").exists():
             self.mode, self._parents = "v2", {"unified": parent}
 
-    @staticmethod
-    def _enable_controllers(group: Path) -> None:
+    def _enable_controllers(self, group: Path) -> None:
+        controllers = "+memory +cpu" if self._limits_memory else "+cpu"
         control = group / "cgroup.subtree_control"
         try:
-            control.write_text("+memory +cpu")
+            control.write_text(controllers)
         except OSError:
             leaf = group / _LEAF
             leaf.mkdir(exist_ok=True)
             for pid in (group / "cgroup.procs").read_text().split():
                 (leaf / "cgroup.procs").write_text(pid)
-            control.write_text("+memory +cpu")
+            control.write_text(controllers)
 
     def _use_hybrid(self, root: Path, paths: dict[str, str]) -> None:
         parents = {"unified": root / "unified" / paths.get("", "/").lstrip("/") / _OURS}
