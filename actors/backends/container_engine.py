@@ -24,6 +24,12 @@ _PING: Final = b"GET /_ping HTTP/1.0\r\nHost: engine\r\n\r\n"
 # Both ends of HTTP/2 begin with their settings. So the node needs no gRPC to see a server.
 _SETTINGS: Final = b"\4"
 _HTTP2_PING: Final = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + bytes(3) + _SETTINGS + bytes(5)
+# Version 1.52 of Docker's API has moved these lists.
+_USAGE_KEYS: Final = {
+    "Volumes": "VolumeUsage",
+    "Containers": "ContainerUsage",
+    "BuildCache": "BuildCacheUsage",
+}
 _MEASURING: Final = threading.Lock()  # Docker before version 23 refuses a second measurement
 
 
@@ -80,10 +86,14 @@ def measure_engine(path: str, timeout_s: float) -> Any:
     if not _MEASURING.acquire(timeout=timeout_s):
         raise OSError("an earlier measurement is still running")
     try:
-        target = "/system/df?type=volume&type=container&type=build-cache"
-        return call_engine(path, "GET", target, timeout_s)
+        target = "/system/df?type=volume&type=container&type=build-cache&verbose=1"
+        usage = call_engine(path, "GET", target, timeout_s)
     finally:
         _MEASURING.release()
+    for old, new in _USAGE_KEYS.items():
+        if new in usage:
+            usage[old] = (usage[new] or {}).get("Items") or usage.get(old)
+    return usage
 
 
 def call_engine(path: str, method: str, target: str, timeout_s: float) -> Any:

@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Final
 
 from actors import limits
+from actors.backends.wsl import windows_drive
 from actors.core.storage.ports import DiskUsage
 from actors.core.text.sizes import size_text
 from actors.errors import JobdError, ReadOnly, StorageFailed
@@ -49,10 +50,13 @@ def refusal(what: str, error: OSError) -> JobdError:
 def disk_usage(path: Path) -> DiskUsage:
     """Return how full the file system of a path in a data directory is. Raises OSError."""
     found = os.statvfs(path)
-    used = (found.f_blocks - found.f_bfree) * found.f_frsize
-    total = used + found.f_bavail * found.f_frsize
     # File systems without a limit on inodes report a total of 0, or -1 free.
     lacks_inodes = 0 <= found.f_favail < min(limits.DISK_FLOOR_INODES, found.f_files // 20)
+    if drive := windows_drive(path):
+        with suppress(OSError):  # the connection to Windows can break
+            found = min(found, os.statvfs(drive), key=lambda disk: disk.f_bavail * disk.f_frsize)
+    used = (found.f_blocks - found.f_bfree) * found.f_frsize
+    total = used + found.f_bavail * found.f_frsize
     return DiskUsage(used, total, _min_free_bytes(path), lacks_inodes)
 
 

@@ -13,7 +13,8 @@ from typing import Final
 
 from actors.backends.disk import disk_usage
 from actors.backends.disk_users.engine import open_store, with_engine
-from actors.backends.wsl import is_wsl
+from actors.backends.memory_controller import lacks_memory_controller
+from actors.backends.wsl import is_wsl, windows_drive
 from actors.core.cluster.heartbeat import CLOCK_SKEW
 from actors.core.placement import READ_ONLY
 from actors.core.storage.ports import DiskUsage
@@ -37,14 +38,26 @@ def disk(subject: Subject) -> Iterator[Finding]:
     usage = _usage(subject)
     is_full = usage.is_full or subject.has_condition(READ_ONLY)
     yield _space(data, usage, "rejects new work" if is_full else "")
+    if (drive := windows_drive(place)) and usage.excess_bytes:
+        yield warning(
+            "disk",
+            f"WSL's disk is a file on the Windows drive {drive}, and doesn't shrink by itself",
+            "Free up space in Windows, or compact the distribution's ext4.vhdx with diskpart.",
+        )
+    elif is_wsl() and not windows_drive(Path("/")):
+        yield warning(
+            "disk",
+            "the node can't tell which Windows drive has WSL's disk, so it won't see it fill up",
+            "Watch that drive's free space in Windows, because a full drive can damage WSL's disk.",
+        )
 
 
 def engine_disk(subject: Subject, address: str) -> Iterator[Finding]:
     """Check the disk of the container engine at an address, if the engine has its own."""
     with suppress(OSError):  # the check of the engine itself reports that
-        root = open_store(address, subject.data).root()
-        if usage := with_engine(_usage(subject), _place(subject), root).engine:
-            yield _space(root, usage, "starts no containers" if usage.is_full else "")
+        for root in open_store(address, subject.data).roots():
+            if usage := with_engine(_usage(subject), _place(subject), [root]).engine:
+                yield _space(root, usage, "starts no containers" if usage.is_full else "")
 
 
 def _place(subject: Subject) -> Path:
@@ -88,13 +101,20 @@ def cgroups(subject: Subject) -> Iterator[Finding]:
     """Check that a running node can enforce the resource limits of commands."""
     if subject.running is None or subject.running.cgroups is None:
         return
+    if lacks_memory := lacks_memory_controller(subject.sysfs / "fs/cgroup"):
+        yield warning(
+            "cgroups",
+            "the kernel's memory controller is off, so the node can't limit the memory of jobs",
+            "Add `cgroup_enable=memory` to the kernel's command line, and reboot. On a Raspberry "
+            "Pi, that line is in /boot/firmware/cmdline.txt.",
+        )
     if subject.running.cgroups == "none":
         yield warning(
             "cgroups",
             "the node has no cgroup of its own, so it can't limit the CPU and memory of commands",
             "Run `jobd install` with systemd 254 or later, or run such jobs in containers.",
         )
-    else:
+    elif not lacks_memory:
         yield ok("cgroups", "the node can limit the CPU and memory of commands")
 
 

@@ -30,12 +30,12 @@ class CriStore:
         except CriError as error:
             raise OSError(f"containerd failed: {error}") from None
 
-    def root(self) -> Path:
+    def roots(self) -> list[Path]:
         """Return the engine's data directory."""
         with self._client() as client:
             if not (root := info_of(client.status().info, "config", "containerdRootDir")):
                 raise OSError("the engine doesn't name its data directory")
-        return Path(root)
+        return [Path(root)]
 
     def images(self) -> list[Stored]:
         """List the images, with their compressed sizes."""

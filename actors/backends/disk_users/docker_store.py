@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import tomllib
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, Final
@@ -14,6 +15,9 @@ from actors.backends.disk_users.engine_store import Stored
 from actors.core.storage.disk_users import BUILD_CACHE
 
 _OF_AN_ATTEMPT: Final = re.compile(r"(jobd-.+)\.volume-\w+")  # named after its container
+_SNAPSHOTTER: Final = ["driver-type", "io.containerd.snapshotter.v1"]
+_CONTAINERD_SOCKET: Final = "/run/containerd/containerd.sock"
+_CONTAINERD_CONFIG: Final = Path("/etc/containerd/config.toml")
 
 
 class DockerStore:
@@ -34,11 +38,16 @@ class DockerStore:
         for each in self._call("GET", "/containers/json?all=1"):
             yield f"container {_name(each)}", each
 
-    def root(self) -> Path:
-        """Return the engine's data directory."""
-        if not (root := describe_engine(self._socket).get("DockerRootDir")):
+    def roots(self) -> list[Path]:
+        """Return the engine's data directory, after containerd's if that has the images."""
+        info = describe_engine(self._socket)
+        if not (root := info.get("DockerRootDir")):
             raise OSError("the engine doesn't name its data directory")
-        return Path(root)
+        # A containerd that Docker has started itself stays inside Docker's directory.
+        address = (info.get("Containerd") or {}).get("Address", "").removeprefix("/var")
+        if _SNAPSHOTTER in (info.get("DriverStatus") or ()) and address == _CONTAINERD_SOCKET:
+            return [_containerd_root(), Path(root)]
+        return [Path(root)]
 
     def images(self) -> list[Stored]:
         """List the images."""
@@ -89,6 +98,13 @@ class DockerStore:
     def remove_volume(self, name: str) -> None:
         """Delete a volume."""
         self._call("DELETE", f"/volumes/{quote(name, safe='')}")
+
+
+def _containerd_root() -> Path:
+    try:
+        return Path(tomllib.loads(_CONTAINERD_CONFIG.read_text("utf-8"))["root"])
+    except (KeyError, OSError, ValueError):
+        return Path("/var/lib/containerd")
 
 
 def _name(container: dict[str, Any]) -> str:

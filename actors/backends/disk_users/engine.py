@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -34,16 +34,18 @@ def open_store(address: str, data: Path) -> EngineStore:
     return DockerStore(socket_of(address))
 
 
-def with_engine(own: DiskUsage, data: Path, root: Path | None) -> Disks:
-    """Return the usage of the data directory's disk together with that of the engine's `root`."""
-    if root is not None:
+def with_engine(own: DiskUsage, data: Path, roots: Sequence[Path]) -> Disks:
+    """Return the usage of the data directory's disk together with that of the engine's `roots`."""
+    others, is_shared = [], False
+    for root in roots:
         with suppress(OSError):  # the engine runs in a virtual machine, for example
-            if root.stat().st_dev == data.stat().st_dev:
-                return Disks(own, is_shared=True)
-            usage = disk_usage(root)
-            floor = own.min_free_bytes and min(own.min_free_bytes, usage.total // 4)
-            return Disks(own, usage._replace(min_free_bytes=floor))
-    return Disks(own)
+            if root.stat().st_dev != data.stat().st_dev:
+                usage = disk_usage(root)
+                floor = own.min_free_bytes and min(own.min_free_bytes, usage.total // 4)
+                others.append(usage._replace(min_free_bytes=floor))
+            elif root == roots[0]:
+                is_shared = True
+    return Disks(own, max(others, key=lambda disk: disk.is_full, default=None), is_shared)
 
 
 class Images:

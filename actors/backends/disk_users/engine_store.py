@@ -24,8 +24,8 @@ class EngineStore(Protocol):
 
     has_own_volumes: bool  # otherwise they are in the node's data directory
 
-    def root(self) -> Path:
-        """Return the engine's data directory."""
+    def roots(self) -> list[Path]:
+        """Return the engine's data directories. The first has the images."""
 
     def images(self) -> list[Stored]:
         """List the images. Layers that several images share count for each of them."""

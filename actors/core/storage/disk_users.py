@@ -45,6 +45,7 @@ class Disks(NamedTuple):
     """The disk of the data directory, and that of the container engine if it has its own.
 
     An engine that neither has its own disk nor `is_shared` keeps its data out of the node's sight.
+    If both apply, its images are on the data directory's disk, and its volumes are on its own.
     """
 
     data: DiskUsage

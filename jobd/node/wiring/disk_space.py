@@ -80,7 +80,7 @@ class DiskSpace:
         )
         self._manual: list[DiskUser] = [OtherData(data, _COVERED)]
         self._cleaner = DiskCleaner(host.clock, self._measure, users, self._manual)
-        self._engine_root: Path | None = None
+        self._engine_roots: list[Path] = []
         self._tasks: dict[str, asyncio.Task[Any]] = {}  # at most one of each kind runs
         self._is_open = False
 
@@ -105,14 +105,14 @@ class DiskSpace:
                 with suppress(OSError):
                     await self._add_engine(address)
             self._is_open = True
-            if self._engine_root is not None:
+            if self._engine_roots:
                 return
             await asyncio.sleep(_FIND_ENGINE_S)
 
     async def _add_engine(self, address: str) -> None:
         data = self._directory.path
         store = await asyncio.to_thread(open_store, address, data)
-        self._engine_root = await asyncio.to_thread(store.root)
+        self._engine_roots = await asyncio.to_thread(store.roots)
         self._users.append(Images(store, data / "containers/images", self._running))
         self._manual.append(EngineData(store, self._running))
 
@@ -122,7 +122,7 @@ class DiskSpace:
     def _measure(self) -> Disks:
         self._directory.check_in_place()
         data = self._directory.path
-        return with_engine(disk_usage(data), data, self._engine_root)
+        return with_engine(disk_usage(data), data, self._engine_roots)
 
     def _measured(self, disks: Disks) -> None:
         self._reserve.adjust(disks.data)

@@ -76,6 +76,20 @@ def description(**fields):
     return b"HTTP/1.0 200 OK\r\n\r\n" + json.dumps({"ServerVersion": "27.1", **fields}).encode()
 
 
+@pytest.mark.parametrize("mode", ["v2", "none"])
+def test_a_raspberry_pi_is_told_to_turn_on_the_memory_controller(subject, tmp_path, mode):
+    (tmp_path / "sys/fs/cgroup").mkdir(parents=True)
+    (tmp_path / "sys/fs/cgroup/cgroup.controllers").write_text("cpuset cpu io pids\n")
+    findings = list(host.cgroups(subject(cgroups=mode)))
+    assert "cgroup_enable=memory" in findings[0].remedy
+    assert all(finding.status == "warning" for finding in findings)
+
+
+def test_wsl_on_an_unknown_drive_gets_a_warning(subject, monkeypatch):
+    monkeypatch.setattr(host, "is_wsl", lambda: True)
+    assert "which Windows drive" in list(host.disk(subject()))[-1].message
+
+
 def test_a_check_that_fails_does_not_hide_the_others(subject):
     def broken(_):
         raise OSError("no such device")
