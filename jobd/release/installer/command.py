@@ -17,6 +17,7 @@ from .failure import InstallError
 from .installation import SYSTEM, Installation, user_installation
 from .interpreter import why_not_shared
 from .programs import is_root, locked, program, run, say
+from .repair_notice import add_repair_notice
 
 _INTERRUPTED: Final = 130
 _PIPE_BYTES: Final = 4096  # any pipe holds this much, and no valid invite is longer
@@ -160,7 +161,10 @@ def _install(
     folder = installation.folder_for(archive, extras)
     if folder == previous and not starts(folder):
         folder = folder.with_name(f"{folder.name}-repaired")  # never touch the current environment
-    build_environment(archive, folder, extras, is_shared=installation is SYSTEM)
+    build_environment(
+        archive, folder, extras, is_shared=installation is SYSTEM, is_service=runs_node
+    )
+    add_repair_notice(folder, installation, runs_node=runs_node)
     if runs_node:
         _rehearse(folder, archive.manifest.version, options)
     installation.switch_to(folder)

@@ -23,7 +23,12 @@ _START_S: Final = 120
 
 
 def build_environment(
-    archive: Archive, folder: Path, extras: Iterable[str], *, is_shared: bool = False
+    archive: Archive,
+    folder: Path,
+    extras: Iterable[str],
+    *,
+    is_shared: bool = False,
+    is_service: bool = False,
 ) -> None:
     """Build an environment, unless the folder has it already. Raises InstallError and OSError.
 
@@ -41,13 +46,15 @@ def build_environment(
             return
         empty(folder)
         try:
-            _fill(archive, folder, wanted, is_shared=is_shared)
+            _fill(archive, folder, wanted, is_shared=is_shared, is_service=is_service)
         except BaseException:
             empty(folder)
             raise
 
 
-def _fill(archive: Archive, folder: Path, wanted: Manifest, *, is_shared: bool) -> None:
+def _fill(
+    archive: Archive, folder: Path, wanted: Manifest, *, is_shared: bool, is_service: bool
+) -> None:
     # Not in the system's temporary folder: uv reads settings from every folder above its own.
     work = folder / ".work"
     work.mkdir(mode=0o700)
@@ -55,7 +62,7 @@ def _fill(archive: Archive, folder: Path, wanted: Manifest, *, is_shared: bool) 
     locks = archive.save_requirements(wanted.extras, work)
     say("Downloading uv...")
     uv = Uv(download_uv(archive.read(BASE_LOCK).decode(), sources, work), sources)
-    uv.create(folder, folder.parent / _PYTHONS, is_shared=is_shared)
+    uv.create(folder, folder.parent / _PYTHONS, is_shared=is_shared, is_service=is_service)
     with_extras = f" with {', '.join(wanted.extras)}" if wanted.extras else ""
     say(f"Installing JobD {wanted.version}{with_extras} in {folder}...")
     uv.install(folder, locks, compiles=is_shared)

@@ -51,7 +51,7 @@ class Sources(NamedTuple):
             "UV_INDEX_STRATEGY": "unsafe-first-match",  # safe, because every file has a hash
             "UV_FIND_LINKS": ",".join(self.links),
             "UV_INSECURE_HOST": " ".join(self.trusted),
-            "SSL_CERT_FILE": self.certificates or ssl.get_default_verify_paths().cafile,
+            "SSL_CERT_FILE": self.certificates or _system_certificates(),
             "HTTP_PROXY": self.proxy,
             "HTTPS_PROXY": self.proxy,
         }
@@ -62,6 +62,12 @@ class Sources(NamedTuple):
             or not name.startswith(("UV_", "PYTHON", "VIRTUAL_ENV", "CONDA_"))
         }
         return {**kept, **{name: value for name, value in given.items() if value}}
+
+
+def _system_certificates() -> str:
+    """Return the file of trusted authorities. A downloaded Python doesn't know Debian's."""
+    debian = Path("/etc/ssl/certs/ca-certificates.crt")
+    return ssl.get_default_verify_paths().cafile or (str(debian) if debian.exists() else "")
 
 
 def find_sources(environment: Mapping[str, str], default_index: str) -> Sources:

@@ -23,7 +23,12 @@ _PROBE: Final = (
     "import ctypes, sqlite3, ssl, sys, sysconfig, zlib;"
     "assert sys.implementation.name == 'cpython';"
     "assert not sysconfig.get_config_var('Py_GIL_DISABLED');"
+    "assert sysconfig.get_platform() not in ('win-arm64', 'win32');"  # they lack some wheels
     "print('%d.%d' % sys.version_info[:2])"
+)
+_TRUST_PROBE: Final = (
+    "import glob, ssl, sys; file, folder = ssl.get_default_verify_paths()[:2];"
+    "file or folder and glob.glob(folder + '/*.0') or sys.exit('it finds no CA certificates')"
 )
 
 
@@ -33,11 +38,22 @@ def find_python(*, is_shared: bool) -> Path | None:
         if is_shared and why_not_shared(python):
             continue
         with suppress(InstallError):
-            probe = [str(python), "-I", "-c", _PROBE]
-            version = run(probe, failure="", remedy="", timeout_s=_PROBE_S).strip()
+            version = python_version(python)
             if version in SUPPORTED:
                 return _with_version(python, version)
     return None
+
+
+def python_version(python: Path) -> str:
+    """Return a version such as `3.13`. Raises InstallError if JobD can't use this build."""
+    probe, remedy = [str(python), "-I", "-c", _PROBE], "Install another Python."
+    return run(probe, failure=f"can't use {python}", remedy=remedy, timeout_s=_PROBE_S).strip()
+
+
+def check_certificates(python: Path) -> None:
+    """Raise InstallError if a service that uses this Python couldn't verify any HTTPS server."""
+    probe = [str(python), "-I", "-c", _TRUST_PROBE]
+    run(probe, failure=f"can't use {python}", remedy="", environment={}, timeout_s=_PROBE_S)
 
 
 def _with_version(python: Path, version: str) -> Path:

@@ -14,7 +14,7 @@ from typing import Final
 from .archive import DAMAGE_REMEDY
 from .failure import InstallError
 from .index import Sources
-from .interpreter import SUPPLIED, SUPPORTED, find_python
+from .interpreter import SUPPLIED, SUPPORTED, check_certificates, find_python, python_version
 from .programs import program, run, say
 from .uv_wheel import HASH_REMEDY, NETWORK_REMEDY, locked_entry, without_login
 
@@ -42,9 +42,15 @@ class Uv:
         self._sources = sources
         self._environment = {"UV_CACHE_DIR": str(self._work / "cache")}
 
-    def create(self, folder: Path, pythons: Path, *, is_shared: bool) -> None:
-        """Create an empty environment. If it needs a newer Python, download that to `pythons`."""
-        python = find_python(is_shared=is_shared) or self._supply_python(pythons)
+    def create(
+        self, folder: Path, pythons: Path, *, is_shared: bool, is_service: bool = False
+    ) -> None:
+        """Create an empty environment. If it needs its own Python, download that to `pythons`."""
+        python = find_python(is_shared=is_shared)
+        if python is None:
+            python = self._supply_python(pythons, SUPPLIED, compiles=is_shared)
+        elif is_service:
+            python = self._private_python(python, pythons, compiles=is_shared)
         self._run(
             ["venv", "--no-project", "--allow-existing", "--python", python, folder],
             f"can't create an environment with {python}",
@@ -104,14 +110,38 @@ class Uv:
                 error.remedy = next(fitting, NETWORK_REMEDY)
             raise
 
-    def _supply_python(self, pythons: Path) -> Path:
-        say(f"Downloading Python {SUPPLIED}...")
+    def _private_python(self, system: Path, pythons: Path, *, compiles: bool) -> Path:
+        """Return a Python that no upgrade of the system removes, if uv can download it."""
+        try:
+            private = self._supply_python(pythons, python_version(system), compiles=compiles)
+            check_certificates(private)
+        except InstallError as error:
+            say(
+                f"Warning: the service uses {system}, because a private Python isn't available "
+                f"({error.cause.splitlines()[-1].strip()}). If an upgrade of the system removes "
+                "that version, repeat the installation."
+            )
+            return system
+        return private
+
+    def _supply_python(self, pythons: Path, version: str, *, compiles: bool) -> Path:
+        say(f"Downloading Python {version}...")
         self._environment["UV_PYTHON_INSTALL_DIR"] = str(pythons)
         failure = f"JobD needs Python {SUPPORTED[0]} to {SUPPORTED[-1]}, and uv can't download it"
         remedy = "Install such a Python for all users, or set UV_PYTHON_INSTALL_MIRROR."
-        self._run(["python", "install", "--no-bin", "--no-registry", SUPPLIED], failure, remedy)
-        (pythons / _LOCK).unlink(missing_ok=True)
-        find = ["python", "find", "--system", "--no-project", "--managed-python", SUPPLIED]
+        if sys.platform == "win32":  # Windows on ARM emulates x86-64
+            version = f"cpython-{version}-windows-x86_64-none"
+            remedy = "Install such a Python for x86-64, or set UV_PYTHON_INSTALL_MIRROR."
+        install = ["python", "install", "--no-bin", "--no-registry", "--upgrade", version]
+        find = ["python", "find", "--system", "--no-project", "--managed-python", version]
+        try:
+            self._run([*install, "--compile-bytecode"] if compiles else install, failure, remedy)
+        except InstallError:
+            with suppress(InstallError):  # an earlier download will do
+                return Path(self._run(find, failure, remedy).strip())
+            raise
+        finally:
+            (pythons / _LOCK).unlink(missing_ok=True)
         return Path(self._run(find, failure, remedy).strip())
 
     def _run(

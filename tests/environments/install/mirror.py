@@ -67,6 +67,25 @@ def python_download():
     return path
 
 
+def python_list(download, url):
+    """Return a list of downloadable Pythons for uv, which has only this download."""
+    major, minor = map(int, SUPPLIED.split("."))
+    entry = {
+        "name": "cpython",
+        "arch": {"family": platform.machine(), "variant": None},
+        "os": "linux",
+        "libc": "gnu",
+        "major": major,
+        "minor": minor,
+        "patch": 0,
+        "prerelease": "",
+        "variant": None,
+        "url": url,
+        "sha256": hashlib.sha256(download.read_bytes()).hexdigest(),
+    }
+    return {f"cpython-{SUPPLIED}.0-linux": entry}
+
+
 class Mirror(ThreadingHTTPServer):
     """Serves files. Those whose names begin with `altered` or `held` are damaged or delayed."""
 
@@ -82,21 +101,7 @@ class Mirror(ThreadingHTTPServer):
     def list_of_pythons(self, download, path):
         """Write uv's list of downloadable Pythons, and return the variables that select it."""
         self.files["python.tar.gz"] = download
-        major, minor = map(int, SUPPLIED.split("."))
-        entry = {
-            "name": "cpython",
-            "arch": {"family": platform.machine(), "variant": None},
-            "os": "linux",
-            "libc": "gnu",
-            "major": major,
-            "minor": minor,
-            "patch": 0,
-            "prerelease": "",
-            "variant": None,
-            "url": f"http://{self.address}/python.tar.gz",
-            "sha256": hashlib.sha256(download.read_bytes()).hexdigest(),
-        }
-        path.write_text(json.dumps({f"cpython-{SUPPLIED}.0-linux": entry}))
+        path.write_text(json.dumps(python_list(download, f"http://{self.address}/python.tar.gz")))
         return {"UV_PYTHON_DOWNLOADS_JSON_URL": str(path), "UV_PYTHON_DOWNLOADS": "manual"}
 
 

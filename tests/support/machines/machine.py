@@ -175,6 +175,8 @@ def _configure(root, name, hosts):
     (root / "etc/hosts").write_text("".join(lines))
     (root / "etc/hostname").write_text(f"{name}\n")
     (root / "etc/resolv.conf").write_text("")
+    (root / "etc/uv").mkdir()
+    (root / "etc/uv/uv.toml").write_text('python-downloads = "never"\n')
     (root / "etc/sudoers.d/ann").write_text("ann ALL=(ALL) NOPASSWD: ALL\n")
     # The machine trusts the authorities that this machine trusts, in case a mirror needs them.
     if authorities := ssl.get_default_verify_paths().cafile:
