@@ -26,7 +26,11 @@ def require_linux(command: str) -> None:
     if platform == "linux":
         return
     system = {"darwin": "macOS", "win32": "Windows"}.get(platform, platform)
-    where = "in WSL 2 (`wsl --install`)" if platform == "win32" else "in a Linux virtual machine"
+    where = (
+        "in WSL 2 (`wsl --install`)"
+        if platform == "win32"
+        else "in a container (scripts/compose.yaml)"
+    )
     raise NeedsLinux(
         f"`{command}` needs Linux or WSL 2, and this machine runs {system}.\n"
         f"  Run it {where}, or on another machine. From this machine, you can use a cluster with "

@@ -13,40 +13,58 @@ import pytest
 from tests.bench.tiny_runs import TINY_RUNS
 from tests.docs.pages import ROOT
 
-TOOLS = ("basename", "bash", "cat", "dirname", "env", "grep", "sed", "sha256sum")
-PYTHON = {
-    "too old": '[[ $1 == -V ]] && echo "Python 3.9.2"; [[ $1 == -V ]]',
-    "without venv": "[[ $2 != *ensurepip* ]]",
-}
-TOLD = {
-    "absent": ["JobD needs Python 3.11 or later; found: none.", "apt-get install"],
-    "too old": ["JobD needs Python 3.11 or later; found: Python 3.9.2.", "apt-get install"],
-    "without venv": ["apt-get install python3-venv"],
-}
+TOOLS = ("basename", "bash", "cat", "dirname", "env", "grep", "rm", "sed", "sha256sum")
 
 
-@pytest.mark.parametrize("python", TOLD)
-def test_a_machine_that_lacks_something_is_told_the_cure(tmp_path: Path, python: str) -> None:
+@pytest.mark.parametrize(
+    ("system", "python", "cure"),
+    [
+        ("Linux", "", "needs Python 3.8 or later; found: none."),
+        ("Linux", "3.6.8", "needs Python 3.8 or later; found: Python 3.6.8."),
+        ("Darwin", "3.9.6", "docker compose --file scripts/compose.yaml up --build --wait"),
+        ("MINGW64_NT-10.0", "", "wsl --install"),
+    ],
+)
+def test_a_machine_that_lacks_something_is_told_the_cure(
+    tmp_path: Path, system: str, python: str, cure: str
+) -> None:
     tools = tmp_path / "bin"
     tools.mkdir()
     for tool in TOOLS:
         (tools / tool).symlink_to(shutil.which(tool) or tool)
-    if python in PYTHON:
-        (tools / "python3").write_text(f"#!{tools}/bash\n{PYTHON[python]}\n", "utf-8")
-        (tools / "python3").chmod(0o755)
+    programs = {"uname": f"echo {system}"}
+    if python:
+        programs["python3"] = f"[[ $1 == -V ]] && echo Python {python}"
+    for name, code in programs.items():
+        (tools / name).write_text(f"#!{tools}/bash\n{code}\n", "utf-8")
+        (tools / name).chmod(0o755)
     shutil.copytree(ROOT / "scripts", tmp_path / "scripts")
     shutil.copy(ROOT / "pyproject.toml", tmp_path)
     done = subprocess.run(
-        [tmp_path / "scripts" / "run"],
+        [tmp_path / "scripts" / "run", "--http=127.0.0.1:0"],
         env={"PATH": str(tools)},
         capture_output=True,
         text=True,
         check=False,
     )
     assert done.returncode == 1, done.stdout
-    for line in TOLD[python]:
-        assert line in done.stderr
+    assert cure in done.stderr
     assert not (tmp_path / ".venv").exists()
+
+
+@pytest.mark.skipif(not shutil.which("shasum"), reason="Perl has shasum")
+def test_the_setup_needs_no_sha256sum(tmp_path: Path) -> None:
+    for tool in ("basename", "bash", "cat", "dirname", "shasum"):
+        (tmp_path / tool).symlink_to(shutil.which(tool) or tool)
+    shutil.copytree(ROOT / "scripts", tmp_path / "scripts")
+    for name in ("actors", "pyproject.toml"):
+        (tmp_path / name).symlink_to(ROOT / name)
+    (tmp_path / ".venv/bin").mkdir(parents=True)
+    (tmp_path / ".venv/bin/python").touch(0o755)
+    sources = "pyproject.toml actors/*/*/libraries/package-lock.json scripts/requirements.lock"
+    stamp = f"(sha256sum {sources}; pwd) >.venv/.installed-requirements.lock"
+    subprocess.run(["sh", "-c", stamp], cwd=tmp_path, check=True)
+    subprocess.run([tmp_path / "scripts" / "setup"], env={"PATH": str(tmp_path)}, check=True)
 
 
 def listed_in_test_script(pattern: str) -> list[str]:
