@@ -2,17 +2,23 @@
 
 from __future__ import annotations
 
+import asyncio
 import random
+from contextlib import closing
 from pathlib import Path
+from unittest.mock import AsyncMock, Mock
 
 import msgspec
 import pytest
 from msgspec.structs import replace
 
-from actors.errors import Conflict, Corrupt
+from actors.errors import Conflict, Corrupt, NotFound
+from actors.store.image_writer import ImageCopied
 from jobd.node.backup.backup_files import Origin, check_files, read_manifest
+from jobd.node.backup.backups import Backups
 from jobd.node.backup.partial_download import PartialDownload
 from jobd.node.backup.staged_download import StagedDownload
+from jobd.node.data.data_directory import NodeDirectory
 
 SIZES = {"a": 0, "b": 250, "c/d": 3, "c/e": 0, "c/f": 147, "g/h": 0}
 ORIGIN = Origin(
@@ -86,3 +92,21 @@ def test_no_path_leaves_the_backup(tmp_path: Path) -> None:
         source.listing = replace(source.listing, files={name: 1})
         with pytest.raises(Corrupt, match="outside the backup"):
             fetch(source, tmp_path / "to")
+
+
+@pytest.mark.limits(STAGED_BACKUP_S=0.01)
+def test_an_abandoned_download_is_deleted_from_the_node(tmp_path: Path) -> None:
+    host = Mock(ask=AsyncMock(return_value=ImageCopied(7, 7, "")), clock=Mock(now_ms=int))
+
+    async def abandon(backups: Backups) -> None:
+        made = await backups.stage()
+        while await asyncio.to_thread(Path(made.path).exists):
+            pass
+        with pytest.raises(NotFound, match="deleted"):
+            await backups.read(made.id, 0)
+
+    with closing(NodeDirectory.open(tmp_path, new_id="n")) as data:
+        backups = Backups(
+            host, data, Mock(), engine="sqlite", state_name=str, image_bytes=int, copy_files=Mock()
+        )
+        asyncio.run(asyncio.wait_for(abandon(backups), 30))
