@@ -4,16 +4,12 @@ from __future__ import annotations
 
 import shutil
 from collections.abc import Sequence
-from contextlib import suppress
-from pathlib import Path
-from typing import Any, Final
+from typing import Any
 
+from actors.backends.cdi import CDI_FOLDERS, CDI_KIND, CdiFile, find_cdi_file
 from actors.backends.podman_version import GPUS_SINCE, podman_version
 from jobd.api.views.diagnosis_views import Finding
 from jobd.doctor.subject import Subject, ok, warning
-
-_CDI_FOLDERS: Final = ("/etc/cdi", "/var/run/cdi")
-_CDI_KIND: Final = "nvidia.com/gpu"
 
 
 def toolkit(subject: Subject, engine: dict[str, Any], version: dict[str, Any]) -> Finding:
@@ -31,24 +27,35 @@ def toolkit(subject: Subject, engine: dict[str, Any], version: dict[str, Any]) -
 
 def cdi_file(configured: Sequence[str] = ()) -> Finding:
     """Look for NVIDIA's description of the GPUs, which Podman and containerd need."""
-    folders = configured or _CDI_FOLDERS
-    for file in (file for folder in folders for file in Path(folder).glob("*")):
-        with suppress(OSError):
-            if file.suffix in (".json", ".yaml") and _CDI_KIND.encode() in file.read_bytes():
-                return ok("toolkit", f"{file} describes the GPUs to the container engine")
+    folders = configured or CDI_FOLDERS
+    if file := find_cdi_file(folders):
+        return _freshness(file)
     return warning(
         "toolkit",
         "NVIDIA's CDI file wasn't found, and containers can't use the GPUs without it",
         "Install the NVIDIA Container Toolkit, and run "
-        f"`sudo nvidia-ctk cdi generate --output={folders[0]}/nvidia.yaml`.",
+        f"`sudo nvidia-ctk cdi generate --output={folders[0]}/nvidia.yaml`. Repeat that command "
+        "after each driver update.",
+    )
+
+
+def _freshness(file: CdiFile) -> Finding:
+    if not file.missing:
+        return ok("toolkit", f"{file.path} describes the GPUs to the container engine")
+    return warning(
+        "toolkit",
+        f"{file.path} is out of date: it names {file.missing[0]}, which doesn't exist",
+        f"Run `sudo nvidia-ctk cdi generate --output={file.path}` after each driver update.",
     )
 
 
 def _docker(subject: Subject, engine: dict[str, Any]) -> Finding:
     """Look for any of the three ways in which Docker can give a GPU to a container."""
+    if (file := find_cdi_file(engine.get("CDISpecDirs") or ())) and file.missing:
+        return _freshness(file)
     devices = [str(device.get("ID")) for device in engine.get("DiscoveredDevices") or ()]
     if (
-        any(device.startswith(_CDI_KIND) for device in devices)
+        any(device.startswith(CDI_KIND) for device in devices)
         or "nvidia" in (engine.get("Runtimes") or ())
         or shutil.which("nvidia-container-runtime-hook", path=subject.environment.get("PATH"))
     ):

@@ -261,7 +261,7 @@ def test_an_engine_beside_a_gpu_needs_the_toolkit(subject, tmp_path, engine, sta
     ],
 )
 def test_podman_needs_the_cdi_file(subject, tmp_path, monkeypatch, version, kind, expected):
-    monkeypatch.setattr("jobd.doctor.toolkit._CDI_FOLDERS", (tmp_path / "missing", tmp_path))
+    monkeypatch.setattr("jobd.doctor.toolkit.CDI_FOLDERS", (tmp_path / "missing", tmp_path))
     (tmp_path / "libnvidia-ml.so.1").touch()
     (tmp_path / "nvidia-container-runtime-hook").touch(0o755)
     (tmp_path / "gpus.yaml").write_text(f"kind: {kind}")

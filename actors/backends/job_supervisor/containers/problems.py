@@ -2,12 +2,20 @@
 
 from __future__ import annotations
 
+import re
 from typing import Final, NamedTuple
 
 NO_ANSWER: Final = "the container engine is not responding; check that it is running on this node"
 ENGINE_STOPPED: Final = "the container engine stopped while it ran"
 REMOVED: Final = "the container was removed outside JobD"
 NOT_STARTED: Final = "the container can't be started"
+_MISSING_DRIVER_FILE: Final = re.compile(
+    r"(/lib(nv|cuda|\w+_nvidia)[\w-]*\.so\.\d+\.|/firmware/nvidia/|/wsl/drivers/).*no such file"
+)
+_REGENERATE_CDI: Final = (
+    "NVIDIA's CDI file is probably older than the driver, so run `nvidia-ctk cdi generate` on the "
+    "node; `jobd doctor` shows the full command"
+)
 
 
 class _Known(NamedTuple):
@@ -129,6 +137,8 @@ class CannotStartError(Exception):
 def cannot(what: str, why: str) -> CannotStartError:
     """Return what can't be done, the engine's reason, and what helps."""
     text = " ".join(why.split()).rstrip(". ")
+    if _MISSING_DRIVER_FILE.search(text.lower()):
+        return CannotStartError(f"{what}: {text}; {_REGENERATE_CDI}")
     for known in _KNOWN:
         if any(part in text.lower() for part in known.parts):
             return CannotStartError(f"{what}: {text}; {known.remedy}", known.reason)

@@ -11,6 +11,7 @@ from typing import Any, Final, NamedTuple
 
 from docker.api.client import APIClient
 
+from actors.backends.cdi import find_cdi_file
 from actors.backends.job_supervisor.containers.environment import CDI_GPU, VISIBLE_GPUS
 from actors.core.supervisor.attempt_mark import mark_of
 from actors.core.supervisor.container_rules import Injection
@@ -34,9 +35,11 @@ def way_of(client: APIClient, cards: Sequence[str]) -> Injection:
     """
     info = client.info()
     known = {device.get("ID") for device in info.get("DiscoveredDevices") or ()}
+    has_runtime = "nvidia" in (info.get("Runtimes") or ())
     if all(f"{CDI_GPU}{card}" in known for card in cards):
-        return "cdi"
-    return "runtime" if "nvidia" in (info.get("Runtimes") or ()) else "device_request"
+        file = find_cdi_file(info.get("CDISpecDirs") or ())
+        return "runtime" if has_runtime and file and file.missing else "cdi"
+    return "runtime" if has_runtime else "device_request"
 
 
 def given_gpus(cards: Sequence[str], way: Injection, key: str) -> Gpus:
