@@ -236,16 +236,19 @@ def test_an_selinux_label_goes_on_a_volume_but_never_on_the_home(tmp_path, monke
     monkeypatch.setenv("HOME", str(tmp_path))
     (tmp_path / "a").mkdir()
 
-    def binds(volume: Volume, own: str = "") -> list[str]:
+    def binds(volume: Volume) -> list[str]:
         container = Container(image="a", volumes=(volume,), volume_roots=(str(tmp_path),))
         launch = with_volumes_ready(Launch(argv=(), container=container), print)
-        given = mounts(launch.container, own=own)
+        given = mounts(launch.container, has_selinux=True)
         return create_request(launch, "k", mounts=given)["HostConfig"]["Binds"]
 
     assert binds(Volume("~/a", "/x", read_only=True, selinux="private")) == [
         f"{tmp_path}/a:/x:ro,Z"
     ]
-    assert binds(Volume(f"{tmp_path}/a", "/x"), own=f"{tmp_path}/a") == [f"{tmp_path}/a:/x:rw,z"]
+    assert binds(Volume(f"{tmp_path}/a", "/x", is_own=True)) == [f"{tmp_path}/a:/x:rw,z"]
+    dataset = Volume(f"{tmp_path}/a", "/x", read_only=True, is_own=True)
+    assert binds(dataset) == [f"{tmp_path}/a:/x:ro,z"]
+    assert binds(Volume("/dev/null", "/x", is_own=True)) == binds(Volume("~/a", "/x")) == []
     with pytest.raises(CannotStartError, match="home directory"):
         binds(Volume("~", "/x", selinux="shared"))
     with pytest.raises(CannotStartError, match="colon"):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable
 from pathlib import Path
 
@@ -38,6 +39,11 @@ def has_dataset_in_work(launch: Launch) -> bool:
     """Return whether a dataset or a secret is mounted inside a container's working directory."""
     volumes = launch.container.volumes if launch.container is not None else ()
     return any(_is_dataset(each) and each.target.startswith(f"{WORK}/") for each in volumes)
+
+
+def needs_label(volume: Volume) -> bool:
+    """Return whether JobD has made a volume's source, and so has to label it for SELinux."""
+    return volume.is_own and volume.source != os.devnull
 
 
 def _is_dataset(volume: Volume) -> bool:

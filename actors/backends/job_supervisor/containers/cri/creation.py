@@ -40,7 +40,7 @@ from actors.backends.job_supervisor.containers.environment import HOST_GATEWAY, 
 from actors.backends.job_supervisor.containers.problems import NOT_STARTED, CannotStartError, cannot
 from actors.backends.job_supervisor.containers.program import Program, program_of
 from actors.backends.job_supervisor.containers.shell import SHELL_LABEL, stop_signal
-from actors.backends.job_supervisor.containers.volumes import first_directory
+from actors.backends.job_supervisor.containers.volumes import first_directory, needs_label
 from actors.backends.job_supervisor.containers.work import start_directory
 from actors.core.supervisor.attempt_mark import MARK_MOUNT, mark_of
 from actors.core.supervisor.supervisor_protocol import Container, Launch
@@ -77,7 +77,7 @@ def create(
     disk, memory = site.directories.of(key)
     site.directories.create(key)
     create_log(memory)
-    volumes = list(_volumes(site.directories, launch, container))
+    volumes = list(_volumes(site.directories, container))
     mounts = [
         own_mount(disk, launch),
         cri.Mount(str(MEMORY), str(share(memory / "shm", 0o1777)), selinux_relabel=True),
@@ -131,11 +131,11 @@ def _check(launch: Launch, container: Container, setup: Setup, labels: dict[str,
         raise CannotStartError("; ".join(setup.network_fault))
 
 
-def _volumes(directories: Directories, launch: Launch, container: Container) -> Iterator[cri.Mount]:
+def _volumes(directories: Directories, container: Container) -> Iterator[cri.Mount]:
     for volume in container.volumes:
         is_named = is_name(volume.source)
         source = str(directories.volume(volume.source)) if is_named else volume.source
-        is_labelled = is_named or bool(volume.selinux) or volume.source == launch.checkpoint
+        is_labelled = is_named or bool(volume.selinux) or needs_label(volume)
         yield cri.Mount(volume.target, source, volume.read_only, is_labelled)
 
 

@@ -45,7 +45,7 @@ def create(client: APIClient, daemon: Daemon, key: str, launch: Launch, image: I
     container = launch.container
     assert container is not None, "what this runner starts is a container"
     traits = daemon.traits(client)
-    given = mounts(container, own=launch.checkpoint if traits.has_selinux else "")
+    given = mounts(container, has_selinux=traits.has_selinux)
     given += tmpfs_mounts(container)
     if container.engine_socket:
         given.append(engine_mount(daemon.socket))

@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from actors.backends.job_supervisor.containers.problems import CannotStartError
+from actors.backends.job_supervisor.containers.volumes import needs_label
 from actors.core.supervisor.supervisor_protocol import Container, Volume
 from actors.core.supervisor.volume import is_name
 
@@ -14,13 +15,10 @@ VOLUME: Final = ".volume-"  # between the name of a container and the number of 
 _LABELS: Final = {"": "", "shared": "z", "private": "Z"}  # as the engines write them
 
 
-def mounts(container: Container, *, own: str = "") -> list[dict[str, Any]]:
-    """Return its volumes as the engine takes them. Raises CannotStartError.
-
-    `own` is a directory that JobD made for the job, and that needs an SELinux label.
-    """
+def mounts(container: Container, *, has_selinux: bool = False) -> list[dict[str, Any]]:
+    """Return its volumes as the engine takes them. Raises CannotStartError."""
     return [
-        _mount(volume, "z" if volume.source == own else _LABELS[volume.selinux])
+        _mount(volume, "z" if has_selinux and needs_label(volume) else _LABELS[volume.selinux])
         for volume in container.volumes
     ]
 
