@@ -1100,6 +1100,8 @@ LIST_ITEMS: Final = 500
 COMPARED_ROWS: Final = LIST_ITEMS
 # Parameters in a comparison, and likewise results. Further columns are left out, with a warning.
 COMPARED_COLUMNS: Final = 100
+# Paths of devices in a heartbeat. With more, jobs no longer wait for a device to be connected.
+REPORTED_DEVICES: Final = 256
 # Peaks of GPU memory that a node remembers, one for each attempt and GPU. The oldest is forgotten.
 GPU_PEAKS: Final = 1_000
 # The wait for another node's GPU measurements. After that, the response goes without them.

@@ -24,6 +24,7 @@ from actors.core.supervisor.container_rules import ContainerRules, Injection
 from actors.core.supervisor.pools.settings import PoolSettings
 from actors.core.text.choices import with_choices
 from actors.errors import ConfigError, InvalidInput
+from actors.model.devices import DEVICE_PATH
 from actors.model.ids import NAME_RE
 from jobd.config_sections.cluster import ClusterSection
 from jobd.config_sections.http import HttpSection
@@ -191,9 +192,16 @@ class ContainerSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     host_network: tuple[str, ...] = ()
     new_privileges: tuple[str, ...] = ()
     engine: Annotated[str, _ENGINE] = ""
+    devices: tuple[str, ...] = ()
 
     def check(self) -> None:
-        """Raise ConfigError if two engines are named."""
+        """Raise ConfigError if two engines are named, or if a device's path is invalid."""
+        for path in self.devices:
+            if not re.fullmatch(DEVICE_PATH, path):
+                raise ConfigError(
+                    f"execution.container.devices: {path!r} is not the path of a device",
+                    remedy="List devices or folders in /dev, such as /dev/dri, without wildcards.",
+                )
         if self.engine and self.docker_host and self.engine != self.docker_host:
             raise ConfigError(
                 "execution.container.engine and execution.container.docker_host name different "
@@ -221,6 +229,7 @@ class ContainerSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
             self.engine_socket,
             host_network=self.host_network,
             new_privileges=self.new_privileges,
+            devices=self.devices,
         )
 
 

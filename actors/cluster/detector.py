@@ -27,6 +27,7 @@ from actors.core.store.view import Change, View
 from actors.core.timing.cluster_clock import ClusterClock
 from actors.execution.slot import CutOff
 from actors.model import keys
+from actors.model.devices import NodeDevices
 from actors.model.gpu import Card
 from actors.model.keys import Key
 from actors.model.session import Session
@@ -57,6 +58,7 @@ class NodeReport(NamedTuple):
     pools: dict[str, PoolRoom] = {}
     details: dict[str, str] = {}
     busy_servers: dict[str, str] = {}
+    devices: NodeDevices = NodeDevices()
 
 
 class Detector(StoreActor):
@@ -185,6 +187,7 @@ class Detector(StoreActor):
             addresses=report.addresses,
             version=report.version,
             zone_data=ZONE_DATA,
+            devices=report.devices,
             gpus=report.gpus,
             script_slots=report.offers["js"].slots if "js" in report.offers else 0,
             offers=report.offers,

@@ -14,7 +14,7 @@ P5  A job that has waited long for GPUs reserves capacity on the node that lacks
 P6  Of the nodes that fit, those that hold a job's files rank first. A job never waits for them.
 P7  A job that names a pool fits only on the pool's holder. It takes a slot of the pool, and nothing
     of the node. The pool's free resources are not known: the pool itself makes the job wait.
-P8  A job fits only on a node that holds all of its datasets.
+P8  A job fits only on a node that holds all of its datasets, and offers all of its devices.
 P9  A server for which a running job waits takes no slot, because its callers may hold them all.
 
 With P5, if jobs finish within a time t, a large request starts within about 5t. Behind a job that
@@ -33,6 +33,7 @@ from msgspec.structs import astuple, replace
 
 from actors.core.gpu.admission import CardRoom, beside, choose, keep, lack
 from actors.core.supervisor.pools.settings import KINDS
+from actors.model.devices import NodeDevices
 from actors.model.gpu import GpuGrant
 from actors.model.resources import Resources
 from actors.model.spec import JobSpec
@@ -179,6 +180,7 @@ class NodeRoom(NamedTuple):
     pools: Mapping[str, PoolRoom] = {}
     conditions: Mapping[str, str] = {}
     lacked: Container[str] = ()
+    devices: NodeDevices = NodeDevices()
 
     @property
     def node(self) -> str:
@@ -209,7 +211,13 @@ class NodeRoom(NamedTuple):
             own, slots = {**own, spec.type: Slots(used.total, used.free - slots)}, 0
         left = now.with_free(now.slots_free - slots, now.free - spec.resources)
         return NodeRoom(
-            left, beside(self.cards, gpus), own, self.pools, self.conditions, self.lacked
+            left,
+            beside(self.cards, gpus),
+            own,
+            self.pools,
+            self.conditions,
+            self.lacked,
+            self.devices,
         )
 
 
@@ -248,6 +256,7 @@ def feasible(spec: JobSpec, room: NodeRoom) -> list[Reason]:
         if (pool := room.pools.get(name)) is None:
             return [Reason("executor", f"does not hold pool {name}", True)]
         return pool.obstacles(spec) or reasons
+    reasons += _without_devices(spec, room)
     asked = spec.resources
     slots = room.slots_for(spec)
     if slots.free <= 0:
@@ -273,6 +282,7 @@ def fits(spec: JobSpec, room: NodeRoom) -> bool:
         or spec.resources.beyond(node.free)
         or _wrong_node(spec, node)
         or (spec.files and _without_data(spec, room))
+        or (spec.devices and _without_devices(spec, room))
         or (room.conditions and _out_of_space(spec, room))
     ):
         return False
@@ -392,10 +402,14 @@ def _without_data(spec: JobSpec, room: NodeRoom) -> list[Reason]:
     return [Reason("dataset", f"the node doesn't have the dataset {name}", True) for name in names]
 
 
+def _without_devices(spec: JobSpec, room: NodeRoom) -> list[Reason]:
+    return [Reason("device", why, True) for why in map(room.devices.obstacle, spec.devices) if why]
+
+
 def shape_of(spec: JobSpec) -> Shape:
     """Return all of a spec that `feasible` looks at, and whether it preempts or gives way."""
     labels = tuple(sorted(spec.placement.labels.items()))
-    where = spec.placement.node, labels, spec.placement.pool, spec.datasets
+    where = spec.placement.node, labels, spec.placement.pool, spec.datasets, spec.devices
     return (
         spec.type,
         spec.resources,

@@ -65,6 +65,7 @@ _RETRY_S = 1.0
 _STARTING_S = 300.0  # how long after the node its container engine and GPU driver may start
 _LONGEST_TIMER_S = 60.0
 _PROFILE_SCHEMA = 5
+_DEVICES_SCHEMA = 7
 
 
 class ClaimsAllowed(msgspec.Struct, frozen=True):
@@ -456,7 +457,8 @@ class NodeAgent(StoreActor):
             job_types = [each for each in self._compared if each in self._job_types]
             if (profile := self._profile(job_types)) is not None:
                 places = {name: pool.place for name, pool in self._pools.items()}
-                profile = msgspec.structs.replace(profile, pools=places)
+                devices = profile.devices if level_of(self.view) >= _DEVICES_SCHEMA else ()
+                profile = msgspec.structs.replace(profile, pools=places, devices=devices)
                 if self.clock.monotonic_s() - self._started_s < _STARTING_S:
                     profile = node_state.starting_profile(self.view, self._node, profile)
             said = msgspec.structs.replace(said, profile=profile)

@@ -57,6 +57,7 @@ from actors.execution.slot import Look
 from actors.execution.slot_keeper import SlotKeeper, taken_by
 from actors.execution.supervisor_link import Unreached, Wake
 from actors.model import keys
+from actors.model.devices import NodeDevices
 from actors.model.gpu import Card, GpuGrant
 from actors.model.job import Job, Task
 from actors.model.keys import Key
@@ -127,6 +128,7 @@ class Scheduler(SlotKeeper):
         self._claim_as: dict[str, ClaimsAllowed] = {}  # by executor
         self._conditions: dict[str, str] = {}  # by executor: why it can start nothing
         self._disk_conditions: dict[str, str] = {}
+        self._devices = NodeDevices()
         self._about_to_reserve: Mapping[str, Reserved] = {}
 
     # -- capacity
@@ -161,6 +163,8 @@ class Scheduler(SlotKeeper):
         room = room_beside(
             total, self._cards(), taken, held.offers, held.pools, self._disk_conditions, lacked
         )
+        if self._devices.listed:
+            room = room._replace(devices=self._devices)
         if not self._are_cards_withheld:
             return room
         whole = [GpuGrant(each.card.uuid, 0, exclusive=True) for each in room.cards]
@@ -213,6 +217,12 @@ class Scheduler(SlotKeeper):
         """Claim work that waited for a GPU, and ask the slots with GPUs whether they must yield."""
         holders = [self._held.slot_of(key) for key, taken in self._held.taken.items() if taken.gpus]
         return [*[Tell(addresses.slot(slot), Look()) for slot in holders], *self.decide()]
+
+    @handles(NodeDevices)
+    def devices_found(self, message: NodeDevices, context: Context) -> Effects:
+        """Claim work that waited for a device."""
+        before, self._devices = self._devices, message
+        return self.decide() if message != before else None
 
     @handles(DisksMeasured)
     def disks_measured(self, message: DisksMeasured, context: Context) -> Effects:

@@ -108,7 +108,13 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     JobSpec: schema_of_spec,
     Login: lambda _: 3,
     Module: lambda module: 5 if module.set else 3,
-    NodeRecord: lambda node: 5 if node.gpus_paused_until_ms or node.profile or node.kafka else 1,
+    NodeRecord: lambda node: (
+        7
+        if node.profile and node.profile.devices
+        else 5
+        if node.gpus_paused_until_ms or node.profile or node.kafka
+        else 1
+    ),
     NodeCertificate: lambda record: LOCAL_SCHEMA if record.request.local else 5,
     Receipt: lambda _: 3,
     Registration: lambda _: 3,

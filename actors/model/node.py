@@ -19,6 +19,7 @@ class NodeProfile(msgspec.Struct, frozen=True, array_like=True):
     cards: tuple[Card, ...] = ()
     wait_ms: int = 0  # `node.wait_when_away`
     pools: dict[str, str] = {}  # the place of each pool in its configuration, held or not
+    devices: tuple[str, ...] = ()  # as listed, connected or not
 
 
 class EndedChange(msgspec.Struct, frozen=True, array_like=True):

@@ -277,6 +277,11 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
         return str(self.backend.get("registry_auth", "")).removeprefix("secret/")
 
     @property
+    def devices(self) -> tuple[str, ...]:
+        """The entries of a container's `devices`."""
+        return tuple(self.backend.get("devices", ()))
+
+    @property
     def datasets(self) -> tuple[FileSource, ...]:
         """The entries of `files` that name datasets."""
         return self.files and tuple(source for source in self.files if source.dataset)

@@ -39,6 +39,7 @@ class ContainerKeys(msgspec.Struct, frozen=True):
     init: Annotated[bool | None, Requires(5, "container_options")] = None
     ulimits: Annotated[dict[str, dict[str, int]], Requires(5, "container_options")] = {}
     kill_signal: str = ""  # only TERM, which the `JobSpec` can't tell from its default
+    devices: Annotated[tuple[str, ...], Requires(7, "devices")] = ()
 
 
 class PythonKeys(msgspec.Struct, frozen=True):

@@ -13,6 +13,7 @@ from actors.backends.container_engine import (
     engine_sockets,
     lacks_extra,
 )
+from actors.backends.devices import devices_at
 from actors.backends.engine_address import is_cri, socket_of
 from actors.backends.gpu.probe import has_driver
 from actors.model.extras import CRI
@@ -49,9 +50,48 @@ def containers(subject: Subject) -> Iterator[Finding]:
             yield ok("containers", f"engine {engine.get('ServerVersion', '')} responds at {path}")
             if has_driver(subject.environment):
                 yield toolkit(subject, engine, describe_engine(path, "/version"))
+            if "name=selinux" in str(engine.get("SecurityOptions")):
+                yield from _selinux(subject)
             yield from engine_disk(subject, address)
             return
     yield from failures or [_missing(named)]
+
+
+def devices(subject: Subject) -> Iterator[Finding]:
+    """Check that the listed devices are connected, and that commands can open them too."""
+    for path in subject.config.execution.container.devices:
+        found = devices_at(path).values()
+        closed = {each.gid for each in found if not os.access(each.path, os.R_OK | os.W_OK)}
+        if not found:
+            remedy = "Connect the device, or correct execution.container.devices."
+            yield warning("devices", f"{path} isn't connected, so its jobs wait", remedy)
+        elif closed:
+            groups = ",".join(sorted(map(group_name, closed)))
+            yield warning(
+                "devices",
+                f"{subject.user} may not open {path}, so commands can't use it",
+                f"Add a udev rule that gives the device to a group of {subject.user}."
+                if 0 in closed
+                else f"Run `sudo usermod -aG {groups} {subject.user}`, and restart the machine.",
+            )
+        else:
+            yield ok("devices", f"jobs can use {path}")
+
+
+def _selinux(subject: Subject) -> Iterator[Finding]:
+    folder = subject.sysfs / "fs/selinux"
+    try:
+        is_enforced = (folder / "enforce").read_text().startswith("1")
+        is_allowed = (folder / "booleans/container_use_devices").read_text().startswith("1")
+    except OSError:
+        return
+    has_devices = subject.config.execution.container.devices or has_driver(subject.environment)
+    if has_devices and is_enforced and not is_allowed:
+        yield warning(
+            "devices",
+            "SELinux may deny containers access to GPUs and other devices",
+            "Run `sudo setsebool -P container_use_devices 1`.",
+        )
 
 
 def _cri(subject: Subject, address: str) -> Iterator[Finding]:

@@ -25,6 +25,7 @@ CHECKS: Final[tuple[Check, ...]] = (
     host.cgroups,
     host.sleep,
     containers.containers,
+    containers.devices,
     extras.extras,
     gpus.gpus,
     pools.pools,

@@ -244,6 +244,14 @@ class Mount(Message, frozen=True):
     selinux_relabel: Annotated[bool, 4] = False
 
 
+class Device(Message, frozen=True):
+    """A device of the machine that a container may use."""
+
+    target: Annotated[str, 1] = ""
+    source: Annotated[str, 2] = ""
+    permissions: Annotated[str, 3] = ""
+
+
 class Resources(Message, frozen=True):
     """The limits of a container."""
 
@@ -259,6 +267,7 @@ class ContainerSecurity(Message, frozen=True):
     namespaces: Annotated[Namespaces, 3] = Namespaces()
     uid: Annotated[Number | None, 5] = None
     username: Annotated[str, 6] = ""
+    groups: Annotated[tuple[int, ...], 8] = ()
     no_new_privileges: Annotated[bool, 11] = False
     gid: Annotated[Number | None, 12] = None
     masked_paths: Annotated[tuple[str, ...], 13] = ()
@@ -288,6 +297,7 @@ class ContainerConfig(Message, frozen=True):
     working_directory: Annotated[str, 5] = ""
     variables: Annotated[tuple[Variable, ...], 6] = ()
     mounts: Annotated[tuple[Mount, ...], 7] = ()
+    devices: Annotated[tuple[Device, ...], 8] = ()
     labels: Annotated[dict[str, str], 9] = {}
     log_path: Annotated[str, 11] = ""
     linux: Annotated[LinuxContainer, 15] = LinuxContainer()

@@ -27,6 +27,7 @@ from actors.core.gpu.admission import card_rooms
 from actors.core.placement import NodeCapacity, NodeRoom, Offer, Reason, Slots, feasible
 from actors.core.store.view import View
 from actors.model import keys
+from actors.model.devices import NodeDevices
 from actors.model.gpu import Card
 from actors.model.job import Attempt
 from actors.model.node import NodeProfile
@@ -39,6 +40,7 @@ def profile_of(
     cards: Iterable[Card],
     job_types: Iterable[str],
     wait_ms: int,
+    devices: tuple[str, ...] = (),
 ) -> NodeProfile:
     """Return a node's profile. It leaves out all measurements, so that it rarely changes."""
     return NodeProfile(
@@ -49,6 +51,7 @@ def profile_of(
         own_slots={name: offer.slots for name, offer in offers.items()},
         cards=tuple(map(_idle, cards)),
         wait_ms=wait_ms,
+        devices=devices,
     )
 
 
@@ -85,7 +88,11 @@ def recorded_room(view: View, node: str) -> NodeRoom | None:
     )
     own_slots = {name: Slots(slots, slots) for name, slots in profile.own_slots.items()}
     return NodeRoom(
-        capacity, card_rooms(profile.cards, ()), own_slots, lacked=LackedSets(view, node)
+        capacity,
+        card_rooms(profile.cards, ()),
+        own_slots,
+        lacked=LackedSets(view, node),
+        devices=NodeDevices(profile.devices),
     )
 
 

@@ -11,6 +11,7 @@ from typing import Final
 import msgspec
 
 from actors.core.placement import NodeCapacity, Offer, PoolRoom
+from actors.model.devices import NodeDevices
 from actors.model.gpu import Card
 
 # Conditions: what keeps a node from all that it could do.
@@ -55,6 +56,7 @@ class Heartbeat(msgspec.Struct, frozen=True, kw_only=True):
     pools: dict[str, PoolRoom] = {}
     details: dict[str, str] = {}
     busy_servers: dict[str, str] = {}
+    devices: NodeDevices = NodeDevices()
 
     @property
     def all_offers(self) -> dict[str, Offer]:

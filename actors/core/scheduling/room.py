@@ -147,7 +147,7 @@ class Room:
             heartbeat.pools,
             heartbeat.details,
             LackedSets(self._view, node),
-        )
+        )._replace(devices=heartbeat.devices)
 
 
 class ClaimTurns:

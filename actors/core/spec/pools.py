@@ -35,6 +35,7 @@ _REFUSED: Final = {
         "user": "jobs run as the user of Ray's workers",
     },
     "kubernetes": {
+        "devices": "a Pod gets devices from the plugins of its cluster",
         "limits": "a Pod can't set them",
         "network": "a Pod uses the network of its cluster",
         "ports": "a Pod publishes no ports on the node",

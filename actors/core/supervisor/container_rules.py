@@ -27,6 +27,7 @@ class ContainerRules(NamedTuple):
     new_privileges: tuple[str, ...] = ()  # images whose containers run without `no-new-privileges`
     data: str = ""  # the node's data directory, which no volume may show
     data_entries: tuple[str, ...] = ()  # patterns of JobD's entries there
+    devices: tuple[str, ...] = ()  # the devices, and folders of devices, that jobs may ask for
 
     def allows(self, image: str) -> bool:
         """Return whether the node runs an image."""

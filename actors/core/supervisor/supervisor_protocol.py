@@ -58,6 +58,7 @@ CAPABILITIES: Final = (
     "setup",
     "reuse",
     "tagged_input",
+    "devices",
 )
 FRAME_BYTES: Final = ENVELOPE_BYTES
 ANSWER_BYTES: Final = FRAME_BYTES - 1024  # of the value of an answer
@@ -139,6 +140,7 @@ class Container(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     new_privileges: bool = False  # whether its processes can gain privileges
     data: str = ""  # the node's data directory, which no volume may show
     data_entries: tuple[str, ...] = ()  # patterns of JobD's entries there; others may be mounted
+    devices: tuple[str, ...] = ()  # SOURCE[:TARGET][:PERMISSIONS]
 
 
 class Script(msgspec.Struct, frozen=True, array_like=True, kw_only=True):

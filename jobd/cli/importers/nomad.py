@@ -180,7 +180,7 @@ DOCKER: Final[Keys] = {
     "shm_size": same("`shm_size`"),
     "auth": same("`registry_auth`, a secret that you must create"),
     "privileged": refused("a job can't get extra privileges", usual=(False,)),
-    "devices": refused("devices have no equivalent"),
+    "devices": refused("list them in `devices`, and in the node's configuration"),
     "cap_add": refused("a job can't get extra privileges"),
     "extra_hosts": same("`extra_hosts`"),
     "load": refused("load the image on the node"),

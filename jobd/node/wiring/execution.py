@@ -15,6 +15,7 @@ from msgspec.structs import replace
 from actors import addresses
 from actors.backends.checkpoints import CheckpointDirectories
 from actors.backends.container_engine import engine_sockets
+from actors.backends.devices import find_devices
 from actors.backends.job_supervisor.client import SupervisorClient
 from actors.backends.job_supervisor.endpoint import may_hold_attempts, pool_directory
 from actors.backends.sleep_lock import LogindLock
@@ -29,6 +30,7 @@ from actors.core.store.state import State
 from actors.core.supervisor.pools.settings import PoolSettings
 from actors.execution.agent import NodeAgent
 from actors.execution.checkpoints import Checkpoints
+from actors.execution.device_watch import DeviceWatch
 from actors.execution.keep_awake import KeepAwake
 from actors.execution.kept_folders import KeptFolders
 from actors.execution.parent import Execution
@@ -100,6 +102,9 @@ def start_execution(
     )
     scheduler = partial(Scheduler, state, peers, total=capacity, offers=offers, cards=cards)
     actors.spawn(addresses.SCHEDULER, partial(_new_scheduler, actors, scheduler, slot), parent)
+    if devices := settings.container.devices:
+        actors.spawn(addresses.DEVICES, lambda: DeviceWatch(partial(find_devices, devices)))
+    wait_ms = own.away_wait_ms
     actors.spawn(
         addresses.AGENT,
         lambda: NodeAgent(
@@ -110,7 +115,7 @@ def start_execution(
             job_types=job_types,
             open_secret=vault.open,
             pools=settings.pools,
-            profile=lambda types: profile_of(capacity, offers, cards(), types, own.away_wait_ms),
+            profile=lambda types: profile_of(capacity, offers, cards(), types, wait_ms, devices),
         ),
         parent,
     )

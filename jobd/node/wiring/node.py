@@ -399,6 +399,7 @@ class Node:
             gpus=tuple([each.card for each in room.cards]),
             offers={name: Offer(slots.total) for name, slots in room.own_slots.items()},
             conditions=self._inspector.scheduler.conditions,
+            devices=room.devices,
             pools=dict(room.pools),
             details=self._inspector.details(),
             busy_servers=self._actors[addresses.SERVERS].busy,

@@ -308,3 +308,21 @@ def test_a_pool_is_as_its_holder_reports_it(subject, problem, found):
         reports = [PoolReport("big", "pc", room, problem, "the cause")]
         examined = examined._replace(running=Running(SimpleNamespace(id="pc"), None, None, reports))
     assert only(pools(examined)).startswith(found)
+
+
+@pytest.mark.parametrize(("boolean", "is_denied"), [("0 0", True), ("1 1", False)])
+def test_selinux_keeps_containers_from_the_gpu(subject, tmp_path, boolean, is_denied):
+    (tmp_path / "libnvidia-ml.so.1").touch()
+    (tmp_path / "sys/fs/selinux/booleans").mkdir(parents=True)
+    (tmp_path / "sys/fs/selinux/enforce").write_text("1")
+    (tmp_path / "sys/fs/selinux/booleans/container_use_devices").write_text(boolean)
+    with engine_that_says(tmp_path / "s", description(SecurityOptions=["name=selinux"])) as engine:
+        fedora = subject(environment={"LD_LIBRARY_PATH": str(tmp_path), **engine})
+        assert ("setsebool" in str(list(containers.containers(fedora)))) == is_denied
+
+
+def test_a_listed_device_is_missing_or_closed_to_commands(subject, monkeypatch):
+    listing = subject({"execution.container.devices": ["/dev/null", "/dev/unplugged"]})
+    assert [each.status for each in containers.devices(listing)] == ["ok", "warning"]
+    monkeypatch.setattr("os.access", lambda *_: False)
+    assert "commands can't" in next(containers.devices(listing)).message

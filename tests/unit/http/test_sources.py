@@ -40,6 +40,7 @@ SPECS = [
     poll: {every: 1m}, description: Lists files,
     checkpoint: {}, preempt: true, warn_after: 2h, notify: true}""",
     """{name: b, type: container, image: alpine, command: echo hi, volumes: ["/a:/b:ro"],
+    devices: [/dev/dri],
     ports: ["22:22"], shm_size: 1GiB, checkpoint: {path: /c}, input: null, resources: {gpu: 1},
     trigger: {cron: "* * * * *", catchup: {mode: last, max_runs: 3}, dst: {gap: skip}}}""",
     """{name: c, type: js, code: "1;\\n2;", modules: {a_ms: "3;"}, idempotent: true,

@@ -27,7 +27,8 @@ ONLY_THE_OWNER = {
     "what containers may do": """
         execution.container.docker_host execution.container.engine execution.container.volume_roots
         execution.container.allowed_images execution.container.engine_socket
-        execution.container.host_network execution.container.new_privileges""",
+        execution.container.host_network execution.container.new_privileges
+        execution.container.devices""",
     "the networks and credentials that the node uses": """
         hooks.allowed_networks execution.js.egress execution.download_networks execution.pools
         telemetry.otlp_endpoint""",

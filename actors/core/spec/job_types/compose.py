@@ -33,7 +33,7 @@ _COMPOSE: Final = {
     "env_file": "use `environment`",
     "depends_on": "use a pipeline to run jobs in order",
     "build": "build the image first, and name it in `image`",
-    **dict.fromkeys(("privileged", "cap_add", "devices"), "a job can't ask for extra privileges"),
+    **dict.fromkeys(("privileged", "cap_add"), "a job can't ask for extra privileges"),
 }
 COMPOSE_HINTS: Final = {
     key: f"{key} is a key of Docker Compose; {hint}" for key, hint in _COMPOSE.items()

@@ -32,6 +32,7 @@ from actors.core.supervisor.published_port import published_port
 from actors.core.supervisor.supervisor_protocol import Container, Launch, SecretValues, Volume
 from actors.core.supervisor.volume import volume_of
 from actors.errors import Conflict, InvalidInput
+from actors.model.devices import DEVICE_PATH, NodeDevices
 from actors.model.ids import NAME_RE
 from actors.model.spec import Checkpoint, JobSpec
 from actors.model.type_keys import ContainerKeys
@@ -94,6 +95,12 @@ _FORM: Final = {
         "volumes",
         list_of(_volume()),
         "directories or volumes to mount: {source, target}, or `SOURCE:TARGET`",
+        "[]",
+    ),
+    "devices": Field(
+        "devices",
+        list_of(text(DEVICE_PATH, "a device such as /dev/dri or /dev/ttyUSB0:/dev/arm")),
+        "devices or folders of devices that the node lists, as `SOURCE[:TARGET][:PERMISSIONS]`",
         "[]",
     ),
     "ports": Field(
@@ -218,6 +225,9 @@ def _launch(launch: Launch, context: LaunchContext[ContainerKeys, ContainerRules
             f"this node doesn't allow `network: host` for the image {keys.image}; its operator can"
             " add the image to execution.container.host_network"
         )
+    for device in keys.devices:
+        if obstacle := NodeDevices(rules.devices).obstacle(device):
+            raise Conflict(obstacle)
     if secret := context.spec.registry_secret:
         username, colon, password = context.open_secret(secret).strip().partition(":")
         if not colon:
@@ -233,6 +243,7 @@ def _launch(launch: Launch, context: LaunchContext[ContainerKeys, ContainerRules
         volume_roots=rules.volume_roots,
         data=rules.data,
         data_entries=rules.data_entries,
+        devices=keys.devices,
         ports=keys.ports,
         network=keys.network,
         tmpfs=keys.tmpfs,

@@ -29,6 +29,7 @@ from actors.backends.job_supervisor.containers.cri.request import (
     sandbox_config,
     unsupported,
 )
+from actors.backends.job_supervisor.containers.devices import given_devices
 from actors.backends.job_supervisor.containers.engine import (
     ATTEMPT_LABEL,
     IMAGE_LABEL,
@@ -74,6 +75,7 @@ def create(
     setup, program = setup_of(site.client.status()), program_of(launch, image)
     labels = site.labels(key) | _labels(launch, image, program)
     _check(launch, container, setup, labels)
+    devices = given_devices(container)
     disk, memory = site.directories.of(key)
     site.directories.create(key)
     create_log(memory)
@@ -98,6 +100,7 @@ def create(
         directory=start_directory(launch, image, first_directory(container)) or "",
         mounts=list({mount.target: mount for mount in (*mounts, *volumes)}.values()),
         labels=labels,
+        devices=devices,
     )
     return site.client.create(cri.CreateContainer(sandbox_id, config, sandbox))
 

@@ -13,6 +13,7 @@ from actors.backends.cri import messages as cri
 from actors.backends.cri.engine_setup import Setup
 from actors.backends.cri.protobuf import Message
 from actors.backends.job_supervisor.containers.cri.log_file import LOG_NAME
+from actors.backends.job_supervisor.containers.devices import NO_DEVICES, GivenDevices
 from actors.backends.job_supervisor.containers.engine import Image
 from actors.backends.job_supervisor.containers.environment import (
     CDI_GPU,
@@ -117,6 +118,7 @@ def container_config(
     directory: str,
     mounts: Sequence[cri.Mount],
     labels: dict[str, str],
+    devices: GivenDevices = NO_DEVICES,
 ) -> cri.ContainerConfig:
     """Return the settings of a job's container."""
     container = launch.container
@@ -134,6 +136,7 @@ def container_config(
         working_directory=directory,
         variables=tuple(cri.Variable(*each) for each in variables.items()),
         mounts=tuple(mounts),
+        devices=tuple(cri.Device(**device._asdict()) for device in devices.files),
         labels=labels,
         log_path=LOG_NAME,
         linux=cri.LinuxContainer(
@@ -143,6 +146,7 @@ def container_config(
                 uid=cri.Number(int(user)) if user.isdecimal() else None,
                 username="" if user.isdecimal() else user,
                 gid=cri.Number(int(group)) if group else None,
+                groups=devices.groups,
                 no_new_privileges=not container.new_privileges,
                 masked_paths=_MASKED,
                 read_only_paths=_READ_ONLY,

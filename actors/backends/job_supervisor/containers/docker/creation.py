@@ -9,6 +9,7 @@ from typing import Any, Final
 from docker.api.client import APIClient
 from docker.errors import APIError, NotFound
 
+from actors.backends.job_supervisor.containers.devices import GivenDevices, given_devices
 from actors.backends.job_supervisor.containers.docker.daemon import Daemon, remove_if_possible
 from actors.backends.job_supervisor.containers.docker.files import files
 from actors.backends.job_supervisor.containers.docker.gpus import NO_GPUS, Gpus, given_gpus, way_of
@@ -35,7 +36,7 @@ from actors.backends.podman_version import GPUS_SINCE
 from actors.backends.wsl import is_wsl
 from actors.core.supervisor.container_rules import Injection
 from actors.core.supervisor.cuda import cuda_variables
-from actors.core.supervisor.supervisor_protocol import Launch
+from actors.core.supervisor.supervisor_protocol import Container, Launch
 
 OUTLIVES_LABEL: Final = "jobd.outlives_engine"
 
@@ -65,6 +66,7 @@ def create(client: APIClient, daemon: Daemon, key: str, launch: Launch, image: I
         labels=labels,
         proxies=client._proxy_configs.get_environment(),
         gpus=_gpus(client, traits, key, launch, container.gpu_injection),
+        devices=_devices(traits, container),
     )
     if traits.podman and container.network != "host":  # Docker does this by itself
         request["HostConfig"]["Sysctls"] = {"net.ipv4.ip_unprivileged_port_start": "0"}
@@ -104,6 +106,17 @@ def _omit_unspecified(bindings: dict[str, list[dict[str, str]]]) -> None:
     for binding in chain.from_iterable(bindings.values()):
         if binding["HostIp"] == str(IPv4Address(0)):
             binding["HostIp"] = ""
+
+
+def _devices(traits: Traits, container: Container) -> GivenDevices:
+    devices = given_devices(container)
+    for device in devices.files:
+        if traits.podman and ":" in device.target:
+            raise CannotStartError(
+                f"Podman can't create the device {device.target}, because its name contains a "
+                "colon; give it another name in `devices`, as in SOURCE:/dev/ttyUSB0"
+            )
+    return devices
 
 
 def _gpus(client: APIClient, traits: Traits, key: str, launch: Launch, way: Injection) -> Gpus:

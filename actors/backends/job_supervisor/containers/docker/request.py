@@ -1,7 +1,6 @@
 """Build the body of the engine's `POST /containers/create` request.
 
-This module does no I/O: `mounts` resolves paths beforehand. Anything else that a container needs,
-such as devices, is another part of this body.
+This module does no I/O: the paths of mounts and devices are resolved beforehand.
 """
 
 from __future__ import annotations
@@ -10,6 +9,7 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
+from actors.backends.job_supervisor.containers.devices import NO_DEVICES, GivenDevices
 from actors.backends.job_supervisor.containers.docker.gpus import NO_GPUS, Gpus
 from actors.backends.job_supervisor.containers.engine import NO_IMAGE, Image
 from actors.backends.job_supervisor.containers.environment import extra_hosts, variables_of
@@ -37,6 +37,7 @@ def create_request(
     labels: Mapping[str, str] | None = None,
     proxies: Mapping[str, str] | None = None,
     gpus: Gpus = NO_GPUS,
+    devices: GivenDevices = NO_DEVICES,
 ) -> dict[str, Any]:
     """Return what makes the container of an attempt. A None is as if it weren't there.
 
@@ -67,6 +68,11 @@ def create_request(
         "HostConfig": {
             **_host(launch, container, gpus),
             **_mounted(mounts),
+            "Devices": [
+                {"PathOnHost": source, "PathInContainer": target, "CgroupPermissions": permissions}
+                for source, target, permissions in devices.files
+            ],
+            "GroupAdd": list(map(str, devices.groups)),
             "Init": program.has_init,
             "ExtraHosts": [":".join(each) for each in extra_hosts(container, host_address)],
         },
