@@ -21,6 +21,7 @@ from jobd.cli.base.output import (
 )
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.watch import watch, watch_option
+from jobd.cli.cluster.gpu_trial import GpuTrial
 from jobd.cli.cluster.node_names import node_id
 from jobd.cli.specs.working_directory import read_job_file
 from jobd.client.endpoints import Ops
@@ -147,6 +148,28 @@ def simulate(
         print_lines(_outlook(plan))
     else:
         print_one(form, plan, name="plan")
+
+
+@gpu.command("test")
+@click.argument("reference", metavar="[NODE]", type=NODE, required=False)
+@click.option(
+    "--image",
+    metavar="IMAGE",
+    default="docker.io/library/python:3.12-slim",
+    show_default=True,
+    help="The container's image, which needs python3 and glibc.",
+)
+@pass_session
+def trial(session: Session, reference: str | None, image: str) -> None:
+    """Check JobD against a real GPU, and print a report for an issue.
+
+    A command and then a container allocate 512 MiB through CUDA. JobD has to see the memory,
+    attribute it to the job, evict the job with a short pause, and get the memory back. The test
+    doesn't start while the node's GPUs are in use or paused. It exits with 1 if a check fails.
+
+    You can leave out NODE if only one node has GPUs.
+    """
+    GpuTrial(session, _gpu_node(session, reference)).run(image)
 
 
 def _gpu_node(session: Session, reference: str | None) -> str:

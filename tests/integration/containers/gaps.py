@@ -15,6 +15,7 @@ _SEES_ENDS = "never misses the end of a container"
 GAPS = {
     "docker": {},
     "podman": {
+        "test_gpu_trial.py": _DOCKER_HOOK,
         "test_gpus.py": _DOCKER_HOOK,
         "test_an_output_that_is_not_a_file_fails_the_job[loop]": "takes it for a missing file",
         "test_a_container_builds_an_image_where_its_operator_lets_it": "has no BuildKit",
@@ -23,6 +24,7 @@ GAPS = {
         "test_a_container_that_its_engine_has_ended_is_lost_whatever_its_exit_code": _OUTLIVES,
     },
     "containerd": {
+        "test_gpu_trial.py": _DOCKER_HOOK,
         "test_gpus.py": _DOCKER_HOOK,
         "test_shells.py": "has no shells",
         "test_private_files_are_downloaded_and_resumed": "can't read files for the node",

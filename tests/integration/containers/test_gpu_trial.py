@@ -1,0 +1,67 @@
+"""`jobctl gpu test` with a real engine, and with stand-ins for NVIDIA's libraries."""
+
+from __future__ import annotations
+
+import os
+
+import pytest
+
+from actors.backends.proc import sees_all_processes
+from tests.integration.node_process import running, until
+from tests.support.nvml.cuda import with_cuda, write_cuda_image
+from tests.support.nvml.machine import GPU, RTX_4090, Machine
+
+pytestmark = pytest.mark.slow
+
+TEST = ("gpu", "test", "--image", "cuda:test")
+
+
+def card(node):
+    return until(lambda: node.call("GET", "/gpus")["items"])[0]
+
+
+@pytest.fixture(scope="module")
+def node(engine, tmp_path_factory):
+    folder, image = tmp_path_factory.mktemp("nvidia"), tmp_path_factory.mktemp("image")
+    machine = Machine(folder)
+    machine.set(RTX_4090)
+    python = folder / "python3"
+    python.write_text(f'#!/bin/sh\nLD_LIBRARY_PATH={folder} exec /usr/bin/python3 "$@"')
+    python.chmod(0o755)
+    environment = machine.environment | {"PATH": f"{folder}:{os.environ['PATH']}"}
+    with (
+        with_cuda(machine) as library,
+        running(folder / "data", "--slots=2", environment=environment | engine.environment) as node,
+    ):
+        write_cuda_image(image, library)
+        engine.build("cuda:test", image)
+        until(lambda: "container" in node.call("GET", f"/nodes/{card(node)['node']}")["executors"])
+        yield node
+
+
+def test_all_checks_pass_and_leave_the_gpu_free(node, jobctl):
+    other = node.submit(shell="sleep 600")
+    ran = jobctl(*TEST)
+    report = ran.out.decode()
+    assert (ran.code, report.count("  ok ")) == (0, 10 if sees_all_processes() else 8), ran
+    assert GPU not in report
+    assert (card(node)["state"], card(node)["jobs"]) == ("ok", [])
+    assert (node.job(other)["state"], node.job(other)["attempt"]) == ("running", 1)
+    node.call("POST", f"/jobs/{other}/cancel")
+
+
+def test_the_report_has_the_cause_of_a_failure(node, jobctl):
+    (node.data.parent / "libcuda.so.1").write_text("")
+    ran = jobctl("gpu", "test", "--image", "busybox:test")
+    assert (ran.code, ran.out.count(b"FAILED")) == (1, 2), ran
+    assert b"libcuda.so.1: file too short" in ran.out
+
+
+def test_another_job_and_the_owners_pause_are_left_alone(node, jobctl):
+    node.submit(name="train", shell="sleep 600", resources={"gpu": {"memory": "1GiB"}})
+    until(lambda: card(node)["jobs"])
+    assert "the job train is using GPU 0" in jobctl(*TEST).err
+    node.call("POST", f"/nodes/{card(node)['node']}/gpus/pause", {})
+    until(lambda: not card(node)["jobs"])
+    assert jobctl(*TEST).code == 76
+    assert card(node)["paused"]

@@ -1,0 +1,45 @@
+/* Stands in for NVIDIA's libcuda.so.1. Only the 64-bit versions of the functions exist.
+ *
+ * A process that has filled its allocation takes the name `cuda-BYTES`, which a test can see even
+ * if the process runs in a container.
+ */
+#include <stdio.h>
+#include <sys/prctl.h>
+
+enum { SUCCESS = 0, INVALID_VALUE = 1, NOT_INITIALIZED = 3, INVALID_CONTEXT = 201 };
+static const unsigned long long ADDRESS = 0x7f1200000000;
+static int initialized, primary, *current;
+static size_t allocated;
+
+int cuInit(unsigned flags) { return (initialized = !flags) ? SUCCESS : INVALID_VALUE; }
+
+int cuDeviceGet(int *device, int ordinal) {
+    *device = ordinal;
+    return initialized ? SUCCESS : NOT_INITIALIZED;
+}
+
+int cuDevicePrimaryCtxRetain(int **context, int device) {
+    *context = &primary;
+    return device ? INVALID_VALUE : SUCCESS;
+}
+
+int cuCtxSynchronize(void) { return current == &primary ? SUCCESS : INVALID_CONTEXT; }
+
+int cuCtxSetCurrent(int *context) {
+    current = context;
+    return cuCtxSynchronize();
+}
+
+int cuMemAlloc_v2(unsigned long long *address, size_t size) {
+    *address = ADDRESS;
+    allocated = size;
+    return cuCtxSynchronize();
+}
+
+int cuMemsetD8_v2(unsigned long long address, unsigned char value, size_t size) {
+    (void)value;
+    if (address != ADDRESS || size > allocated) return INVALID_VALUE;
+    char name[32];
+    snprintf(name, sizeof name, "cuda-%zu", size);
+    return prctl(PR_SET_NAME, name);
+}
