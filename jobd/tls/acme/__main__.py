@@ -66,7 +66,7 @@ def _http_challenge(authorization: messages.AuthorizationResource) -> Any:
     for offered in authorization.body.challenges:
         if isinstance(offered.chall, challenges.HTTP01):
             return offered
-    raise messages.Error(detail="it offers no http-01 challenge")
+    raise messages.Error.with_code("unauthorized", detail="it offers no http-01 challenge")
 
 
 def _account_key(path: Path) -> JWK:
