@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import re
 import zlib
+from collections.abc import Callable
 from typing import Any, Final, NamedTuple
 
 import msgspec
 
 from actors.model.token import granted
 from jobd.cli.base.failure import Failure
+from jobd.cli.mcp.arguments import repaired_arguments
 from jobd.cli.mcp.call import Call
 from jobd.cli.mcp.responses import ROOM_BYTES, compact, size_of
 from jobd.cli.mcp.tools import READING, TOOLS, RunPipeline, Tool
@@ -48,16 +50,22 @@ class Offer(NamedTuple):
         names = [name for name in usable if may_run or name in READING]
         return cls(names, {tool_name(name): name for name in pipelines if may_run})
 
-    def tool(self, name: str, arguments: dict[str, Any]) -> Tool:
+    def tool(
+        self,
+        name: str,
+        arguments: dict[str, Any],
+        schema_of: Callable[[str], dict[str, Any] | None],
+    ) -> Tool:
         """Check a call's tool and arguments. Only the node checks inputs. Raises Failure."""
-        if name in self.pipelines:
-            return RunPipeline(self.pipelines[name], arguments)
+        if pipeline := self.pipelines.get(name):
+            return RunPipeline(pipeline, repaired_arguments(arguments, schema_of(pipeline) or {}))
         if name not in self.names:
             raise Failure(
                 f"the tool {name!r} is not offered",
                 remedy=f"The user's token and `--allow` option permit these tools: "
                 f"{', '.join([*self.names, *self.pipelines])}.",
             )
+        arguments = repaired_arguments(arguments, _built_in(name)["inputSchema"])
         given = {key: value for key, value in arguments.items() if value is not None}
         try:
             return msgspec.convert(given, TOOLS[name], strict=False)
@@ -66,8 +74,8 @@ class Offer(NamedTuple):
 
     def schemas(self, call: Call) -> dict[str, dict[str, Any]]:
         """Fetch the input schemas of the granted pipelines that exist. Raises Failure."""
-        found = [call.client.find(Ops.get_pipeline(name)) for name in self.pipelines.values()]
-        return {each["name"]: each["spec"].get("inputs") or {} for each in found if each}
+        found = {name: input_schema(call, name) for name in self.pipelines.values()}
+        return {name: schema for name, schema in found.items() if schema is not None}
 
     def definitions(self, schemas: dict[str, dict[str, Any]]) -> list[Definition]:
         """Describe the tools. The largest schemas are left out until the list fits a response."""
@@ -78,6 +86,12 @@ class Offer(NamedTuple):
                 text = f"Start the pipeline {name}. status shows its inputs."
                 tools[name] = _definition(tool_name(name), text, _ANY_INPUTS)
         return [*built_in, *tools.values()]
+
+
+def input_schema(call: Call, pipeline: str) -> dict[str, Any] | None:
+    """Fetch a pipeline's input schema, or None if there is no such pipeline. Raises Failure."""
+    found = call.client.find(Ops.get_pipeline(pipeline))
+    return (found["spec"].get("inputs") or {}) if found else None
 
 
 def tool_name(pipeline: str) -> str:
@@ -93,6 +107,8 @@ def _built_in(name: str) -> Definition:
     del schema["title"]
     for each in schema["properties"].values():
         each.setdefault("type", "string")  # some models need it even for an enum
+        if each["type"] == "object":
+            each.update(_ANY_INPUTS)  # or some models send only an empty object
     return _definition(name, " ".join(schema.pop("description").split()), schema)
 
 

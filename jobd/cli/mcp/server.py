@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from functools import partial
 from typing import Any, Final
 
 from mcp import types
@@ -15,7 +16,7 @@ from actors.errors import JobdError
 from jobd import __version__
 from jobd.cli.base.output import note
 from jobd.cli.mcp.call import Call, Calls
-from jobd.cli.mcp.offer import Definition, Offer
+from jobd.cli.mcp.offer import Definition, Offer, input_schema
 from jobd.cli.mcp.responses import error_text
 from jobd.discovery.choice import Given
 
@@ -64,7 +65,8 @@ class Handlers:
     ) -> types.CallToolResult:
         def work(call: Call) -> str:
             offer = Offer.of(call, may_run=self._may_run)
-            return offer.tool(params.name, params.arguments or {}).respond(call)
+            tool = offer.tool(params.name, params.arguments or {}, partial(input_schema, call))
+            return tool.respond(call)
 
         try:
             text, is_error = await self._calls.run(work), False

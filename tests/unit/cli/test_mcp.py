@@ -8,6 +8,7 @@ import socket
 import sys
 import threading
 from concurrent.futures import Future
+from functools import partial
 
 import pytest
 
@@ -16,7 +17,7 @@ from jobd.cli.base.failure import Failure
 from jobd.cli.mcp.call import Call, Calls
 from jobd.cli.mcp.offer import Offer, tool_name
 from jobd.cli.mcp.responses import ROOM_BYTES, compact, page_of, size_of
-from jobd.cli.mcp.tools import TOOLS, ReadLog, RunJob, Wait
+from jobd.cli.mcp.tools import TOOLS, ReadLog, RunJob, RunPipeline, Wait
 from jobd.client.endpoints import Ops
 from jobd.discovery.choice import Given
 from jobd.release import installed
@@ -44,6 +45,31 @@ def test_the_names_of_pipelines_become_distinct_and_valid():
     names = set(map(tool_name, pipelines)) - TOOLS.keys()
     assert len(names) == len(pipelines)
     assert all(re.fullmatch(r"[\w-]{1,64}", f"mcp__jobd__{name}") for name in names)
+
+
+def test_the_habits_of_assistants_are_accepted():
+    tool = partial(Offer.widest(may_run=True).tool, schema_of={}.get)
+    assert tool("wait", {"id": "{}", "wait_for_previous": True}) == Wait("{}")
+    assert tool("run_job", {"spec": compact(JOB)}) == RunJob(JOB)
+    assert tool("run_pipeline", {"name": "p", "inputs": '{"n":1}'}).inputs == {"n": 1}
+    for wrong in ({"spec": "{"}, {"spec": "[]"}, {"spec": JOB, "wait": True}):
+        with pytest.raises(Failure):
+            tool("run_job", wrong)
+
+
+def test_the_schema_of_a_pipeline_decides_which_arguments_are_repaired():
+    def started(**properties):
+        return Offer([], {"t": "p"}).tool("t", sent, lambda _: {"properties": properties})
+
+    sent = {"a": "[1]", "wait_for_previous": True}
+    assert started(a={"type": ["array", "null"]}) == RunPipeline("p", {"a": [1]})
+    assert started(a={"type": ["array", "string"]}, wait_for_previous=True).inputs == sent
+
+
+def test_an_object_says_that_it_takes_any_keys():
+    job, pipeline = Offer(["run_job", "run_pipeline"], {}).definitions({})
+    assert job["inputSchema"]["properties"]["spec"]["additionalProperties"] is True
+    assert pipeline["inputSchema"]["properties"]["inputs"]["additionalProperties"] is True
 
 
 def test_an_ordinary_schema_is_passed_on():
