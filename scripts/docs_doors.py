@@ -37,7 +37,8 @@ routes that are marked `narrow`, and only for its grants and its own runs.
 | `admin` | do all of the above, manage tokens and secrets, and query the history |
 
 The `Host` header of every request must be 127.0.0.1, localhost, [::1], the host in `http.bind` or
-one of `http.allowed_hosts`. Cross-site requests and requests with a foreign `Origin` get 403.
+one of `http.allowed_hosts`. Cross-site requests and requests with a foreign `Origin` get 403,
+unless they go to a server with a bearer token and without cookies.
 CORS is not supported.
 
 ## Requests and responses

@@ -4,7 +4,7 @@ G1  Every request gets an id, and every error is a problem document. Tracebacks 
 G2  For every method, the `Host` header must be on the allow-list (DNS rebinding: CVE-2026-27482,
     CVE-2025-62593).
 G3  For every method, a foreign `Origin` or a cross-site fetch is rejected. Following a link from
-    another site is allowed.
+    another site is allowed, and so is a desktop app's request to a server.
 
 These share one middleware because every additional middleware slows down every request.
 """
@@ -39,6 +39,7 @@ SAFE: Final = frozenset(("GET", "HEAD"))
 _LOOPBACK: Final = frozenset(("127.0.0.1", "localhost", "[::1]"))
 _REQUEST_ID: Final = re.compile(r"[A-Za-z0-9._-]{1,64}")
 _PORT: Final = re.compile(r":[0-9]{1,5}\Z")
+_IN_SERVER: Final = re.compile(f"{PREFIX}/servers/[^/]+/")
 _SECURITY_HEADERS: Final = {
     "Cache-Control": "no-store",
     "Content-Security-Policy": "default-src 'none'; frame-ancestors 'none'",
@@ -147,9 +148,22 @@ def _check_site(
             f"the host {', '.join(hosts) or '(none)'} is not one of this node's names",
             remedy="Use 127.0.0.1 or localhost, or add the host to http.allowed_hosts.",
         )
-    if _is_foreign(request, hosts[0]):
+    if _is_foreign(request, hosts[0]) and not _is_from_app(request):
         refused(request, "origin")
-        raise Forbidden("cross-site requests are not allowed")
+        raise Forbidden(
+            "cross-site requests are not allowed",
+            remedy="A reverse proxy must pass on the Host header. An app with its own origin can "
+            "call only a server, with a bearer token and without cookies.",
+        )
+
+
+def _is_from_app(request: web.Request) -> bool:
+    """A web page can't send a bearer token here, because the node approves no CORS preflight."""
+    return (
+        _IN_SERVER.match(request.rel_url.raw_path) is not None
+        and request.headers.get("Authorization", "").lower().startswith("bearer ")
+        and "Cookie" not in request.headers
+    )
 
 
 def _without_port(host: str) -> str:

@@ -28,10 +28,12 @@ from multidict import CIMultiDict, CIMultiDictProxy
 from yarl import URL
 
 from actors.errors import InvalidInput, JobdError, ServerFailed, Unavailable
+from actors.model.token import parse_token
 from jobd.api.routing.call import Proxied
 from jobd.api.routing.validity import Validity
 from jobd.http.connections import note_arrival
-from jobd.http.locations import location_in_server
+from jobd.http.exchange import EXCHANGE
+from jobd.http.locations import forwarded_prefix, location_in_server
 from jobd.tunnel.ends import End, SocketEnd, splice, unless
 
 _HOST: Final = "localhost"  # Jupyter and Ollama reject other names
@@ -111,18 +113,20 @@ async def _hang_up(request: web.Request) -> JobdError:
 
 async def _exchange(request: web.Request, proxied: Proxied, response: web.StreamResponse) -> None:
     *prefix, rest = request.rel_url.raw_path.split("/", _PREFIX_SEGMENTS)
-    query = request.rel_url.raw_query_string
+    root = "/".join(prefix)
+    pairs = request.rel_url.raw_query_string.split("&")
+    query = "&".join(pair for pair in pairs if not _has_token(request, pair))
     url = URL.build(scheme="http", host=_HOST, path=f"/{rest}", query_string=query, encoded=True)
     async with proxied.opening as far, _session_over(far) as (session, broken):
         try:
             async with session.request(
                 request.method,
                 url,
-                headers=CIMultiDict(_without(request.headers, _KEPT_FROM_SERVER)),
+                headers=_headers_for_server(request, root),
                 data=proxied.body if request.can_read_body else None,
                 allow_redirects=False,
             ) as answer:
-                await _pass_back(request, answer, response, "/".join(prefix))
+                await _pass_back(request, answer, response, root)
                 is_framed = any(name in answer.headers for name in _FRAMING)
                 if broken.is_set() and not is_framed:  # aiohttp took the break for the body's end
                     raise aiohttp.ServerDisconnectedError
@@ -138,6 +142,32 @@ async def _exchange(request: web.Request, proxied: Proxied, response: web.Stream
             ) from None
 
 
+def _has_token(request: web.Request, text: str) -> bool:
+    """Return whether a text repeats the secret of the client's token, if the client has a token."""
+    token = parse_token(request.headers.get("Authorization", "").partition(" ")[2].strip())
+    return token is not None and token[1] in text
+
+
+def _headers_for_server(request: web.Request, root: str) -> CIMultiDict[str]:
+    """Leave out every copy of the token (X1), and tell the server how the client addresses it."""
+    passed = _without(request.headers, _KEPT_FROM_SERVER)
+    headers = CIMultiDict((name, value) for name, value in passed if not _has_token(request, value))
+    headers.add("Via", f"{request.version.major}.{request.version.minor} jobd")
+    headers.setdefault("X-Forwarded-Host", request.host)
+    headers.setdefault("X-Forwarded-Proto", request.scheme)
+    headers["X-Forwarded-For"] = request[EXCHANGE].origin.remote
+    headers["X-Forwarded-Prefix"] = forwarded_prefix(request) + root
+    return headers
+
+
+def _relocated(request: web.Request, root: str, location: str) -> str:
+    """Keep a redirect within the server, whichever of the forwarded headers it was built from."""
+    origin = f"https?://(?:{_HOST}|{re.escape(request.host)})"
+    told = re.escape(forwarded_prefix(request) + root)
+    own = re.fullmatch(f"(?:{origin})?(?:{told})?(/(?!/).*)", location)
+    return location_in_server(request, root, own[1]) if own else location
+
+
 async def _pass_back(
     request: web.Request, answer: aiohttp.ClientResponse, response: web.StreamResponse, prefix: str
 ) -> None:
@@ -149,9 +179,7 @@ async def _pass_back(
     response.headers["Content-Security-Policy"] = _SANDBOX
     response.headers["X-Accel-Buffering"] = "no"  # or nginx would hold back a stream
     if (location := response.headers.get("Location")) is not None:
-        path = location.removeprefix(f"http://{_HOST}")
-        if path.startswith("/") and not path.startswith("//"):
-            response.headers["Location"] = location_in_server(request, prefix, path)
+        response.headers["Location"] = _relocated(request, prefix, location)
     await response.prepare(request)
     answered = note_arrival(request)  # what the client still sends is the body, not a new request
     try:

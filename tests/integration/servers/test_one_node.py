@@ -19,7 +19,7 @@ import pytest
 from jobd.cli.base.tunnels import forwarding
 from jobd.client.endpoints import Ops
 from jobd.dev.free_port import free_port
-from tests.integration.node_process import NodeProcess, Refused, until
+from tests.integration.node_process import NodeProcess, Refused, running, until
 from tests.integration.servers import web as web_program
 from tests.integration.servers.servers import Server
 from tests.integration.tunnels.forwards import client_of, patch
@@ -91,7 +91,45 @@ def test_a_server_gets_the_request_without_credentials(web, method):
         "content-length": "200000",
         "idempotency-key": "a b",
         "x-mine": "1",
+        "via": "1.1 jobd",
+        "x-forwarded-for": "127.0.0.1",
+        "x-forwarded-host": web.node.url.removeprefix("http://"),
+        "x-forwarded-prefix": "/api/v1/servers/web",
+        "x-forwarded-proto": "http",
     }
+
+
+def test_a_repeated_token_does_not_reach_the_server(web):
+    token = web.node.token
+    headers = {"X-Api-Key": token, "X-Auth": f"Bearer {token}", "Api-Key": "its own"}
+    got = web.request("GET", f"/echo?a&key={token}&b=1", **headers)
+    assert token.encode() not in got.body
+    assert (got.json["path"], got.json["headers"]["api-key"]) == ("/echo?a&b=1", "its own")
+
+
+@slow
+def test_a_node_without_authentication_takes_no_placeholder_for_a_token(tmp_path):
+    with running(tmp_path / "data", "--insecure-no-auth") as node:
+        server = Server(node, "open").define()
+        for shown in ("", "Bearer x"):
+            assert server.request("GET", "/echo?x", Authorization=shown).json["path"] == "/echo?x"
+        server.delete()
+
+
+def test_a_redirect_works_whichever_forwarded_headers_the_server_uses(web):
+    for origin in ("", "https://localhost", web.node.url):
+        for root in ("", "/api/v1/servers/web"):
+            assert web.request("GET", f"/page?{origin}{root}/echo").headers["Location"] == "./echo"
+    for other in ("//example.org/a", "http://localhost:1/a", "a/b"):
+        assert web.request("GET", f"/page?{other}").headers["Location"] == other
+
+
+def test_a_desktop_app_may_send_its_own_origin_with_a_token(web):
+    def status(path="/echo", **headers):
+        return web.request("GET", path, Origin="tauri://localhost", **headers).status
+
+    assert (status(), status(Authorization="Bearer wrong")) == (200, 401)
+    assert status("") == status(Cookie="a=1") == status(Authorization="") == 403
 
 
 def test_a_response_is_sandboxed_and_can_not_touch_the_origin(web):

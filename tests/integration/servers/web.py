@@ -45,7 +45,7 @@ class Handler(BaseHTTPRequestHandler):
             "Set-Cookie": "a=1",
             "Content-Security-Policy": "script-src *",
             "Clear-Site-Data": '"storage"',
-            "Location": "http://localhost/echo/",
+            "Location": self.path.partition("?")[2] or "http://localhost/echo/",
             "X-Model": "small",
         }
         self._send(307, b"<script></script>", headers)
