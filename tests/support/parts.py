@@ -18,6 +18,7 @@ PARTS = frozenset(
     | {"conda", "wine"}  # of scripts/test-elsewhere
     | {"kafka"}  # its clients: kcat, and those that the tests install
     | {"history"}  # of Git, with the commits of the releases
+    | {"caddy", "glewlwyd"}  # a reverse proxy and an identity provider
     | {"faketime"}  # for the accelerated year
     | {"django"}  # PostgreSQL, and a Python for Django 6
     | {"pebble"}  # an ACME authority

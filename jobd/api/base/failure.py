@@ -17,6 +17,8 @@ _CLASSES: Final[dict[str, type[JobdError]]] = {
 } | dict.fromkeys(("method_not_allowed", "unsupported_media_type"), errors.InvalidInput)
 _CHECK_URL: Final = "Check that the URL leads to JobD, and includes any path that a proxy adds."
 _RAISE_LIMIT: Final = "Raise the proxy's limit for request bodies (nginx: client_max_body_size)."
+_CHECK_NODE: Final = "Check that the node behind the proxy is running."
+_RAISE_TIMEOUT: Final = "If it is, raise the proxy's timeout (nginx: proxy_read_timeout)."
 
 
 def error_of(status: int, body: bytes) -> JobdError:
@@ -41,7 +43,7 @@ def _foreign_error(status: int) -> JobdError:
         return errors.ActorUnavailable(
             f"a proxy responds with status {status}",
             maybe_executed=True,
-            remedy="Check that the node behind the proxy is running.",
+            remedy=f"{_CHECK_NODE} {_RAISE_TIMEOUT}" if status == 504 else _CHECK_NODE,
         )
     remedy = _RAISE_LIMIT if status == 413 else _CHECK_URL
     return JobdError(f"a server other than JobD responds with status {status}", remedy=remedy)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 from aiohttp import web
 
+from jobd.api.base.failure import error_of
 from jobd.http import build_app
 
 
@@ -29,3 +30,7 @@ def test_a_short_command_reports_a_server_error(jobctl):
 
 def test_a_submission_waits_for_the_node(jobctl):
     assert jobctl("job", "create", "a", "--", "true").code == 0
+
+
+def test_a_timeout_names_the_setting_of_the_proxy():
+    assert "proxy_read_timeout" in error_of(504, b"<p>").remedy

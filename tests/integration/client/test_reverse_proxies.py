@@ -1,13 +1,15 @@
-"""Every client works through a real nginx at /jobd/, with the directives from the manual."""
+"""Every client works through a real nginx and Caddy at /jobd/, with the blocks from the manual."""
 
 from __future__ import annotations
 
+import hashlib
+import http.client
 import json
 import os
-import re
 import shutil
 import subprocess
 import sys
+from contextlib import closing
 from pathlib import Path
 from urllib.parse import urljoin
 from urllib.request import Request, urlopen
@@ -15,53 +17,30 @@ from urllib.request import Request, urlopen
 import pytest
 
 from jobd.client import Client
-from jobd.dev.free_port import free_port
-from tests.integration.node_process import running, until
+from tests.integration.node_process import running
 from tests.integration.python.deploying import stop_jobs
 from tests.integration.servers.servers import Server
-from tests.support.parts import need
+from tests.support.reverse_proxies import PROXIES, reverse_proxy
 
 pytestmark = pytest.mark.slow
 
-GUIDE = Path(__file__).parents[3] / "docs/guides/ui.md"
-CONFIG = """
-daemon off; master_process off; pid pid; events {}
-http {
-    access_log off;
-    client_body_temp_path t; proxy_temp_path t;
-    fastcgi_temp_path t; scgi_temp_path t; uwsgi_temp_path t;
-    server {
-        listen 127.0.0.1:%d;
-        location / { access_log strays; return 404; }
-        location /bare/ { proxy_pass http://127.0.0.1:8080/; }
-        %s
-    }
-}
-"""
+each_proxy = pytest.mark.parametrize("site", PROXIES, indirect=True)
 
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
-    with running(tmp_path_factory.mktemp("node") / "data", "--slots=4") as started:
+    data, trust = tmp_path_factory.mktemp("node") / "data", "JOBD_CFG_HTTP__TRUSTED_PROXIES"
+    with running(data, "--slots=8", environment={trust: "127.0.0.1"}) as started:
+        Server(started, "web").define()
         yield started
         stop_jobs(started)
 
 
 @pytest.fixture
-def site(node, tmp_path_factory):
-    """Give the proxy's origin, and check that no request reaches the application at its root."""
-    nginx = shutil.which("nginx") or shutil.which("/usr/sbin/nginx")
-    need("nginx", nginx is not None, "install the package nginx")
-    folder, port = tmp_path_factory.mktemp("nginx"), free_port()
-    config = CONFIG % (port, re.search("```nginx(.*?)```", GUIDE.read_text(), re.DOTALL)[1])
-    (folder / "conf").write_text(config.replace("http://127.0.0.1:8080/", f"{node.url}/"))
-    with subprocess.Popen([nginx, "-p", folder, "-c", "conf", "-e", "stderr"]) as process:
-        try:
-            until(lambda: (folder / "pid").exists() or process.poll() is not None)
-            yield f"http://127.0.0.1:{port}"
-        finally:
-            process.kill()
-    assert (folder / "strays").read_text() == ""
+def site(node, request, tmp_path_factory):
+    name = getattr(request, "param", "nginx")
+    with reverse_proxy(name, node.url, tmp_path_factory.mktemp(name)) as origin:
+        yield origin
 
 
 @pytest.fixture
@@ -82,9 +61,10 @@ def python(node, site, tmp_path, tmp_path_factory):
 
 
 def test_a_function_a_map_a_durable_function_and_a_warm_class(python, tmp_path):
-    python(shutil.copy(Path(__file__).with_name("behind_nginx.py"), tmp_path))
+    python(shutil.copy(Path(__file__).with_name("behind_proxy.py"), tmp_path))
 
 
+@each_proxy
 def test_jobctl_and_the_prompt(node, site, python):
     assert python("-m", "jobd.cli", "run", "echo followed") == "followed\n"
     job = node.submit(shell="sleep 600")
@@ -94,9 +74,31 @@ def test_jobctl_and_the_prompt(node, site, python):
     assert python("-m", "jobd", "repl", stdin=f"print(jobs[{job!r}].id)") == f"{job}\n"
 
 
+@each_proxy
+def test_a_large_upload(python, tmp_path):
+    (tmp_path / "large").write_bytes(os.urandom(3_000_000))
+    assert python("-m", "jobd.cli", "run", "--send", "large", "wc -c < large") == "3000000\n"
+
+
+@each_proxy
+def test_a_server_streams_and_learns_the_callers_address(node, site):
+    host, web, body = site.removeprefix("http://"), "/jobd/api/v1/servers/web", bytes(3_000_000)
+    headers = {"Authorization": f"Bearer {node.token}", "X-Forwarded-For": "127.9.9.9"}
+    caller = ("127.0.0.2", 0)
+    with closing(http.client.HTTPConnection(host, timeout=60, source_address=caller)) as link:
+        link.request("POST", f"{web}/echo", body, headers)
+        got = json.load(link.getresponse())
+        assert got["sha256"] == hashlib.sha256(body).hexdigest()
+        told = [got["headers"].get(f"x-forwarded-{name}") for name in ("for", "host", "prefix")]
+        assert told == ["127.0.0.2", host, web]
+        link.request("GET", f"{web}/hold", None, headers)
+        with link.getresponse() as endless:
+            assert endless.read(1) == b"."
+
+
+@each_proxy
 def test_locations_stay_below_the_path(node, site):
     headers = {"Authorization": f"Bearer {node.token}", "Content-Type": "application/json"}
-    Server(node, "web").define()
     for path in ("jobd", "bare"):
         web = f"{site}/{path}/api/v1/servers/web"
         with urlopen(Request(f"{web}/page", None, headers)) as response:
