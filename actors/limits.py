@@ -330,6 +330,8 @@ SSO_CLOCK_SKEW_S: Final = 60
 SSO_REQUEST_S: Final = 8
 # A larger response from an identity provider fails the sign-in with Unavailable (503).
 SSO_RESPONSE_BYTES: Final = 256 * 1024
+# A longer error of a provider, or a longer list of rejected claims, is cut in the node's log.
+SSO_LOGGED_CHARS: Final = 3_000
 # Sign-ins that wait for one provider on a node. A further sign-in is rejected with Busy (429).
 SSO_WAITING: Final = 64
 # Sign-ins from one address that use a provider at once. A further sign-in waits for up to

@@ -121,7 +121,7 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Permit: lambda permit: 6 if permit.per_ms else 1,
     Pipeline: lambda pipeline: 7 if pipeline.description else 3 if pipeline.source else 1,
     PoolLease: lambda _: 5,
-    Provider: lambda _: 6,
+    Provider: lambda provider: provider.schema,
     RetentionPolicy: lambda _: 6,
     Run: lambda run: (
         7
@@ -134,7 +134,13 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     ),
     Session: lambda session: FORMER_SCHEMA if session.former else 1,
     Task: lambda task: 7 if any(_TASK_FIELDS_OF_7(task)) else 1,
-    Token: lambda token: 6 if token.only or token.identity else 1,
+    Token: lambda token: (
+        7
+        if token.identity and token.identity.needs_trust
+        else 6
+        if token.only or token.identity
+        else 1
+    ),
     Topic: lambda _: 4,
     TriggerRecord: lambda trigger: (
         trigger.serve.schema if trigger.serve else 4 if trigger.stream else 1

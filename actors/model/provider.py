@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+from typing import Literal
+
 import msgspec
+
+ClientAuth = Literal["basic", "basic_unencoded", "post"]
 
 
 class Rule(msgspec.Struct, frozen=True, array_like=True):
@@ -23,3 +27,13 @@ class Provider(msgspec.Struct, frozen=True, array_like=True):
     ttl_ms: int
     secret: str = ""  # the name of the secret that holds the client secret
     ca: str = ""  # in PEM; replaces the system's CAs
+    request_scopes: tuple[str, ...] | None = None  # besides `openid`; None: JobD chooses
+    client_auth: ClientAuth | None = None  # None: the discovery document decides
+    name_claim: str = ""
+    trust_email: bool = False
+
+    @property
+    def schema(self) -> int:
+        """The schema that this record needs."""
+        is_adapted = self.client_auth or self.name_claim or self.trust_email
+        return 7 if is_adapted or self.request_scopes is not None else 6

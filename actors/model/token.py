@@ -25,6 +25,7 @@ class Identity(msgspec.Struct, frozen=True, array_like=True):
     issuer: str
     subject: str
     matched: dict[str, str]
+    needs_trust: bool = False  # its email address counts only because of `trust_email`
 
 
 class Token(msgspec.Struct, frozen=True, array_like=True):

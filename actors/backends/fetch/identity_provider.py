@@ -1,18 +1,20 @@
 """Talk to an OpenID Connect provider, and cache its discovery document and its keys.
 
 Anybody can make a node send these requests, so their number, time and size are bounded. Errors
-never quote the body of a response, because anybody can read them too.
+never quote the body of a response, because anybody can read them too. Only the log has a
+provider's own error.
 """
 
 from __future__ import annotations
 
 import asyncio
 import base64
+import logging
 import math
 import ssl
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import cached_property, lru_cache
 from typing import Any, Final, NamedTuple, TypeVar
 from urllib.parse import quote_plus
@@ -28,8 +30,11 @@ from actors.core.security.url_policy import parse_networks, parse_url
 from actors.core.sso.claims import is_same_issuer
 from actors.core.sso.port import Discovery, ProviderPorts, Redeemed
 from actors.errors import Busy, InvalidInput, Unauthenticated, Unavailable
+from actors.model.provider import ClientAuth
 
 T = TypeVar("T")
+
+_log: Final = logging.getLogger(__name__)
 
 # An admin chooses the provider, which often runs in a private network. Link-local stays blocked.
 _PRIVATE: Final = "10.0.0.0/8 100.64.0.0/10 127.0.0.0/8 172.16.0.0/12 192.168.0.0/16 ::1 fc00::/7"
@@ -39,6 +44,31 @@ _CONNECTIONS: Final = 2  # each may hold one of the node's threads while it reso
 
 class _KeySet(msgspec.Struct):
     keys: list[dict[str, Any]]
+
+
+class _OAuthError(msgspec.Struct):
+    error: str = ""
+    error_description: str | None = None
+
+
+class _Response(NamedTuple):
+    url: str
+    status: int
+    body: bytes
+
+    def read(self, kind: type[T]) -> T:
+        """Return the JSON document of a success. Raises InvalidInput."""
+        if self.status != 200:
+            raise InvalidInput(f"{self.url} responded with status {self.status}")
+        try:
+            return msgspec.json.decode(self.body, type=kind)
+        except (ValueError, RecursionError):
+            raise _not_valid(self.url) from None
+
+    def oauth_error(self) -> _OAuthError:
+        with suppress(ValueError, RecursionError):
+            return msgspec.json.decode(self.body, type=_OAuthError)
+        return _OAuthError()
 
 
 class _Published(NamedTuple):
@@ -83,36 +113,37 @@ class IdentityProvider:
             remedy=f"If the provider has a new key, try again in {limits.SSO_REFETCH_S} seconds.",
         )
 
-    async def redeem(self, form: dict[str, str], client_secret: str) -> Redeemed:
+    async def redeem(
+        self, form: dict[str, str], client_secret: str, method: ClientAuth | None = None
+    ) -> Redeemed:
         """Exchange a code for an ID token."""
         discovery, headers = await self.discover(), {}
         secrets = [client_secret, quote_plus(client_secret)] if client_secret else []
-        if secrets and "client_secret_basic" in discovery.token_endpoint_auth_methods_supported:
-            pair = f"{quote_plus(form['client_id'])}:{quote_plus(client_secret)}"
+        has_basic = "client_secret_basic" in discovery.token_endpoint_auth_methods_supported
+        method = method or ("basic" if has_basic else "post")
+        if secrets and method != "post":
+            parts = form["client_id"], client_secret
+            pair = ":".join(map(quote_plus, parts) if method == "basic" else parts)
             headers["Authorization"] = f"Basic {base64.b64encode(pair.encode()).decode()}"
             form = {name: value for name, value in form.items() if name != "client_id"}
         elif secrets:
             form = form | {"client_secret": client_secret}
         with self._counted(), self._hiding(secrets):
-            answer = await self._ask(discovery.token_endpoint, Redeemed, form, headers)
-        if answer.error == "invalid_grant":
-            raise Unauthenticated(
-                "the provider rejected the code, which has expired or has already been used",
-                remedy="Sign in again.",
-            )
-        if not answer.id_token:
-            raise Unauthenticated(
-                "the provider refused to give JobD an ID token",
-                remedy="Ask an administrator to check the provider's client_id and client_secret.",
-            )
-        return answer
+            response = await self._ask(discovery.token_endpoint, form, headers)
+            with suppress(InvalidInput):
+                return response.read(Redeemed)
+            _log_refusal(response, [*secrets, form["code"], form["code_verifier"]])
+            raise _refusal(response)
 
     async def userinfo(self, access_token: str) -> dict[str, Any]:
         """Return the claims from the userinfo endpoint."""
         url = (await self.discover()).userinfo_endpoint
         headers = {"Authorization": f"Bearer {access_token}"}
         with self._counted(), self._hiding([access_token]):
-            return await self._ask(url, dict[str, Any], headers=headers)
+            response = await self._ask(url, headers=headers)
+            if response.status != 200:
+                _log_refusal(response, [access_token])
+            return response.read(dict[str, Any])
 
     async def _published(self, age_s: float) -> _Published:
         """Return documents of at most this age. A failed fetch leaves the cache as it was."""
@@ -130,9 +161,9 @@ class IdentityProvider:
     async def _refresh(self) -> None:
         try:
             url = f"{self._issuer.removesuffix('/')}/.well-known/openid-configuration"
-            discovery = await self._ask(url, Discovery)
+            discovery = (await self._ask(url)).read(Discovery)
             self._check(discovery)
-            keys = (await self._ask(discovery.jwks_uri, _KeySet)).keys
+            keys = (await self._ask(discovery.jwks_uri)).read(_KeySet).keys
         except InvalidInput as error:
             self._tried_s, self._failure = self._now_s(), error.message
         else:
@@ -158,10 +189,9 @@ class IdentityProvider:
     async def _ask(
         self,
         url: str,
-        kind: type[T],
         form: dict[str, str] | None = None,
         headers: dict[str, str] | None = None,
-    ) -> T:
+    ) -> _Response:
         """GET a JSON document, or POST a form. Raises InvalidInput."""
         try:
             async with (
@@ -177,15 +207,13 @@ class IdentityProvider:
                     ssl=self._tls,
                 ) as response,
             ):
-                if response.status not in ((200, 400, 401) if form else (200,)):
-                    raise InvalidInput(f"{url} responded with status {response.status}")
-                return msgspec.json.decode(await _body(response), type=kind)
+                return _Response(url, response.status, await _body(response))
         except TimeoutError:
             raise InvalidInput(f"it didn't respond within {limits.SSO_REQUEST_S} s") from None
         except (aiohttp.ClientError, OSError) as error:
             raise cause(error) from None
-        except (ValueError, RecursionError):
-            raise InvalidInput(f"the response of {url} is not valid for OpenID Connect") from None
+        except ValueError:
+            raise _not_valid(url) from None
 
     @cached_property
     def _tls(self) -> ssl.SSLContext | bool:
@@ -220,6 +248,32 @@ class IdentityProvider:
             f"the identity provider {self._issuer} can't be used: {why}",
             remedy="Try again later, or ask an administrator to check its `issuer` and `ca`.",
         )
+
+
+def _not_valid(url: str) -> InvalidInput:
+    return InvalidInput(f"the response of {url} is not valid for OpenID Connect")
+
+
+def _log_refusal(response: _Response, secrets: list[str]) -> None:
+    said = response.oauth_error()
+    text = masked(": ".join(filter(None, (said.error, said.error_description))), secrets)
+    shown = repr(text[: limits.SSO_LOGGED_CHARS]) if text else "no reason"
+    _log.warning(
+        "sign-in: %s responded with status %d and %s", response.url, response.status, shown
+    )
+
+
+def _refusal(response: _Response) -> InvalidInput | Unauthenticated:
+    """Return the error for a token endpoint's response without an ID token."""
+    if response.status not in (200, 400, 401, 403):
+        return InvalidInput(f"{response.url} responded with status {response.status}")
+    error = response.oauth_error().error
+    remedy = "An administrator can find the provider's reason in the node's log."
+    if error in ("invalid_client", "unauthorized_client", ""):
+        remedy += " Check client_id, client_secret and client_auth."
+    elif error == "invalid_grant":
+        remedy = f"Sign in again, because the code may have expired. {remedy}"
+    return Unauthenticated("the provider refused to give JobD an ID token", remedy=remedy)
 
 
 async def _body(response: aiohttp.ClientResponse) -> bytes:

@@ -13,6 +13,7 @@ from actors.model import keys
 from actors.model.provider import Provider
 
 _SPELLINGS: Final = {"accounts.google.com": "https://accounts.google.com"}  # Google uses both
+_VERIFICATIONS: Final = ("email_verified", "xms_edov")  # Entra sends only the second
 
 
 class _Standard(msgspec.Struct, frozen=True):
@@ -60,9 +61,31 @@ def with_userinfo(claims: dict[str, Any], userinfo: dict[str, Any]) -> dict[str,
     """Add the claims that an ID token lacks (Core, 5.3.2). Raises Unauthenticated."""
     if userinfo.get("sub") != claims["sub"]:
         raise _rejected("is for another account than the provider's userinfo", "Sign in again.")
-    pair = {"email", "email_verified"}  # one source must not vouch for the other's address
-    source = claims if pair <= claims.keys() else userinfo
-    return userinfo | claims | {name: source.get(name) for name in pair}
+    is_complete = is_email_verified(claims) is not None or "email" not in userinfo
+    source = claims if "email" in claims and is_complete else userinfo
+    together = ("email", *_VERIFICATIONS)  # one source must not vouch for the other's address
+    return userinfo | claims | {name: source.get(name) for name in together}
+
+
+def is_email_verified(claims: dict[str, Any]) -> bool | None:
+    """Return whether the provider has verified the email address, or None if it doesn't say."""
+    said = [claims[name] for name in _VERIFICATIONS if claims.get(name) is not None]
+    return texts_of(said[0]) in (("true",), ("1",)) if said else None
+
+
+def texts_of(value: object) -> tuple[str, ...]:
+    """Return a claim's values as text. Providers differ in whether they quote `true` and ids."""
+    if isinstance(value, dict):  # as Zitadel sends roles
+        return tuple(key for key, each in value.items() if each is True or isinstance(each, dict))
+    values = value if isinstance(value, list) else [value]
+    scalars = (each for each in values if isinstance(each, str | int))
+    return tuple(each if isinstance(each, str) else str(each).lower() for each in scalars)
+
+
+def claims_for_log(claims: dict[str, Any]) -> str:
+    """Describe the claims to an admin, shortest first. `_claim_sources` may hold credentials."""
+    shown = (f"{name!r}: {value!r}" for name, value in claims.items() if name != "_claim_sources")
+    return ", ".join(sorted(shown, key=len))[: limits.SSO_LOGGED_CHARS]
 
 
 def _check_audience(provider: Provider, token: _Standard) -> None:

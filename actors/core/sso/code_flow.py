@@ -55,15 +55,11 @@ class CodeFlow(NamedTuple):
                 f"{provider.issuer} has no page on which people can sign in",
                 remedy="For a CI system, give the provider an `audience` instead of a `client_id`.",
             )
-        scope = "openid email profile"
-        needs_groups = any("groups" in rule.claims for rule in provider.rules)
-        if needs_groups and "groups" in discovery.scopes_supported:
-            scope += " groups"
         query = {
             "response_type": "code",
             "client_id": provider.audience,
             "redirect_uri": self.redirect_uri,
-            "scope": scope,
+            "scope": " ".join(dict.fromkeys(("openid", *_scopes(provider, discovery)))),
             "state": self.state,
             "nonce": self.nonce,
             "code_challenge": base64.urlsafe_b64encode(self._digest("")).decode().rstrip("="),
@@ -83,3 +79,12 @@ class CodeFlow(NamedTuple):
 
     def _digest(self, purpose: str) -> bytes:
         return hashlib.sha256((purpose + self.verifier).encode()).digest()
+
+
+def _scopes(provider: Provider, discovery: Discovery) -> tuple[str, ...]:
+    if provider.request_scopes is not None:
+        return provider.request_scopes
+    needs_groups = any("groups" in rule.claims for rule in provider.rules)
+    if needs_groups and "groups" in discovery.scopes_supported:
+        return "email", "profile", "groups"
+    return "email", "profile"

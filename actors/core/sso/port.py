@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, Protocol
+from typing import Annotated, Any, Protocol
 
 import msgspec
+
+from actors.model.provider import ClientAuth
 
 
 class Discovery(msgspec.Struct, frozen=True):
@@ -22,11 +24,10 @@ class Discovery(msgspec.Struct, frozen=True):
 
 
 class Redeemed(msgspec.Struct, frozen=True):
-    """The response of a token endpoint."""
+    """The successful response of a token endpoint."""
 
-    id_token: str = ""
+    id_token: Annotated[str, msgspec.Meta(min_length=1)]
     access_token: str = ""
-    error: str = ""
 
 
 class ProviderPort(Protocol):
@@ -35,7 +36,9 @@ class ProviderPort(Protocol):
     async def discover(self) -> Discovery:
         """Return the discovery document."""
 
-    async def redeem(self, form: dict[str, str], client_secret: str) -> Redeemed:
+    async def redeem(
+        self, form: dict[str, str], client_secret: str, method: ClientAuth | None = None
+    ) -> Redeemed:
         """Send a code to the token endpoint. Raises Unauthenticated."""
 
     async def userinfo(self, access_token: str) -> dict[str, Any]:

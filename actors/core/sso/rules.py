@@ -5,80 +5,65 @@ from __future__ import annotations
 from itertools import takewhile
 from typing import Any, Final
 
-from actors.core.sso.claims import is_same_issuer
-from actors.errors import Forbidden, InvalidInput
+from actors.core.sso.claims import is_email_verified, is_same_issuer, texts_of
+from actors.errors import Forbidden
 from actors.model.provider import Provider, Rule
 from actors.model.token import Identity, Token
 
 _NAME_CHARS: Final = 200
-# Every account at Google, or every repository on GitHub or GitLab, can have these values.
-_SHARED_CLAIMS: Final = {
-    *("acr", "amr", "aud", "azp", "email_verified", "iss"),
-    *("base_ref", "head_ref", "ref", "ref_path", "ref_protected", "ref_type", "sha"),
-    *("deployment_tier", "environment", "environment_protected", "runner_environment"),
-    *("event_name", "pipeline_source", "project_visibility", "repository_visibility", "workflow"),
-}
-
-
-def texts_of(value: object) -> tuple[str, ...]:
-    """Return a claim's values as text. Providers differ in whether they quote `true` and ids."""
-    values = value if isinstance(value, list) else [value]
-    scalars = (each for each in values if isinstance(each, str | int))
-    return tuple(each if isinstance(each, str) else str(each).lower() for each in scalars)
-
-
-def check_rule(rule: Rule) -> None:
-    """Raise InvalidInput for a rule that would admit everybody or nobody."""
-    if rule.claims.keys() <= _SHARED_CLAIMS:
-        raise InvalidInput(
-            "a rule needs a claim that identifies your people or your repository, or it would "
-            "admit everybody who has an account at the provider",
-            remedy="Add a claim such as groups, email, hd or repository_id.",
-        )
-    for claim, values in rule.claims.items():
-        if not values or any(not value or "*" in value for value in values):
-            raise InvalidInput(
-                f"the claim {claim[:_NAME_CHARS]!r} has an empty value or a wildcard",
-                remedy="Give an exact value, or a list of exact values.",
-            )
 
 
 def needs_userinfo(provider: Provider, claims: dict[str, Any]) -> bool:
     """Return whether an ID token lacks the person's name, or a claim that a rule uses."""
-    claims = _verified(claims)
-    has_name = claims.get("email") or claims.get("preferred_username")
-    return not has_name or bool(_missing(provider, claims))
+    usable = _usable(provider, claims)
+    names = [provider.name_claim] if provider.name_claim else ["email", "preferred_username"]
+    return not any(_values(usable, name) for name in names) or bool(_missing(provider, usable))
+
+
+def is_rule_certain(provider: Provider, claims: dict[str, Any]) -> bool:
+    """Return whether a rule matches, and no further claim could make an earlier rule match."""
+    usable = _usable(provider, claims)
+    for rule in provider.rules:
+        unmatched = rule.claims.keys() - _matched(rule, usable)
+        if not any(_values(usable, claim) for claim in unmatched):
+            return not unmatched
+    return False
 
 
 def admit(
     name: str, provider: Provider, claims: dict[str, Any], secret_hash: bytes, now_ms: int
 ) -> Token:
     """Return the token that the provider `name` gives for these claims. Raises Forbidden."""
-    claims = _verified(claims)
-    who = f"{name}:{_name_in(claims)}"
+    usable = _usable(provider, claims)
+    who = f"{name}:{_name_in(provider, claims)}"
+    needs_trust = bool(usable.get("email")) and not is_email_verified(claims)
     for rule in provider.rules:
-        matched = {
-            claim: min(common)
-            for claim, values in rule.claims.items()
-            if (common := set(values).intersection(_values(claims, claim)))
-        }
+        matched = _matched(rule, usable)
         if len(matched) == len(rule.claims):
-            identity = Identity(name, provider.issuer, claims["sub"], matched)
+            identity = Identity(name, provider.issuer, claims["sub"], matched, needs_trust)
             until_ms = now_ms + provider.ttl_ms
             return Token(
                 who, secret_hash, rule.scopes, now_ms, until_ms, only=rule.only, identity=identity
             )
+    raise _no_rule(who, provider, usable)
+
+
+def _no_rule(who: str, provider: Provider, claims: dict[str, Any]) -> Forbidden:
     missing = ["verified email" if c == "email" else c for c in _missing(provider, claims)]
     hint = f"; the provider sent no {' or '.join(missing)}" if missing else ""
-    raise Forbidden(
+    remedy = "Ask an administrator to add a rule with `jobctl sso put`."
+    if "groups" in missing and _values(claims, "_claim_names.groups"):
+        hint += " (the account has too many groups for an ID token)"
+        remedy = "Ask an administrator to use roles, or to send only the application's groups."
+    return Forbidden(
         f"no rule gives {who} access to this cluster{hint}",
-        remedy="Ask an administrator to add a rule with `jobctl sso put`.",
+        remedy=f"{remedy} The node's log has the claims that arrived.",
     )
 
 
 def still_admits(provider: Provider, token: Token, identity: Identity) -> bool:
     """Return whether a sign-in's known claims still get at least the token's permissions."""
-    known = _known_claims(token, identity)
+    known = _known_claims(provider, token, identity)
     for rule in provider.rules:
         if _matches(rule, known):
             return _covers(rule, token) and is_same_issuer(provider.issuer, identity.issuer)
@@ -87,7 +72,7 @@ def still_admits(provider: Provider, token: Token, identity: Identity) -> bool:
 
 def may_demote(before: Provider, after: Provider, token: Token, identity: Identity) -> bool:
     """Return whether a change may give a sign-in less, depending on claims that weren't stored."""
-    known = _known_claims(token, identity)
+    known = _known_claims(after, token, identity)
 
     def doubts(provider: Provider) -> list[dict[str, tuple[str, ...]]]:
         earlier = takewhile(lambda rule: not _matches(rule, known), provider.rules)
@@ -99,12 +84,15 @@ def may_demote(before: Provider, after: Provider, token: Token, identity: Identi
     return still_admits(after, token, identity) and any(each not in old for each in doubts(after))
 
 
-def _known_claims(token: Token, identity: Identity) -> dict[str, str]:
+def _known_claims(provider: Provider, token: Token, identity: Identity) -> dict[str, str]:
     """Return the claims that once matched, the subject, and an email address from `_name_in`."""
     name = token.name.partition(":")[2]
     is_unchanged = len(name) < _NAME_CHARS and "?" not in name and not name.startswith("~")
     is_email = is_unchanged and "@" in name and name != identity.subject
-    return ({"email": name} if is_email else {}) | {"sub": identity.subject} | identity.matched
+    known = ({"email": name} if is_email else {}) | {"sub": identity.subject} | identity.matched
+    if identity.needs_trust and not provider.trust_email:
+        known.pop("email", None)
+    return known
 
 
 def _matches(rule: Rule, known: dict[str, str]) -> bool:
@@ -121,9 +109,19 @@ def _covers(rule: Rule, token: Token) -> bool:
     return "admin" in rule.scopes or {*token.scopes, *token.only} <= {*rule.scopes, *rule.only}
 
 
-def _verified(claims: dict[str, Any]) -> dict[str, Any]:
-    is_verified = texts_of(claims.get("email_verified")) == ("true",)
-    return claims if is_verified else claims | {"email": None}
+def _usable(provider: Provider, claims: dict[str, Any]) -> dict[str, Any]:
+    """Return the claims without an email address for which nobody vouches."""
+    is_verified = is_email_verified(claims)
+    counts = provider.trust_email if is_verified is None else is_verified
+    return claims if counts else claims | {"email": None}
+
+
+def _matched(rule: Rule, claims: dict[str, Any]) -> dict[str, str]:
+    return {
+        claim: min(common)
+        for claim, values in rule.claims.items()
+        if (common := set(values).intersection(_values(claims, claim)))
+    }
 
 
 def _missing(provider: Provider, claims: dict[str, Any]) -> list[str]:
@@ -141,9 +139,15 @@ def _values(claims: dict[str, Any], path: str) -> tuple[str, ...]:
     return ()
 
 
-def _name_in(claims: dict[str, Any]) -> str:
-    names = (claims.get(claim) for claim in ("email", "preferred_username", "sub"))
+def _name_in(provider: Provider, claims: dict[str, Any]) -> str:
+    email = _usable(provider, claims).get("email")
+    names = (
+        *_values(claims, provider.name_claim),
+        email,
+        claims.get("preferred_username"),
+        claims["sub"],
+    )
     name = next(each for each in names if each and isinstance(each, str))
     shown = "".join(char if char.isprintable() else "?" for char in name[:_NAME_CHARS])
-    is_self_chosen = name not in (claims.get("email"), claims["sub"])
+    is_self_chosen = name not in (email, claims["sub"])
     return f"~{shown}" if is_self_chosen and "@" in name else shown

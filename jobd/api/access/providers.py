@@ -10,11 +10,12 @@ from msgspec import Meta
 
 from actors.core.security.url_policy import parse_url
 from actors.core.spec.quantity import DURATION_PATTERN, duration_text
-from actors.core.sso.rules import check_rule, texts_of
+from actors.core.sso.claims import texts_of
+from actors.core.sso.rule_checks import check_rules
 from actors.errors import InvalidInput
 from actors.model import keys
 from actors.model.ids import NAME_RE
-from actors.model.provider import Provider, Rule
+from actors.model.provider import ClientAuth, Provider, Rule
 from jobd.api.access.invites import check_name, ttl_ms_of
 from jobd.api.access.permissions import Grants, Scopes, grant_warnings, permissions_of
 from jobd.api.gateway.sso import missing_extra
@@ -43,6 +44,8 @@ class ProviderBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit
     """An OpenID Connect provider, with a `client_id` for people or an `audience` for a CI system.
 
     `ttl` is how long a sign-in lasts, and `ca` is the certificate of a private CA in PEM.
+    `request_scopes` are requested besides `openid`, and `client_auth` is how the secret is sent.
+    `name_claim` names a person, and `trust_email` accepts an address without `email_verified`.
     """
 
     issuer: str
@@ -52,6 +55,10 @@ class ProviderBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit
     audience: str = ""
     ttl: Annotated[str, Meta(extra_json_schema={"pattern": DURATION_PATTERN})] | None = None
     ca: str = ""
+    request_scopes: list[Annotated[str, Meta(pattern="^[!-~]+$")]] | None = None
+    client_auth: ClientAuth | None = None
+    name_claim: str = ""
+    trust_email: bool = False
 
 
 class ProviderView(msgspec.Struct, frozen=True):
@@ -69,7 +76,10 @@ class ProviderPage(Page[ProviderView], frozen=True):
 async def list_providers(call: Call[ReadQuery, None]) -> Reply:
     """List the identity providers with their rules."""
     entries = call.gateway.view.scan(keys.PROVIDERS)
-    items = [ProviderView(keys.last(key), _spec(entry.noun)) for key, entry in entries]
+    items = [
+        ProviderView(keys.last(key), _spec(entry.noun), _rule_warnings(entry.noun))
+        for key, entry in entries
+    ]
     return Reply(ProviderPage(items, None))
 
 
@@ -77,6 +87,7 @@ async def put_provider(call: Call[ChangeQuery, ProviderBody]) -> Reply:
     """Create or replace an identity provider. Sign-ins that its rules no longer allow end."""
     name, provider = call.path("name"), _provider(call.body)
     check_name(name)
+    check_rules(provider)
     in_doubt = await call.gateway.sso.put(name, provider)
     grants = sorted({grant for rule in provider.rules for grant in rule.only})
     warnings = grant_warnings(call.gateway.view, tuple(grants))
@@ -109,6 +120,10 @@ def _provider(body: ProviderBody) -> Provider:
             "a provider needs either `client_id` or `audience`, and only a client has a secret",
             remedy="Use `client_id` for people, and `audience` for a CI system.",
         )
+    if body.request_scopes is not None and not body.client_id:
+        raise InvalidInput("`request_scopes` needs a `client_id`", remedy="Remove it for CI.")
+    if body.client_auth and not body.client_secret:
+        raise InvalidInput("`client_auth` needs a `client_secret`", remedy="Give both or neither.")
     if body.ca:
         _check_ca(body.ca)
     return Provider(
@@ -119,14 +134,25 @@ def _provider(body: ProviderBody) -> Provider:
         ttl_ms=ttl_ms_of(body.ttl or ("12h" if body.client_id else "1h")),
         secret=body.client_secret.secret if body.client_secret else "",
         ca=body.ca,
+        request_scopes=None if body.request_scopes is None else tuple(body.request_scopes),
+        client_auth=body.client_auth,
+        name_claim=body.name_claim,
+        trust_email=body.trust_email,
     )
 
 
 def _rule(body: RuleBody) -> Rule:
     claims = {claim: texts_of(value) for claim, value in body.claims.items()}
-    rule = Rule(claims, *permissions_of(body.scopes, body.only))
-    check_rule(rule)
-    return rule
+    return Rule(claims, *permissions_of(body.scopes, body.only))
+
+
+def _rule_warnings(provider: Provider) -> list[str]:
+    """An earlier release may have stored a rule that this release would reject."""
+    try:
+        check_rules(provider)
+    except InvalidInput as error:
+        return [f"{error.message}. {error.remedy}"]
+    return []
 
 
 def _check_ca(pem: str) -> None:
@@ -155,6 +181,10 @@ def _spec(provider: Provider) -> ProviderBody:
         audience="" if provider.for_people else provider.audience,
         ttl=duration_text(provider.ttl_ms),
         ca=provider.ca,
+        request_scopes=None if provider.request_scopes is None else list(provider.request_scopes),
+        client_auth=provider.client_auth,
+        name_claim=provider.name_claim,
+        trust_email=provider.trust_email,
     )
 
 

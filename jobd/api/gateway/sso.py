@@ -18,7 +18,7 @@ from actors.core.records.names import check_known
 from actors.core.security import sign_ins
 from actors.core.security.sealing import Vault
 from actors.core.sso import rules
-from actors.core.sso.claims import check_claims, with_userinfo
+from actors.core.sso.claims import check_claims, claims_for_log, with_userinfo
 from actors.core.sso.code_flow import CodeFlow
 from actors.core.sso.port import ProviderPort, ProviderPorts
 from actors.core.store.txn import Txn, at, with_checks
@@ -168,11 +168,16 @@ class SingleSignOn:
         if provider.secret:
             await asyncio.to_thread(self._vault.prepare)
             secret = self._vault.open(provider.secret).strip()
-        tokens = await chosen.port.redeem(flow.form(provider, code), secret)
+        tokens = await chosen.port.redeem(flow.form(provider, code), secret, provider.client_auth)
         claims = await self._claims(chosen, tokens.id_token, flow.nonce)
         has_userinfo = discovery.userinfo_endpoint and tokens.access_token
         if has_userinfo and rules.needs_userinfo(provider, claims):
-            claims = with_userinfo(claims, await chosen.port.userinfo(tokens.access_token))
+            try:
+                claims = with_userinfo(claims, await chosen.port.userinfo(tokens.access_token))
+            except Unavailable as outage:
+                if not rules.is_rule_certain(provider, claims):
+                    raise
+                _log.warning("sign-in continues without userinfo: %s", outage.message)
         return await self._admit(chosen, claims, token_id, key)
 
     async def with_id_token(self, chosen: Chosen, id_token: str, *, key: bytes) -> Admitted:
@@ -195,7 +200,9 @@ class SingleSignOn:
         try:
             token = rules.admit(name, provider, claims, hash_secret(secret), now_ms)
         except Forbidden as refusal:
-            _log.warning("sign-in rejected: %s", refusal.message)
+            _log.warning(
+                "sign-in rejected: %s; claims: %s", refusal.message, claims_for_log(claims)
+            )
             raise
 
         def decide() -> Txn:

@@ -17,16 +17,20 @@ from jobd.client.endpoints import Ops
 _TEXTS: Final = frozenset(("audience", "client_id", "rules"))  # even if they look like numbers
 _KEYS: Final = """\b
 Keys:
-  issuer         the provider's URL
-  client_id      JobD's client id, if people sign in
-  client_secret  {secret: NAME}, if the client has a secret
-  audience       the audience of the ID tokens, if a CI system signs in
-  ttl            how long a sign-in lasts, such as 8h
-  ca             the certificate of a private CA, in PEM
-  rules          a list, in which the first matching rule applies:
-    claims       the values that the ID token's claims must have
-    scopes       the scopes to give, such as [read, run]
-    only         the grants to give instead of scopes
+  issuer          the provider's URL
+  client_id       JobD's client id, if people sign in
+  client_secret   {secret: NAME}, if the client has a secret
+  client_auth     how to send the secret: basic, basic_unencoded or post
+  request_scopes  the scopes to request besides openid
+  name_claim      the claim that names a person
+  trust_email     true, to accept addresses without email_verified
+  audience        the audience of the ID tokens, if a CI system signs in
+  ttl             how long a sign-in lasts, such as 8h
+  ca              the certificate of a private CA, in PEM
+  rules           a list, in which the first matching rule applies:
+    claims        the values that the ID token's claims must have
+    scopes        the scopes to give, such as [read, run]
+    only          the grants to give instead of scopes
 """
 _COLUMNS: Final[tuple[Column, ...]] = (
     ("NAME", lambda item: item["name"]),
@@ -73,6 +77,9 @@ def list_(session: Session, form: str) -> None:
     """
     page = session.client.call(Ops.list_providers())
     print_items(form, page, kind="provider", columns=_COLUMNS, key="name")
+    for item in page["items"]:
+        for warning in item["warnings"]:
+            note(f"jobctl: warning: provider/{item['name']}: {warning}")
 
 
 @sso.command()

@@ -20,6 +20,7 @@ from jobd.dev.free_port import free_port
 from jobd.discovery.contexts import read_contexts
 from tests.integration.access.conftest import public_node, public_url
 from tests.integration.node_process import until
+from tests.support.glewlwyd import SECRET, glewlwyd
 from tests.support.identity_providers import RULES, ScriptedProvider, independent_provider
 
 # oidc-provider-mock uses deprecated parts of Authlib.
@@ -54,14 +55,22 @@ def authorize(url, form="sub=dev"):
         return link.getresponse().headers["Location"]
 
 
-def test_a_person_signs_in_with_and_without_a_browser(cloud, owner, jobctl, monkeypatch, capfd):
-    def paste(answer):
+@pytest.fixture
+def paste(jobctl, monkeypatch, capfd):
+    """Sign in without a browser, and paste the address that `answer` gives for the link."""
+
+    def sign_in(answer, *arguments):
         def readline():
             return answer(next(w for w in capfd.readouterr().err.split() if "nonce=" in w))
 
+        monkeypatch.setattr(redirect, "has_browser", lambda: False)
         monkeypatch.setattr("sys.stdin", SimpleNamespace(readline=readline))
-        return jobctl("login", "--sso")
+        return jobctl("login", "--sso", *arguments)
 
+    return sign_in
+
+
+def test_a_person_signs_in_with_and_without_a_browser(cloud, owner, jobctl, monkeypatch, paste):
     monkeypatch.setattr(redirect, "PORT", free_port())
     monkeypatch.setattr(redirect, "has_browser", lambda: True)
     monkeypatch.setattr("webbrowser.open", lambda u: urllib.request.urlopen(authorize(u)).close())
@@ -77,7 +86,6 @@ def test_a_person_signs_in_with_and_without_a_browser(cloud, owner, jobctl, monk
         signed_in = jobctl("login", "--sso", public_url(cloud), "--name", "work")
         assert "Signed in as team:dev@example.com (read, run)" in signed_in.err
         monkeypatch.delenv("JOBD_CA")
-        monkeypatch.setattr(redirect, "has_browser", lambda: False)
         assert "no rule gives team:" in paste(lambda url: authorize(url, "sub=guest")).err
         assert (
             "doesn't belong" in paste(lambda url: authorize(url).replace("state=", "state=x")).err
@@ -140,3 +148,28 @@ def test_a_ci_system_signs_in_and_is_revoked_with_its_tokens(cloud, owner, jobct
     assert "(leftover: read) revoked" in owner("sso", "revoke", "ci:dev", "--recursive")
     assert "ci:" not in owner("token", "list")
     assert "jobctl login --sso" in jobctl("status").err
+
+
+@pytest.mark.slow
+def test_a_person_signs_in_at_glewlwyd(cloud, owner, paste, tmp_path_factory):
+    def sign_in(**changes):
+        spec.update(changes)
+        cloud.call("PUT", "/sso/providers/co", spec)
+        return paste(idp.authorize, cloud.url, "--provider", "co").err
+
+    Path("secret").write_text(SECRET)
+    owner("secret", "put", "co", "--from-file", "secret")
+    rules = [
+        {"claims": {"email": "ada@example.com"}, "scopes": ["admin"]},
+        {"claims": {"roles": "dev"}, "scopes": ["read"]},
+    ]
+    with glewlwyd(tmp_path_factory.mktemp("glewlwyd")) as idp:
+        spec = {"issuer": idp.issuer, "client_secret": {"secret": "co"}, "rules": rules}
+        for client, method in {"basic": "basic_unencoded", "post": "post"}.items():
+            assert "client_auth" in sign_in(client_id=client)
+            assert "sent no verified email or roles" in sign_in(client_auth=method)
+        assert "as co:Ada (read)" in sign_in(request_scopes=["roles"], name_claim="name")
+        assert "as co:ada@example.com (admin)" in sign_in(trust_email=True, name_claim="")
+    owner("sso", "delete", "co")
+    assert "unauthorized_client" in cloud.log()
+    assert "sesame" not in cloud.log()

@@ -3,7 +3,9 @@
 from functools import wraps
 
 from actors.backends.fetch.identity_provider import IdentityProvider
+from jobd.api.routing.principal import authenticate
 from tests.support.identity_providers import RULES, ScriptedProvider
+from tests.unit.cluster.doors import run
 
 
 def with_provider(scenario):
@@ -17,6 +19,14 @@ def with_provider(scenario):
             await scenario(a, b, idp)
 
     return prepared
+
+
+def play(scenario):
+    run(with_provider(scenario))
+
+
+def principal(node, made):
+    return authenticate(node.state, f"Bearer {made.token}", node.host.clock.now_ms())
 
 
 async def put(node, idp, name="ci", **fields):

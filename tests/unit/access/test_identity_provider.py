@@ -121,11 +121,11 @@ def test_a_browser_is_sent_only_to_a_web_page(idp):
         ("client_secret_post", "client_secret", "open+sesame"),
     ],
 )
-def test_the_client_secret_goes_to_the_provider_and_into_no_error(idp, method, field, sent):
+def test_the_client_secret_goes_to_the_provider_and_into_no_error(idp, caplog, method, field, sent):
     idp.discovery["token_endpoint_auth_methods_supported"] = [method]
     for echo in (f"{sent}\r\n\r\n", f'HTTP/1.0 401 -\r\n\r\n{{"error": "{sent}"}}'):
         idp.raw["/token"] = echo.encode()
         with pytest.raises((Unavailable, Unauthenticated)) as raised:
             asyncio.run(Client(idp).redeem(FORM, "open+sesame"))
         assert idp.requests[-1][1][field] == sent
-        assert sent[-8:] not in raised.value.message
+        assert sent[-8:] not in raised.value.message + caplog.text

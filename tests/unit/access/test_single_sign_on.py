@@ -13,24 +13,14 @@ from actors.errors import Busy, Conflict, Forbidden, InvalidInput, NotFound, Una
 from actors.model import keys
 from actors.model.codec import decode, encode
 from actors.model.provider import Provider
-from jobd.api.routing.principal import authenticate
 from tests.support.identity_providers import DEVELOPER, RULES
-from tests.unit.access.sign_ins import put, redirect, with_provider
-from tests.unit.cluster.doors import run
+from tests.unit.access.sign_ins import play, principal, put, redirect
 from tests.unit.http.facade import facade
-
-
-def play(scenario):
-    run(with_provider(scenario))
 
 
 async def exchange(node, idp, **claims):
     body = {"id_token": idp.id_token(**claims), "key": os.urandom(32).hex()}
     return (await node.ask("sign_in", body)).value
-
-
-def principal(node, made):
-    return authenticate(node.state, f"Bearer {made.token}", node.host.clock.now_ms())
 
 
 @pytest.fixture(autouse=True)
