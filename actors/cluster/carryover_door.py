@@ -53,11 +53,13 @@ class CarryoverDoor(LoopActor):
     @handles(Answered)
     def answered(self, message: Answered, context: Context) -> Effects:
         """Decide again, whether the transaction has committed or conflicted."""
+        assert isinstance(message.tag, _Request), "only the replica is asked here"
         return [self._step(message.tag)]
 
     @handles(Failed)
     def failed(self, message: Failed, context: Context) -> Effects:
         """Tell the worker, which starts over."""
+        assert isinstance(message.tag, _Request), "only the replica is asked here"
         return [Fail(message.tag.reply, message.error)]
 
     def _step(self, request: _Request) -> Effect:

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from actors.core.cluster.adoption import awaited_worker
 from actors.core.store.view import View
 from actors.model import keys
 
 
 def is_member(view: View, node: str) -> bool:
-    """Return whether a node belongs to the cluster, even if it is away."""
-    if view.get(keys.node(node)) is not None:
+    """Return whether a node belongs to the cluster, even if it is away or awaits its adoption."""
+    if view.get(keys.node(node)) is not None or awaited_worker(view, node):
         return True
     session = view.get(keys.session(node))
     return session is not None and session.noun.state == "up"

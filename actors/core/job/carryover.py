@@ -26,7 +26,7 @@ from actors import limits
 from actors.core.files import datasets, holders
 from actors.core.files.listing import Summary as SetSummary
 from actors.core.files.references import holders_of, is_referenced
-from actors.core.job.checkpoint import is_kept
+from actors.core.job.checkpoint import UNDONE_BY_RESTORE, is_kept
 from actors.core.job.finish import LOST, finish
 from actors.core.job.work import load, put
 from actors.core.store.txn import Txn
@@ -36,7 +36,7 @@ from actors.model.dataset import RECOVERED, Dataset
 from actors.model.job import TERMINAL, Summary
 
 _PAGE: Final = 200
-_UNDONE: Final = replace(LOST, detail="the cluster was restored from a backup without its result")
+_UNDONE: Final = replace(LOST, detail=UNDONE_BY_RESTORE)
 
 
 class HeldFiles(msgspec.Struct, frozen=True):
@@ -95,9 +95,9 @@ def _ended(old: View, node: str) -> Iterator[str]:
 
 
 def _held(old: View, node: str) -> Iterator[HeldFiles]:
-    for key, dataset in old.scan(keys.DATASETS):
+    for place, dataset in old.scan(keys.DATASETS):
         if node in holders_of(old, dataset.noun.set):
-            yield HeldFiles(keys.last(key), dataset.revision, dataset.noun)
+            yield HeldFiles(keys.last(place), dataset.revision, dataset.noun)
     for key, entry in old.scan(keys.ARTIFACTS):
         left = entry.noun
         if left.files and node in holders_of(old, left.set):

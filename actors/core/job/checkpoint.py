@@ -37,6 +37,7 @@ from actors.model.job import TERMINAL, Job, Summary, Task
 from actors.model.spec import JobSpec, NodeLost
 
 CHECKPOINT_GONE: Final = "checkpoint"  # the reason of a failure under K4
+UNDONE_BY_RESTORE: Final = "the cluster was restored from a backup without its result"
 _UNSAVED_TOLD: Final = 3
 
 
@@ -57,7 +58,7 @@ def bound_to(view: View, job: Job, index: int, record: Job | Task, spec: JobSpec
         return None
     if node := required_node(view, job, index):
         return Bound(node, None)
-    if not record.last or (record.last[-1].outcome == "lost" and not _is_reboot(record.last[-1])):
+    if not record.last or _went_with_its_node(record.last[-1]):
         return None
     if record.displaced_by:
         return Bound(record.last[-1].node, None)
@@ -69,6 +70,11 @@ def survives_reboot(spec: JobSpec, summary: Summary) -> bool:
     has_default = spec.node_lost == NodeLost.default(idempotent=spec.idempotent)
     is_restartable = spec.checkpoint is not None and spec.server is None
     return is_restartable and has_default and _is_reboot(summary)
+
+
+def _went_with_its_node(summary: Summary) -> bool:
+    is_back = _is_reboot(summary) or summary.detail.startswith(UNDONE_BY_RESTORE)
+    return summary.outcome == "lost" and not is_back
 
 
 def _is_reboot(summary: Summary) -> bool:

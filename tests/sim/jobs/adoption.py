@@ -11,6 +11,7 @@ once       No attempt starts twice on the worker.
 alone      Two attempts of one job never run side by side.
 continues  An attempt that both clusters show as running survives the switch.
 data       A switch deletes no dataset and no checkpoint.
+waits      Jobs wait for the worker that has their datasets or checkpoints.
 """
 
 from __future__ import annotations
@@ -20,10 +21,13 @@ from random import Random
 
 from actors import limits
 from actors.core.cluster import adoption, restore, session
+from actors.core.cluster.lacked_sets import LackedSets
 from actors.core.files import datasets, holders
 from actors.core.files.listing import Summary
+from actors.core.files.restore import only_holder
 from actors.core.job import carryover
-from actors.core.job.checkpoint import is_kept
+from actors.core.job.checkpoint import bound_to, is_kept
+from actors.core.job.work import load
 from actors.core.store.state import State
 from actors.model import keys
 from actors.model.codec import NOUNS
@@ -60,6 +64,10 @@ class Cluster(Given):
             new.state, cluster=self.name, backup=old.revision, sealing=(), **times
         ):
             new.commit(txn)
+        for txn in only_holder(new.state, "cloud", (), self.now):
+            new.commit(txn)
+        for key, entry in new.state.scan(keys.DATASETS):
+            need(entry.noun.set in LackedSets(new.state, "cloud"), "waits", key)
         return new
 
     def attempts(self) -> set[str]:
@@ -169,3 +177,7 @@ class Worker:
             need(bool(datasets.dataset_of(new.state, entry.noun.set)), "data", key)
         for each in self.checkpoints:
             need(is_kept(new.state, NODE, *each), "data", str(each))
+            work = load(new.state, *each)
+            if work.record.state == "pending":
+                bound = bound_to(new.state, work.job, 0, work.record, work.spec)
+                need(bound is not None and bound.node == NODE, "waits", str(each))

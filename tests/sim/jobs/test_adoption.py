@@ -2,8 +2,8 @@
 
 import pytest
 
-from actors.core.cluster import adoption
-from actors.core.job import carryover
+from actors.core.cluster import adoption, lacked_sets
+from actors.core.job import carryover, checkpoint
 from tests.sim.jobs.adoption import Worker
 from tests.sim.violation import ViolationError
 
@@ -38,6 +38,8 @@ BUGS = {
     "an ended attempt stays open": (carryover, "_losses", lambda *_: (), "alone"),
     "running attempts are lost": (carryover, "_losses", _all_are_lost, "continues"),
     "attempt numbers repeat": (carryover, "_skip_to", lambda *_: None, "once"),
+    "datasets count as lost": (lacked_sets, "awaited_worker", lambda *_: None, "waits"),
+    "a job starts afresh elsewhere": (checkpoint, "UNDONE_BY_RESTORE", "never", "waits"),
     "new datasets expire": (carryover, "_keep_files", lambda *_: None, "data"),
     "new checkpoints are swept": (carryover, "unknown_checkpoints", lambda *_: (), "data"),
 }
