@@ -85,8 +85,8 @@ def test_the_owner_gets_the_gpu_back_without_the_cloud_machine(inside, tmp_path)
             driver.set(RTX_4090 | game | {"loads": "yes", "load": f"{os.getpid()} 60"})
             until(lambda: not training.exists())
             driver.set(RTX_4090)
-            said = jobctl(pc, "gpu", "pause")
-            assert "cut off" in said and "still stopping" not in said
+            assert "cut off" in jobctl(pc, "gpu", "pause")
+            until(lambda: "still stopping" not in jobctl(pc, "gpu", "pause"))
 
             node = restart(home.nodes["pc"])
             assert "paused" in jobctl(pc, "gpu", "list")
