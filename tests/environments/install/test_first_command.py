@@ -21,11 +21,11 @@ def test_the_first_command_reaches_a_job(tmp_path, python):
     with machines(tmp_path, "pc") as (pc,):
         checkout = clean_copy(CHECKOUT, pc.root / "home/ann/my jobd")
         shutil.copytree(CHECKOUT / "scripts", checkout / "scripts")
-        pc.run("chown -R ann /home/ann")
+        pc.run("chown -R ann ~ann")
         variables = "JOBD_SKIP_UI=1"
         if python == "too old":
-            shutil.copytree(conda_python("3.8"), pc.root / "opt/old", symlinks=True)
-            pc.run("rm /usr/bin/python3*; ln -s /opt/old/bin/python3 /usr/bin")
+            shutil.copytree(conda_python("3.8"), pc.root / "srv/old", symlinks=True)
+            pc.run("rm /usr/bin/python3*; ln -s /srv/old/bin/python3 /usr/bin")
             shutil.copy(python_download(), pc.root / "srv/python.tar.gz")
             pythons = python_list(python_download(), "file:///srv/python.tar.gz")
             (pc.root / "srv/pythons.json").write_text(json.dumps(pythons))
