@@ -55,7 +55,7 @@ Decisions* (2011). Keep a record true to the current design, and say how any fig
 was measured. To reverse a decision, write a new record that replaces the old one. Numbers
 are never reused, so the sequence has gaps.
 """
-PUBLIC_MODULES = ("jobd", "jobd.client", "actors", "actors.errors")
+PUBLIC_MODULES = ("jobd", "jobd.testing", "jobd.client", "actors", "actors.errors")
 DAY_S = 24 * 3600
 UNITS = {"BYTES": "bytes", "MS": "ms", "PERCENT": "%", "S": "s"}
 
