@@ -49,15 +49,15 @@ def refusal(what: str, error: OSError) -> JobdError:
 
 def disk_usage(path: Path) -> DiskUsage:
     """Return how full the file system of a path in a data directory is. Raises OSError."""
-    found = os.statvfs(path)
+    found = own = os.statvfs(path)
     # File systems without a limit on inodes report a total of 0, or -1 free.
     lacks_inodes = 0 <= found.f_favail < min(limits.DISK_FLOOR_INODES, found.f_files // 20)
     if drive := windows_drive(path):
         with suppress(OSError):  # the connection to Windows can break
-            found = min(found, os.statvfs(drive), key=lambda disk: disk.f_bavail * disk.f_frsize)
+            found = min(own, os.statvfs(drive), key=lambda disk: disk.f_bavail * disk.f_frsize)
     used = (found.f_blocks - found.f_bfree) * found.f_frsize
     total = used + found.f_bavail * found.f_frsize
-    return DiskUsage(used, total, _min_free_bytes(path), lacks_inodes)
+    return DiskUsage(used, total, _min_free_bytes(path), lacks_inodes, found is not own)
 
 
 def _min_free_bytes(path: Path) -> int | None:

@@ -243,6 +243,12 @@ class Holdings:
                 "(storage.files.max_percent)",
                 remedy="Leave some files out, raise that setting, or give the node a larger disk.",
             )
+        if size_bytes and size_bytes > usage.spare_bytes and usage.is_windows_drive:
+            raise ReadOnly(
+                f"the files need another {size_text(size_bytes)}, but the Windows drive of node "
+                f"{node} has room for only {size_text(max(0, usage.spare_bytes))}",
+                remedy="Free some space in Windows.",
+            )
         if size_bytes and size_bytes > usage.room_bytes:
             await self._free(size_bytes - usage.room_bytes)
             usage = await self._usage()
@@ -262,8 +268,9 @@ class Holdings:
     async def spare_disk(self, size_bytes: int) -> None:
         """Evict sets if that may let the disk spare this many bytes for a working directory."""
         usage = await self._usage()
-        if size_bytes and 0 < size_bytes - usage.spare_bytes <= usage.used_bytes:
-            await self._free(size_bytes - usage.spare_bytes)
+        lacking_bytes = size_bytes - usage.spare_bytes
+        if size_bytes and 0 < lacking_bytes <= usage.used_bytes and not usage.is_windows_drive:
+            await self._free(lacking_bytes)
 
     async def evict(self, size_bytes: int) -> int:
         """Free this many bytes if possible, least recently used sets first. Return how many."""

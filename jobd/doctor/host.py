@@ -38,13 +38,7 @@ def disk(subject: Subject) -> Iterator[Finding]:
     usage = _usage(subject)
     is_full = usage.is_full or subject.has_condition(READ_ONLY)
     yield _space(data, usage, "rejects new work" if is_full else "")
-    if (drive := windows_drive(place)) and usage.excess_bytes:
-        yield warning(
-            "disk",
-            f"WSL's disk is a file on the Windows drive {drive}, and doesn't shrink by itself",
-            "Free up space in Windows, or compact the distribution's ext4.vhdx with diskpart.",
-        )
-    elif is_wsl() and not windows_drive(Path("/")):
+    if is_wsl() and not windows_drive(Path("/")):
         yield warning(
             "disk",
             "the node can't tell which Windows drive has WSL's disk, so it won't see it fill up",
@@ -77,13 +71,20 @@ def _space(directory: Path, usage: DiskUsage, refusal: str) -> Finding:
         f"Free up space until more than {size_text(usage.low_bytes)} is free. "
         "`jobctl node disk NODE` shows what you can delete."
     )
+    if usage.is_windows_drive:
+        fact = f"the Windows drive that holds {fact}"
+        remedy = (
+            f"Free up space in Windows until more than {size_text(usage.low_bytes)} is free. "
+            "Deleting files in WSL helps only if you then compact its ext4.vhdx with diskpart."
+        )
     if usage.lacks_inodes:
         fact = f"the disk of {directory} has too few free inodes"
         remedy = "Delete folders that hold many files, for example with `jobctl node prune NODE`."
     if refusal:
         return problem("disk", f"{fact}, so the node {refusal}", remedy)
     if usage.excess_bytes:
-        return warning("disk", f"{fact}, so the node deletes old data early", remedy)
+        result = "may soon reject new work" if usage.is_windows_drive else "deletes old data early"
+        return warning("disk", f"{fact}, so the node {result}", remedy)
     return ok("disk", fact)
 
 

@@ -415,7 +415,7 @@ class DiskChunks:
         with refusing(_FAILED):
             disk = self._disk(self._directory.parent)
         budget_bytes = disk.total * self._max_percent // 100
-        return ChunkUsage(self._used_bytes, budget_bytes, disk.spare_bytes)
+        return ChunkUsage(self._used_bytes, budget_bytes, disk.spare_bytes, disk.is_windows_drive)
 
     # -- deleting
 

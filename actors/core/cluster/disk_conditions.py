@@ -17,7 +17,8 @@ def disk_conditions(disks: Disks, node: str) -> dict[str, str]:
     ):
         if disk is None:
             continue
-        fact = f"{which} has {size_text(disk.free_bytes)} free"
+        place = f"the Windows drive that holds {which}" if disk.is_windows_drive else which
+        fact = f"{place} has {size_text(disk.free_bytes)} free"
         floor = size_text(disk.floor_bytes)
         if disk.lacks_inodes:
             found[full] = f"{which} has too few free inodes to start {work}"

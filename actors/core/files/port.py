@@ -28,6 +28,7 @@ class ChunkUsage(NamedTuple):
     used_bytes: int
     budget_bytes: int
     spare_bytes: int
+    is_windows_drive: bool = False  # then evictions don't add to `spare_bytes`
 
     @property
     def room_bytes(self) -> int:

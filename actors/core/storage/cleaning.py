@@ -33,7 +33,9 @@ def next_deletion(
     deferred_bytes = {disks.data: 0, disks.engine: 0}
     for item in items:
         disk = disks.of(item)
-        if disk is None or (wanted_bytes := disk.excess_bytes - deferred_bytes[disk]) <= 0:
+        if disk is None or disk.is_windows_drive:
+            continue
+        if (wanted_bytes := disk.excess_bytes - deferred_bytes[disk]) <= 0:
             continue
         if item.kind == "checkpoint" and disk.spare_bytes > 0:
             continue

@@ -182,13 +182,15 @@ class DiskUsage(NamedTuple):
     """A file system as `df` counts it, and the thresholds that follow from its floor.
 
     `total` is the bytes in use plus those free for this user. `min_free_bytes` is the setting
-    `storage.min_free`, if the node has it.
+    `storage.min_free`, if the node has it. `is_windows_drive` means that the figures are those of
+    the drive that holds WSL's disk, where deleting files inside WSL frees nothing.
     """
 
     used: int
     total: int
     min_free_bytes: int | None = None
     lacks_inodes: bool = False
+    is_windows_drive: bool = False
 
     @property
     def free_bytes(self) -> int:

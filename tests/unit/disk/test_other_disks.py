@@ -10,6 +10,9 @@ from actors.backends.disk import check_room, disk_usage
 from actors.backends.disk_users import docker_store
 from actors.backends.disk_users.docker_store import DockerStore
 from actors.backends.disk_users.engine import with_engine
+from actors.core.cluster.disk_conditions import disk_conditions
+from actors.core.storage.cleaning import next_deletion
+from actors.core.storage.disk_users import DiskItem, Disks
 
 MIB = 1 << 20
 
@@ -36,6 +39,10 @@ def test_wsl_is_as_full_as_its_windows_drive(tmp_path, monkeypatch, folder, size
     monkeypatch.setattr(wsl, "_MOUNTS", tmp_path / "mounts")
     monkeypatch.setattr(os, "statvfs", statvfs)
     assert disk_usage(Path("/")).free_bytes == free_mib * MIB
+    disks = Disks(disk_usage(Path("/")))
+    checkpoint = DiskItem(kind="checkpoint", name="train", size_bytes=MIB, is_expendable=True)
+    assert next_deletion([checkpoint], disks, 0) is None, "that would free nothing in Windows"
+    assert ("Windows drive" in disk_conditions(disks, "pc").get("disk_full", "")) == (free_mib == 1)
     check_room(Path("/proc"), 100 * MIB)  # another file system
 
 

@@ -136,3 +136,14 @@ def test_the_jobs_of_a_deleted_run_leave_each_history_together(node) -> None:
         node.do(list, map(node.node.gateway.past.forget, deleted_elsewhere))
         node.pass_time(0)
     assert list(map(len, node.node.past.deletions)) == [3, 1, 4, 2]
+
+
+def test_kept_jobs_stay_if_the_windows_drive_lacks_the_room(node) -> None:
+    job = ran(node, files=[{"set": send(node, 600_000)}])
+    node.pass_time(DAY_S)
+    drive = DiskUsage(9_900_000, 10_000_000, 0, is_windows_drive=True)
+    node.node.files.holdings._store._disk = lambda _: drive
+    with pytest.raises(Refused) as refusal:
+        send(node, 200_000)
+    assert node.stored("job") == [job]
+    assert "Windows" in str(refusal.value.body)
