@@ -81,6 +81,7 @@ def await_certificate(data: Path, before: Renewal, say: Callable[[str], None]) -
     say(f"Waiting for a certificate from {before.order.directory}...")
     if summary := as_owner_of(data, partial(_wait, AcmeFolder(data), before)):
         say(f"{summary[0].upper()}{summary[1:]}.")
+        say("Logins and JOBD_CA keep working. Other programs must stop using ca.pem for this name.")
 
 
 def _wait(folder: AcmeFolder, before: Renewal) -> str:
