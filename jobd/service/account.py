@@ -17,16 +17,18 @@ from actors.errors import ConfigError
 from jobd.service.layout import SYSTEM_USER
 
 _T = TypeVar("_T")
-_ENGINE_GROUP: Final = "docker"
+ENGINE_GROUP: Final = "docker"
+_GPU_GROUP: Final = "render"  # `video` would also give every job the cameras
 _SERVICE_PATH: Final = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 
-def engine_group() -> str:
-    """Return the group that may use Docker, or an empty string if this machine has none."""
-    try:
-        return grp.getgrnam(_ENGINE_GROUP).gr_name
-    except KeyError:
-        return ""
+def service_groups() -> dict[str, int]:
+    """Return the groups of this machine that may use Docker and GPUs, with their IDs."""
+    found = {}
+    for name in (ENGINE_GROUP, _GPU_GROUP):
+        with suppress(KeyError):
+            found[name] = grp.getgrnam(name).gr_gid
+    return found
 
 
 def system_user() -> pwd.struct_passwd | None:
@@ -78,8 +80,8 @@ def as_owner_of(data: Path, work: Callable[[], _T]) -> _T:
 
 def _become(user: pwd.struct_passwd) -> None:
     groups = os.getgrouplist(user.pw_name, user.pw_gid)
-    if user.pw_name == SYSTEM_USER and (group := engine_group()):
-        groups.append(grp.getgrnam(group).gr_gid)
+    if user.pw_name == SYSTEM_USER:
+        groups += service_groups().values()
     os.setgroups(groups)
     os.setgid(user.pw_gid)
     os.setuid(user.pw_uid)

@@ -22,7 +22,7 @@ from jobd.discovery import is_alive
 from jobd.node.data.invite_note import leave_contacts
 from jobd.node.telemetry.own_log import read_own_log
 from jobd.release.line import JOIN_NOTES, LOGIN_NOTES
-from jobd.service.account import as_owner_of
+from jobd.service.account import ENGINE_GROUP, as_owner_of
 from jobd.service.acme import await_certificate, end_back_off, switch_port_80
 from jobd.service.diagnosis import diagnose
 from jobd.service.enrolment import enrol, has_joined, has_served
@@ -159,12 +159,13 @@ def _set_up(layout: Layout, plan: Plan, invite: NodeInvite | None, say: Say) -> 
         say(_WRITTEN[change].format(file.path))
     if not layout.is_system:
         say("Warning: jobs run as you, so anyone who may submit jobs can read your files.")
-    elif plan.group:
-        say(f"Warning: the node is in the group {plan.group}, which lets its jobs become root.")
+    elif ENGINE_GROUP in plan.groups:
+        say(f"Warning: the node is in the group {ENGINE_GROUP}, which lets its jobs become root.")
 
 
 def _by_hand(layout: Layout, plan: Plan) -> str:
-    groups = ["-g", SYSTEM_USER, "-G", plan.group] if plan.group else []
+    joined = [word for group in plan.groups for word in ("-G", group)]
+    groups = ["-g", SYSTEM_USER, *joined] if joined else []
     prefix = ["runuser", "-u", SYSTEM_USER, *groups, "--"] if layout.is_system else []
     return f"  {shlex.join([*prefix, *plan.command])}"
 

@@ -11,7 +11,7 @@ from jobd import config as configuration
 from jobd.config import Config, NodeSection
 from jobd.doctor.network import listen_failure
 from jobd.release.installed import lasting_program
-from jobd.service.account import engine_group
+from jobd.service.account import service_groups
 from jobd.service.acme import check_port_80, socket_file
 from jobd.service.layout import Layout
 from jobd.service.managed_file import ManagedFile
@@ -24,13 +24,13 @@ from jobd.service.unit import OLD_POLKIT_RULE, POLKIT_RULE, unit_text
 class Plan(NamedTuple):
     """The files to write, and the node that they describe.
 
-    `command` starts the node. `group` gives a system service access to Docker, and may be empty.
+    `command` starts the node. `groups` give a system service access to Docker and GPUs.
     """
 
     config: Config
     files: list[ManagedFile]
     command: list[str]
-    group: str
+    groups: list[str]
 
     @property
     def data(self) -> Path:
@@ -69,14 +69,14 @@ def make_plan(
     if written.node.data == NodeSection().data:
         command += ["--data", config.node.data]
     command = [*launcher_command(config), *command]
-    plan = Plan(config, [file], command, engine_group() if layout.is_system else "")
+    plan = Plan(config, [file], command, list(service_groups()) if layout.is_system else [])
     if systemd is not None:
         text = unit_text(
             command,
             plan.data,
             is_system=layout.is_system,
             version=systemd.version,
-            group=plan.group,
+            groups=plan.groups,
         )
         plan.files.append(ManagedFile(layout.unit, text))
         if config.http.tls.acme and layout.is_system:

@@ -40,9 +40,9 @@ _PLAIN: Final = re.compile(r"[\w./=:@+-]+")
 
 
 def unit_text(
-    command: Sequence[str], data: Path, *, is_system: bool, version: int, group: str = ""
+    command: Sequence[str], data: Path, *, is_system: bool, version: int, groups: Sequence[str] = ()
 ) -> str:
-    """Return the unit for a version of systemd. `group` gives access to the container engine."""
+    """Return the unit for a version of systemd. Only a system service joins the `groups`."""
     unit = ["Description=JobD node", "StartLimitIntervalSec=0"]
     service = [
         f"ExecStart={' '.join(_word(word).replace('$', '$$') for word in command)}",
@@ -64,7 +64,7 @@ def unit_text(
             f"RequiresMountsFor={_word(str(data))}",
         ]
         service += [_KILL_AT_SHUTDOWN, f"User={SYSTEM_USER}"]
-        service += [f"SupplementaryGroups={group}"] if group else []
+        service += [f"SupplementaryGroups={' '.join(groups)}"] if groups else []
     install = [f"WantedBy={'multi-user' if is_system else 'default'}.target"]
     sections = {"Unit": unit, "Service": service, "Install": install}
     return "\n".join("\n".join([f"[{name}]", *lines, ""]) for name, lines in sections.items())

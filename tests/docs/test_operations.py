@@ -108,5 +108,5 @@ def test_every_metric_has_a_row_of_its_type(node: NodeProcess) -> None:
 
 def test_the_page_shows_the_unit_that_install_writes() -> None:
     command = ["/usr/local/jobd/bin/jobd", "start", "--config", str(SYSTEM.config)]
-    unit = unit_text(command, SYSTEM.default_data, is_system=True, version=254, group="docker")
+    unit = unit_text(command, SYSTEM.default_data, is_system=True, version=254, groups=["docker"])
     assert f"```ini\n{unit}```" in REFERENCE

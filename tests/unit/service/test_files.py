@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import grp
 import shutil
 import subprocess
 from pathlib import Path
@@ -165,3 +166,11 @@ def test_wsl_gets_the_steps_that_apply_to_it():
     for step in ("networkingMode=mirrored", "systemd=true", "default distribution"):
         assert step in first
         assert step not in worker
+
+
+def test_the_service_may_use_gpus_but_no_camera(tmp_path, monkeypatch):
+    groups = {name: SimpleNamespace(gr_name=name, gr_gid=9) for name in ("render", "video")}
+    monkeypatch.setattr(grp, "getgrnam", groups.__getitem__)
+    layout = Layout(*(tmp_path / f".{each}" if isinstance(each, Path) else each for each in SYSTEM))
+    _, unit = make_plan(layout, SimpleNamespace(version=254), "", joins=False).files
+    assert "SupplementaryGroups=render" in unit.text.splitlines()
