@@ -180,7 +180,7 @@ DOCKER: Final[Keys] = {
     "shm_size": same("`shm_size`"),
     "auth": same("`registry_auth`, a secret that you must create"),
     "privileged": refused("a job can't get extra privileges", usual=(False,)),
-    "devices": refused("list them in `devices`, and in the node's configuration"),
+    "devices": same("`devices`"),
     "cap_add": refused("a job can't get extra privileges"),
     "extra_hosts": same("`extra_hosts`"),
     "load": refused("load the image on the node"),
@@ -388,6 +388,11 @@ def _mounts(made: Imported, name: str, config: Values) -> Iterator[Values]:
             yield _volume(prefix + source, mount.get("target"), mount.get("readonly"))
 
 
+def _device(given: Values) -> str:
+    options = (text_of(given.get(key)) for key in ("container_path", "cgroup_permissions"))
+    return ":".join((text_of(given.get("host_path")), *filter(None, options)))
+
+
 def _docker(made: Imported, name: str, config: Values) -> Values:
     volumes = [volume_of(text_of(each)) for each in listing(config.get("volumes"))]
     volumes += _mounts(made, name, config)
@@ -397,6 +402,8 @@ def _docker(made: Imported, name: str, config: Values) -> Values:
         made.note(
             name, f"store USER:PASSWORD for the registry: `jobctl secret put {name}-registry`"
         )
+    if devices := [_device(mapping(each)) for each in listing(config.get("devices"))]:
+        made.note(name, "list its devices in the node's `execution.container.devices`")
     limit, image = whole(config.get("pids_limit")), text_of(config.get("image"))
     return {
         "type": "container",
@@ -406,6 +413,7 @@ def _docker(made: Imported, name: str, config: Values) -> Values:
         "cwd": config.get("work_dir"),
         "pull": "always" if is_true(config.get("force_pull")) or is_latest(image) else None,
         "volumes": volumes,
+        "devices": devices,
         "network": config.get("network_mode"),
         "extra_hosts": config.get("extra_hosts"),
         "shm_size": whole(config.get("shm_size")) or None,

@@ -302,6 +302,7 @@ SAME: Final[dict[str, dict[str, tuple[Any, Values | None]]]] = {
             ["/a:/b:ro"],
             {"volumes": [{"source": "/a", "target": "/b", "read_only": True}]},
         ),
+        "devices": ([{"host_path": "/dev/kfd"}], {"devices": ["/dev/kfd"]}),
         "network_mode": ("none", {"network": "none"}),
         "extra_hosts": (["db:192.0.2.1"], {"extra_hosts": ["db:192.0.2.1"]}),
         **dict.fromkeys(

@@ -57,3 +57,12 @@ def test_no_note_without_a_difference():
 
 def test_a_builtin_is_not_taken_for_a_user():
     assert "--system" not in report("crontab", "0 3 * * * source /etc/profile && backup\n")
+
+
+def test_nomad_s_devices_are_imported_with_a_note():
+    arm = {"host_path": "/dev/ttyUSB0", "container_path": "/dev/arm", "cgroup_permissions": "r"}
+    text = nomad(Config={"image": "a", "devices": [{"host_path": "/dev/dri"}, arm]})
+    made = _reader("nomad", False)(text.encode())
+    assert not made.left_out
+    assert "['/dev/dri', '/dev/ttyUSB0:/dev/arm:r']" in str(made.specs)
+    assert "execution.container.devices" in report("nomad", text)
