@@ -24,7 +24,7 @@ from actors.core.supervisor.container_rules import ContainerRules, Injection
 from actors.core.supervisor.pools.settings import PoolSettings
 from actors.core.text.choices import with_choices
 from actors.errors import ConfigError, InvalidInput
-from actors.model.devices import DEVICE_PATH
+from actors.model.devices import is_listable_device
 from actors.model.ids import NAME_RE
 from jobd.config_sections.cluster import ClusterSection
 from jobd.config_sections.http import HttpSection
@@ -197,10 +197,11 @@ class ContainerSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     def check(self) -> None:
         """Raise ConfigError if two engines are named, or if a device's path is invalid."""
         for path in self.devices:
-            if not re.fullmatch(DEVICE_PATH, path):
+            if not is_listable_device(path):
                 raise ConfigError(
                     f"execution.container.devices: {path!r} is not the path of a device",
-                    remedy="List devices or folders in /dev, such as /dev/dri, without wildcards.",
+                    remedy="List devices or folders of devices, such as /dev/dri, without "
+                    "wildcards, targets or permissions.",
                 )
         if self.engine and self.docker_host and self.engine != self.docker_host:
             raise ConfigError(

@@ -9,7 +9,10 @@ from typing import Final, NamedTuple
 import msgspec
 
 DEVICE_PATH: Final = r"/dev(/[^/.*\s\x00][^/*\s\x00]*)+/?"
-_PARTS: Final = re.compile(r"(.*?)/?(?::(/.*?)/?)?(?::([rwm]{1,3}))?")  # names may contain colons
+# Names may contain colons.
+_PARTS: Final = re.compile(r"(.*?)/?(?::(/.*?)/?)?(?::([rwm]{1,3}|ro))?")
+# Links in these folders aren't under the owner's control, and could lead to any device.
+_UNSAFE_FOLDERS: Final = ("/dev/shm", "/dev/fd")  # noqa: S108
 
 
 class DeviceRequest(NamedTuple):
@@ -21,11 +24,20 @@ class DeviceRequest(NamedTuple):
 
 
 def device_request(text: str) -> DeviceRequest:
-    """Parse `SOURCE[:TARGET][:PERMISSIONS]`."""
+    """Parse `SOURCE[:TARGET][:PERMISSIONS]`. As for a volume, `ro` means read-only."""
     match = _PARTS.fullmatch(text)
     assert match is not None, "any line has a source"
     source, target, permissions = match.groups()
-    return DeviceRequest(source, target or source, permissions or "rw")
+    return DeviceRequest(source, target or source, (permissions or "rw").removesuffix("o"))
+
+
+def is_listable_device(path: str) -> bool:
+    """Return whether a node may list a path. Targets and permissions belong in a job's spec."""
+    return (
+        re.fullmatch(DEVICE_PATH, path) is not None
+        and device_request(path).source == path.removesuffix("/")
+        and not any(map(PurePosixPath(path).is_relative_to, _UNSAFE_FOLDERS))
+    )
 
 
 class NodeDevices(msgspec.Struct, frozen=True):

@@ -12,10 +12,11 @@ from actors.backends.job_supervisor.containers.problems import CannotStartError
 from actors.core.placement import Candidate, NodeCapacity, NodeRoom, place
 from actors.core.supervisor.supervisor_protocol import Container
 from actors.errors import JobdError
-from actors.model.devices import NodeDevices
+from actors.model.devices import NodeDevices, device_request
 from actors.model.node import NodeProfile
 from actors.model.resources import Resources
 from actors.model.spec_needs import schema_of_spec
+from jobd.config import ContainerSection
 from tests.unit.spec.containers import launch_of, spec_of
 
 
@@ -59,3 +60,18 @@ def test_too_many_devices_all_count_as_connected(tmp_path):
     assert find_devices((str(tmp_path),)).present is None
     (tmp_path / "0").unlink()
     assert len(find_devices((str(tmp_path),)).present) == limits.REPORTED_DEVICES
+
+
+@pytest.mark.parametrize(
+    "path", ["/dev/shm", "/dev/shm/arm", "/dev/fd/", "/dev/dri:/dev/dri", "/dev/sda:r"]
+)
+def test_a_node_lists_no_mapping_and_no_folder_where_anyone_can_add_links(path):
+    ContainerSection(devices=("/dev/fd0", "/dev/dri/", "/dev/serial/by-id/usb-F4:12")).check()
+    with pytest.raises(JobdError, match="not the path of a device"):
+        ContainerSection(devices=(path,)).check()
+
+
+@pytest.mark.parametrize("device", ["/dev/dri:ro", "/dev/sda:/dev/xvda:ro"])
+def test_the_mode_of_a_volume_is_not_taken_for_part_of_a_name(device):
+    request = device_request(device)
+    assert (request.permissions, ":" in request.source + request.target) == ("r", False)
