@@ -15,7 +15,6 @@ import importlib.util
 import os
 import re
 import shutil
-import ssl
 import subprocess
 import sys
 from collections.abc import Iterable
@@ -28,6 +27,7 @@ from actors.backends.python.retention import remove, remove_unused
 from actors.backends.syncfs import sync_file_system
 from actors.core.python.pylock import LockSettings, settings_of, without_hashes
 from actors.core.python.variables import CALLER_PACKAGES, HASHES, INSTALLER_FILES, PYLOCK
+from actors.folders.system_authorities import system_authorities
 from actors.folders.uv_program import find_uv
 
 _OWN: Final = ("jobd", "actors")
@@ -59,7 +59,7 @@ def main(path: Path, python: str, requirements: list[str]) -> None:
     os.environ.setdefault("UV_CACHE_DIR", str(path.with_name("cache")))
     os.environ.setdefault("UV_PYTHON_INSTALL_DIR", str(path.with_name("interpreters")))
     os.environ.setdefault("UV_PREVIEW_FEATURES", "pylock")  # or uv warns in the job's log
-    if certificates := ssl.get_default_verify_paths().cafile:  # uv ignores the system's by default
+    if certificates := system_authorities():  # uv ignores the system's by default
         os.environ.setdefault("SSL_CERT_FILE", certificates)
     with path.with_suffix(".lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # an installer may have outlived its job supervisor

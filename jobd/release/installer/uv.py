@@ -19,6 +19,8 @@ from .programs import program, run, say
 from .uv_wheel import HASH_REMEDY, NETWORK_REMEDY, locked_entry, without_login
 
 _LOCK: Final = ".lock"  # every user may write to it, and could block uv with it
+# With its defaults, uv tries for minutes to reach a server that a firewall hides.
+_ONE_TRY: Final = {"UV_HTTP_RETRIES": "0", "UV_HTTP_TIMEOUT": "15"}
 _WRONG_FILE: Final = re.compile(
     r"(Hash mismatch for `|Because )([\w.-]+)(?:\{.*?\})?==([\w.!+]+)(?:`|\s+has\s+no\s)"
 )
@@ -112,6 +114,7 @@ class Uv:
 
     def _private_python(self, system: Path, pythons: Path, *, compiles: bool) -> Path:
         """Return a Python that no upgrade of the system removes, if uv can download it."""
+        self._environment.update(_ONE_TRY)
         try:
             private = self._supply_python(pythons, python_version(system), compiles=compiles)
             check_certificates(private)
@@ -122,6 +125,9 @@ class Uv:
                 "that version, repeat the installation."
             )
             return system
+        finally:
+            for name in _ONE_TRY:
+                del self._environment[name]
         return private
 
     def _supply_python(self, pythons: Path, version: str, *, compiles: bool) -> Path:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import ssl
 import sys
 from contextlib import suppress
 from datetime import datetime, timedelta
@@ -17,6 +16,7 @@ from josepy.jwa import ES256
 from josepy.jwk import JWK, JWKEC
 
 from actors import limits
+from actors.folders.system_authorities import system_authorities
 from jobd.system.atomic_file import write_atomically
 from jobd.tls.acme.failures import explain_failure
 from jobd.tls.acme.folder import AcmeFolder
@@ -47,7 +47,7 @@ class _Session:
 
     def _log_in(self, directory: str, key: JWK) -> client.ClientV2:
         """Find or create the account. Its URL is not stored, because an authority may forget it."""
-        trusted: Any = ssl.get_default_verify_paths().cafile or True
+        trusted: Any = system_authorities() or True
         network = client.ClientNetwork(key, alg=ES256, verify_ssl=trusted, user_agent="JobD")
         network.session.hooks["response"].append(self._note)
         authority = client.ClientV2(client.ClientV2.get_directory(directory, network), network)

@@ -35,6 +35,7 @@ _SOURCES: Final = (
     "actors/core/spec/quantity.py",  # without its `__init__.py`, which needs msgspec
     "actors/folders/__init__.py",
     "actors/folders/removing.py",
+    "actors/folders/system_authorities.py",
     "actors/folders/uv_program.py",
     "actors/moved_modules.py",
     "actors/values/*.py",
