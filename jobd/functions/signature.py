@@ -30,7 +30,10 @@ def naming_arguments() -> Iterator[None]:
     try:
         yield
     except InvalidSpec as error:
-        raise InvalidSpec(list(map(named, error.problems)), remedy=error.remedy) from None
+        refused = InvalidSpec(list(map(named, error.problems)), remedy=error.remedy)
+        if error.remedy:
+            refused.add_note(error.remedy)  # for the traceback
+        raise refused from None
 
 
 class Signature:

@@ -396,6 +396,11 @@ def test_a_refused_argument_is_named(on):
         on(f.greet, concurrency=None).submit("a", None)
 
 
+def test_the_traceback_of_a_refused_call_shows_the_remedy(on):
+    with pytest.raises(InvalidSpec, match=r"no secret absent.*\n.*jobctl secret put"):
+        on(f.square, environment={"KEY": {"secret": "absent"}}).submit(1)
+
+
 def test_replacing_a_schedule_by_other_work_gives_a_warning(client, on, caplog):
     def define(function, every, argument):
         caplog.clear()
