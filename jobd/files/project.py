@@ -54,8 +54,8 @@ def nearest_project(file: Path) -> Path:
             return folder
     raise refusal(
         f"there is no {_PYPROJECT} or {_REQUIREMENTS} in {file.parent} or above it",
-        remedy="Set `project` to the project's folder. If a job submits this function, give that "
-        "job `project=True` too.",
+        remedy="Run `pip freeze > requirements.txt` in the project's folder, or set `project` to "
+        "another folder. If a job submits this function, give that job `project=True` too.",
     )
 
 

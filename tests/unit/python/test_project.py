@@ -51,6 +51,11 @@ def _project(name, *needs):
     return f"[project]\n{about}\ndependencies = {list(needs)}\n"
 
 
+def test_a_folder_without_a_list_of_packages_is_told_to_create_it(tmp_path):
+    with pytest.raises(InvalidInput, match=r"pip freeze > requirements\.txt"):
+        project.nearest_project(tmp_path / "manage.py")
+
+
 def test_a_workspace_member_brings_its_siblings_but_neither_jobd_nor_tools(
     tmp_path, write, offline
 ):
