@@ -57,7 +57,7 @@ trainer = Trainer(
         str(CHECKPOINTS),
         learning_rate=LEARNING_RATE,
         num_train_epochs=3,
-        logging_steps=10,
+        logging_steps=0.01,  # after each percent, so that a short run has a loss too
         save_steps=200,
         save_total_limit=2,
     ),
