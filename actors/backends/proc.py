@@ -50,7 +50,7 @@ def name_of(pid: int) -> str:
     return name.partition(b"(")[2].decode(errors="replace")
 
 
-def _parent_of(pid: int) -> int:
+def parent_of(pid: int) -> int:
     """Return the id of a process's parent; 0 when it is gone or has none."""
     fields = read_proc(f"/proc/{pid}/stat").rpartition(b")")[2].split()
     return int(fields[1]) if fields else 0
@@ -70,5 +70,5 @@ def nearest_mark(pid: int) -> int | None:
     while pid > 1:
         if (mark := mark_of_process(pid)) is not None:
             return mark
-        pid = _parent_of(pid)
+        pid = parent_of(pid)
     return None

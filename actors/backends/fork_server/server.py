@@ -44,6 +44,7 @@ def serve(load: Load) -> None:
     leaves threads or open files that a fork would break, the server is replaced by a server
     without `preload`.
     """
+    os.environ.pop("JOBD_SPOOL", None)  # it is meant only for readers of /proc
     channel = socket.socket(fileno=os.dup(0))
     null = os.open(os.devnull, os.O_RDONLY)
     os.dup2(null, 0)

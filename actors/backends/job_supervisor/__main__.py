@@ -30,7 +30,6 @@ from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.runner import MakeRunner, Runner
 from actors.backends.job_supervisor.supervisor import LINGER_S, Supervisor
 from actors.backends.process_title import set_title
-from actors.core.files.work_port import WORK_ROOT
 from actors.garbage import share_arenas
 from actors.system.prctl import SET_CHILD_SUBREAPER, SET_NO_NEW_PRIVS, prctl
 
@@ -73,7 +72,7 @@ def _containers(host: str, owner: str, data: Path, poller: Poller, _: Children) 
 
     set_title("jobd: containers", "jobd: containers")
     engine = open_engine(host, owner, data)
-    return Containers(engine, Images(engine, data / "images"), poller, data.parent / WORK_ROOT)
+    return Containers(engine, Images(engine, data / "images"), poller, data)
 
 
 def _named(runner: str, title: str, poller: Poller, children: Children) -> Runner:

@@ -21,7 +21,7 @@ from actors.backends.job_supervisor.endpoint import (
 )
 from actors.backends.job_supervisor.environment import base_environment
 from actors.backends.job_supervisor.origin import is_from_elsewhere
-from actors.backends.job_supervisor.predecessors import stop_predecessors
+from actors.backends.job_supervisor.predecessors import predecessors_of, record_home
 from actors.core.supervisor.supervisor_protocol import (
     CAPABILITIES,
     EXEC_ACCEPTED,
@@ -139,6 +139,7 @@ class SupervisorClient(asyncio.Protocol):
                     is_current = can and welcome.engine == self._engine
                     is_current = is_current and not is_from_elsewhere(pid)
                     if starts.count or is_current or not pid or not await self._is_idle():
+                        record_home(self._data)
                         return welcome
                     await self.close()
                     os.kill(pid, signal.SIGKILL)
@@ -159,14 +160,14 @@ class SupervisorClient(asyncio.Protocol):
                 await asyncio.sleep(_RETRY_S)
 
     async def _outwait_predecessors(self) -> None:
-        """Wait for the jobs from before the directory was emptied. Raises Unavailable."""
+        """Wait for the jobs of an earlier node at this path. Raises Unavailable."""
         loop = asyncio.get_running_loop()
         deadline = loop.time() + _CONNECT_S
-        while pids := await asyncio.to_thread(stop_predecessors, self._data):
+        while pids := await asyncio.to_thread(predecessors_of(self._data).stop):
             if loop.time() >= deadline:
                 raise Unavailable(
-                    f"process {pids[0]} is still stopping the jobs of an earlier node that used "
-                    "this data directory",
+                    "the jobs of an earlier node that used this data directory are still "
+                    f"stopping (process {pids[0]})",
                     remedy="wait until their grace period has passed",
                 )
             await asyncio.sleep(_PREDECESSOR_S)

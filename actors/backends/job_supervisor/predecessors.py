@@ -1,37 +1,156 @@
-"""Stop the job supervisors that still run from a data directory that has been emptied.
+"""Stop the jobs of an earlier node whose data directory was emptied or moved aside.
 
-Their sockets and locks are gone, but each of them still has its deleted spool open.
+A job supervisor is asked to stop its own jobs. If it is dead, or too old to understand the request,
+their processes get SIGTERM and `ORPHAN_GRACE_S` to exit. `containers/strays.py` stops containers.
+
+Invariants
+1. The jobs of a running node are never stopped.
+2. A moved directory has no successor at its old path once a node has started at the new path.
 """
 
 from __future__ import annotations
 
 import os
 import signal
+import threading
+import time
 from contextlib import suppress
+from functools import lru_cache
 from pathlib import Path
 from typing import Final
 
-from actors.backends.proc import read_proc
+from actors.backends.job_supervisor.census import DELETED, has_live_node, supervisor_spools
+from actors.backends.job_supervisor.endpoint import run_directory
+from actors.backends.job_supervisor.process_tree import (
+    SPOOL_VARIABLE,
+    descendants_of,
+    kill_all,
+    survivors,
+    variable_of_process,
+)
+from actors.backends.proc import mark_of_process, name_of, parent_of, read_proc
+from actors.core.supervisor.attempt_mark import mark_of
 
-# Supervisors up to release 0.3.0 ignore it, and stop their jobs only after `ABANDONED_S`.
-MAKE_WAY: Final = signal.SIGURG
+MAKE_WAY: Final = signal.SIGURG  # supervisors up to release 0.3.0 ignore it
+ORPHAN_GRACE_S: Final = 10.0  # the default of `kill_grace`, as the spec of the job is unknown
+_HOME: Final = "jobs.home"
 
 
-def stop_predecessors(data: Path) -> list[int]:
-    """Ask the abandoned supervisors in and below a directory to stop. Return their process ids."""
-    found, data = [], data.resolve()
-    for process in Path("/proc").glob("[0-9]*"):
-        with suppress(OSError):  # it has ended, or belongs to another user
-            if read_proc(f"{process}/comm").startswith(b"jobd: ") and _is_abandoned(process, data):
-                os.kill(int(process.name), MAKE_WAY)
-                found.append(int(process.name))
+def record_home(data: Path) -> None:
+    """Record the path at which a node uses a supervisor's directory."""
+    with suppress(OSError):  # on a full disk the file is empty, which matches no path
+        (run_directory(data) / _HOME).write_bytes(bytes(data.resolve()))
+
+
+class Predecessors:
+    """The processes that earlier nodes have left at the path of a data directory."""
+
+    def __init__(self, data: Path) -> None:
+        self._data = data.resolve()
+        self._kill_at: dict[int | None, float] = {}  # by the mark of an attempt
+        self._lock = threading.Lock()
+
+    def stop(self) -> list[int]:
+        """Take the next step to stop them, and return the ids of those that remain. It blocks."""
+        spools = supervisor_spools()
+        awaited, jobs = [], []
+        left_to_strays = self.old_container_supervisors()
+        for pid, spool in spools.items():
+            if pid in left_to_strays or not self._was_here(spool) or not self._sees_directory(pid):
+                continue
+            is_removed = spool.name.endswith(DELETED)
+            if is_removed:  # it exits after its last job
+                awaited.append(pid)
+            if has_live_node(spool):
+                continue
+            if _can_make_way(pid):
+                _send(pid, MAKE_WAY)
+                awaited.append(pid)
+            elif own := descendants_of(pid):
+                jobs += own
+                if not is_removed:  # or it could record a stopped job as a success
+                    kill_all([pid])
+        jobs += survivors(lambda pid, _: self._is_job(pid) and not spools.keys() & _lineage(pid))
+        with self._lock:
+            return awaited + self._terminate(set(jobs))
+
+    def old_container_supervisors(self) -> dict[int, Path]:
+        """Return the spools of the container supervisors that ignore `MAKE_WAY`, by process id."""
+        return {
+            pid: spool
+            for pid, spool in supervisor_spools().items()
+            if name_of(pid).startswith("jobd: container") and not _can_make_way(pid)
+            if self._was_here(spool) and self._sees_directory(pid) and not has_live_node(spool)
+        }
+
+    def _terminate(self, pids: set[int]) -> list[int]:
+        now = time.monotonic()
+        # Parents come first, or a shell could exit with its child before its trap has run.
+        ordered = sorted(pids, key=lambda pid: len(_lineage(pid)))
+        marks = {pid: mark_of_process(pid) for pid in ordered}
+        jobs = {pid: mark for pid, mark in marks.items() if mark != mark_of("helper")}
+        new = set(jobs.values()).difference(self._kill_at)
+        self._kill_at |= dict.fromkeys(new, now + ORPHAN_GRACE_S)
+        for pid, mark in jobs.items():
+            if mark in new:
+                _send(pid, signal.SIGTERM)
+            elif now >= self._kill_at[mark]:
+                _send(pid, signal.SIGKILL)
+        return list(jobs)
+
+    def _was_here(self, spool: Path) -> bool:
+        if spool.name.endswith(DELETED):
+            return self._data in spool.parents[:2]
+        homes = {directory: _home_of(directory) for directory in spool.parents[:2]}
+        is_settled = any(home == directory for directory, home in homes.items())
+        return not is_settled and self._data in homes.values()
+
+    def _sees_directory(self, pid: int) -> bool:
+        """Return whether the path means the same to a process, which may be in a container."""
+        existing = next(each for each in (self._data, *self._data.parents) if each.exists())
+        with suppress(OSError):
+            return existing.samefile(f"/proc/{pid}/root{existing}")
+        return False
+
+    def _is_job(self, pid: int) -> bool:
+        mark = mark_of_process(pid)
+        if mark in (None, mark_of_process(os.getpid())):
+            return False
+        origin = variable_of_process(pid, "JOBD_OUTPUT") or variable_of_process(pid, SPOOL_VARIABLE)
+        with suppress(OSError):  # the fork servers of release 0.3.0 have neither variable
+            origin = origin or str(Path(f"/proc/{pid}/cwd").readlink())
+        path = Path(origin or "")
+        spools = (each for each in (path, *path.parents) if each.name == "spool")
+        is_from_here = any(self._data in spool.parents[:2] for spool in spools)
+        return (is_from_here or mark in self._kill_at) and self._sees_directory(pid)
+
+
+_at: Final = lru_cache(Predecessors)
+
+
+def predecessors_of(data: Path) -> Predecessors:
+    """Return the same object for each supervisor of a node, so that a job gets only one SIGTERM."""
+    is_inside = not (data / "lock").exists() and (data.parent / "lock").is_file()
+    return _at(data.parent if is_inside else data)
+
+
+def _home_of(data: Path) -> Path:
+    return Path(os.fsdecode(read_proc(str(run_directory(data) / _HOME))))
+
+
+def _lineage(pid: int) -> list[int]:
+    """Return a process and its ancestors."""
+    found = [pid]
+    while pid := parent_of(pid):
+        found.append(pid)
     return found
 
 
-def _is_abandoned(process: Path, data: Path) -> bool:
-    for descriptor in (process / "fd").iterdir():
-        with suppress(FileNotFoundError):
-            target = descriptor.readlink()
-            if target.name == "spool (deleted)" and data in target.parents[:2]:
-                return True
-    return False
+def _can_make_way(pid: int) -> bool:
+    caught = read_proc(f"/proc/{pid}/status").partition(b"SigCgt:")[2].split()
+    return bool(caught and int(caught[0], 16) >> (MAKE_WAY - 1) & 1)
+
+
+def _send(pid: int, number: int) -> None:
+    with suppress(ProcessLookupError, PermissionError):
+        os.kill(pid, number)

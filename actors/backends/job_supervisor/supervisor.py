@@ -9,7 +9,7 @@ Invariants
 3. A slow, dead or hostile node is disconnected. It never delays or loses a job.
 4. If the data directory is removed and no node is connected, nobody can collect the results.
    Running jobs get `ABANDONED_S` to finish. Then they are terminated and this process exits.
-   A new node in that directory ends the wait, because it may run the same jobs.
+   A new node at that path ends the wait, even after a move, because it may run the same jobs.
 """
 
 from __future__ import annotations
@@ -169,12 +169,13 @@ class Supervisor:
     def _look(self, now: float) -> None:
         """Terminate the attempts if the data directory has been gone for too long."""
         self._look_at = now + _LOOK_S
-        if self._registry.owner is not None or not self._spool.is_removed:
+        if self._registry.owner is not None or not (self._has_successor or self._spool.is_removed):
             self._end_at, self._has_successor = NEVER, False
             return
         self._end_at = min(self._end_at, now if self._has_successor else now + ABANDONED_S)
         if now >= self._end_at:
-            self._attempts.terminate_all("its data directory was removed")
+            self._attempts.follow()
+            self._attempts.terminate_all("its data directory was removed or replaced")
 
     def _is_over(self) -> bool:
         if self._end_at != NEVER and not len(self._attempts):

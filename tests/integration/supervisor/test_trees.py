@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.job_supervisor.commands.process_tree import descendants_of
+from actors.backends.job_supervisor.process_tree import descendants_of
 from actors.core.supervisor.supervisor_protocol import Kill, Launch, Output
 from tests.integration.supervisor.daemons import daemon, need_cgroup
 from tests.integration.supervisor.node import (

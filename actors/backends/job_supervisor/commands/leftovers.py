@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Final
 
 from actors.backends.job_supervisor.commands.cgroup import Cgroups
-from actors.backends.job_supervisor.commands.process_tree import (
+from actors.backends.job_supervisor.process_tree import (
     ProcessStat,
     attempt_of_process,
     kill_all,

@@ -14,7 +14,7 @@ from __future__ import annotations
 import os
 from collections.abc import Container, Iterable, Mapping
 
-from actors.backends.job_supervisor.commands.process_tree import (
+from actors.backends.job_supervisor.process_tree import (
     children_of,
     descendants_of,
     kill_all,

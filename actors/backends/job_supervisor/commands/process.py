@@ -33,13 +33,13 @@ from typing import Final
 from actors.backends.fork_server.failure import Failure
 from actors.backends.job_supervisor.attempt import NEVER, Attempt
 from actors.backends.job_supervisor.commands.cgroup import Group
-from actors.backends.job_supervisor.commands.process_tree import (
+from actors.backends.job_supervisor.commands.spawn import Child, Plan
+from actors.backends.job_supervisor.process_tree import (
     children_of,
     descendants_of,
     group_of,
     kill_all,
 )
-from actors.backends.job_supervisor.commands.spawn import Child, Plan
 from actors.backends.proc import name_of
 from actors.core.python.durable import SUSPENSIONS
 from actors.core.supervisor.attempt_mark import mark_of

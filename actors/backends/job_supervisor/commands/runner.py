@@ -28,7 +28,6 @@ from actors.backends.job_supervisor.commands.cgroup import Cgroups, Group
 from actors.backends.job_supervisor.commands.leftovers import end_trees
 from actors.backends.job_supervisor.commands.orphans import Orphans
 from actors.backends.job_supervisor.commands.process import Process, signal_number
-from actors.backends.job_supervisor.commands.process_tree import ATTEMPT_VARIABLE, read_stat
 from actors.backends.job_supervisor.commands.shell_spawn import resize, spawn_shell
 from actors.backends.job_supervisor.commands.spawn import (
     Child,
@@ -40,6 +39,7 @@ from actors.backends.job_supervisor.commands.spawn import (
 )
 from actors.backends.job_supervisor.environment import base_environment
 from actors.backends.job_supervisor.poller import Poller
+from actors.backends.job_supervisor.process_tree import ATTEMPT_VARIABLE, read_stat
 from actors.backends.job_supervisor.runner import Left
 from actors.backends.job_supervisor.shells.port import ShellListener, ShellProcess
 from actors.backends.job_supervisor.spool import PASSABLE, Spawned, directory_name, write_whole

@@ -28,7 +28,7 @@ from typing import Final, NamedTuple, NoReturn
 
 from actors.backends.job_supervisor.commands.denial import explain_denial
 from actors.backends.job_supervisor.commands.posix_spawn import DEFAULTED, spawn_session
-from actors.backends.job_supervisor.commands.process_tree import ATTEMPT_VARIABLE, marking
+from actors.backends.job_supervisor.process_tree import ATTEMPT_VARIABLE, marking
 from actors.core.supervisor.supervisor_protocol import Command
 from actors.folders.first_line import has_windows_line_ending
 

@@ -15,6 +15,7 @@ from actors.core.files.patterns import Patterns
 from actors.core.supervisor.supervisor_protocol import Container, Exec, Launch
 
 OWNER_LABEL: Final = "jobd.owner"
+HOME_LABEL: Final = "jobd.home"
 ATTEMPT_LABEL: Final = "jobd.attempt"
 IMAGE_LABEL: Final = "jobd.image"
 
@@ -137,6 +138,9 @@ class Engine(Protocol):
 
     def attempts(self) -> Collection[str]:
         """Return the attempts of which anything exists."""
+
+    def foreign_containers(self) -> dict[str, dict[str, str]]:
+        """Return the labels of the running containers of other data directories, by id."""
 
     def clear(self, attempt: str) -> None:
         """Kill an attempt's container, and remove it with all that belongs to it alone."""

@@ -6,6 +6,7 @@ from pathlib import Path
 
 from actors.backends.engine_address import is_cri, socket_of
 from actors.backends.job_supervisor.containers.engine import Engine
+from actors.backends.job_supervisor.containers.strays import home_label
 
 
 def open_engine(address: str, owner: str, data: Path) -> Engine:
@@ -16,4 +17,4 @@ def open_engine(address: str, owner: str, data: Path) -> Engine:
         return CriEngine(socket_of(address), owner, data)
     from actors.backends.job_supervisor.containers.docker.engine import DockerEngine
 
-    return DockerEngine(address, owner)
+    return DockerEngine(address, owner, home_label(data))

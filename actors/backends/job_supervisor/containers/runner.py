@@ -27,12 +27,14 @@ from actors.backends.job_supervisor.containers.images import Images
 from actors.backends.job_supervisor.containers.meter import Meter
 from actors.backends.job_supervisor.containers.shell import stop_signal
 from actors.backends.job_supervisor.containers.shell_threads import run_shell
+from actors.backends.job_supervisor.containers.strays import stop_strays
 from actors.backends.job_supervisor.containers.upkeep import remove_leftovers, tidy
 from actors.backends.job_supervisor.loop_calls import LoopCalls
 from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.runner import Left
 from actors.backends.job_supervisor.shells.port import ShellListener
 from actors.backends.job_supervisor.spool import Spawned
+from actors.core.files.work_port import WORK_ROOT
 from actors.core.supervisor.supervisor_protocol import (
     CgroupMode,
     Exec,
@@ -53,8 +55,8 @@ _NO_EXEC: Final = (
 class Containers:
     """The containers that run. Implements `Runner` and `ShellRunner`."""
 
-    def __init__(self, engine: Engine, images: Images, poller: Poller, work: Path) -> None:
-        self._work = work  # the node's directories of attempts
+    def __init__(self, engine: Engine, images: Images, poller: Poller, data: Path) -> None:
+        self._work = data.parent / WORK_ROOT  # the node's directories of attempts
         self._engine = engine
         self._images = images
         self._meter = Meter()
@@ -62,6 +64,8 @@ class Containers:
         self._left: dict[str, Left] = {}  # by an earlier instance, and not started again yet
         self._unwritten: list[Container] = []  # wait for the journal
         self._on_loop = LoopCalls(poller)
+        self._strays = threading.Thread(target=stop_strays, args=(engine, data), daemon=True)
+        self._strays.start()
 
     @property
     def cgroup(self) -> CgroupMode:
@@ -90,7 +94,11 @@ class Containers:
         )
         self._running[attempt.key] = container
         self._left.pop(attempt.key, None)
-        _in_thread(container.run)
+        _in_thread(container.run if left else partial(self._run_after_strays, container))
+
+    def _run_after_strays(self, container: Container) -> None:
+        self._strays.join()
+        container.run()
 
     def terminate(self, attempt: Attempt, cause: ExitReason, reason: str, grace_s: float) -> None:
         """End it; one that has exited keeps its own end."""

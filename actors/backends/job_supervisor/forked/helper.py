@@ -11,9 +11,9 @@ from resource import struct_rusage
 from typing import Final
 
 from actors.backends.job_supervisor.children import Children
-from actors.backends.job_supervisor.commands.process_tree import ATTEMPT_VARIABLE
 from actors.backends.job_supervisor.commands.spawn import Plan, spawn
 from actors.backends.job_supervisor.poller import Poller
+from actors.backends.job_supervisor.process_tree import ATTEMPT_VARIABLE, SPOOL_VARIABLE
 from actors.core.supervisor.supervisor_protocol import Command
 
 _READ_BYTES: Final = 64 * 1024
@@ -22,9 +22,10 @@ _KEPT_BYTES: Final = 16 * 1024
 
 def helper_plan(job: Plan, argv: Sequence[str], environment: Mapping[str, str]) -> Plan:
     """Return the plan for a helper that runs as a job's user, without the job's limits."""
+    spool = job.environment["JOBD_OUTPUT"].rsplit("/", 2)[0]
     return Plan(
         command=Command(tuple(argv), "/", job.command.user, 0o077, False, None, None, None),
-        environment={**environment, ATTEMPT_VARIABLE: "helper"},
+        environment={**environment, ATTEMPT_VARIABLE: "helper", SPOOL_VARIABLE: spool},
         cwd="/",
         stdin=os.devnull,
         user=job.user,

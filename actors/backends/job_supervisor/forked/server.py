@@ -26,7 +26,6 @@ from actors.backends.fork_server.server import PACKET_BYTES
 from actors.backends.job_supervisor.attempt import NEVER, Attempt
 from actors.backends.job_supervisor.children import Children
 from actors.backends.job_supervisor.commands.cgroup import Group
-from actors.backends.job_supervisor.commands.process_tree import read_stat
 from actors.backends.job_supervisor.commands.spawn import (
     Child,
     Plan,
@@ -36,6 +35,7 @@ from actors.backends.job_supervisor.commands.spawn import (
 )
 from actors.backends.job_supervisor.forked.helper import Helper
 from actors.backends.job_supervisor.poller import Poller
+from actors.backends.job_supervisor.process_tree import read_stat
 from actors.core.supervisor.attempt_mark import mark_of
 from actors.limits import FORK_SERVER_IDLE_S, FORK_SERVER_SILENT_S
 

@@ -9,8 +9,8 @@ from functools import partial
 from typing import Final
 
 from actors.backends.job_supervisor.attempt import NEVER
-from actors.backends.job_supervisor.commands.process_tree import kill_all
 from actors.backends.job_supervisor.poller import Poller
+from actors.backends.job_supervisor.process_tree import kill_all
 from actors.backends.job_supervisor.python.spare_memory import spare_bytes
 from actors.backends.job_supervisor.python.worker import Worker
 from actors.core.supervisor.supervisor_protocol import Python

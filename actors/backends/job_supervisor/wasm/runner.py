@@ -14,10 +14,10 @@ from typing import Final, get_args
 from actors.backends.job_supervisor.attempt import Attempt
 from actors.backends.job_supervisor.commands.cgroup import Group
 from actors.backends.job_supervisor.commands.process import Process
-from actors.backends.job_supervisor.commands.process_tree import ATTEMPT_VARIABLE
 from actors.backends.job_supervisor.commands.spawn import Plan
 from actors.backends.job_supervisor.forked.runner import Forked, Program
 from actors.backends.job_supervisor.forked.server import Waiting
+from actors.backends.job_supervisor.process_tree import ATTEMPT_VARIABLE
 from actors.backends.wasm.call import Call, Reason, beginning_in
 from actors.core.supervisor.supervisor_protocol import ExitReason
 from actors.limits import WASM_COMPILE_S, WASM_COMPILER_BYTES

@@ -32,6 +32,7 @@ from actors.backends.job_supervisor.containers.cri.request import (
 from actors.backends.job_supervisor.containers.devices import given_devices
 from actors.backends.job_supervisor.containers.engine import (
     ATTEMPT_LABEL,
+    HOME_LABEL,
     IMAGE_LABEL,
     OWNER_LABEL,
     Image,
@@ -60,6 +61,7 @@ class Site(NamedTuple):
     client: Cri
     directories: Directories
     owner: str
+    home: str = ""
 
     def labels(self, attempt: str) -> dict[str, str]:
         """Return the labels by which an attempt's sandbox and container are found."""
@@ -73,7 +75,7 @@ def create(
     container = launch.container
     assert container is not None, "what this runner starts is a container"
     setup, program = setup_of(site.client.status()), program_of(launch, image)
-    labels = site.labels(key) | _labels(launch, image, program)
+    labels = site.labels(key) | _labels(launch, image, program) | {HOME_LABEL: site.home}
     _check(launch, container, setup, labels)
     devices = given_devices(container)
     disk, memory = site.directories.of(key)

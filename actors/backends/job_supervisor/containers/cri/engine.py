@@ -12,6 +12,7 @@ from typing import Final
 
 from actors.backends.cri import messages as cri
 from actors.backends.cri.client import Cri, info_of
+from actors.backends.cri.messages import RUNNING
 from actors.backends.job_supervisor.complaints import complain
 from actors.backends.job_supervisor.containers.cri.creation import (
     OWN_SIGNAL_LABEL,
@@ -34,6 +35,7 @@ from actors.backends.job_supervisor.containers.engine import (
 from actors.backends.job_supervisor.containers.images import image_of
 from actors.backends.job_supervisor.containers.problems import NOT_STARTED
 from actors.backends.job_supervisor.containers.shell import SHELL_LABEL, sending
+from actors.backends.job_supervisor.containers.strays import home_label
 from actors.core.supervisor.supervisor_protocol import Container, Launch
 from actors.limits import CRI_PULL_S
 
@@ -46,7 +48,7 @@ class CriEngine:
 
     def __init__(self, socket: str, owner: str, data: Path) -> None:
         self._client = Cri(socket)
-        self._site = Site(self._client, Directories(data, owner), owner)
+        self._site = Site(self._client, Directories(data, owner), owner, home_label(data))
 
     def handle(self, attempt: str, launch: Launch, log: Log) -> Handle:
         """Return the handle for an attempt's container."""
@@ -57,6 +59,18 @@ class CriEngine:
         with responding():
             found = self._client.sandboxes({OWNER_LABEL: self._site.owner})
         return {each.labels[ATTEMPT_LABEL] for each in found} | self._site.directories.attempts()
+
+    def foreign_containers(self) -> dict[str, dict[str, str]]:
+        """Return the labels of the running containers of other data directories, by id."""
+        with responding():
+            found = self._client.containers({})
+            states = {each.id: self._client.state(each.id) for each in found}
+        return {
+            container: state.labels
+            for container, state in states.items()
+            if state and state.state == RUNNING
+            if state.labels.get(OWNER_LABEL) not in (None, self._site.owner)
+        }
 
     def clear(self, attempt: str) -> None:
         """Remove an attempt's sandbox with its container, and then its directories."""

@@ -24,6 +24,7 @@ from actors.backends.job_supervisor.containers.docker.traits import Traits, host
 from actors.backends.job_supervisor.containers.docker.work import work_mount
 from actors.backends.job_supervisor.containers.engine import (
     ATTEMPT_LABEL,
+    HOME_LABEL,
     IMAGE_LABEL,
     OWNER_LABEL,
     Image,
@@ -63,7 +64,7 @@ def create(client: APIClient, daemon: Daemon, key: str, launch: Launch, image: I
         host_address=host_address(client, traits, container.network),
         directory=start_directory(launch, image, first_directory(container)),
         mounts=given,
-        labels=labels,
+        labels=labels | {HOME_LABEL: daemon.home},
         proxies=client._proxy_configs.get_environment(),
         gpus=_gpus(client, traits, key, launch, container.gpu_injection),
         devices=_devices(traits, container),

@@ -31,7 +31,8 @@ _STOPPING: Final = (
 class Daemon:
     """The engine's process. `owner` is the label of this data directory's containers."""
 
-    def __init__(self, host: str, owner: str) -> None:
+    def __init__(self, host: str, owner: str, home: str = "") -> None:
+        self.home = home
         self.owner = owner
         self.socket = socket_of(host)
         self._host = host

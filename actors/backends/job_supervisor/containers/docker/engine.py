@@ -41,8 +41,8 @@ _AGAIN_S: Final = 1.0
 class DockerEngine:
     """Implements `Engine` and `ExecEngine`."""
 
-    def __init__(self, host: str, owner: str) -> None:
-        self._daemon = Daemon(host, owner)
+    def __init__(self, host: str, owner: str, home: str = "") -> None:
+        self._daemon = Daemon(host, owner, home)
         self._client = self._daemon.client
         self._ours = f"{OWNER_LABEL}={owner}"
 
@@ -56,6 +56,13 @@ class DockerEngine:
             found = client.containers(all=True, filters={"label": self._ours})
             kept = kept_attempts(client, self._daemon.owner)
         return {*(each["Labels"][ATTEMPT_LABEL] for each in found), *kept}
+
+    def foreign_containers(self) -> dict[str, dict[str, str]]:
+        """Return the labels of the running containers of other data directories, by id."""
+        with self._client() as client:
+            found = client.containers(filters={"label": OWNER_LABEL})
+        ours = self._daemon.owner
+        return {each["Id"]: each["Labels"] for each in found if each["Labels"][OWNER_LABEL] != ours}
 
     def keep_folder(self, attempt: str, directory: Path) -> bool:
         """Pin an attempt's work volume with a container that never starts."""

@@ -20,7 +20,7 @@ from actors.backends.proc import read_proc
 from actors.core.supervisor.attempt_mark import mark_of
 
 ATTEMPT_VARIABLE: Final = "JOBD_ATTEMPT_KEY"
-_MARKER: Final = f"{ATTEMPT_VARIABLE}=".encode()
+SPOOL_VARIABLE: Final = "JOBD_SPOOL"  # /proc shows only its server's variables for a forked job
 
 
 class ProcessStat(NamedTuple):
@@ -69,9 +69,15 @@ def descendants_of(pid: int) -> list[int]:
 
 def attempt_of_process(pid: int) -> str | None:
     """Return the attempt key in a process's environment."""
+    return variable_of_process(pid, ATTEMPT_VARIABLE)
+
+
+def variable_of_process(pid: int, name: str) -> str | None:
+    """Return a variable of the environment with which a process's program started."""
+    prefix = f"{name}=".encode()
     for variable in read_proc(f"/proc/{pid}/environ").split(b"\0"):
-        if variable.startswith(_MARKER):
-            return variable[len(_MARKER) :].decode(errors="replace")
+        if variable.startswith(prefix):
+            return os.fsdecode(variable.removeprefix(prefix))
     return None
 
 

@@ -1,0 +1,99 @@
+"""A new node stops the jobs that an earlier node left at its path, and no other jobs."""
+
+from __future__ import annotations
+
+import asyncio
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from actors.backends.job_supervisor.process_tree import kill_all
+from tests.integration.node_process import running, until
+from tests.integration.supervisor.node import Node, is_alive, serves, shell
+
+pytestmark = pytest.mark.slow
+
+# Like release 0.3.0, it has no handler for the request to make way.
+DEAF = """
+import pathlib, signal, sys
+from actors.backends.job_supervisor import __main__, supervisor
+supervisor.MAKE_WAY = signal.SIGWINCH
+__main__.serve(pathlib.Path(sys.argv[1]))
+"""
+
+
+async def leave_job(data: Path, supervisor: str) -> tuple[Node, int]:
+    if supervisor == "deaf":
+        await asyncio.to_thread(subprocess.run, ["setsid", "-f", sys.executable, "-c", DEAF, data])
+        await asyncio.to_thread(until, lambda: serves(data))
+    old = await Node(data).connect()
+    script = "trap 'sleep 0.3; touch saved; exit' TERM; sleep 60 & touch ready; wait"
+    pid = await old.start(shell(script, cwd=str(data.parent), kill_grace_ms=30_000))
+    await asyncio.to_thread(until, (data.parent / "ready").exists)
+    await (old.end() if supervisor == "killed" else old.client.close())
+    return old, pid
+
+
+@pytest.mark.parametrize(
+    ("supervisor", "is_moved"),
+    [("killed", False), ("killed", True), ("alive", True), ("deaf", False), ("deaf", True)],
+)
+def test_the_old_job_stops_first(tmp_path: Path, supervisor: str, is_moved: bool) -> None:
+    data = tmp_path / "data"
+
+    async def scenario() -> None:
+        _, pid = await leave_job(data, supervisor)
+        data.rename(tmp_path / "old")
+        if not is_moved:
+            shutil.rmtree((tmp_path / "old").rename(data))
+        await (await Node(data).connect()).end()
+        assert not is_alive(pid)
+        assert (tmp_path / "saved").exists()
+
+    asyncio.run(scenario())
+
+
+@pytest.mark.parametrize("case", ["started again", "still running", "neighbour"])
+def test_the_job_of_another_node_continues(tmp_path: Path, case: str) -> None:
+    data, moved = tmp_path / "data", tmp_path / "moved"
+
+    async def scenario() -> None:
+        old, pid = await leave_job(data, "killed" if case == "neighbour" else "alive")
+        with (data.rename(moved) / "lock").open("w") as lock:
+            if case == "started again":
+                lock.close()
+                await (await Node(moved, 2).connect()).client.close()
+            await (await Node(tmp_path / "data2" if case == "neighbour" else data).connect()).end()
+        assert is_alive(pid)
+        kill_all([pid] if case == "neighbour" else [pid, old.welcome.pid])
+
+    asyncio.run(scenario())
+
+
+STUBBORN = """
+import os, signal, time
+def main():
+    os.chdir("/")
+    signal.signal(signal.SIGTERM, signal.SIG_IGN)
+    print(os.getpid())
+    time.sleep(90)
+"""
+
+
+def test_a_python_job_is_killed_after_its_grace_period(tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setattr("actors.backends.job_supervisor.predecessors.ORPHAN_GRACE_S", 0.3)
+    data = tmp_path / "data"
+    with running(data) as old:
+        job_id = old.submit(type="python", code=STUBBORN, function="main")
+        pid = int(until(lambda: old.logs(job_id, stream="stdout"))[0]["text"])
+    data.rename(tmp_path / "old")
+    assert is_alive(pid)
+
+    async def scenario() -> None:
+        await (await Node(data).connect()).end()
+
+    asyncio.run(scenario())
+    assert not is_alive(pid)
