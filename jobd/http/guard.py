@@ -5,6 +5,8 @@ G4  Access is decided from the matched route object, never from the path's text 
 G5  A body must have a media type that the route accepts, which keeps out other sites' forms.
 G6  A request without a credential gets 401. A credential without the required scope gets 403.
     For a narrow token, `perform` decides if the route has a subject.
+    The recovery key replaces a token only for backups at the local listener. It outlives the token
+    that has set it, so it must not work from the internet.
 """
 
 from __future__ import annotations
@@ -13,7 +15,7 @@ import logging
 import time
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 from aiohttp import web
 from aiohttp.typedefs import Handler, Middleware
@@ -35,6 +37,7 @@ from jobd.http.rates import Rates
 from jobd.http.refusals import REFUSED
 
 _log = logging.getLogger("jobd.http")
+IS_LOCAL_LISTENER: Final = web.AppKey("is_local_listener", bool)
 
 
 class Guard:
@@ -128,7 +131,8 @@ class Guard:
     def _has_recovery_proof(self, request: web.Request, route: Route, shown: str) -> bool:
         """Return whether the recovery key allows a request. Raises Unauthenticated."""
         proof = shown.removeprefix("Bearer ")
-        if not (route.path.startswith("/backups") and proof.startswith(RECOVERY_PROOF)):
+        is_local_backup = IS_LOCAL_LISTENER in request.app and route.path.startswith("/backups")
+        if not (is_local_backup and proof.startswith(RECOVERY_PROOF)):
             return False
         try:
             self._gateway.access.check_recovery_proof(proof)

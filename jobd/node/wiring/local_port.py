@@ -12,6 +12,7 @@ from actors.errors import ConfigError, Unavailable
 from actors.model.certificate import LOCAL_SCHEMA
 from actors.runtime.hosts.clock import SystemClock
 from jobd.http.app import serve_tls
+from jobd.http.guard import IS_LOCAL_LISTENER
 from jobd.http.local_guard import LocalGuard
 from jobd.node.serving.token_trust import TokenTrust
 from jobd.node.wiring.node import Node
@@ -32,6 +33,7 @@ class LocalPort:
 
     async def open(self, app: Any, host: str, port: int) -> None:
         """Begin to listen. Raises ConfigError, Unavailable."""
+        app[IS_LOCAL_LISTENER] = True
         app.middlewares.append(self._guard.middleware)
         context = self._node.tls.contexts.current
         try:

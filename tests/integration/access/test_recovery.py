@@ -2,13 +2,20 @@
 
 from __future__ import annotations
 
+import os
 from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
 
 import pytest
 
+from actors.errors import Unauthenticated
+from jobd.cli.base.client import Client as CliClient
 from jobd.client import Client
+from jobd.client.endpoints import Ops
+from jobd.client.failover import Nodes
 from jobd.dev.free_port import free_port
+from jobd.discovery.choice import Given, discover
 from jobd.node.backup import backup_files
 from jobd.node.data.link_keys import LinkKeys
 from jobd.tls.recovery_key import RecoveryKey
@@ -33,6 +40,17 @@ def fetch_from_the_pc(jobctl, monkeypatch, key, old_key):
     return Path(made.out.strip())
 
 
+def check_the_scope_of_proofs(key, cloud, pc_id):
+    """A proof opens only the backups of its own node, and only at the local listener."""
+    for_cloud = key.proof_for(cloud.call("GET", "/status")["node"])
+    with pytest.raises(Refused, match="401"):
+        cloud.call("POST", "/backups", headers={"Authorization": f"Bearer {for_cloud}"})
+    _, found = Nodes(partial(discover, Given(), os.environ)).local.find("pc")
+    for proof, asked in (for_cloud, Ops.stage_backup()), (key.proof_for(pc_id), Ops.list_tokens()):
+        with pytest.raises(Unauthenticated):
+            CliClient(partial(found._replace, token=proof)).call(asked)
+
+
 def test_a_workers_backup_becomes_a_voter_that_the_old_login_reaches(jobctl, tmp_path, monkeypatch):
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
     with ExitStack() as stack:
@@ -55,10 +73,7 @@ def test_a_workers_backup_becomes_a_voter_that_the_old_login_reaches(jobctl, tmp
         assert jobctl("cluster", "ca", "replace", "--yes").code == 0
         until(lambda: "can be restored from pc" in jobctl("node", "doctor", "pc").out)
         node = pc.call("GET", "/status?consistency=linearizable")["node"]
-        proof = {"Authorization": f"Bearer {RecoveryKey.parse(key).proof_for(node)}"}
-        for asked, method, path in ((pc, "GET", "/tokens"), (cloud, "POST", "/backups")):
-            with pytest.raises(Refused, match="401"):
-                asked.call(method, path, headers=proof)
+        check_the_scope_of_proofs(RecoveryKey.parse(key), cloud, node)
         cloud.kill()
 
         assert jobctl("--data", str(pc.data), "backup", "create", "at", "--without-files").code == 0
