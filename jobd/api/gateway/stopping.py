@@ -73,6 +73,11 @@ class Stopping:
         cancels = self._own.local_stops().cancels
         return any(keys.attempt_parts(attempt)[0] == job_id for attempt in cancels)
 
+    def has_ended_locally(self, job_id: str) -> bool:
+        """Return whether all open attempts of a job have ended here, without a record so far."""
+        attempts = [key for key, _ in self._view.scan(keys.attempts_of(job_id))]
+        return bool(attempts) and all(map(self._own.has_ended_unrecorded, attempts))
+
     def gpu_holders(self, node: str) -> int:
         """Count the attempts that are still running on a node's GPUs."""
         return sum(

@@ -7,7 +7,7 @@ import hashlib
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
-from typing import Annotated, Any, Final
+from typing import Annotated, Any, Final, TypeVar
 
 import msgspec
 from msgspec import Meta
@@ -44,8 +44,17 @@ from jobd.api.routing.query import ChangeQuery, ReadQuery, Wait, wait_seconds
 from jobd.api.routing.route import JSON, Route
 from jobd.api.routing.submitter import submitter_of
 from jobd.api.view_builders.jobs import detail_of, find_job
-from jobd.api.views.job_views import Accepted, BatchItem, BatchReply, JobDetail, JobPage, Until
+from jobd.api.views.job_views import (
+    Accepted,
+    BatchItem,
+    BatchReply,
+    JobDetail,
+    JobPage,
+    JobView,
+    Until,
+)
 
+_Job = TypeVar("_Job", bound=JobView)
 EXAMPLE: Final = {"name": "nightly", "type": "command", "shell": "echo done"}
 YAML: Final = ("application/yaml", "application/x-yaml", "text/yaml")
 
@@ -178,7 +187,7 @@ async def list_jobs(call: Call[SortedJobList, None]) -> Reply:
     page = await merged_jobs(call.gateway, present, asked, read_cursor(query))
     next_cursor = make_cursor(page.place, query) if page.place is not None else None
     jobs = await with_progress(call.gateway, await with_pool_waits(call.gateway, page.items))
-    items = [shown_to(call.principal, job) for job in jobs]
+    items = [shown_to(call.principal, _with_local_end(call, job)) for job in jobs]
     return Reply(JobPage(items, next_cursor, page.is_partial), revision=as_of)
 
 
@@ -193,7 +202,7 @@ async def get_job(call: Call[JobGet, None]) -> Reply:
         await call.gateway.wait_job(job_id, call.query.until, wait_seconds(call.query.wait))
         view = await view_of(call.gateway, job_id)
     detail = detail_of(view, job_id, find_job(view, job_id), has_spec=not call.query.output)
-    detail = _with_local_cancel(call, detail)
+    detail = _with_local_end(call, _with_local_cancel(call, detail))
     if call.query.output and detail.tasks == 1 and (output := output_of(view, job_id, 0)):
         with suppress(UnicodeDecodeError):  # the output's own route returns any bytes
             detail = replace(detail, output_json=output.json.decode() if output.json else None)
@@ -219,6 +228,14 @@ async def cancel_job(call: Call[ChangeQuery, CancelBody]) -> Reply:
         revision = await call.gateway.jobs.cancel(job_id, call.body.reason, call.if_match)
     reply = _detail(view, job_id)
     return replace(reply, value=_with_local_cancel(call, reply.value), revision=revision)
+
+
+def _with_local_end(call: Call[Any, Any], job: _Job) -> _Job:
+    is_in_doubt = job.state == "running" and call.gateway.cluster.stale_ms
+    if not (is_in_doubt and call.gateway.stopping.has_ended_locally(job.id)):
+        return job
+    detail = "its attempt has ended, and the node will record that when it reaches the voters"
+    return replace(job, reason="ended_locally", detail=detail)
 
 
 def _with_local_cancel(call: Call[Any, Any], detail: JobDetail) -> JobDetail:

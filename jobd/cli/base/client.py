@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import os
 from collections.abc import Callable, Generator, Sequence
-from contextlib import closing, suppress
+from contextlib import closing
 from typing import Any, Final, TypeVar
 from urllib.parse import urlsplit
 
@@ -48,13 +48,14 @@ class Client(Runner):
         """Perform a step of a longer command, and repeat it while the node is unavailable."""
         return self.call(step._replace(is_step=True))
 
-    def call_unless_cut_off(self, asked: Operation[Any]) -> None:
-        """Perform an operation, but skip it if no node that responds has a quorum."""
+    def call_unless_cut_off(self, asked: Operation[Any]) -> Any:
+        """Perform an operation, but return None if no node that responds has a quorum."""
         patience = self.patience._replace(final=(*self.patience.final, NoQuorum.code))
         before, self.patience = self.patience, patience
         try:
-            with suppress(NoQuorum):
-                self.call(asked)
+            return self.call(asked)
+        except NoQuorum:
+            return None
         finally:
             self.patience = before
 

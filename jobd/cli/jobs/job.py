@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import time
+from collections.abc import Iterator
 from datetime import datetime
 from typing import Any, Final
 
@@ -293,9 +294,8 @@ def cancel(session: Session, references: tuple[str, ...], reason: str) -> None:
     listed and nothing is cancelled.
     """
     session.needs_quorum = False
-    for reference, job_id in [(each, session.one_job(each, ended=False)) for each in references]:
-        body = session.client.call(Ops.cancel_job(job_id, body={"reason": reason}))
-        outcome = body["state"]
+    for reference, body in _cancel_each(session, references, reason):
+        job_id, outcome = body["id"], body["state"]
         before = session.listed.get(job_id, {}).get("state")
         if outcome in ENDED and (outcome != "cancelled" or before == outcome):
             outcome = f"had already finished ({outcome})"
@@ -308,6 +308,22 @@ def cancel(session: Session, references: tuple[str, ...], reason: str) -> None:
             outcome = "is stopping"
         note(f"job/{job_id} {outcome}")
         mention_starter(session.client, session.listed.get(job_id), reference)
+
+
+def _cancel_each(
+    session: Session, references: tuple[str, ...], reason: str
+) -> Iterator[tuple[str, dict[str, Any]]]:
+    """Yield each response. Jobs that wait for a quorum come last, so they delay no local stop."""
+    postponed = []
+    for reference, job_id in [(each, session.one_job(each, ended=False)) for each in references]:
+        asked = Ops.cancel_job(job_id, body={"reason": reason})
+        if body := session.client.call_unless_cut_off(asked):
+            yield reference, body
+        else:
+            postponed.append((reference, asked))
+    for reference, asked in postponed:
+        note(f"jobctl: {reference} isn't running on this node, so cancelling it needs the voters")
+        yield reference, session.client.call(asked)
 
 
 @job.command()

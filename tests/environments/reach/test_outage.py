@@ -65,6 +65,8 @@ def test_the_owner_gets_the_gpu_back_without_the_cloud_machine(inside, tmp_path)
     with set_up(inside, tmp_path, **driver.environment, **EVICTS) as home, ExitStack() as cleanup:
         pc, laptop = home.pc, home.laptop
         training = start(home, "train", resources={"gpu": {"memory": "8GiB"}})
+        queued = {"name": "queued", "type": "command", "cmd": "true", "placement": {"node": "x"}}
+        laptop.run("jobctl", "job", "create", "-f", "-", given=json.dumps(queued))
         other = start(home, "other", placement={"node": "pc"})
         used = f"{training.name} {6 * GIB}"
         driver.set(RTX_4090 | {"used": 6 * GIB, "process": used})
@@ -87,11 +89,17 @@ def test_the_owner_gets_the_gpu_back_without_the_cloud_machine(inside, tmp_path)
             driver.set(RTX_4090)
             assert "cut off" in jobctl(pc, "gpu", "pause")
             until(lambda: "still stopping" not in jobctl(pc, "gpu", "pause"))
+            assert jobctl(pc, "job", "list").count("ended_locally") == 1
 
             node = restart(home.nodes["pc"])
             assert "paused" in jobctl(pc, "gpu", "list")
             assert other.exists()
-            assert "cut off" in jobctl(pc, "job", "cancel", "other")
+            cancel = ("jobctl", "--data", pc.data, "job", "cancel", "queued", "other")
+            with pc.start(*cancel, stderr=subprocess.PIPE) as waiting:
+                try:
+                    assert any("is stopping on this node" in line for line in waiting.stderr)
+                finally:
+                    waiting.kill()
             until(lambda: not other.exists())
             restart(node)
 
