@@ -8,12 +8,13 @@ from __future__ import annotations
 import logging
 import os
 import re
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager, suppress
 from functools import partial
 from pathlib import Path
 from typing import Final, Protocol
 
+from actors import limits
 from actors.backends.checkpoints import CheckpointDirectories
 from actors.backends.disk import refusing, sync_path
 from actors.backends.secret_files import delete_secret_files
@@ -29,7 +30,7 @@ from actors.folders.tar_reader import Readable
 
 _log: Final = logging.getLogger(__name__)
 _WHAT: Final = "the kept folder"
-_MARKER: Final = re.compile(r"(kept|uncollected)-seen-([0-9]+)-until-([0-9]+)")
+_MARKER: Final = re.compile(r"(kept|uncollected|protected)-seen-([0-9]+)-until-([0-9]+)")
 
 
 class KeptVolumes(Protocol):
@@ -78,10 +79,7 @@ class KeptDirectories:
 
     def marker(self, attempt: str) -> KeptFolder | None:
         """Return an attempt's marker."""
-        found = next(filter(None, map(_MARKER.fullmatch, self._names(attempt))), None)
-        return found and KeptFolder(
-            attempt, int(found[3]), found[1] == "uncollected", int(found[2])
-        )
+        return _marker_among(self._names(attempt), attempt)
 
     @refusing(_WHAT)
     def mark(self, folder: KeptFolder) -> None:
@@ -90,11 +88,7 @@ class KeptDirectories:
         delete_secret_files(directory)
         with suppress(FileNotFoundError):
             (directory / f"{ARCHIVE}{PARTIAL}").unlink(missing_ok=True)
-            if (earlier := self.marker(folder.attempt)) is not None:
-                (directory / _name_of(earlier)).rename(directory / _name_of(folder))
-            else:
-                (directory / _name_of(folder)).touch()
-            sync_path(directory)
+            _write_marker(directory, folder)
 
     @refusing(_WHAT)
     def drop_archive(self, attempt: str) -> None:
@@ -149,8 +143,34 @@ class KeptDirectories:
         self._work.discard(attempt, check)
 
 
+@refusing(_WHAT)
+def protect_folder(work: WorkDirectories, attempt: str, now_ms: int) -> None:
+    """Keep a folder until a user deletes it. Its attempt may still be running."""
+    until_ms = now_ms + limits.UNCOLLECTED_KEEP_S * 1000  # from which listings derive its age
+    folder = KeptFolder(attempt, until_ms, is_uncollected=True, seen_ms=now_ms, is_protected=True)
+    with suppress(FileNotFoundError):
+        _write_marker(work.path(attempt), folder)
+
+
+def _marker_among(names: Iterable[str], attempt: str) -> KeptFolder | None:
+    found = next(filter(None, map(_MARKER.fullmatch, names)), None)
+    return found and KeptFolder(
+        attempt, int(found[3]), found[1] != "kept", int(found[2]), found[1] == "protected"
+    )
+
+
+def _write_marker(directory: Path, folder: KeptFolder) -> None:
+    if earlier := _marker_among((path.name for path in directory.iterdir()), folder.attempt):
+        (directory / _name_of(earlier)).rename(directory / _name_of(folder))
+    else:
+        (directory / _name_of(folder)).touch()
+    sync_path(directory)
+
+
 def _name_of(folder: KeptFolder) -> str:
     kind = "uncollected" if folder.is_uncollected else "kept"
+    if folder.is_protected:
+        kind = "protected"
     return f"{kind}-seen-{folder.seen_ms}-until-{folder.until_ms}"
 
 

@@ -7,7 +7,13 @@ from typing import NamedTuple
 
 from actors import addresses
 from actors.core.cluster.adoption import former_of
-from actors.core.job.carryover import CarriedOver, Carryover, next_txn, unknown_checkpoints
+from actors.core.job.carryover import (
+    CarriedOver,
+    Carryover,
+    next_txn,
+    unknown_checkpoints,
+    unknown_folders,
+)
 from actors.core.store.view import View
 from actors.errors import Forbidden, JobdError
 from actors.runtime import (
@@ -74,4 +80,6 @@ class CarryoverDoor(LoopActor):
         if txn is not None:
             return Ask(addresses.REPLICA, SubmitTxn(txn), request)
         unknown = unknown_checkpoints(self._view, node, page)
-        return Reply(reply, CarriedOver(self._executed(), unknown))
+        return Reply(
+            reply, CarriedOver(self._executed(), unknown, unknown_folders(self._view, page))
+        )

@@ -9,6 +9,7 @@ K3  A folder with uncollected artifacts may be their only copy. It doesn't count
 K4  Nobody can read a folder while its machine sleeps, so deadlines follow the clock of `Ageing`.
 K5  The time that a node was stopped postpones its deadlines. Each sweep records that the node is
     running, so a node that restarts every day still reaches them.
+K6  A folder that a restored cluster doesn't know is protected: it has no deadline, and K3 applies.
 """
 
 from __future__ import annotations
@@ -31,6 +32,7 @@ class KeptFolder(msgspec.Struct, frozen=True):
     until_ms: int
     is_uncollected: bool
     seen_ms: int  # when its node was last known to be running
+    is_protected: bool = False
 
     @property
     def job_id(self) -> str:
@@ -79,8 +81,8 @@ def _name_of(view: View, job_id: str) -> str:
 
 
 def surplus(view: View, folders: Collection[KeptFolder], now_ms: int) -> list[KeptFolder]:
-    """Return the folders that have expired, or that exceed the node's limit (K2, K3)."""
-    going = [each for each in folders if each.until_ms <= now_ms]
+    """Return the folders that have expired, or that exceed the node's limit (K2, K3, K6)."""
+    going = [each for each in folders if each.until_ms <= now_ms and not each.is_protected]
     counted = [each for each in folders if each.until_ms > now_ms and not each.is_uncollected]
     names = {each: _name_of(view, each.job_id) for each in counted}
     while len(counted) > limits.KEPT_FOLDERS:

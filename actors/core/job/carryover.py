@@ -11,6 +11,8 @@ O2  A job's attempt numbers continue after those that the worker has used. The w
 O3  A dataset that was pushed after the backup gets its name back. If the restored cluster has used
     that name since, or if the files are unknown artifacts, the name begins with `RECOVERED`.
 O4  A checkpoint that no job of the restored cluster owns stays until a user deletes it.
+O5  So does the folder of an attempt whose end the restored cluster has missed. It may have the only
+    copy of a result that the worker could no longer record.
 """
 
 from __future__ import annotations
@@ -57,19 +59,23 @@ class Carryover(msgspec.Struct, frozen=True):
     used: Sequence[str] = ()
     files: Sequence[HeldFiles] = ()
     checkpoints: Sequence[tuple[str, int]] = ()
+    folders: Sequence[str] = ()
 
 
 class CarriedOver(msgspec.Struct, frozen=True):
-    """The index from which a snapshot includes a page, and that page's unknown checkpoints."""
+    """The index from which a snapshot includes a page, and that page's unknown data."""
 
     index: int
     unknown: tuple[tuple[str, int], ...]
+    unknown_folders: tuple[str, ...]
 
 
 CARRYOVER_TYPES: Final = (Carryover, CarriedOver)
 
 
-def report(old: View, node: str, checkpoints: Sequence[tuple[str, int]]) -> list[Carryover]:
+def report(
+    old: View, node: str, checkpoints: Sequence[tuple[str, int]], folders: Sequence[str] = ()
+) -> list[Carryover]:
     """Return a worker's report. Its checkpoints come last, because O2 gives some an owner."""
     running = frozenset(key for key, entry in old.scan(keys.ATTEMPTS) if entry.noun.node == node)
     used, files = [*sorted(running), *_ended(old, node)], list(_held(old, node))
@@ -78,6 +84,7 @@ def report(old: View, node: str, checkpoints: Sequence[tuple[str, int]]) -> list
         Carryover(running),
         *(Carryover(running, used=used[page]) for page in _pages(len(used))),
         *(Carryover(running, files=files[page]) for page in _pages(len(files))),
+        *(Carryover(running, folders=folders[page]) for page in _pages(len(folders))),
         *(Carryover(running, checkpoints=kept[page]) for page in _pages(len(kept))),
     ]
 
@@ -118,6 +125,19 @@ def next_txn(view: View, node: str, page: Carryover, now_ms: int) -> Txn | None:
 def unknown_checkpoints(view: View, node: str, page: Carryover) -> tuple[tuple[str, int], ...]:
     """Return the checkpoints that the worker has to protect from its own cleaning (O4)."""
     return tuple(each for each in page.checkpoints if not is_kept(view, node, *each))
+
+
+def unknown_folders(view: View, page: Carryover) -> tuple[str, ...]:
+    """Return the attempts whose folders the worker has to protect (O5)."""
+    return tuple(attempt for attempt in page.folders if not _is_known(view, attempt))
+
+
+def _is_known(view: View, attempt: str) -> bool:
+    job_id, index, n = keys.attempt_parts(attempt)
+    work = load(view, job_id, index)
+    ended = work.record.last if work is not None else ()
+    is_recorded = any(each.n == n and each.detail != UNDONE_BY_RESTORE for each in ended)
+    return is_recorded or view.get(attempt) is not None
 
 
 def _losses(view: View, node: str, running: frozenset[str], now_ms: int) -> Iterator[Txn | None]:

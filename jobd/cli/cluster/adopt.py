@@ -18,6 +18,7 @@ from jobd.client.flow import all_items
 
 _WAIT_S: Final = 90.0
 _LOOK_S: Final = 0.5
+_PLACES: Final = {"checkpoint": "checkpoints/{}", "folder": "work/{}.*"}
 
 
 @click.command()
@@ -48,3 +49,18 @@ def adopt(session: Session, reference: str) -> None:
             f"Files that the backup didn't know are now datasets named {RECOVERED}*: {count}",
             "  They stay until you run `jobctl dataset delete`.",
         )
+    if places := _unknown_places(session, node):
+        note(
+            "Jobs that the backup didn't know have left files in the node's data directory:",
+            *(f"  {place}" for place in places),
+            "  They stay until you run `jobctl node prune` with --checkpoint or --folder.",
+        )
+
+
+def _unknown_places(session: Session, node: str) -> list[str]:
+    places = {
+        _PLACES[item["kind"]].format(item["name"])
+        for item in session.client.call(Ops.get_node_disk(node))["items"]
+        if item["kind"] in _PLACES and not session.client.find(Ops.get_job(item["name"]))
+    }
+    return sorted(places)

@@ -13,11 +13,15 @@ from typing import Final
 
 from actors import addresses
 from actors.backends.checkpoints import CheckpointDirectories
+from actors.backends.kept_directories import protect_folder
+from actors.backends.work_directories import WorkDirectories
 from actors.core.cluster.adoption import AskDescent, Descent, may_leave, why_not_follow
 from actors.core.consensus.group import Group
+from actors.core.files.work_port import WORK_ROOT
 from actors.core.job.carryover import CarriedOver, report
 from actors.core.store.view import View
 from actors.errors import JobdError
+from actors.runtime.hosts.clock import SystemClock
 from actors.runtime.transport.keys import Keys
 from jobd.config import Config
 from jobd.node.data.data_directory import NodeDirectory
@@ -42,7 +46,8 @@ class ClusterSwitch:
         self._links = links
         self._folder = AdoptionFolder(directory.path, config.storage.engine)
         self._checkpoints = CheckpointDirectories(directory.path / "checkpoints")
-        self._unknown: set[str] = set()
+        self._work = WorkDirectories(directory.path / WORK_ROOT)
+        self._recorded: list[CarriedOver] = []
         self._reported: int | None = None  # the old state's revision, once the new state is here
 
     async def prepare(self, keys: Keys | None, restart: Callable[[], None]) -> None:
@@ -84,12 +89,11 @@ class ClusterSwitch:
     async def _move(self, entrance: Entrance, cluster: str) -> None:
         voter = await entrance.link_to(cluster)
         checkpoints = sorted(await asyncio.to_thread(self._checkpoints.all))
-        revision, index, self._unknown = self._view.revision, 0, set()
-        for page in report(self._view, self._directory.node_id, checkpoints):
-            recorded: CarriedOver = await entrance.ask(voter, addresses.CARRYOVER, page)
-            self._unknown.update(job_id for job_id, _ in recorded.unknown)
-            index = recorded.index
-        await entrance.receive(voter, self._folder, index)
+        folders = await asyncio.to_thread(self._work.attempts)
+        revision = self._view.revision
+        pages = report(self._view, self._directory.node_id, checkpoints, folders)
+        self._recorded = [await entrance.ask(voter, addresses.CARRYOVER, page) for page in pages]
+        await entrance.receive(voter, self._folder, self._recorded[-1].index)
         self._reported = revision
 
     def commit(self) -> None:
@@ -99,7 +103,10 @@ class ClusterSwitch:
         if not self._may_leave(self._reported):
             _log.warning("staying in this node's own cluster, which has responded again")
             return
-        for job_id in self._unknown:
-            self._checkpoints.protect(job_id)
+        for page in self._recorded:
+            for job_id, _ in page.unknown:
+                self._checkpoints.protect(job_id)
+            for attempt in page.unknown_folders:
+                protect_folder(self._work, attempt, SystemClock().now_ms())
         self._folder.commit()
         _log.info("left the cluster %s for its restored successor", self._group.epoch.cluster)

@@ -41,6 +41,9 @@ def test_a_worker_follows_its_restored_voter_for_good(jobctl, tmp_path):
         pc.ended(undone)
         newer = pc.submit(shell="echo weights >model", artifacts=["model"], **on_pc)
         assert pc.ended(newer)["state"] == "succeeded"
+        model = "echo weights >model; echo up; sleep 600"
+        unrecorded = pc.submit(shell=model, artifacts=["model"], **on_pc)
+        until(lambda: pc.logs(unrecorded))
         cloud.kill()
 
         port = next(word for word in cloud._args if word.startswith("--cluster="))
@@ -51,7 +54,11 @@ def test_a_worker_follows_its_restored_voter_for_good(jobctl, tmp_path):
         new.start()
         until(lambda: jobctl("status").code == 0)
         assert "has taken its place" in jobctl("cluster", "adopt", "cloud").err
-        assert "named recovered-*: 1" in jobctl("cluster", "adopt", "pc").err, pc.log()
+        adopted = jobctl("cluster", "adopt", "pc").err
+        assert "named recovered-*: 1" in adopted, pc.log()
+        assert f"work/{unrecorded}" in adopted
+        (marker,) = pc.data.glob("work/*/protected-*")
+        assert (marker.parent / "files/model").read_text() == "weights\n"
 
         (tmp_path / "go").touch()
         assert (new.ended(job)["state"], new.job(job)["attempt"]) == ("succeeded", 1)

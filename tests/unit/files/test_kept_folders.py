@@ -10,6 +10,7 @@ from contextlib import asynccontextmanager
 
 import pytest
 
+from actors.backends.kept_directories import protect_folder
 from actors.core.files.kept import Selection
 from actors.core.files.listing import digest_of
 from actors.core.files.patterns import Patterns
@@ -124,6 +125,23 @@ async def test_a_restart_keeps_the_deadline_and_a_crash_gets_a_day(tmp_path):
             await restarted.kept.sweep()
             assert set(bench.directories.attempts()) == left
             assert not partial_archive.exists()
+
+
+@on_loop
+async def test_only_a_user_deletes_the_folders_that_a_restored_cluster_does_not_know(tmp_path):
+    async with bench_in(tmp_path) as bench:
+        failed, unrecorded = await fail(bench, "failed"), keys.attempt("unrecorded", 0, 1)
+        bench.directories.describe(unrecorded, [])
+        for attempt in (failed, unrecorded, keys.attempt("gone", 0, 1)):
+            protect_folder(bench.directories, attempt, bench.node.host.clock.now_ms())
+        for _ in range(3):
+            stay_awake([bench.node], 25 * HOUR_S)
+            await bench.kept.sweep()
+        items = await bench.kept.items()
+        assert [item.is_expendable for item in items] == [False, False]
+        for item in items:
+            await bench.kept.delete(item, 0)
+        assert not bench.directories.attempts()
 
 
 @on_loop
