@@ -111,7 +111,7 @@ def begin_sweep(client: Client, sweep: str) -> list[str]:
     ids = []
     for rate in LEARNING_RATES:
         spec = {
-            "name": "train",
+            "name": "demo-train",
             "type": "command",
             "cmd": sys.executable,
             "args": [str(REPOSITORY / "scripts" / "demo_training.py"), "--lr", rate],
@@ -120,7 +120,7 @@ def begin_sweep(client: Client, sweep: str) -> list[str]:
             "artifacts": ["model.json"],
         }
         ids.append(client.call(Ops.submit_job(body=spec))["id"])
-        print(f"submitted {'train':12} {ids[-1]}  fit a model at learning rate {rate}", flush=True)
+        print(f"submitted {'demo-train':12} {ids[-1]}  fit at learning rate {rate}", flush=True)
     with suppress(Conflict):  # the job has ended already
         interrupt(client, ids[0])
     return ids
@@ -134,7 +134,7 @@ def interrupt(client: Client, job_id: str) -> None:
             while client.call(Ops.get_job(job_id))["state"] == "running":
                 time.sleep(0.05)
             client.call(Ops.release_job(job_id))
-            print(f"stopped   {'train':12} {job_id}  it resumes from its checkpoint", flush=True)
+            print(f"stopped   {'demo-train':12} {job_id}  it resumes from a checkpoint", flush=True)
             return
         time.sleep(0.2)
 

@@ -42,6 +42,7 @@ def test_the_demo(tmp_path: Path) -> None:
         assert "nightly-report succeeded_with_warnings  failures ignored: validate" in said
         assert re.search(r"^http://127.0.0.1:\d+/#login=\w+$", said, re.MULTILINE), said
         ranking = said.partition("best first:")[2]
+        assert "train" not in ranking.split(), "the recipes download the newest job of that name"
         rates = re.findall(r"succeeded.*? (0\.0+1) ", ranking)
         assert rates == ["0.01", "0.001", "0.0001"], said
         suggested = re.findall(r"^    (?!source )(.+)$", said, re.MULTILINE)
