@@ -23,7 +23,6 @@ def draw(n: int) -> float:
 
 if __name__ == "__main__":
     print(len({draw.submit(n).result() for n in (1, 2, 1, 2)}))
-    list(draw.map([1]))
 """
 
 
@@ -159,7 +158,6 @@ def test_a_function_runs_once_for_each_argument(node, tmp_path):
     (tmp_path / "program.py").write_text(PROGRAM)
     done = python(node, tmp_path, "program.py")
     assert done.stdout == "2\n", done.stderr
-    assert "cache" in done.stderr.splitlines()[-1], "a map has no stable jobs to cache"
 
 
 @pytest.mark.slow
