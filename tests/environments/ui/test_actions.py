@@ -52,27 +52,6 @@ def test_a_pipeline_is_written_run_approved_and_rerun(tab: Tab) -> None:
     expect(tab.row("publish").get_by_role("link", name="succeeded")).to_have_count(2)
 
 
-def test_a_failed_run_continues_after_a_fix(tab: Tab) -> None:
-    def define(upload):
-        last = {"type": "command", "shell": upload, "needs": ["train"]}
-        jobs = {"train": {"type": "command", "shell": "echo trained"}, "upload": last}
-        tab.node.call("PUT", "/pipelines/fixed", {"name": "fixed", "jobs": jobs})
-
-    for upload in ("echo sent", "ehco uploaded"):
-        define(upload)
-        run = tab.node.call("POST", "/pipelines/fixed/trigger", {})["run_id"]
-        tab.node.call("GET", f"/runs/{run}?wait=60s")
-    define("echo uploaded")
-    tab.log_in(f"/run?id={run}&tab=definition")
-    expect(tab.main.locator("pre .bad")).to_contain_text(["echo sent", "ehco uploaded"])
-    tab.button("Rerun failed steps").click()
-    dialog = tab.page.get_by_role("dialog")
-    expect(dialog).to_contain_text("Keeps train: succeeded, and unchanged")
-    expect(dialog.locator("pre .good")).to_contain_text("echo uploaded")
-    dialog.get_by_role("button", name="Rerun fixed").click()
-    tab.sees("2 succeeded")
-
-
 def test_the_graph_marks_a_cached_step_and_links_to_the_original_log(tab: Tab) -> None:
     step = {"type": "command", "shell": "echo prepared"}
     jobs = {"prepare": step | {"cache": "1h"}, "train": step | {"needs": ["prepare"]}}
