@@ -7,7 +7,6 @@ from typing import Final
 
 import click
 
-from actors.model.dataset import RECOVERED
 from jobd.cli.base.complete import NODE
 from jobd.cli.base.failure import Failure
 from jobd.cli.base.output import note
@@ -30,6 +29,8 @@ def adopt(session: Session, reference: str) -> None:
     The worker keeps its data and settings, and permanently leaves the old cluster. It stops the
     attempts that started after the backup.
     """
+    from actors.model.dataset import RECOVERED  # msgspec would slow down every command
+
     client, node = session.client, node_id(session, reference)
     client.call(Ops.adopt_node(node))
     note(f"waiting for node/{reference} to connect")
