@@ -58,7 +58,7 @@ def test_a_job_to_work_with(capsys: pytest.CaptureFixture[str]) -> None:
         assert capsys.readouterr().out == "hello\n\ufffd\n"
         assert job.wait().exit_code == 3
         assert len(job.attempts()) == 1
-        assert "state             failed" in repr(job)
+        assert ["state", "failed"] in map(str.split, repr(job).splitlines())
         again = job.retry()
         assert again.cancel("no").state == "cancelled"
         door.node.clock.time_ms += 60_000
