@@ -89,12 +89,11 @@ def test_a_crash_in_a_thread_restarts_it_on_a_new_thread_and_keeps_the_others() 
         assert await host.ask("/counter", Count()) == 2
         assert log.count("start in thread") == 1 + limits.CRASHES_PER_MESSAGE
 
-    before = threading.active_count()
+    before = set(threading.enumerate())
     run(scenario)
-    deadline = time.monotonic() + 60
-    while threading.active_count() > before and time.monotonic() < deadline:
-        time.sleep(0.01)
-    assert threading.active_count() == before
+    for thread in set(threading.enumerate()) - before:
+        thread.join(60)
+        assert not thread.is_alive()
 
 
 def test_other_threads_may_spawn_tell_ask_and_stop() -> None:

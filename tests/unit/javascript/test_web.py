@@ -64,7 +64,9 @@ def test_timers() -> None:
         const tick = (a) => { if (seen.push(a) === 3) clearInterval(interval) };
         const interval = setInterval(tick, 1, 'i');
         clearTimeout(setTimeout(() => seen.push('never'), 1));
-        await new Promise((resolve) => setTimeout(resolve, 30));
+        const pause = () => new Promise((resolve) => setTimeout(resolve, 15));
+        while (seen.length < 3) await pause();
+        await pause();
         return seen;
     }"""
     assert value(code) == ["i"] * 3
