@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from actors.limits import CRON_EXPRESSIONS
 from jobd.cli.base.failure import INVALID_SPEC, Failure
-from jobd.cli.importers.imported import HOME_NOTE, Imported
+from jobd.cli.importers.imported import ENTER_HOME, HOME_NOTE, Imported
 from jobd.cli.importers.keys import Keys, noted, refused, same
 from jobd.cli.importers.source import read_text
 
@@ -163,16 +163,17 @@ def _line(made: Imported, about: str, line: str, settings: dict[str, str], *, sy
     command, *given = (part.replace("\\%", "%") for part in _PERCENT.split(command))
     if "CRON_TZ" not in settings:
         made.note(about, "cron uses the machine's local time, but JobD uses UTC: pass --timezone")
-    home = settings.get("HOME") or (_home_of(parts[count]) if system else "~")
-    if home == "~":
+    script, shell = _with_input(command.rstrip(), given), settings.get("SHELL", "/bin/sh")
+    at_home = {}
+    if not settings.get("HOME"):
         made.note(about, HOME_NOTE)
-    elif not home:
-        made.note(about, f"cron runs the command in the home directory of {parts[count]}: set cwd")
+        enter = "cd ~" if system else ENTER_HOME  # an account such as nobody has no home
+        at_home = _runs(f"{enter}; {script}", shell)
     if system:
         made.note(about, "only a node that runs as root can run a job as another user")
     spec = {
         "type": "command",
-        **_runs(command.rstrip(), given, settings.get("SHELL", "/bin/sh")),
+        **_runs(script, shell),
         "user": parts[count] if system else None,
         "cwd": settings.get("HOME"),
         "umask": "022",
@@ -188,19 +189,10 @@ def _line(made: Imported, about: str, line: str, settings: dict[str, str], *, sy
         },
     }
     if is_refused:
-        made.add_or_draft(_name(command), spec | {"cwd": home}, about)
+        made.add_or_draft(_name(command), spec | at_home, about)
     else:
         made.add(_name(command), spec, by_digest=True)
-        if home:  # not part of the digest, so that a name doesn't depend on the machine
-            made.specs[-1]["cwd"] = home
-
-
-def _home_of(user: str) -> str | None:
-    """Return the home directory of a user of this machine."""
-    try:
-        return str(Path(f"~{user}").expanduser())
-    except (RuntimeError, ValueError):
-        return None
+        made.specs[-1] |= at_home  # not in the digest, so that earlier imports keep their names
 
 
 def _perhaps_user(words: list[str]) -> str:
@@ -211,14 +203,19 @@ def _perhaps_user(words: list[str]) -> str:
     return name if begins and not is_program else ""
 
 
-def _runs(command: str, given: list[str], shell: str) -> dict[str, Any]:
-    """Return what runs a command; `given` are the lines of its standard input."""
-    if given:
-        end = "END"
-        while end in given:
-            end += "_"
-        text = "\n".join([*given, end])
-        command = f"{{\n{command}\n}} <<'{end}'\n{text}\n"
+def _with_input(command: str, lines: list[str]) -> str:
+    """Return a command that gets these lines as its standard input."""
+    if not lines:
+        return command
+    end = "END"
+    while end in lines:
+        end += "_"
+    text = "\n".join([*lines, end])
+    return f"{{\n{command}\n}} <<'{end}'\n{text}\n"
+
+
+def _runs(command: str, shell: str) -> dict[str, Any]:
+    """Return the keys of a spec that runs a command in a shell."""
     if PurePosixPath(shell).name == "sh":
         return {"shell": command}
     return {"cmd": shell, "args": ["-c", command]}

@@ -123,8 +123,6 @@ def _reader(
 def _without_local_files(spec: dict[str, Any]) -> dict[str, Any]:
     """Return a spec without the local paths that `apply` resolves, which may not exist yet."""
     kept = {key: value for key, value in spec.items() if key != "env_file"}
-    if spec.get("cwd") == "~":
-        del kept["cwd"]
     if "jobs" in spec:
         kept["jobs"] = {name: _without_local_files(step) for name, step in spec["jobs"].items()}
     if "files" in spec:

@@ -11,8 +11,11 @@ from typing import Any, Final, NamedTuple
 
 from jobd.cli.importers.keys import Keys, noted
 
+# `cwd: ~` would be a directory of the machine that applies the spec, which may have no node.
+ENTER_HOME: Final = "cd ~ || exit"
 HOME_NOTE: Final = (
-    "`cwd: ~` is your home directory: apply the spec on the machine that should run it"
+    "`cd ~` enters the home directory of the job's user, on whichever node runs the job: "
+    "if the job needs your own files, replace `~` and set `placement.node`"
 )
 _UNKNOWN: Final = noted("unknown key; ignored")
 _NAME_CHARS: Final = 63
@@ -93,8 +96,6 @@ class Imported:
                 "sudo can't give a job more privileges here: remove it, and either prepare the node"
                 " beforehand or set `user`",
             )
-        if job.get("cwd") == "~":
-            self.note(about, HOME_NOTE)
         if job.get("network") == "host":
             self.note(about, "add the image to the node's `execution.container.host_network`")
         gpu = (job.get("resources") or {}).get("gpu")

@@ -10,7 +10,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Final, TypeVar
 
-from jobd.cli.importers.imported import Imported, without_empty
+from jobd.cli.importers.imported import ENTER_HOME, HOME_NOTE, Imported, without_empty
 from jobd.cli.importers.keys import Keys, noted, refused, same
 from jobd.cli.importers.source import is_true, whole
 from jobd.cli.importers.systemd_commands import command_of, words_of
@@ -106,13 +106,14 @@ class _Timer:
             self._note("only a node that runs as root can run a job as another user")
         elif not self._units.is_user:
             self._note("a system service runs as root, but the job runs as the node's user")
-        directory = self._one("WorkingDirectory", self._directory)
+        directory = self._one("WorkingDirectory", lambda text: self._filled(text.removeprefix("-")))
+        directory = directory or ("~" if self._units.is_user else "/")
         spec = {
             "description": last.get("Description"),
             "type": "command",
-            "shell": self._script(),
+            "shell": self._script(is_at_home=directory == "~"),
             "user": self._one("User", self._filled),
-            "cwd": directory or ("~" if self._units.is_user else "/"),
+            "cwd": None if directory == "~" else directory,
             "umask": last.get("UMask", "022").zfill(3)[-3:],
             **self._environment(),
             **self._limits(),
@@ -148,19 +149,13 @@ class _Timer:
                 self._note("%h is replaced with your home directory on this machine")
         return re.sub("%([A-Za-z%])", lambda found: known[found[1]], text)
 
-    def _directory(self, text: str) -> str:
-        path = self._filled(text.removeprefix("-"))
-        if path == "~" and "User" in self._last:
-            raise ValueError("set `cwd` to the user's home directory")
-        return path
-
     def _path_test(self, flag: str, path: str) -> str:
         if path.startswith("|"):
             raise ValueError("test the alternatives in the script")
         sign = "! " if path.startswith("!") else ""
         return f"[ {sign}{flag} {shlex.quote(self._filled(path.removeprefix('!')))} ]"
 
-    def _script(self) -> str:
+    def _script(self, *, is_at_home: bool) -> str:
         if "ExecStart" not in self._all:
             self._leave_out("no ExecStart: import `systemctl cat NAME.timer NAME.service`")
         if "ExecStartPost" in self._all and self._last.get("Type") != "oneshot":
@@ -176,6 +171,9 @@ class _Timer:
         lines = [f"{test} || exit 0" for test in tests + self._each("ExecCondition", command)]
         if lines:
             self._note("if a condition is not met, the job does nothing and succeeds")
+        if is_at_home:
+            self._note(HOME_NOTE)
+            lines.insert(0, ENTER_HOME)
         if nice := self._one("Nice", int):
             lines.append(f"renice -n {nice} -p $$ > /dev/null || true")
         lines += [line for key in _COMMANDS for line in self._each(key, command)]

@@ -8,6 +8,7 @@ from __future__ import annotations
 import json
 import os
 import re
+import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -120,7 +121,7 @@ def test_a_setting_holds_for_the_lines_below_it(
     file.write_bytes(b"\xef\xbb\xbf0 1 * * * a\r\nCRON_TZ=Asia/Tokyo\r\n0 2 * * * b\r\n")
     code, out, err = ran(capsys, "crontab", str(file))
     first, second = yaml.safe_load_all(out)
-    assert (code, first["shell"], second["shell"]) == (0, "a", "b")
+    assert (code, first["shell"], second["shell"]) == (0, "cd ~ || exit; a", "cd ~ || exit; b")
     assert ("timezone" in first["trigger"], second["trigger"]["timezone"]) == (False, "Asia/Tokyo")
     assert "line 1: cron uses the machine's local time" in err
 
@@ -251,12 +252,11 @@ def test_the_times_of_one_command_become_one_schedule(
     file.write_text("0 1 * * * a\n30 2 * * * a\nCRON_TZ=UTC\n0 3 * * * a\n")
     code, out, _ = ran(capsys, "crontab", str(file), "--timezone", "Asia/Tokyo")
     found = [
-        (each["cwd"], each["trigger"]["cron"], each["trigger"]["timezone"])
-        for each in yaml.safe_load_all(out)
+        (each["trigger"]["cron"], each["trigger"]["timezone"]) for each in yaml.safe_load_all(out)
     ]
     assert (code, found) == (
         0,
-        [("~", ["0 1 * * *", "30 2 * * *"], "Asia/Tokyo"), ("~", "0 3 * * *", "UTC")],
+        [(["0 1 * * *", "30 2 * * *"], "Asia/Tokyo"), ("0 3 * * *", "UTC")],
     )
     assert ran(capsys, "crontab", str(file), "--timezone", "Asia/Nowhere")[0] == 64
 
@@ -322,3 +322,24 @@ def test_a_pod_keeps_its_configuration_and_volumes(
         {"secret": "login-key", "target": "/keys/KEY"},
         {"source": "scripts/a.sh", "target": "/run.sh"},
     ]
+
+
+@pytest.mark.parametrize(
+    ("name", "text"),
+    [
+        ("crontab", "0 3 * * * pwd"),
+        ("crontab", "0 3 * * * pwd%input"),
+        ("crontab", "0 3 * * * root pwd"),
+        ("crontab", "SHELL=/bin/bash\n0 3 * * * pwd"),
+        ("systemd", "[Timer]\nOnCalendar=daily\n[Service]\nWorkingDirectory=~\nExecStart=pwd"),
+    ],
+)
+def test_the_home_directory_is_found_where_the_job_runs(
+    name: str, text: str, tmp_path: Path
+) -> None:
+    made = _reader(name, system=False)(text.encode())
+    (spec,) = made.specs
+    assert "cwd" not in spec, "a path of this machine is of no use on a laptop without a node"
+    argv = ["sh", "-c", spec["shell"]] if "shell" in spec else [spec["cmd"], *spec["args"]]
+    assert subprocess.check_output(argv, env={"HOME": str(tmp_path)}, text=True) == f"{tmp_path}\n"
+    assert any("home directory" in note for note in made.notes)

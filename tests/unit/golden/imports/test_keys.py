@@ -497,7 +497,7 @@ def test_what_a_crontab_may_have(name: str) -> None:
     answer = {**crontab.SETTINGS, **crontab.LINE}[name].answer
     if answer == "same":
         text, wanted = LINES[name]
-        (spec,) = _reader("crontab", system=False)(text.encode()).specs
+        (spec,) = _reader("crontab", system=False)(f"HOME=/\n{text}".encode()).specs
         assert _holds(wanted, spec), spec
     elif answer == "noted":
         made = _reader("crontab", system=False)(NOTED_LINES[name].encode())
