@@ -129,8 +129,9 @@ def _input_and_output(spec: JobSpec) -> dict[str, Any]:
 
 def _limits(spec: JobSpec, usual: JobType[Any, Any]) -> dict[str, Any]:
     """Return the limits of an attempt: those of its spec, else the defaults of its type."""
+    check_ms = spec.poll.timeout_ms if spec.poll else 0  # or a check that hangs would never end
     return {
-        "timeout_ms": spec.timeout_ms or usual.timeout_ms,
+        "timeout_ms": spec.timeout_ms or usual.timeout_ms or check_ms,
         "idle_timeout_ms": spec.idle_timeout_ms,
         "memory_bytes": spec.resources.memory_bytes or usual.memory_bytes,
         "cpu_milli": spec.resources.cpu_milli,

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import pytest
 
+from actors.core.job.launch import launch
 from actors.limits import POLL_CHECKS
 from actors.model import keys
 from actors.model.spec import Poll, Retry
+from actors.model.trace import SpanContext
 from tests.unit.jobs.given import Given
 from tests.unit.spec.parsing import job, problems
 
@@ -29,6 +31,14 @@ def test_a_broken_check_fails_at_once(reason, code):
     job_id = given.accept(poll=Poll(), retry=Retry(no_retry_exit=(3,)))
     given.finish(given.claim(job_id), "failed", reason, exit_code=code)
     assert (given.job(job_id).state, given.job(job_id).reason) == ("failed", reason)
+
+
+@pytest.mark.parametrize(("own", "limit_ms"), [({}, 60_000), ({"timeout": "5m"}, 300_000)])
+def test_a_check_cannot_hang_for_ever(own, limit_ms):
+    spec = job(poll={"timeout": "1m"}, **own)
+    attempt = {"job_id": "j", "task_index": 0, "n": 1, "fence": 1, "node": "pc"}
+    attempt["trace"] = SpanContext("0" * 32, "0" * 16)
+    assert launch(spec, str, can=(), may_wait=False, **attempt).timeout_ms == limit_ms
 
 
 @pytest.mark.limits("POLL_CHECKS")
