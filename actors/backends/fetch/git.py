@@ -33,6 +33,11 @@ from actors.folders.packing import Packed, Store
 _LOOK_S: Final = 0.25
 _ERROR_BYTES: Final = 2048
 _REF_PLACES: Final = ("", "refs/", "refs/tags/", "refs/heads/")  # in the order that Git tries
+_REMEDIES: Final = {
+    "error: 30": "use the repository's current URL, including .git",
+    "Host key verification failed": "add the host's key to ~/.ssh/known_hosts of the node's user",
+    "Permission denied (": "give the node's user an SSH key that may read the repository",
+}
 _LOGIN: Final = re.compile(r"(https?://)[^/\s]*@")
 
 
@@ -178,8 +183,7 @@ class _Git:
                 said = _LOGIN.sub(
                     r"\1", " ".join(file.read(_ERROR_BYTES).decode(errors="replace").split())
                 )
-            is_moved = re.search(r"error: 30\d", said)
-            remedy = "use the repository's current URL, including .git" if is_moved else ""
+            remedy = next((text for sign, text in _REMEDIES.items() if sign in said), "")
             raise InvalidInput(said or f"Git exited with {process.returncode}", remedy=remedy)
 
 

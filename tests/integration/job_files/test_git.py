@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import subprocess
 import tempfile
 from pathlib import Path
 
@@ -73,6 +74,27 @@ def test_files_are_never_missing_silently(repository):
     repository.commit({".gitattributes": "#"})
     with pytest.raises(InvalidInput, match="submodules"):
         fetched(repository.url)
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not Path("/run/sshd").exists(), reason="needs an sshd that is ready to run")
+def test_ssh_uses_the_machines_aliases_and_keys(repository, tmp_path, monkeypatch):
+    key, known, authorized, config = (tmp_path / name for name in ("key", "known", "auth", "ssh"))
+    subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True)
+    public = key.with_suffix(".pub").read_text()
+    sshd = f"/usr/sbin/sshd -i -f /dev/null -h {key} -oStrictModes=no"
+    config.write_text(
+        f"Host forge\nHostName localhost\nPort 2222\nUserKnownHostsFile {known}\n"
+        f"IdentityFile {key}\nProxyCommand {sshd} -oAuthorizedKeysFile={authorized}\n"
+    )
+    monkeypatch.setenv("GIT_SSH_COMMAND", f"ssh -F {config}")
+    url, commit = f"forge:{repository.folder}", repository.commit({"a": "1"})
+    for file, line in ((known, f"[localhost]:2222 {public}"), (authorized, public)):
+        with pytest.raises(InvalidInput) as refused:
+            fetched(url)
+        assert "the node's user" in refused.value.remedy
+        file.write_text(line)
+    assert fetched(url) == (commit, {"a": b"1"})
 
 
 @pytest.mark.slow
