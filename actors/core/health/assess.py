@@ -2,8 +2,9 @@
 
 Rules:
 H1  Each finished job or run counts once, in the order of the commits. Steps don't count, and a
-    cancel neither breaks nor repairs anything.
+    cancel neither breaks nor repairs anything. Nor does a rerun that had nothing to repeat.
 H2  A skipped run counts as a failure, unless the earlier run was held up by a node that slept.
+    Sleep excuses a run only for `HEALTH_AWAY_S`, or nightly sleep would hide a hang for ever.
 H3  A run that couldn't start counts as a failure. A run that was missed during an outage counts
     only if no other run has taken its place, or will within `HEALTH_NEXT_RUN_S`.
 H4  A failure is a problem until the next success. A delay is a problem while it lasts.
@@ -20,7 +21,7 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.health.delays import delay_of, has_slept
-from actors.core.health.results import result_of, with_log
+from actors.core.health.results import is_empty_rerun, result_of, with_log
 from actors.core.health.subjects import subject_of
 from actors.core.health.work_index import SubjectWork
 from actors.core.placement import NodeRoom
@@ -29,6 +30,7 @@ from actors.core.store.view import View
 from actors.model import keys
 from actors.model.health import HealthFinding, HealthRecord
 from actors.model.job import Job
+from actors.model.run import Run
 from actors.model.schedule import Schedule
 from actors.model.trigger import TriggerRecord
 
@@ -90,7 +92,11 @@ def _new_results(
         for key, entry in work.finished.items()
         if entry.revision > health.counted and key not in known and entry.noun.since_ms >= from_ms
     }
-    results = [result_of(view, key, entry.noun) for key, entry in new.items()]
+    results = [
+        result_of(view, key, entry.noun)
+        for key, entry in new.items()
+        if not is_empty_rerun(view, entry.noun)
+    ]
     recent = (
         *health.recent,
         *(HealthFinding(each.state, each.at_ms, work=each.work) for each in results),
@@ -125,17 +131,27 @@ def _unstarted(
     yield from (each for each in _missed(schedule.noun) if each.at_ms > after_ms)
     running, fires = {keys.last(key): key for key in work.open}, schedule.noun.recent
     for before, fire in pairwise(fires):
-        late_ms = fire.at_ms - due_ms(schedule.noun.recurrence, name, fire.nominal_ms)
         if (
-            fire.outcome == "skipped_overlap"
-            and fire.at_ms > after_ms
-            and fire.detail in running
-            and late_ms <= limits.SCHEDULE_ON_TIME_S * 1000  # or else the cluster itself slept
-            and "catchup" not in before.reason
-            and not any(has_slept(view, rooms, key, before.at_ms) for key in work.open)
+            fire.outcome != "skipped_overlap"
+            or fire.at_ms <= after_ms
+            or fire.detail not in running
         ):
+            continue
+        late_ms = fire.at_ms - due_ms(schedule.noun.recurrence, name, fire.nominal_ms)
+        was_asleep = (
+            late_ms > limits.SCHEDULE_ON_TIME_S * 1000  # the cluster itself slept
+            or "catchup" in before.reason
+            or any(has_slept(view, rooms, key, before.at_ms) for key in work.open)
+        )
+        if not was_asleep or _has_taken_a_day(work.open[running[fire.detail]], fire.at_ms):
             detail = "a run was skipped, because an earlier run has not finished"
             yield with_log(view, HealthFinding("skipped", fire.at_ms, detail, running[fire.detail]))
+
+
+def _has_taken_a_day(work: Job | Run, now_ms: int) -> bool:
+    """Allow for a start that was slightly late, so that a daily schedule's first skip counts."""
+    created_ms = work.submitted_ms if isinstance(work, Job) else work.created_ms
+    return now_ms - created_ms >= (limits.HEALTH_AWAY_S - limits.SCHEDULE_ON_TIME_S) * 1000
 
 
 def _missed(schedule: Schedule) -> Iterator[HealthFinding]:

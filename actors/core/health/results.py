@@ -29,6 +29,14 @@ def result_of(view: View, key: str, work: Job | Run) -> HealthFinding:
     return with_log(view, HealthFinding(state, work.since_ms, detail, key))
 
 
+def is_empty_rerun(view: View, work: Job | Run) -> bool:
+    """Return whether a run has only repeated the failed steps of a run that had none."""
+    if not isinstance(work, Run) or work.rerun_from != "failed" or work.latest:
+        return False
+    earlier = view.get(keys.run(work.parent_run))
+    return earlier is not None and earlier.noun.state == work.state == "succeeded"
+
+
 def with_log(view: View, finding: HealthFinding) -> HealthFinding:
     """Add the job, the task and the node that best explain a finding."""
     job_id = _job_of(view, finding.work)

@@ -7,14 +7,17 @@ import pytest
 from actors import limits
 from actors.core import job
 from actors.core.cluster.peers import Peers
+from actors.core.health.assess import assess
 from actors.core.health.nodes import node_problems
 from actors.core.health.work_index import WorkIndex
 from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.spec import Placement
 from jobd.api.schedules.schedule_views import detail_of
+from jobd.node.telemetry.health_metrics import HealthMetrics
 from tests.unit.health.watched import HOUR_MS, Watched
 from tests.unit.jobs.given import NODE
+from tests.unit.pipelines.world import JOB, World
 from tests.unit.schedule.scheduled import KEY, NAME
 
 
@@ -42,6 +45,44 @@ def test_the_api_shows_a_failure_after_its_job_is_gone() -> None:
     assert ([fire.result for fire in shown.recent], shown.running) == (["failed", "succeeded"], [])
     assert shown.health is not None
     assert shown.health.state == "failed"
+
+
+def test_the_metric_lasts_until_a_success_or_the_deletion() -> None:
+    world = Watched()
+
+    def series() -> list[dict[str, str]]:
+        [family] = HealthMetrics(world.state).collect()
+        return [sample.labels for sample in family.samples if sample.value == 1]
+
+    for code in (1, 0, 1):
+        world.run(code)
+        assert series() == [{"kind": "schedule", "name": NAME}] * code
+    world.commit(Txn((), ((KEY, None),)))
+    world.look()
+    assert not series()
+
+
+@pytest.mark.parametrize(("since", "failures"), [("failed", 1), ("a", 0), ("start", 0)])
+def test_a_rerun_that_repeats_no_step_repairs_nothing(since: str, failures: int) -> None:
+    world, subject = World({"a": JOB}), keys.pipeline("p")
+    index, first = WorkIndex(world.state), world.run_id
+
+    def end(outcome: str) -> None:
+        world.go_on()
+        if not world.step("a").reused:
+            world.end_job("a", outcome)
+        world.go_on()
+        index.read(keys.run(world.run_id))
+
+    end("succeeded")
+    world.begin()
+    end("failed")
+    world.run_id = first
+    world.run_again(since)
+    end("succeeded")
+    health = assess(world.state, [], subject, index.work_of(subject), world.now)
+    assert health is not None
+    assert health.failures == failures
 
 
 def test_a_cancel_repairs_nothing() -> None:
@@ -85,6 +126,20 @@ def test_a_node_may_sleep_for_a_night_but_not_for_days() -> None:
     world.lose_node()
     assert not any(world.wait() for _ in range(24))
     assert world.wait() == "stuck: it has waited 1d for a node that is away"
+
+
+@pytest.mark.parametrize("is_only_node", [False, True])
+def test_nightly_sleep_does_not_hide_work_that_never_finishes(is_only_node: bool) -> None:
+    world, problems = Watched(cron=("0 2 * * *",), catchup=("last", 24 * HOUR_MS)), []
+    for _ in range(3):
+        world.now = world.schedule.next_ms - HOUR_MS
+        if not is_only_node:
+            world.lose_node()
+            world.wait()
+        world.now += 6 * HOUR_MS
+        world.wake()
+        problems.append(world.wait(0).partition(":")[0])
+    assert problems == ["", "skipped", "skipped"]
 
 
 def test_a_single_node_may_be_suspended_during_a_job() -> None:
