@@ -103,7 +103,7 @@ def container_spec(
 ) -> dict[str, Any]:
     """Return the keys of a container job, and report the parts that are left out.
 
-    `fields` are what `fieldRef` may ask for, by path.
+    `fields` has the value for each path that `fieldRef` may use.
     """
     made.look(about, "container.", container, CONTAINER)
     security = mapping(container.get("securityContext"))
@@ -217,7 +217,7 @@ def _environment(
 
 
 def _resources(made: Imported, about: str, given: dict[str, Any]) -> dict[str, Any]:
-    """Return `resources` by the limits: what is only requested bounds nothing there."""
+    """Return `resources` from the limits, because a request doesn't restrict a container."""
     limits, requests = mapping(given.get("limits")), mapping(given.get("requests"))
     for key in ("cpu", "memory"):
         if key in requests and key not in limits:

@@ -9,11 +9,11 @@ from typing import Any, Final
 
 from actors.limits import CRON_EXPRESSIONS
 from jobd.cli.base.failure import INVALID_SPEC, Failure
-from jobd.cli.importers.imported import ENTER_HOME, HOME_NOTE, Imported
+from jobd.cli.importers.imported import ENTER_HOME, HOME_NOTE, USER_NOTE, Imported
 from jobd.cli.importers.keys import Keys, noted, refused, same
 from jobd.cli.importers.source import read_text
 
-# A setting holds for the lines below it; others than these are the commands' own.
+# A setting applies to the lines below it. Any other setting is a variable for the commands.
 _NO_MAIL: Final = noted("output is not mailed: use `jobctl job logs`, and `jobctl alert add`")
 SETTINGS: Final[Keys] = {
     "CRON_TZ": same("`trigger.timezone`"),
@@ -170,7 +170,7 @@ def _line(made: Imported, about: str, line: str, settings: dict[str, str], *, sy
         enter = "cd ~" if system else ENTER_HOME  # an account such as nobody has no home
         at_home = _runs(f"{enter}; {script}", shell)
     if system:
-        made.note(about, "only a node that runs as root can run a job as another user")
+        made.note(about, USER_NOTE)
     spec = {
         "type": "command",
         **_runs(script, shell),
@@ -196,7 +196,7 @@ def _line(made: Imported, about: str, line: str, settings: dict[str, str], *, sy
 
 
 def _perhaps_user(words: list[str]) -> str:
-    """Return the first word of a command that is a user's in a file of /etc, "" for a program."""
+    """Return a command's first word if it looks like a user name, or else ""."""
     name, argument, *_ = [*words, ""]
     is_program = "/" in name or name in {*_WRAPPERS, ".", "source"} or shutil.which(name)
     begins = argument.startswith("/") or argument in _BEGINNINGS

@@ -202,7 +202,7 @@ class _Pipeline:
         return known
 
     def _constants(self) -> dict[str, str]:
-        """Return what GitHub would say in each run."""
+        """Return the context values that are the same in every run."""
         known = {
             "github.actions": "true",
             "github.run_id": "${run.id}",
@@ -307,7 +307,7 @@ class _Pipeline:
         }
 
     def _work(self, key: str, job: Values, about: str) -> Values:
-        """Return what a job runs. Raises NoEquivalentError."""
+        """Return the keys that run a job's steps. Raises NoEquivalentError."""
         matrix = map_of_matrix(self._made, about, mapping(job.get("strategy")))
         matrix = _on_linux(self._made, about, job, matrix)
         expressions = Expressions(self._workflow, key, matrix.get("over", ()))
@@ -416,7 +416,7 @@ class _Pipeline:
         return {**begins, "if": condition}
 
     def _all_succeeded(self, needs: list[str]) -> Values:
-        """Return what a job waits for; on GitHub one that was skipped is not enough."""
+        """Return a job's dependencies. On GitHub, a skipped job doesn't satisfy them."""
         names = [self._step_name(each) for each in needs]
         if not any(status_of(text_of(self._jobs.get(each, {}).get("if")))[1] for each in needs):
             return {"needs": names}

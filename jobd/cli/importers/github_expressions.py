@@ -52,8 +52,8 @@ class Data(NamedTuple):
 class Workflow:
     """What all expressions of a workflow share.
 
-    `inputs` are those of its runs, by name, with their schemas. What GitHub knows of an event, such
-    as `github.ref`, becomes one: who starts a run says it. A schedule can supply only some.
+    `inputs` has the schema of each input. A fact about GitHub's event, such as `github.ref`,
+    becomes an input too. A schedule can supply only some of those facts.
     """
 
     def __init__(
@@ -184,7 +184,7 @@ class Expressions:
         return f"${{{variable}}}"
 
     def _variable(self, expression: str) -> str:
-        """Return what stands in braces: `NAME`, or `NAME:-text` for `name || 'text'`."""
+        """Return the text inside the braces: `NAME`, or `NAME:-text` for `name || 'text'`."""
         usual = _USUAL.fullmatch(expression)
         data = self._data(usual[1] if usual else expression)
         if data.value is not None:
@@ -244,7 +244,7 @@ class Expressions:
         return value[2:-1], str(schema.get("type", "string"))
 
     def _data(self, name: str) -> Data:
-        """Return what a name stands for. Raises NoEquivalentError."""
+        """Resolve a name. Raises NoEquivalentError."""
         if _NAME.fullmatch(name) is None:
             raise NoEquivalentError(f"${{{{ {name} }}}} has no equivalent")
         match name.split("."):
@@ -353,7 +353,7 @@ def _tested(node: Expression, variable: Callable[[str], str]) -> str:
         case "==" | "!=":
             _check_comparison(node)
             left, right = node.parts
-            if left.op == "name" and right.value is False:  # as what is missing is to GitHub
+            if left.op == "name" and right.value is False:  # as is a missing value on GitHub
                 return ("! " if node.op == "==" else "") + _tested(left, variable)
             words = [
                 f'"${{{variable(str(part.value))}}}"'

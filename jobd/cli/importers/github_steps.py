@@ -165,7 +165,7 @@ def script_of(
                 expressions.steps.add(str(given.get("id")))
         except NoEquivalentError as e:
             made.leave_out(f"{about}: {title}", str(e))
-    if not runs:  # a clone alone is for what was left out
+    if not runs:  # the checkout only served steps that were left out
         return ""
     outputs = {}
     for name, value in mapping(job.get("outputs")).items():
@@ -257,7 +257,7 @@ def _shell(asked: str, usual: str) -> str:
 
 
 def _before(condition: str, expressions: Expressions) -> str:
-    """Return what stands before a step, so that it runs when GitHub runs it."""
+    """Return the shell condition that runs a step whenever GitHub would."""
     status, rest = status_of(condition)
     before = {
         "success": "ok && ",

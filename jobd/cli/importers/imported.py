@@ -17,6 +17,8 @@ HOME_NOTE: Final = (
     "`cd ~` enters the home directory of the job's user, on whichever node runs the job: "
     "if the job needs your own files, replace `~` and set `placement.node`"
 )
+USER_NOTE: Final = "only a node that runs as root can run a job as another user"
+ANY_DELAY: Final = "365d"  # the catch-up window for a missed run that starts however late it is
 _UNKNOWN: Final = noted("unknown key; ignored")
 _NAME_CHARS: Final = 63
 _DIGEST_CHARS: Final = 6
@@ -43,21 +45,21 @@ class Imported:
 
     @property
     def notes(self) -> list[str]:
-        """What is otherwise here, or is to be done."""
+        """The differences in behavior, and the steps that remain for the user."""
         return [f"{_named(about)}: {text}" for text, about in self._notes.items()]
 
     @property
     def left_out(self) -> list[str]:
-        """What runs there and is not in the specs."""
+        """The parts of the original that the specs lack, each with its reason."""
         return [f"{about}: {text}" for about, text in self._left_out]
 
     @property
     def left_out_count(self) -> int:
-        """How many things that is, whatever the number of reasons."""
+        """The number of parts that were left out. A part may have several reasons."""
         return len({about for about, _ in self._left_out})
 
     def add(self, name: str, spec: Mapping[str, Any], *, by_digest: bool = False) -> str:
-        """Take a spec, without what is empty; return the name that it got.
+        """Add a spec without its empty values, and return its final name.
 
         A name that the file gives is kept. If the name is generated (`by_digest`) or already taken,
         a digest of the spec is appended to make it unique.
@@ -80,7 +82,7 @@ class Imported:
         return unique
 
     def add_or_draft(self, name: str, spec: Mapping[str, Any], *parts: str) -> None:
-        """Take a spec. It is only a draft if anything of `name` or of `parts` was left out."""
+        """Add a spec, or a draft if anything in `name` or in its `parts` was left out."""
         if problems := [text for about, text in self._left_out if about in (name, *parts)]:
             self.drafts.append(Draft({"name": _spelled(name), **without_empty(spec)}, problems))
         else:
@@ -107,20 +109,17 @@ class Imported:
             )
 
     def note(self, about: str, text: str) -> None:
-        """Report once what is otherwise here, or is to be done."""
+        """Report a difference in behavior, or a step for the user. Repeats are merged."""
         named = self._notes.setdefault(" ".join(text.split()), [])
         if about not in named:
             named.append(about)
 
     def leave_out(self, about: str, text: str) -> None:
-        """Report once what runs there and is not in the specs."""
+        """Report a part of the original that the specs lack. Repeats are merged."""
         self._left_out[about, " ".join(text.split())] = None
 
     def look(self, about: str, place: str, given: Mapping[str, Any], keys: Keys) -> bool:
-        """Report the keys of a mapping by their table.
-
-        Return whether something can be made of it: not with a key that is refused.
-        """
+        """Report a mapping's keys according to their table. Return False if any key is refused."""
         refuses = False
         for name, value in given.items():
             key = keys.get(name, _UNKNOWN)
@@ -142,7 +141,7 @@ def _is_empty(value: Any) -> bool:
 
 
 def _spelled(name: str) -> str:
-    """Return a name in the letters that names have here; one that loses some gets a digest."""
+    """Return a valid name. If it has lost letters, a digest keeps it unique."""
     plain = "".join(c for c in unicodedata.normalize("NFKD", name) if not unicodedata.combining(c))
     wanted = re.sub(r"[^a-z0-9._-]+", "-", plain.lower()).strip("-._")
     is_whole = len(wanted) <= _NAME_CHARS and not any(c.isalnum() > c.isascii() for c in plain)
@@ -155,12 +154,12 @@ def _with_digest(name: str, text: str) -> str:
 
 
 def _named(about: list[str]) -> str:
-    """Return what a note is about; of many, the first."""
+    """List the subjects of a note, or only the first few if there are many."""
     if len(about) <= _NAMED:
         return ", ".join(about)
     return f"{', '.join(about[:_NAMED])} and {len(about) - _NAMED} more"
 
 
 def without_empty(spec: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the keys of a spec that say something."""
+    """Return a spec without its empty values."""
     return {key: value for key, value in spec.items() if value not in (None, "", [], {})}

@@ -6,7 +6,7 @@ import re
 from typing import Any, Final
 
 from jobd.cli.importers.container import SECURITY, container_spec, user_of
-from jobd.cli.importers.imported import Imported, without_empty
+from jobd.cli.importers.imported import ANY_DELAY, Imported, without_empty
 from jobd.cli.importers.k8s_volumes import Objects
 from jobd.cli.importers.keys import Keys, noted, refused, same
 from jobd.cli.importers.source import (
@@ -133,7 +133,6 @@ _ZONE: Final = re.compile(r"(?:CRON_)?TZ=(\S+)\s+(.*)")
 _BACKOFF_LIMIT: Final = 6  # these three are Kubernetes' own defaults
 _BACKOFF: Final = {"delay": "10s", "max_delay": "6m", "jitter": "none"}
 _GRACE_S: Final = 30
-_ANY_TIME: Final = "365d"  # without a deadline Kubernetes starts the last one however late
 _KUBECTL: Final = re.compile(r"kubectl\.kubernetes\.io/|batch\.kubernetes\.io/")
 _OF_CLUSTER: Final = (
     "Namespace",
@@ -263,10 +262,8 @@ def _fatal_exit_codes(made: Imported, about: str, job: Values) -> list[Any]:
     codes = []
     for rule in map(mapping, listing(mapping(job.get("podFailurePolicy")).get("rules"))):
         exits = mapping(rule.get("onExitCodes"))
-        if (rule.get("action"), exits.get("operator")) == (
-            "FailJob",
-            "In",
-        ) and "backoffLimitPerIndex" not in job:
+        is_fatal = rule.get("action") == "FailJob" and exits.get("operator") == "In"
+        if is_fatal and "backoffLimitPerIndex" not in job:
             codes += listing(exits.get("values"))
         else:
             made.leave_out(
@@ -276,7 +273,7 @@ def _fatal_exit_codes(made: Imported, about: str, job: Values) -> list[Any]:
 
 
 def _tasks(made: Imported, about: str, job: Values) -> Values:
-    """Return how many pods there are, and how often each is tried."""
+    """Return the keys for the number of pods and for their retries."""
     completions, parallelism = job.get("completions"), job.get("parallelism")
     if parallelism == 0 or completions == 0:
         made.leave_out(
@@ -321,7 +318,7 @@ def _trigger(spec: Values, timezone: str | None) -> Values:
     if deadline := seconds(spec.get("startingDeadlineSeconds")):
         found["starting_deadline"] = deadline
     else:
-        found["catchup"] = {"mode": "last", "window": _ANY_TIME}
+        found["catchup"] = {"mode": "last", "window": ANY_DELAY}
     if is_true(spec.get("suspend")):
         found["paused"] = True
     return found

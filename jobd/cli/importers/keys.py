@@ -15,7 +15,7 @@ from typing import Any, Final, Literal, NamedTuple
 
 
 class Key(NamedTuple):
-    """`says` is what it is here, or why not; a value among `usual` says nothing of its own."""
+    """`says` names the equivalent, or explains why there is none. `usual` values get no report."""
 
     answer: Literal["same", "noted", "refused"]
     says: str
@@ -27,15 +27,15 @@ _NOTHING: Final = "no equivalent"
 
 
 def same(says: str) -> Key:
-    """Return the answer for a key that means what `says` names here."""
+    """Return the entry for a key that has the equivalent `says`."""
     return Key("same", says)
 
 
 def noted(says: str = _NOTHING, *, usual: tuple[Any, ...] = ()) -> Key:
-    """Return the answer for a key that the report names; what has it runs without it."""
+    """Return the entry for a key that is reported and then ignored."""
     return Key("noted", says, usual)
 
 
 def refused(says: str, *, usual: tuple[Any, ...] = ()) -> Key:
-    """Return the answer for a key without which something else would run: that is left out."""
+    """Return the entry for a key that can't be ignored, so that its object is left out."""
     return Key("refused", says, usual)

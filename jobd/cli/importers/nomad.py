@@ -10,7 +10,7 @@ from typing import Any, Final
 from actors.core.supervisor.volume import is_relative, volume_of
 from jobd.cli.base.failure import INVALID_SPEC, Failure
 from jobd.cli.importers.container import is_latest
-from jobd.cli.importers.imported import Imported
+from jobd.cli.importers.imported import ANY_DELAY, USER_NOTE, Imported
 from jobd.cli.importers.keys import Keys, noted, refused, same
 from jobd.cli.importers.source import (
     is_true,
@@ -202,7 +202,6 @@ _NS_PER_MS: Final = 1_000_000
 _RESTARTS: Final = {"Attempts": 3, "Delay": 15_000 * _NS_PER_MS, "Mode": "fail"}  # Nomad's own
 _MEMORY_MIB: Final = 300
 _GRACE_MS: Final = 5_000
-_ANY_TIME: Final = "365d"  # what was due while Nomad was down starts however late
 _GPU: Final = re.compile(r"(?:nvidia/)?gpu(?:/(.+))?")
 # Nomad fills in the first form, a shell the second, from the variables that Nomad sets.
 _REFERENCE: Final = re.compile(r"\$(?:\{\s*([^}]*?)\s*\}|(NOMAD_\w+))")
@@ -248,7 +247,7 @@ def read_nomad(text: bytes) -> Imported:
 
 
 def _task(made: Imported, name: str, job: Values, group: Values, task: Values) -> Values | None:
-    """Return what a task is, or None if its driver is unknown."""
+    """Return the spec of a task, or None if its driver is unknown."""
     driver, config = str(task.get("Driver")), mapping(task.get("Config"))
     if driver not in _TAKES:
         made.leave_out(name, f"the driver {driver} has no equivalent")
@@ -283,7 +282,7 @@ def _task(made: Imported, name: str, job: Values, group: Values, task: Values) -
         runs["volumes"] += _group_volumes(made, name, group, task)
     else:
         runs = _exec(made, name, driver, _filled(config, known), task)
-    gpu = _gpu(made, name, listing(resources.get("Devices"))) or {}
+    gpu = _gpu(made, name, listing(resources.get("Devices")))
     signal = str(task.get("KillSignal") or "").removeprefix("SIG")
     return {
         **runs,
@@ -334,7 +333,7 @@ def _exec(made: Imported, name: str, driver: str, config: Values, task: Values) 
     if task.get("VolumeMounts"):
         made.leave_out(name, "task.VolumeMounts: a command has no mounts: use a path on the node")
     if task.get("User"):
-        made.note(name, "only a node that runs as root can run a job as another user")
+        made.note(name, USER_NOTE)
     if driver != "raw_exec":
         user = "" if task.get("User") else ", as nobody"
         made.note(name, f"{driver} runs the task isolated{user}; JobD runs it as the node's user")
@@ -376,12 +375,8 @@ def _group_volumes(made: Imported, name: str, group: Values, task: Values) -> It
 def _mounts(made: Imported, name: str, config: Values) -> Iterator[Values]:
     for mount in map(mapping, listing(config.get("mount")) + listing(config.get("mounts"))):
         kind, source = mount.get("type", "volume"), text_of(mount.get("source"))
-        if kind not in ("bind", "volume") or mount.keys() - {
-            "type",
-            "source",
-            "target",
-            "readonly",
-        }:
+        options = mount.keys() - {"type", "source", "target", "readonly"}
+        if kind not in ("bind", "volume") or options:
             made.leave_out(name, f"config.mount {mount.get('target')}: use `volumes` or `tmpfs`")
         else:
             prefix = "./" if kind == "bind" and not source.startswith("/") else ""
@@ -429,21 +424,21 @@ def _resources(given: Values, driver: str) -> Values:
     return found if driver == "raw_exec" else found | {"memory": f"{memory}MiB"}
 
 
-def _gpu(made: Imported, name: str, devices: list[Any]) -> Values | None:
-    """Return what a task asks of GPUs, None for devices that no node here knows."""
+def _gpu(made: Imported, name: str, devices: list[Any]) -> Values:
+    """Return a task's GPU resources, and report any other device."""
     if not devices:
         return {}
     device = mapping(devices[0])
     asked = _GPU.fullmatch(text_of(device.get("Name")))
     if len(devices) > 1 or asked is None or device.get("Constraints"):
         made.leave_out(name, f"resources.Devices: {text_of(device.get('Name'))} has no equivalent")
-        return None
+        return {}
     count = whole(device.get("Count"), 1)
     return {"gpu": {"count": count, "model": asked[1].replace("-", " ")} if asked[1] else count}
 
 
 def _retry(made: Imported, name: str, group: Values, task: Values) -> Values:
-    """Return the restarts of a task; its own policy goes before that of its group."""
+    """Return a task's `retry`. Its own restart policy overrides its group's."""
     policy = dict(_RESTARTS)
     for level in (group, task):
         given = mapping(level.get("RestartPolicy"))
@@ -475,7 +470,7 @@ def _trigger(made: Imported, name: str, periodic: Values) -> Values | None:
         "cron": times[0] if len(times) == 1 else times,
         **zone_of_go(periodic.get("TimeZone") or "UTC"),
         "overlap": "skip" if is_true(periodic.get("ProhibitOverlap")) else "allow",
-        "catchup": {"mode": "last", "window": _ANY_TIME},
+        "catchup": {"mode": "last", "window": ANY_DELAY},
         **({"paused": True} if periodic.get("Enabled") is False else {}),
     }
 

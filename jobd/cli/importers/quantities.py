@@ -23,7 +23,7 @@ _FACTORS: Final[Mapping[str, Decimal]] = {
 
 
 def quantity_of(text: Any) -> Decimal | None:
-    """Return a quantity of Kubernetes: `250m`, `1.5Gi`, `129e6`."""
+    """Parse a Kubernetes quantity, such as `250m`, `1.5Gi` or `129e6`."""
     match = _QUANTITY.fullmatch(text_of(text))
     if match is None:
         return None
@@ -40,7 +40,7 @@ def bytes_of(text: Any) -> int | None:
 
 
 def size_of(count: int) -> str | int:
-    """Return a number of bytes as a spec has it."""
+    """Format a number of bytes for a spec."""
     for unit, name in ((1 << 30, "GiB"), (1 << 20, "MiB")):
         if count % unit == 0:
             return f"{count // unit}{name}"

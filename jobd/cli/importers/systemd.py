@@ -10,7 +10,14 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Final, TypeVar
 
-from jobd.cli.importers.imported import ENTER_HOME, HOME_NOTE, Imported, without_empty
+from jobd.cli.importers.imported import (
+    ANY_DELAY,
+    ENTER_HOME,
+    HOME_NOTE,
+    USER_NOTE,
+    Imported,
+    without_empty,
+)
 from jobd.cli.importers.keys import Keys, noted, refused, same
 from jobd.cli.importers.source import is_true, whole
 from jobd.cli.importers.systemd_commands import command_of, words_of
@@ -70,7 +77,6 @@ SETTINGS: Final[Keys] = {
     ),
     "StandardInput": refused("redirect the input in the script", usual=("null",)),
 }
-_ANY_TIME: Final = "365d"
 _START_LIMIT: Final = 5  # systemd's own default
 _PATH: Final = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
@@ -103,7 +109,7 @@ class _Timer:
         if others := [key for key in last if key not in SETTINGS]:
             self._note(f"the job runs without these settings: {', '.join(others)}")
         if "User" in last:
-            self._note("only a node that runs as root can run a job as another user")
+            self._note(USER_NOTE)
         elif not self._units.is_user:
             self._note("a system service runs as root, but the job runs as the node's user")
         directory = self._one("WorkingDirectory", lambda text: self._filled(text.removeprefix("-")))
@@ -233,9 +239,8 @@ class _Timer:
 
     def _trigger(self, timezone: str | None) -> Values:
         events = self._each("OnCalendar", cron_of)
-        intervals = self._each("OnUnitActiveSec", duration_of) + self._each(
-            "OnUnitInactiveSec", duration_of
-        )
+        intervals = self._each("OnUnitActiveSec", duration_of)
+        intervals += self._each("OnUnitInactiveSec", duration_of)
         zones = {zone or timezone for _, zone in events}
         if len(zones) + len(intervals) > 1:
             self._leave_out("create a separate schedule for each time zone and interval")
@@ -266,7 +271,7 @@ class _Timer:
                 **when,
                 "jitter": self._one("RandomizedDelaySec", duration_of),
                 "overlap": "queue_one",  # a timer that elapses during a run fires again after it
-                "catchup": {"mode": "last", "window": _ANY_TIME}
+                "catchup": {"mode": "last", "window": ANY_DELAY}
                 if catches_up
                 else {"mode": "none"},
             }

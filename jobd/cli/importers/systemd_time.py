@@ -5,6 +5,8 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from actors.core.spec.quantity import duration_text
+
 _SHORTHANDS: Final = {
     "minutely": "*:*",
     "hourly": "*:0",
@@ -48,10 +50,7 @@ def duration_of(span: str) -> str | None:
     if _SPAN.sub("", span) or any(unit not in _UNIT_SECONDS for _, unit in parts):
         raise ValueError("this is not a time span")
     ms = round(1000 * sum(float(number) * _UNIT_SECONDS[unit] for number, unit in parts))
-    units = {"d": 86_400_000, "h": 3_600_000, "m": 60_000, "s": 1000, "ms": 1}
-    return next(
-        (f"{ms // size}{unit}" for unit, size in units.items() if ms and not ms % size), None
-    )
+    return duration_text(ms) if ms else None
 
 
 def cron_of(event: str) -> tuple[str, str | None]:

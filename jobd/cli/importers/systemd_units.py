@@ -14,6 +14,8 @@ from jobd.cli.specs.job_spec import read_argument
 Section = dict[str, list[str]]  # each setting has the values of all its lines
 
 _HEADER: Final = re.compile(r"^# (/\S+\.(?:timer|service))$", re.MULTILINE)
+_DROP_IN_HEADER: Final = re.compile(r"^# /\S+\.conf$", re.MULTILINE)
+_MAIN_SECTION: Final = re.compile(r"^\[(?:Timer|Service)\]", re.MULTILINE)
 _COMMENT: Final = re.compile(r"^[ \t]*[#;].*\n?", re.MULTILINE)
 _TIMES: Final = re.compile(r"On(Calendar|\w+Sec)")
 
@@ -37,9 +39,7 @@ def read_units(content: bytes, file: Path | None) -> Units:
         if not (sections["Timer"] and sections["Service"]):
             text += _unit_text(file.parent / sections["Timer"].get("Unit", [other])[-1])
         paths = [file.absolute()]
-    elif len(re.findall(r"(?m)^\[(?:Timer|Service)\]", text)) > 2 + len(
-        re.findall(r"(?m)^# /\S+\.conf$", text)
-    ):
+    elif len(_MAIN_SECTION.findall(text)) > 2 + len(_DROP_IN_HEADER.findall(text)):
         raise Failure(
             "the input has more than one timer or service",
             remedy="Import one pair at a time: `systemctl cat NAME.timer NAME.service`.",
@@ -49,14 +49,17 @@ def read_units(content: bytes, file: Path | None) -> Units:
     return Units(path.stem, path.parent.name == "user", _sections(text))
 
 
+def _template_name(path: Path) -> str:
+    return re.sub(r"@.*\.", "@.", path.name)
+
+
 def _unit_text(path: Path) -> str:
-    template = path.with_name(re.sub(r"@.*\.", "@.", path.name))
-    found = path if path.is_file() else template
+    found = path if path.is_file() else path.with_name(_template_name(path))
     return _text(found) + _drop_ins(path) if found.is_file() else ""
 
 
 def _drop_ins(path: Path) -> str:
-    names = (re.sub(r"@.*\.", "@.", path.name), path.name)
+    names = (_template_name(path), path.name)
     files = {
         each.name: each for name in names for each in path.with_name(f"{name}.d").glob("*.conf")
     }
