@@ -9,7 +9,7 @@ import click
 from actors.errors import InvalidInput
 from jobd.cli.access import token
 from jobd.cli.base.failure import INVALID_SPEC, NOT_FOUND, Failure
-from jobd.cli.base.output import Column, note, output_option, print_items
+from jobd.cli.base.output import Column, note, output_option, print_items, warn
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.specs.job_spec import read_spec
 from jobd.client.endpoints import Ops
@@ -79,7 +79,7 @@ def list_(session: Session, form: str) -> None:
     print_items(form, page, kind="provider", columns=_COLUMNS, key="name")
     for item in page["items"]:
         for warning in item["warnings"]:
-            note(f"jobctl: warning: provider/{item['name']}: {warning}")
+            warn(f"provider/{item['name']}: {warning}")
 
 
 @sso.command()

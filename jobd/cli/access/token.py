@@ -14,7 +14,7 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.complete import TOKEN
 from jobd.cli.base.failure import NOT_FOUND, of_error, too_old
 from jobd.cli.base.minting import mint_token
-from jobd.cli.base.output import Column, age, note, output_option, print_items, print_one
+from jobd.cli.base.output import Column, age, note, output_option, print_items, print_one, warn
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
 from jobd.client.short_ids import id_with_end
@@ -43,7 +43,7 @@ def allowed(item: dict[str, Any]) -> str:
 def note_grant_warnings(made: dict[str, Any]) -> None:
     """Print the warnings about the grants of a new token or invite."""
     for warning in made.get("warnings", ()):  # older nodes send none
-        note(f"jobctl: warning: {warning}")
+        warn(warning)
 
 
 _TOKENS: Final[tuple[Column, ...]] = (

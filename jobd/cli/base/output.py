@@ -72,7 +72,7 @@ def print_items(
 def items_of(page: dict[str, Any], noun: str) -> list[dict[str, Any]]:
     """Return the items of a page, with a warning if it lacks those of the history."""
     if page.get("partial"):
-        note(f"jobctl: warning: {missing_history(noun)}")
+        warn(missing_history(noun))
     items: list[dict[str, Any]] = page["items"]
     return items
 
@@ -163,6 +163,11 @@ def write_bytes(data: bytes) -> None:
 def note(*lines: str) -> None:
     """Print a message on stderr. A line break within a line is escaped."""
     click.echo("\n".join(one_line(with_options(line)) for line in lines), err=True)
+
+
+def warn(text: str) -> None:
+    """Print a warning on stderr."""
+    note(f"jobctl: warning: {text}")
 
 
 def state(item: dict[str, Any]) -> str:

@@ -18,7 +18,7 @@ from actors.errors import (
 )
 from jobd.cli.base import failure
 from jobd.cli.base.failure import Failure
-from jobd.cli.base.output import note
+from jobd.cli.base.output import note, warn
 from jobd.cli.base.progress import FIRST_S, StatusLine
 from jobd.files.transfer import Phase
 
@@ -63,7 +63,7 @@ class TransferMeter:
     def warn(self, text: str) -> None:
         """Print a warning above the progress."""
         self.line.clear()
-        note(f"jobctl: warning: {text}")
+        warn(text)
 
     def __call__(self, phase: Phase, done: int, total: int) -> None:
         """Redraw the line, unless it was drawn a moment ago."""

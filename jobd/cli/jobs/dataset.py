@@ -10,7 +10,7 @@ import click
 from actors.core.text.sizes import size_text
 from jobd.cli.base.complete import DATASET, JOB, NODE
 from jobd.cli.base.options import task_option
-from jobd.cli.base.output import Column, age, note
+from jobd.cli.base.output import Column, age, note, warn
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session, without_short_id
 from jobd.client.endpoints import Ops
@@ -59,7 +59,7 @@ def push(session: Session, name: str, folder: Path, node: str | None) -> None:
         node = without_short_id(session, node)
         pushed = push_dataset(session.client.persist, name, folder, node or "", progress)
     if pushed.left_out:
-        note(f"jobctl: warning: left out sockets, devices or pipes: {some_of(pushed.left_out)}")
+        warn(f"left out sockets, devices or pipes: {some_of(pushed.left_out)}")
     contents = files_text(pushed.files, pushed.size_bytes)
     note(f"dataset/{name} has {contents} on {pushed.node}; sent {size_text(pushed.sent_bytes)}")
 

@@ -12,11 +12,11 @@ from jobd.cli.base.failure import too_old
 from jobd.cli.base.output import (
     Column,
     duration,
-    note,
     number_column,
     output_option,
     print_items,
     state,
+    warn,
 )
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
@@ -58,7 +58,7 @@ def compare(
         raise
     print_items(form, body, kind="job", columns=_columns(body))
     for warning in body["warnings"]:
-        note(f"jobctl: warning: {warning}")
+        warn(warning)
 
 
 def _columns(body: dict[str, Any]) -> list[Column]:

@@ -15,7 +15,7 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.complete import JOB
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure, of_error
 from jobd.cli.base.options import cursor_option, limit_option, task_option
-from jobd.cli.base.output import Column, note, output_option, print_items
+from jobd.cli.base.output import Column, note, output_option, print_items, warn
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.leaving import staying_for_artifacts
 from jobd.cli.specs.job_spec import with_slashes
@@ -201,7 +201,7 @@ def _get(client: Client, job: dict[str, Any], before: Before) -> bool:
         )
         return False
     for path in unmatched:
-        note(f"jobctl: warning: the job left no file that matches {path!r}")
+        warn(f"the job left no file that matches {path!r}")
     return not unmatched
 
 

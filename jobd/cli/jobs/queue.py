@@ -8,7 +8,7 @@ import click
 
 from jobd.cli.base.complete import JOB
 from jobd.cli.base.options import limit_option
-from jobd.cli.base.output import Column, age, note, output_option, print_items
+from jobd.cli.base.output import Column, age, note, output_option, print_items, warn
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
 
@@ -50,7 +50,7 @@ def queue(session: Session, limit: int, form: str) -> None:
     print_items(form, body, kind="job", columns=_COLUMNS, wide=[node])
     for job in body["items"]:
         if job["warning"]:
-            note(f"jobctl: warning: job/{job['id']}: {job['warning']}")
+            warn(f"job/{job['id']}: {job['warning']}")
     if body["total"] > len(body["items"]) and form in ("table", "wide"):
         note(f"jobctl: showing the first {len(body['items'])} of {body['total']} jobs")
 

@@ -12,7 +12,7 @@ from typing import Final
 
 from actors.core.supervisor.module_names import names_of
 from jobd.cli.base.failure import USAGE, Failure
-from jobd.cli.base.output import note
+from jobd.cli.base.output import warn
 
 # Comments and strings are matched too, so that an import inside them is skipped.
 _IMPORTS: Final = re.compile(
@@ -92,7 +92,7 @@ def bundled(file: Path, package: str) -> str:
             exit_code=USAGE,
         )
     for problem in problems:
-        note(f"jobctl: warning: {problem}")
+        warn(str(problem))
     return done.stdout.decode()
 
 

@@ -22,7 +22,7 @@ from actors.errors import InvalidInput
 from jobd.cli.base.complete import POOL
 from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure
 from jobd.cli.base.options import no_cache_option
-from jobd.cli.base.output import note
+from jobd.cli.base.output import warn
 from jobd.cli.specs.module_files import module_files, python_file, python_spec
 
 TYPES: Final = click.Choice(["command", "container", "js", "javascript", "python", "wasm"])
@@ -55,7 +55,7 @@ def _variables(
     from jobd.files.env_files import plain_variables
 
     try:
-        return plain_variables(files, Path(), lambda text: note(f"jobctl: warning: {text}"))
+        return plain_variables(files, Path(), warn)
     except InvalidInput as error:
         raise Failure(error.message, remedy=error.remedy, exit_code=USAGE) from None
 

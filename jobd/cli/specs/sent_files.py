@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from actors.core.text.sizes import size_text
-from jobd.cli.base.output import note
+from jobd.cli.base.output import note, warn
 from jobd.cli.base.session import Session
 from jobd.cli.base.transfers import transferring
 from jobd.client.ignored_lock import ignored_lock_warning
@@ -24,10 +24,10 @@ def send_files(session: Session, spec: Any, start: Path) -> Any:
     In a dry run, the sets are computed but not uploaded.
     """
     with transferring("files"):
-        spec = with_env_files(spec, start, lambda text: note(f"jobctl: warning: {text}"))
+        spec = with_env_files(spec, start, warn)
         sent = with_sets(spec, start, partial(_send, session))
     if not session.is_dry_run and (warning := ignored_lock_warning(sent, session.client.call)):
-        note(f"jobctl: warning: {warning}")
+        warn(warning)
     return sent
 
 
@@ -45,7 +45,7 @@ def _send(session: Session, source: Source) -> str:
     for reason, paths in sorted(prepared.left_out.items()):
         note(f"  left out ({reason}): {some_of(paths)}")
     for warning in prepared.warnings:
-        note(f"jobctl: warning: {warning}")
+        warn(warning)
     return summary.digest
 
 
