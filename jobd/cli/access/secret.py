@@ -8,7 +8,6 @@ from typing import Final
 
 import click
 
-from actors.errors import InvalidInput
 from actors.model.ids import NAME_RE
 from jobd.cli.base.complete import SECRET
 from jobd.cli.base.failure import USAGE, Failure
@@ -87,10 +86,7 @@ def put_secret(
 def _put_variables(session: Session, file: Path, *, create: bool) -> None:
     from jobd.files.env_files import read_env_file
 
-    try:
-        values = read_env_file(file)
-    except InvalidInput as error:
-        raise Failure(error.message, remedy=error.remedy, exit_code=USAGE) from None
+    values = read_env_file(file)
     if not values:
         raise Failure(f"{file} has no variables", exit_code=USAGE)
     variables: dict[str, str] = {}

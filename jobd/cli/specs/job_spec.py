@@ -18,7 +18,6 @@ from typing import Any, Final, TypeVar
 
 import click
 
-from actors.errors import InvalidInput
 from jobd.cli.base.complete import POOL
 from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure
 from jobd.cli.base.options import no_cache_option
@@ -54,10 +53,7 @@ def _variables(
         return {}
     from jobd.files.env_files import plain_variables
 
-    try:
-        return plain_variables(files, Path(), warn)
-    except InvalidInput as error:
-        raise Failure(error.message, remedy=error.remedy, exit_code=USAGE) from None
+    return plain_variables(files, Path(), warn)
 
 
 env_file_option: Final = click.option(
