@@ -42,9 +42,8 @@ class Backend(BaseTaskBackend):  # type: ignore[misc]
         self.validate_task(task)
         call = call_of(task, args, kwargs)
         function = _function(self._keys, name_for(task.func), task.queue_name, task.priority)
-        if task.run_after is not None and (at := task.run_after.astimezone(UTC)) > datetime.now(
-            UTC
-        ):
+        at = task.run_after and task.run_after.astimezone(UTC)
+        if at and at > datetime.now(UTC):
             function = function.options(trigger={"at": at})
         result = ready_result(task, call, function.submit(**call).id)
         signals.task_enqueued.send(type(self), task_result=result)

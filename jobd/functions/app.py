@@ -96,9 +96,8 @@ class App:
         own = {"name": name, "labels": {APP: self.name}}
         whole = self._keys.merged(spec, own) | {"trigger": trigger}
         known = self._schedules.get(whole["name"], whole)
-        is_edit = known.get("module") == spec.get("module") and known.get("code") != spec.get(
-            "code"
-        )
+        is_same_module = known.get("module") == spec.get("module")
+        is_edit = is_same_module and known.get("code") != spec.get("code")
         if known != whole and not is_edit:
             raise ValueError(f"{self.name} already has a schedule {name}; choose another name")
         self._schedules[whole["name"]] = whole

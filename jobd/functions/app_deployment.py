@@ -5,7 +5,6 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterator
 from contextlib import suppress
-from functools import partial
 from typing import Any, Literal, NamedTuple
 
 from actors.errors import Conflict, NotFound
@@ -62,7 +61,10 @@ def deploy_app(
             note(Change("updated" if old else "created", kind, name))
     for kind, name in [each for each in _labelled(client, app) if each not in before]:
         if prune:
-            (partial(delete_server, client) if kind == "server" else client.schedules.delete)(name)
+            if kind == "server":
+                delete_server(client, name)
+            else:
+                client.schedules.delete(name)
             note(Change("deleted", kind, name))
         else:
             _say(app, f"the {kind} {name} is no longer declared; deploy(prune=True) deletes it")

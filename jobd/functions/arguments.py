@@ -33,7 +33,8 @@ class Arguments(dict[str, Any]):
         text = to_tagged_json(value, name, self.files)
         size = self._sizes[key] = len(key) + 4 + len(text if text.isascii() else text.encode())
         if size > INLINE_VALUE_BYTES and (has_tags(text) or self._is_too_large(value)):
-            self._sizes[key] = len(key) + 4 + len(text := moved_to_file(text, name, self.files))
+            text = moved_to_file(text, name, self.files)
+            self._sizes[key] = len(key) + 4 + len(text)
         if has_tags(text):
             if conversion.is_plain and (why := mismatch(value, conversion.schema_type)):
                 raise NotJson(f"{name} doesn't fit its annotation: {why}")  # no node can check it

@@ -66,9 +66,8 @@ class RecordedStep:
                 break
             error = rebuild_error(text)
             reason, asked_ms = split_reason(reason_for(error, self._retry_for))
-            if isinstance(error, NotJson | TooLarge) or not may_retry(
-                self._retry, tries, reason, 1
-            ):
+            is_final = isinstance(error, NotJson | TooLarge)
+            if is_final or not may_retry(self._retry, tries, reason, 1):
                 raise error
             jitter = random.Random(f"{attempt.job_id}/{made.number}").random()  # noqa: S311
             waited_ms = delay_ms(self._retry, tries, waited_ms, jitter)

@@ -23,7 +23,8 @@ def read_result(text: bytes, name: str, files: ValueFiles | None = None) -> Any:
     """Return a result with its lists of unset fields, for a `Conversion` to decode."""
     value = read_marked(text)
     if TAG.encode() in text:
-        value = untagged(value, name, files := files or ValueFiles())
+        files = files or ValueFiles()
+        value = untagged(value, name, files)
         files.keep_lent()
     return value
 
@@ -34,7 +35,7 @@ def marked_output(client: Client, job_id: str, task: int = 0, text: bytes = b"")
 
 
 def sized_output(client: Client, job_id: str, task: int = 0, text: bytes = b"") -> tuple[Any, int]:
-    """Return the same, and the size of the output with its files."""
+    """Return a job's output, and its size including its files."""
     text = text or client.run(read_output(Ops.get_output(job_id, task=task)))
     files = ValueFiles(fetch=lambda folder: client.run(_fetch(job_id, task, folder)))
     return read_result(text, f"the result of job {job_id}", files), len(text) + files.size_bytes

@@ -23,7 +23,7 @@ from jobd.testing.inline_server import InlineServer
 _Function = JobFunction[..., Any, Any]
 # A client resolves these keys, or they can be checked only together with a call's input.
 _UNCHECKED: Final = (
-    *("files", "project", "extras", "groups"),
+    *("code", "files", "project", "extras", "groups"),
     *("cache", "concurrency", "idempotency", "input_schema"),
 )
 
@@ -81,8 +81,8 @@ class InlineCluster:
 
 
 def _spec_of(function: _Function) -> JobSpec:
-    keys = {k: v for k, v in function._definition.keys().items() if k not in (*_UNCHECKED, "code")}
-    given = {key: value for key, value in keys.items() if value is not None}
+    keys = function._definition.keys()
+    given = {key: each for key, each in keys.items() if each is not None and key not in _UNCHECKED}
     return job_from_mapping(msgspec.json.decode(json_of(given)), now_ms=int(time.time() * 1000))
 
 

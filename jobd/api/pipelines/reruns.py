@@ -70,10 +70,11 @@ async def rerun(call: Call[ChangeQuery, RerunBody]) -> Reply:
         cause=await submitter_of(call),
     )
     location = {"Location": f"/api/v1/runs/{new_id}"}
-    lost = repeated_for_artifacts(call.gateway.view, new_id)
-    unused = [] if call.body.resume else steps_with_checkpoints(call.gateway.view, run_id)
-    new = call.gateway.view.get(keys.run(new_id))
-    outdated = new is not None and is_outdated(call.gateway.view, new.noun)
+    view = call.gateway.view
+    lost = repeated_for_artifacts(view, new_id)
+    unused = [] if call.body.resume else steps_with_checkpoints(view, run_id)
+    new = view.get(keys.run(new_id))
+    outdated = new is not None and is_outdated(view, new.noun)
     return once(written, RunBegun(new_id, written.key, lost, unused, outdated), headers=location)
 
 

@@ -42,14 +42,8 @@ class GpuTrial:
         self._try({"type": "command", "cmd": "python3", "args": arguments})
         print_lines([f"container ({image}):"])
         if "container" in node["executors"]:
-            self._try(
-                {
-                    "type": "container",
-                    "image": image,
-                    "entrypoint": ["python3"],
-                    "command": arguments,
-                }
-            )
+            program = {"entrypoint": ["python3"], "command": arguments}
+            self._try({"type": "container", "image": image, **program})
         else:
             self._report("skipped", "the node has no container engine")
         if self._has_failed:

@@ -175,7 +175,7 @@ def _make(path: Path) -> None:
 
 @contextmanager
 def filling(path: Path, *, new_id: str, backup: str = "") -> Iterator[None]:
-    """Have an empty directory filled from a backup, and become a new node's of a new cluster.
+    """Let a block restore a backup into an empty directory, for a new node in a new cluster.
 
     Until the block ends, the `format` file holds a value that no node accepts, so no node starts on
     an unfinished directory. Such a directory counts as empty. If the block raises, the directory is
@@ -215,10 +215,10 @@ def _empty(path: Path) -> None:
     """Delete an unfinished restore, with its mark last. Files that aren't JobD's are kept."""
     entries = {entry for pattern in DATA_ENTRIES for entry in path.glob(pattern)}
     for entry in sorted(entries, key=lambda entry: entry.name == "format"):
-        if entry.is_dir() and entry.name != "backups":  # a restore creates none, but a user may
-            shutil.rmtree(entry)
-        elif not entry.is_dir():
+        if not entry.is_dir():
             entry.unlink()
+        elif entry.name != "backups":  # a restore creates none, but a user may
+            shutil.rmtree(entry)
 
 
 def restored_from(path: Path) -> str:

@@ -17,13 +17,14 @@ from jobd.tls.acme.renewal import OrderFailure
 _USUAL_PAUSE_S: Final = 3600
 _FIX_DNS: Final = "Point the name's A and AAAA records at this machine"
 _ANOTHER_SERVER: Final = ("another server responds on port 80 of that name", _FIX_DNS)
+_NO_RECORD: Final = ("the authority finds no DNS record", _FIX_DNS)
 _BY_CHALLENGE_ERROR: Final = {
     "connection": (
         "the authority can't connect to port 80",
         "Open TCP port 80 in your firewall, and check the name's A and AAAA records",
     ),
-    "dns": ("the authority finds no DNS record", _FIX_DNS),
-    "unknownHost": ("the authority finds no DNS record", _FIX_DNS),
+    "dns": _NO_RECORD,
+    "unknownHost": _NO_RECORD,
     "unauthorized": _ANOTHER_SERVER,
     "incorrectResponse": _ANOTHER_SERVER,
     "tls": _ANOTHER_SERVER,  # the node never redirects to HTTPS
