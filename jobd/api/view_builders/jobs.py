@@ -42,12 +42,12 @@ from jobd.api.views.job_views import (
 
 
 def job_view(view: View, job_id: str, entry: Entry[Job]) -> JobView:
-    """Return how a job looks in a list."""
+    """Return a job as it is listed."""
     return JobView(**_fields(view, job_id, entry))
 
 
 def detail_of(view: View, job_id: str, entry: Entry[Job], *, has_spec: bool = True) -> JobDetail:
-    """Return how a job looks by itself."""
+    """Return a job with its details."""
     job = entry.noun
     spec = view.get(keys.spec(job_id))
     members = view.scan(keys.tasks_of(job_id)) if job.tasks > 1 else ()
@@ -220,7 +220,7 @@ def _fields(view: View, job_id: str, entry: Entry[Job]) -> dict[str, Any]:
 
 
 def cause_view(cause: Cause | None) -> CauseView | None:
-    """Return how a cause looks outside.
+    """Return a cause as the API shows it.
 
     Released clients refuse a whole list for one unknown kind, so a broadcast and a batch have
     fields of their own.
@@ -231,7 +231,7 @@ def cause_view(cause: Cause | None) -> CauseView | None:
 
 
 def _batch_view(batch: Batch) -> BatchView:
-    """Return how the records of a job look outside."""
+    """Return a job's records as the API shows them."""
     return BatchView(
         topic=batch.topic,
         group=batch.group,

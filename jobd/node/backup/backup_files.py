@@ -109,7 +109,7 @@ def remove_staged(data: Path) -> bool:
 
 @contextmanager
 def holding(staged: Path) -> Iterator[None]:
-    """Have what was staged stay while it is copied, also from a node that starts again."""
+    """Protect a staged backup while it is copied, even if the node restarts."""
     with locked_directory(staged, is_shared=True):
         yield
 
@@ -132,7 +132,7 @@ def locked_directory(path: Path, *, is_shared: bool) -> Iterator[None]:
 
 
 def take_origin(staged: Path) -> Origin:
-    """Take out the note of what was staged: what else is there is the backup."""
+    """Read and delete a staged backup's note of origin, which leaves only the backup's files."""
     file = staged / ORIGIN
     origin = msgspec.json.decode(file.read_bytes(), type=Origin)
     file.unlink()
@@ -142,9 +142,9 @@ def take_origin(staged: Path) -> Origin:
 def name_of(
     directory: Path, origin: Origin, *, is_new: bool = False, without_files: bool = False
 ) -> Path:
-    """Return where a backup is to be kept; it is there already when nothing has changed.
+    """Return the path for a backup. It already exists if nothing has changed.
 
-    Nodes, and clusters, may be at the same revision: another one's backup keeps its name.
+    If another node or cluster has a backup of the same revision there, the name gets a number.
     Records of topics change no revision, so a backup that has topics always `is_new`.
     """
     name = f"jobd-{origin.revision}{'-state' if without_files else ''}"
@@ -164,7 +164,7 @@ def _is_of(backup: Path, origin: Origin) -> bool:
 
 
 def save(staged: Path, dest: Path, origin: Origin, progress: Progress) -> Manifest:
-    """Copy what was staged to `dest`, whole and durable when this returns.
+    """Copy a staged backup to `dest`, and make the copy durable.
 
     Raises ReadOnly when there is no room, OSError.
     """
@@ -291,7 +291,7 @@ def _signed(manifest: Manifest) -> Manifest:
 
 
 def files_below(root: Path) -> Iterator[PurePosixPath]:
-    """Yield the files below a directory, in order. Raises Corrupt for what is not a plain file."""
+    """Yield the files below a directory, in order. Raises Corrupt for links and special files."""
     for folder, folders, names in os.walk(root):
         folders.sort()
         for name in sorted([*names, *(f for f in folders if Path(folder, f).is_symlink())]):
@@ -315,7 +315,7 @@ def _copy(source: Path, dest: Path, name: str, progress: Progress) -> BackupFile
 
 
 def _create(path: Path) -> BinaryIO:
-    """Open a new file that is nobody else's: keys and output are among what is copied."""
+    """Create a private file, because a backup contains keys and the output of jobs."""
     return open(path, "xb", opener=partial(os.open, mode=0o600))
 
 

@@ -181,7 +181,7 @@ def new_staging(data: Path) -> Path:
 def name_staged(
     into: Path, directory: NodeDirectory, engine: str, copied: ImageCopied, made_ms: int
 ) -> Path:
-    """Name what was staged after its revision, with a note of its origin; return its path."""
+    """Name a staged backup after its revision, note its origin, and return its path."""
     origin = Origin(
         version=__version__,
         cluster=directory.cluster_id,

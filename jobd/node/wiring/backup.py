@@ -64,7 +64,7 @@ def backups_of(
     topics: TopicLog,
     chunks: DiskChunks,
 ) -> Backups:
-    """Return what stages backups of a node; what an earlier process left is removed."""
+    """Return a node's `Backups`, and remove any backup that an earlier process has staged."""
     remove_staged(directory.path)
     return Backups(
         host,
@@ -81,7 +81,7 @@ def backups_of(
 def _copy_files(
     data: Path, topics: TopicLog, chunks: DiskChunks, dest: Path, without_files: bool
 ) -> None:
-    """Copy what is beside the state: topics, file sets, job logs, outputs, audit trail, keys.
+    """Copy the topics, file sets, job logs, outputs, audit trail and keys.
 
     After the state: what that names is here by then, and what it does not name yet does no harm.
     Raises ReadOnly, StorageFailed.
@@ -166,7 +166,7 @@ def check_file_sets(backup: Path, progress: Progress) -> list[str]:
 def restore(
     backup: Path, data: Path, *, now_ms: int, progress: Progress, public: str = ""
 ) -> Restored:
-    """Make an empty directory a node's that goes on from a backup.
+    """Restore a backup into an empty data directory.
 
     `public` is the host name at which the existing logins must reach the node, if any.
     Raises JobdError and OSError, and then leaves the directory empty.
@@ -179,7 +179,7 @@ def restore(
 
 
 def _begin_anew(data: Path, node: str, origin: Origin, now_ms: int, public: str) -> Restored:
-    """Make a restored image, its event log and its topics a new cluster's.
+    """Convert a restored image, event log and topics for a new cluster.
 
     The rules are in `actors/core/cluster/restore.py`. Raises Corrupt, Conflict (no room to leap).
     """

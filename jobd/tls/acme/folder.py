@@ -20,7 +20,7 @@ from jobd.tls.contexts import CertificateFiles
 
 
 class AcmeFolder:
-    """The methods block."""
+    """A node's ACME files. The methods block."""
 
     def __init__(self, data: Path) -> None:
         self._path = data / "tls" / "acme"
