@@ -2,22 +2,18 @@
 
 from __future__ import annotations
 
-import os
 import random
-import signal
 import time
-from contextlib import suppress
 from itertools import cycle, islice
 
 import pytest
 
 from jobd.client import Client
 from jobd.dev.free_port import free_port
-from tests.bench.processes import tree
 from tests.integration.node_process import running, until
+from tests.integration.python.kills import KILLS, kill
 from tests.integration.python.workflows import STUBBORN, chain
 
-KILLS = int(os.environ.get("JOBD_KILLS", "4"))
 _LENGTH, _PARENTS = 10, 2
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(120 + 10 * KILLS)]
@@ -48,21 +44,6 @@ class _Campaign:
         for job in self.node.call("GET", "/jobs?name=step&state=succeeded")["items"]:
             self.finished.setdefault(job["id"], job["attempt"])
 
-    def kill(self, victim: str) -> bool:
-        if victim == "node":
-            self.node.kill()
-            self.node.start()
-            return True
-        pids = [until(lambda: self.node.supervisor_pid(self.node.data / "python"))]
-        with suppress(ProcessLookupError, FileNotFoundError):
-            if victim == "parent":
-                pids = [pid for pid in tree(pids[0]) if (self.folder / f"parent-{pid}").exists()]
-            if pids:
-                os.kill(pids[0], signal.SIGKILL)
-                return True
-        self.keep_busy()
-        return False
-
 
 def test_no_finished_child_runs_again(tmp_path, monkeypatch):
     monkeypatch.setenv("JOBD_DATA", str(tmp_path / "data"))
@@ -72,7 +53,7 @@ def test_no_finished_child_runs_again(tmp_path, monkeypatch):
         for victim in islice(cycle(("parent", "supervisor", "parent", "node")), KILLS):
             campaign.await_progress()
             time.sleep(dice.random() / 10)  # so that kills meet every phase of a call
-            until(lambda victim=victim: campaign.kill(victim))
+            until(lambda victim=victim: kill(node, victim, tmp_path, dice) or campaign.keep_busy())
         assert {call.result(120) for call in campaign.calls} == {_LENGTH}
         children = {
             (f"{call.id}/{made.number - 1}", made.job)

@@ -2,23 +2,18 @@
 
 from __future__ import annotations
 
-import os
 import random
-import signal
-import time
-from contextlib import suppress
 from itertools import cycle, islice
 
 import pytest
 
 from jobd.client import Client
 from jobd.dev.free_port import free_port
-from tests.bench.processes import tree
 from tests.integration.node_process import running, until
 from tests.integration.python.jobs import log_of, output_of, submit_code
+from tests.integration.python.kills import KILLS, kill
 from tests.integration.python.workflows import STUBBORN
 
-KILLS = int(os.environ.get("JOBD_KILLS", "4"))
 _VICTIMS = ("worker", "node", "worker", "supervisor", "worker", "node", "worker", "worker")
 _OPEN_CALLS = 12
 _SECRETS = ("a-is-the-first-secret", "b-is-the-second-secret")
@@ -68,22 +63,6 @@ class _Campaign:
             assert lines == [f"{n}\n"] * (2 if attempt == job["attempt"] else len(lines))
         self.pids.append(pid)
 
-    def kill(self, victim: str, dice: random.Random) -> bool:
-        self.keep_busy()
-        if victim == "node":
-            self.node.kill()
-            self.node.start()
-            return True
-        pids = [until(lambda: self.node.supervisor_pid(self.node.data / "python"))]
-        with suppress(ProcessLookupError, FileNotFoundError):
-            if victim == "worker":
-                pids = [pid for pid in tree(pids[0]) if (self.folder / f"worker-{pid}").exists()]
-            if pids:
-                time.sleep(dice.random() / 30)  # so that kills meet every phase of a call
-                os.kill(dice.choice(pids), signal.SIGKILL)
-                return True
-        return False
-
 
 def test_no_call_is_lost_or_gets_the_result_log_or_secret_of_another(tmp_path, monkeypatch):
     monkeypatch.setenv("JOBD_DATA", str(tmp_path / "data"))
@@ -95,7 +74,7 @@ def test_no_call_is_lost_or_gets_the_result_log_or_secret_of_another(tmp_path, m
         for victim in islice(cycle(_VICTIMS), KILLS):
             goal = len(campaign.pids) + 4
             until(lambda goal=goal: campaign.keep_busy() or len(campaign.pids) >= goal)
-            until(lambda victim=victim: campaign.kill(victim, dice))
+            until(lambda victim=victim: campaign.keep_busy() or kill(node, victim, tmp_path, dice))
         until(lambda: campaign.check_finished() or not campaign.open)
     assert len(set(campaign.pids)) < len(campaign.pids)
 
