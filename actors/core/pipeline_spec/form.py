@@ -9,6 +9,7 @@ from actors.core.spec.job_types import JOB_TYPES
 from actors.core.spec.kinds import (
     BOOLEAN,
     JSON,
+    NAME,
     Field,
     Kind,
     choice,
@@ -26,11 +27,9 @@ from actors.core.spec.problems import Path, Problems
 from actors.core.spec.schedule import SCHEDULE, read_recurrence
 from actors.core.spec.trigger import TRIGGER
 from actors.limits import EXPRESSION_BYTES, MAP_ITEMS
-from actors.model.ids import NAME_RE
 from actors.model.pipeline import Gate, RunLimit
 from actors.model.recurrence import Recurrence
 
-_NAME: Final = text(NAME_RE.pattern, "a name of up to 63 characters from a-z, 0-9, `.`, `_`, `-`")
 STEP_NAME: Final = text(
     r"[a-z0-9][a-z0-9_-]{0,62}", "a step name of up to 63 characters from a-z, 0-9, `_`, `-`"
 )
@@ -155,7 +154,7 @@ def _schedule() -> Kind:
 
 
 PIPELINE: Final[dict[str, Field]] = {
-    "name": Field("name", _NAME, "the name by which you trigger the pipeline"),
+    "name": Field("name", NAME, "the name by which you trigger the pipeline"),
     "description": COMMON["description"],
     "schedule": Field(
         "schedule",
@@ -208,7 +207,7 @@ STEP: Final[dict[str, Field]] = {
     "continue_on_failure": Field(
         "continue_on_failure", BOOLEAN, "treat a failure of this step as a warning", "false"
     ),
-    "pipeline": Field("pipeline", _NAME, "run this pipeline instead of a job"),
+    "pipeline": Field("pipeline", NAME, "run this pipeline instead of a job"),
     "gate": Field("gate", record(_GATE, Gate), "wait for an approval instead of running a job"),
 }
 

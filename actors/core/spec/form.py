@@ -18,6 +18,7 @@ from actors.core.spec.kinds import (
     JSON,
     LINE,
     LINES,
+    NAME,
     SIZE,
     Field,
     Kind,
@@ -37,7 +38,6 @@ from actors.core.spec.poll import POLL
 from actors.core.spec.problems import Path, Problems, shown
 from actors.core.spec.trigger import TRIGGER
 from actors.limits import DURATION_MS, TASKS
-from actors.model.ids import NAME_RE
 from actors.model.spec import NodeLost, Placement, Retry
 
 ALSO: Final = {"javascript": "js"}  # other words for types
@@ -52,7 +52,6 @@ UNREAD_ENV_FILE: Final = (
 )
 REQUIRED: Final = ("name", "type")
 
-_NAME: Final = text(NAME_RE.pattern, "a name of up to 63 characters from a-z, 0-9, `.`, `_`, `-`")
 _LABEL: Final = text(r"[A-Za-z0-9][A-Za-z0-9._/-]{0,62}", "a label of letters, digits, . _ / -")
 _ENV_NAME: Final = text(r"[A-Za-z_][A-Za-z0-9_]*", "the name of an environment variable")
 _VERSION: Final = text(r"[0-9]{1,5}(\.[0-9]{1,5}){0,3}", 'a version as text, such as "8.9"')
@@ -74,7 +73,7 @@ _PLAINS: Final[Mapping[type, Kind]] = {
     bool: _PLAIN,
 }
 _SCHEMA: Final = map_of(LINES, JSON)._replace(schema={"title": "JSON Schema", "type": "object"})
-_SECRET: Final = {"secret": Field("name", _NAME, "the name of a secret")}
+_SECRET: Final = {"secret": Field("name", NAME, "the name of a secret")}
 _LABELS: Final = map_of(_LABEL, either("text", _PLAINS))
 
 
@@ -159,11 +158,11 @@ _RESOURCES: Final = {
 }
 _PLACEMENT: Final = {
     "labels": Field("labels", _LABELS, "labels that the node must have", "{}"),
-    "node": Field("node", _NAME, "run on this node only"),
+    "node": Field("node", NAME, "run on this node only"),
     "spread": Field(
         "spread", BOOLEAN, "prefer nodes that are running fewer of the job's tasks", "false"
     ),
-    "pool": Field("pool", _NAME, "run in this pool, on Ray or Kubernetes, instead of on a node"),
+    "pool": Field("pool", NAME, "run in this pool, on Ray or Kubernetes, instead of on a node"),
 }
 
 
@@ -200,7 +199,7 @@ def _retry(**given: Any) -> Retry:
 
 
 COMMON: Final[dict[str, Field]] = {
-    "name": Field("name", _NAME, "the job's name, which need not be unique"),
+    "name": Field("name", NAME, "the job's name, which need not be unique"),
     "type": Field(
         "type",
         choice(*JOB_TYPES, also=ALSO),

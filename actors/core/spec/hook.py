@@ -17,6 +17,7 @@ from actors.core.spec.form import AS_WRITTEN, SecretName
 from actors.core.spec.job import job_from_mapping, job_warnings, read_job
 from actors.core.spec.kinds import (
     JSON,
+    NAME,
     Field,
     Kind,
     choice,
@@ -48,11 +49,9 @@ from actors.limits import (
     SPEC_BYTES,
 )
 from actors.model.hook import Alert, Sending
-from actors.model.ids import NAME_RE
 from actors.model.spec import JobSpec
 from actors.model.trigger import EventSource
 
-_NAME: Final = text(NAME_RE.pattern, "a name of up to 63 characters from a-z, 0-9, `.`, `_`, `-`")
 _HEADER: Final = text(r"[A-Za-z0-9!#$%&'*+.^_`|~-]{1,64}", "the name of a header")
 _HEADER_VALUE: Final = text(r"[ -~]{0,1024}", "visible ASCII text")
 _OWN_HEADERS: Final = re.compile(
@@ -77,7 +76,7 @@ def _read_url(value: Any, path: Path, problems: Problems) -> str | None:
         return None
 
 
-_SECRET_FIELDS: Final = {"secret": Field("name", _NAME, "the name of a secret")}
+_SECRET_FIELDS: Final = {"secret": Field("name", NAME, "the name of a secret")}
 
 
 def _secret() -> Kind:
@@ -140,7 +139,7 @@ _ALERT_FIELDS: Final = {
 _TYPES: Final = text("[!-~]{1,128}", "an event's type, or a glob such as order:*")
 _JOB: Final = map_of(text(), JSON)
 _FIELDS: Final = {
-    "name": Field("name", _NAME, "the hook's name, which must match the name in the request path"),
+    "name": Field("name", NAME, "the hook's name, which must match the name in the request path"),
     "on": Field("on", EVENT, "the events to match: a glob, a list of globs, or {type, filter}"),
     "filter": Field("where", FILTER, "values that the event's data must contain, by path", "{}"),
     "webhook": Field("webhook", record(_WEBHOOK_FIELDS, dict, ("url",)), "a webhook to send"),
@@ -150,7 +149,7 @@ _FIELDS: Final = {
         "a module to call: its name, or the keys of a `js` job",
     ),
     "job": Field("job", _JOB, "a job to start: its spec, without a trigger"),
-    "pipeline": Field("pipeline", _NAME, "the name of a pipeline to start"),
+    "pipeline": Field("pipeline", NAME, "the name of a pipeline to start"),
     "alert": Field(
         "alert", record(_ALERT_FIELDS, dict, ("to",)), "messages about broken work, instead of `on`"
     ),

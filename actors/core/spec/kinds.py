@@ -26,6 +26,7 @@ from actors.core.spec.quantity import (
 )
 from actors.core.text.spelling import did_you_mean
 from actors.limits import DURATION_MS, SPEC_DEPTH
+from actors.model.ids import NAME_RE
 
 Read = Callable[[Any, Path, Problems], Any]
 
@@ -137,6 +138,7 @@ def _read_boolean(value: Any, path: Path, problems: Problems) -> bool | None:
 
 LINE: Final = text(r".+", "text that isn't empty")
 LINES: Final = text(lines=True)
+NAME: Final = text(NAME_RE.pattern, "a name of up to 63 characters from a-z, 0-9, `.`, `_`, `-`")
 BOOLEAN: Final = Kind({"type": "boolean"}, _read_boolean)
 
 

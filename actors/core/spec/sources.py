@@ -10,6 +10,7 @@ import msgspec
 
 from actors.core.spec.kinds import (
     BOOLEAN,
+    NAME,
     Field,
     Kind,
     choice,
@@ -26,10 +27,8 @@ from actors.core.spec.quantity import DURATION_PATTERN, duration_ms
 from actors.core.webhook.inbound import SCHEMES
 from actors.limits import EVENT_FILTERS, WEBHOOK_WAIT_MS
 from actors.model.event import Where
-from actors.model.ids import NAME_RE
 from actors.model.trigger import EventSource, WebhookSource
 
-_NAME: Final = text(NAME_RE.pattern, "a name of up to 63 characters from a-z, 0-9, `.`, `_`, `-`")
 _GLOB: Final = text("[!-~]{1,128}", "an event's type, or a glob such as order:*")
 _PATH: Final = text(r"(\$\.)?[^.]+(\.[^.]+)*", "a path such as order.country", most=256)
 _WHOLE: Final = integer(-(2**53), 2**53)
@@ -136,13 +135,13 @@ def bounded_duration(most_ms: int) -> Kind:
 
 
 def _one_name(value: Any, path: Path, problems: Problems) -> tuple[str, ...] | None:
-    name = _NAME.read(value, path, problems)
+    name = NAME.read(value, path, problems)
     return None if name is None else (name,)
 
 
 SECRETS: Final = either(
     "the name of a secret, or a list of two",
-    {str: Kind(_NAME.schema, _one_name), list: list_of(_NAME, least=1, most=2)},
+    {str: Kind(NAME.schema, _one_name), list: list_of(NAME, least=1, most=2)},
 )
 _AUTH_FIELDS: Final = {
     "scheme": Field("scheme", choice(*SCHEMES), "how senders authenticate their requests"),
@@ -157,7 +156,7 @@ def _auth() -> Kind:
 
 _OF_REQUEST: Final = ("body", "headers", "query")
 _WEBHOOK_FIELDS: Final = {
-    "path": Field("path", _NAME, "the last part of POST /api/v1/webhooks/PATH"),
+    "path": Field("path", NAME, "the last part of POST /api/v1/webhooks/PATH"),
     "auth": Field("auth", _auth(), "the scheme and secret with which senders authenticate"),
     "wait": Field(
         "wait_ms",

@@ -7,10 +7,20 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.spec.kinds import MOMENT, Field, Kind, choice, durations, integer, record, text
+from actors.core.spec.kinds import (
+    MOMENT,
+    NAME,
+    Field,
+    Kind,
+    choice,
+    durations,
+    integer,
+    record,
+    text,
+)
 from actors.core.spec.problems import Path, Problems, shown
 from actors.core.spec.quantity import moment_ms
-from actors.model.ids import NAME_RE, TOPIC_RE
+from actors.model.ids import TOPIC_RE
 from actors.model.spec import Retry
 from actors.model.topic import Start
 from actors.model.trigger import StreamSource
@@ -61,7 +71,7 @@ _FIELDS: Final = {
     "topic": Field("topic", text(TOPIC_RE.pattern, "the name of a topic"), "the topic to read"),
     "group": Field(
         "group",
-        text(NAME_RE.pattern, "a name of up to 63 characters from a-z, 0-9, `.`, `_`, `-`"),
+        NAME,
         "the consumer group that stores the offsets; a group belongs to one trigger",
         "the job's name",
     ),

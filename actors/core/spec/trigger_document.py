@@ -11,25 +11,23 @@ from typing import Any, Final, NamedTuple
 from actors.core.spec.document import read_document
 from actors.core.spec.event_warnings import trigger_warnings
 from actors.core.spec.form import AS_WRITTEN
-from actors.core.spec.kinds import Field, record, text
+from actors.core.spec.kinds import NAME, Field, record, text
 from actors.core.spec.problems import TooManyProblemsError, placed_warnings, shown
 from actors.core.spec.sources import BESIDE, EVENT, WEBHOOK, take_filter
 from actors.core.webhook.holes import wrong_hole
 from actors.errors import Problem, TooLarge
 from actors.limits import HOOK_BYTES
-from actors.model.ids import NAME_RE
 from actors.model.spec import JobSpec
 from actors.model.target import Target
 from actors.model.trigger import EventSource, ServeSource, StreamSource, WebhookSource
 
-_NAME: Final = text(NAME_RE.pattern, "a name of up to 63 characters from a-z, 0-9, `.`, `_`, `-`")
 _EMITS: Final = text(r"(?!jobd:)[!-~]{1,128}", "a custom event type, which can't begin with jobd:")
 _ROOTS: Final = ("headers.", "body.", "query.")
 _HEADER: Final = re.compile(r"\$\{headers\.[^}]*")  # a request's have lower case here
 _HOLES: Final = "${headers.NAME}, ${body.PATH} and ${query.NAME}"
 _FIELDS: Final = {
     "name": Field(
-        "name", _NAME, "the trigger's name, which must match the name in the request path"
+        "name", NAME, "the trigger's name, which must match the name in the request path"
     ),
     "event": Field(
         "events", EVENT, "the events to match: a glob, a list of globs, or {type, filter}"
@@ -41,7 +39,7 @@ _FIELDS: Final = {
         _EMITS,
         "the type of the event to emit; `${headers.x}`, `${body.x}` and `${query.x}` are filled in",
     ),
-    "pipeline": Field("pipeline", _NAME, "the name of the pipeline to start"),
+    "pipeline": Field("pipeline", NAME, "the name of the pipeline to start"),
 }
 
 
