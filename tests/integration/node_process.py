@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from actors.core.spec.job_types import JOB_TYPES
+from jobd.system.process_tree import below
 from tests.integration.forked_node import ForkedNode, can_fork
 
 _JOBD = ("-m", "jobd")
@@ -138,14 +139,14 @@ class NodeProcess:
         return self._process.wait(60)
 
     def end(self) -> None:
-        """End the node and its job supervisors, whatever they do."""
+        """Kill the node, its job supervisors and their jobs, which would outlive them."""
         if self._process is not None and self._process.poll() is None:
             self.kill()
         for job_type in JOB_TYPES.values():
             pid = self.supervisor_pid(self.data / job_type.directory)
-            if pid is not None:
+            for each in () if pid is None else (pid, *below(pid)):
                 with contextlib.suppress(ProcessLookupError):
-                    os.kill(pid, signal.SIGKILL)
+                    os.kill(each, signal.SIGKILL)
 
     def supervisor_pid(self, data: Path | None = None) -> int | None:
         """The process id of the job supervisor that serves this data directory, or another."""

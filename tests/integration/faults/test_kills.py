@@ -13,6 +13,7 @@ import pytest
 
 from tests.integration.faults.stream import Stream
 from tests.integration.node_process import NodeProcess, running, until
+from tests.integration.supervisor.node import is_alive, wait_gone
 
 ROUNDS = int(os.environ.get("JOBD_KILLS", "4"))
 LINES = 40
@@ -22,14 +23,6 @@ LINES = 40
 def node(tmp_path: Path) -> Iterator[NodeProcess]:
     with running(tmp_path / "data", "--slots", "4") as started:
         yield started
-
-
-def is_alive(pid: int) -> bool:
-    """Whether a process runs; a zombie does not."""
-    try:
-        return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] != "Z"
-    except FileNotFoundError:
-        return False
 
 
 def pid_of(node: NodeProcess, job_id: str) -> int:
@@ -122,3 +115,9 @@ def test_sigterm_leaves_a_running_job_to_its_supervisor(node: NodeProcess, tmp_p
     job = node.ended(job_id)
     assert (job["state"], job["attempt"]) == ("succeeded", 1)
     assert node.logs(job_id)[-1]["text"] == "done\n"
+
+
+def test_the_node_of_a_test_leaves_no_job_running(tmp_path: Path) -> None:
+    with running(tmp_path / "data") as node:
+        pid = pid_of(node, node.submit(shell="sleep 60 & echo $!; wait"))
+    wait_gone(pid, 20)
