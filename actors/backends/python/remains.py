@@ -7,6 +7,9 @@ Whatever the setup and the imports have created belongs to the worker. Of the re
   of the threads that it starts. The call's own code would act with a later call's log and token.
 - Any other thread, and any process, ends the worker with its call, as without reuse.
 - New entries of the working directory go to the call's own folder, unless they are hidden.
+
+Threads share their descriptors, and a pipe doesn't name its writer, so the writes of native code
+can't be filtered. The job supervisor dismisses a worker that makes such writes between two calls.
 """
 
 from __future__ import annotations
@@ -34,6 +37,7 @@ _WAITS: Final = (
 )
 _LIBRARIES: Final = ("/site-packages/", "/dist-packages/", "/jobd/client/", "/jobd/transport/")
 _STANDARD: Final = (threading.__file__.removesuffix("threading.py"), "<frozen ", __file__)
+_WRITE: Final = os.write
 _PAUSES_S: Final = (0.0005, 0.002, 0.01, 0.04)  # for a pool's thread to get back to its queue
 
 
@@ -74,6 +78,18 @@ class Remains:
 
         file.write = write_unless_muted
 
+    def _filter_descriptors(self, module: Any) -> None:
+        def write_unless_muted(fd: int, data: bytes, /) -> int:
+            return len(data) if fd in (1, 2) and self._is_muted() else _WRITE(fd, data)
+
+        if module.write is _WRITE:
+            module.write = write_unless_muted
+
+    @property
+    def has_own_writers(self) -> bool:
+        """Whether the setup or an import has left threads or processes, which may always write."""
+        return bool(self._own_threads or self._own_children)
+
     @contextmanager
     def importing(self) -> Iterator[None]:
         """Let the worker keep whatever the block creates."""
@@ -102,6 +118,7 @@ class Remains:
             return False
         if new := {each for each in foreign - self._muted if each not in self._offspring}:
             _note("further output of these threads, which are still running, is dropped", new)
+            self._filter_descriptors(os)
         self._muted = busy
         if self._offspring:  # a pool's thread may work for the next call, whoever has started it
             self._offspring -= {each for each, frame in _frames().items() if _waits(frame)}

@@ -49,7 +49,7 @@ def work(first: JobModule) -> NoReturn:
         if not goes_on:
             break
         with suppress(OSError):  # the next read notices that the job supervisor is gone
-            channel.send(msgspec.msgpack.encode(_end(code)))
+            channel.send(msgspec.msgpack.encode(_end(code, worker.remains)))
     else:
         signal.signal(signal.SIGALRM, signal.SIG_DFL)
         signal.alarm(REUSED_WORKER_EXIT_S)
@@ -69,10 +69,10 @@ def _receive(channel: socket.socket) -> WorkerCall | None:
     return None
 
 
-def _end(code: int) -> CallEnd:
+def _end(code: int, remains: Remains) -> CallEnd:
     both = list(map(resource.getrusage, (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN)))
     cpu_s = sum(each.ru_utime + each.ru_stime for each in both)
-    return CallEnd(code, cpu_s, max(each.ru_maxrss for each in both))
+    return CallEnd(code, cpu_s, max(each.ru_maxrss for each in both), remains.has_own_writers)
 
 
 class _KeptLoop(EventLoop):
@@ -93,7 +93,7 @@ class _Worker:
         self.loop = _KeptLoop()
         self._first = first
         self._pid = os.getpid()
-        self._remains = Remains("" if has_cwd else os.getcwd())  # noqa: PTH109
+        self.remains = Remains("" if has_cwd else os.getcwd())  # noqa: PTH109
         self._modules: dict[str, JobModule] = {}
         self._variables: dict[str, str] = {}
         self._note_state()
@@ -110,10 +110,10 @@ class _Worker:
         code = call_function(partial(self._function, call), call.secrets, self.loop)
         if os.getpid() != self._pid:  # the function has forked
             return code, False
-        is_tidy = self._remains.move_files(call.folder)
+        is_tidy = self.remains.move_files(call.folder)
         die_if_stopped()
         is_sound = is_tidy and call.module in self._modules and not self.loop.has_own_tasks
-        return code, is_sound and self._remains.are_harmless() and self._restore()
+        return code, is_sound and self.remains.are_harmless() and self._restore()
 
     def _begin(self, call: WorkerCall) -> None:
         for name in self._variables.keys() - call.variables.keys():
@@ -128,7 +128,7 @@ class _Worker:
 
     def _function(self, call: WorkerCall) -> Any:
         if call.module not in self._modules:
-            with self._remains.importing():
+            with self.remains.importing():
                 if self._modules:
                     module = JobModule(call.module, call.code)
                     module.load_beside_others()

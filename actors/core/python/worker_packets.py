@@ -26,3 +26,4 @@ class CallEnd(msgspec.Struct, frozen=True, array_like=True):
     code: Annotated[int, msgspec.Meta(ge=0, le=255)]
     cpu_s: Annotated[float, msgspec.Meta(ge=0, le=1e12)]
     max_rss_kib: Annotated[int, msgspec.Meta(ge=0, le=2**40)]
+    has_own_writers: bool = False  # output between calls may come from its setup

@@ -11,7 +11,7 @@ import pytest
 
 from actors.backends.job_supervisor.commands.cgroup import Cgroups
 from jobd.client import Client
-from tests.integration.node_process import until
+from tests.integration.node_process import Refused, until
 from tests.integration.python import workflows
 from tests.integration.python.jobs import log_of, submit_code
 from tests.support.parts import need
@@ -19,7 +19,7 @@ from tests.support.parts import need
 pytestmark = pytest.mark.slow
 
 _EVALUATES = """
-import asyncio, concurrent.futures, os, subprocess, threading, time
+import asyncio, concurrent.futures, ctypes, os, subprocess, threading, time
 def run(text): return eval(text)
 CHATTER = '''
 def chatter(write=print):
@@ -27,12 +27,18 @@ def chatter(write=print):
         write("chatter")
         time.sleep(0.005)
 def in_thread(text): threading.Thread(target=print, args=[text], daemon=True).start()
+def raw(text): os.write(2, text.encode())
+def natively(text): ctypes.CDLL(None).write(1, text.encode(), len(text))
+def reveal(*texts): GO.wait(); natively(' '.join(texts))
 '''
 exec(compile(CHATTER, "/site-packages/library.py", "exec"))
 def leave(thread): thread.daemon = True; thread.start()
 async def leave_task(): globals().update(task=asyncio.create_task(asyncio.sleep(60)))
 async def loop_id(): return id(asyncio.get_running_loop())
 POOL = concurrent.futures.ThreadPoolExecutor(1)
+GO = threading.Event()
+LATE = threading.Thread(target=reveal, args=[os.environ.get("KEY"), os.environ["JOBD_TOKEN"]])
+if "BEAT" in os.environ: leave(threading.Thread(target=chatter))
 """
 
 
@@ -100,11 +106,30 @@ def test_calls_with_another_submitter_variable_or_secret_revision_get_another_wo
 
 def test_threads_cost_no_worker_and_stay_out_of_other_logs(calls):
     pid = calls.value()
-    for write in ("print", "in_thread"):
+    for write in ("print", "in_thread", "raw"):
         assert "is dropped" in calls.log(f"leave(threading.Thread(target=chatter, args=[{write}]))")
     for n in range(2):
         assert calls.log(f"POOL.submit(print, {n}).result(), time.sleep(0.05)") == f"{n}\n"
     assert calls.value() == pid
+
+
+def test_native_output_between_calls_ends_the_worker_but_that_of_an_import_does_not(calls):
+    beating, pid = calls.value(environment={"BEAT": "1"}), calls.value()
+    calls.job("leave(threading.Thread(target=chatter, args=[natively]))")
+    until(lambda: not Path(f"/proc/{pid}").exists(), 20)
+    assert calls.log("time.sleep(0.05)") == ""
+    assert calls.value(environment={"BEAT": "1"}) == beating
+
+
+def test_native_output_during_a_later_call_has_no_secret_and_no_valid_token(calls, client):
+    client.secrets.put("native", b"a-long-value")
+    calls.keys["environment"] = {"KEY": {"secret": "native"}}
+    calls.value("leave(LATE)")
+    reader = copy.copy(calls.node)
+    secret, reader.token = calls.log("GO.set(), LATE.join()").split()
+    assert secret == "***"
+    with pytest.raises(Refused, match="401"):
+        reader.call("GET", "/jobs")
 
 
 @pytest.mark.parametrize(

@@ -26,7 +26,10 @@ _READ_BYTES: Final = 64 * 1024
 
 
 class IdleWorkers:
-    """The workers without a call. Their output belongs to no job, and is dropped."""
+    """The workers without a call. Their output belongs to no job, and is dropped.
+
+    If a call has left the writer behind, the worker exits, or the next call's log would get more.
+    """
 
     def __init__(self, poller: Poller, spare: Callable[[], int] = spare_bytes) -> None:
         self.due_at = NEVER
@@ -89,9 +92,10 @@ class IdleWorkers:
 
     def _drop_output(self, worker: Worker, fd: int) -> None:
         try:
-            if os.read(fd, _READ_BYTES):
-                return
+            output = os.read(fd, _READ_BYTES)
         except BlockingIOError:
             return
-        self._poller.forget(fd)
-        self.dismiss(worker)
+        if not output:
+            self._poller.forget(fd)
+        if not (output and worker.has_own_writers):
+            self.dismiss(worker)

@@ -171,6 +171,7 @@ class ReusingPythons(Pythons):
         attempt = process.attempt
         del self._busy[attempt.key], self._running[attempt.key]
         process.group = None  # the worker keeps it
+        worker.has_own_writers = end.has_own_writers
         process.leader_exited(end.code << 8, worker.usage_of_call(end.cpu_s, end.max_rss_kib))
         self._take_note(attempt)
         process.complete(self._failure_of(attempt) if end.code else Failure())

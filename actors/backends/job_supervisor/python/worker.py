@@ -41,6 +41,7 @@ class Worker:
         self.calls = 0
         self.is_spoiled = False  # it must not get another call
         self.has_unread_call = False
+        self.has_own_writers = False
         self.channel, self.their_end = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
         self.channel.setblocking(False)
         self._has_cwd = has_cwd
