@@ -418,8 +418,8 @@ class ExecutorSlot(LoopActor):
         if entry is not None and self._workspaces is not None and is_local_call(spec):
             top = str(self._workspaces.store.path(self.attempt))
             what = with_value_folders(what, self._view, spec, entry.noun, top)
-        if spec.durable:
-            what = with_calls(what, self._view, job_id)
+        if spec.durable and entry is not None:
+            what = with_calls(what, self._view, job_id, spec, entry.noun.fails)
         if self._input is not None:
             what = self._input.given_to(what)
         if spec.checkpoint is not None and entry is not None and not what.refusal:

@@ -3,23 +3,25 @@
 The function sees only outcomes that are the same on every replay. Any other error, such as a
 refused request, fails the attempt without an exception that the function could catch.
 
-A cancelled function is never replayed, so the calls of its cleanup aren't recorded. They are
-ordinary jobs, which outlast its grace period.
+No replay follows a cancellation or a final timeout, so the calls of that cleanup aren't recorded.
+They are ordinary jobs, which outlast its grace period.
 """
 
 from __future__ import annotations
 
 import hashlib
 import json
+import os
 import time
 from collections.abc import Callable
 from functools import lru_cache
+from pathlib import Path
 from typing import Any, Final, NoReturn, TypeVar
 
 import msgspec
 
 from actors import limits
-from actors.core.python.durable import DurableAttempt, refuse
+from actors.core.python.durable import TIMED_OUT, DurableAttempt, refuse
 from actors.core.python.stop import stop
 from actors.errors import Busy, JobdError, NodeUnreachable, TooLarge, Unauthenticated
 from actors.model.job import TERMINAL, JobState
@@ -138,7 +140,7 @@ class Calls:
             self._attempt.fail("; ".join(filter(None, (error.message, error.remedy))))
 
     def _is_cleanup(self) -> bool:
-        """Check the caller. If the function was cancelled, cancel its children and return True."""
+        """Check the caller. If the job is ending, cancel its children and return True."""
         attempt = self._attempt
         attempt.check_caller()
         if not stop.is_requested:
@@ -148,14 +150,15 @@ class Calls:
                 "this durable function was stopped during a replay, so it can't use calls or "
                 "steps, which may have run already; clean up in its caller"
             )
-        if not self._client.get_job(attempt.job_id).cancel_requested:
+        has_timed_out = Path(os.environ["JOBD_OUTPUT"]).with_name(TIMED_OUT).exists()
+        if not (has_timed_out or self._client.get_job(attempt.job_id).cancel_requested):
             raise RuntimeError(
                 "this durable function was stopped but may still be replayed, so it can't use "
-                "calls or steps; set `timeout` on its children instead"
+                "calls or steps; its next attempt continues with the same children"
             )
         while self._unfinished:  # the latest first, or queued children would start
             _, child = self._unfinished.popitem()
-            self._client.cancel(child, f"its parent, job {attempt.job_id}, was cancelled")
+            self._client.cancel(child, f"its parent, job {attempt.job_id}, was stopped")
         return True
 
     def _recorded(self) -> CallView | None:

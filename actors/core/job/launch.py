@@ -13,9 +13,10 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.job.finish import LOST, Ending
+from actors.core.job.retry import may_retry
 from actors.core.job.stop_reasons import DRAINED, EVICTED, ISOLATED, cancel_text
 from actors.core.job.work import load, waits_since_ms
-from actors.core.python.durable import RECORDED_CALLS, SUSPENSIONS
+from actors.core.python.durable import RECORDED_CALLS, SUSPENSIONS, TIMEOUT_IS_FINAL
 from actors.core.python.failures import split_reason
 from actors.core.spec.job_types import JOB_TYPES, JobType
 from actors.core.spec.job_types.job_type import LaunchContext
@@ -152,9 +153,11 @@ def with_checkpoint(launched: Launch, checkpoint: Checkpoint, directory: str) ->
     return replace(launched, environment=environment, checkpoint=directory)
 
 
-def with_calls(launched: Launch, view: View, job_id: str) -> Launch:
+def with_calls(launched: Launch, view: View, job_id: str, spec: JobSpec, fails: int) -> Launch:
     """Tell a durable function how many calls it has to replay, and fix the order of its sets."""
     recorded = {RECORDED_CALLS: str(view.count(keys.calls_of(job_id)))}
+    if not may_retry(spec.retry, fails + 1, "timeout", None):
+        recorded[TIMEOUT_IS_FINAL] = "1"
     return replace(launched, environment={"PYTHONHASHSEED": "0"} | launched.environment | recorded)
 
 

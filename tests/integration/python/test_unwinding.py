@@ -49,7 +49,7 @@ def submits():
     try:
         step()
     finally:
-        child.submit()
+        print(release.submit(name()).result())
 @jobd.step
 def name(): return "machine"
 @jobd.job
@@ -89,13 +89,15 @@ def test_a_parent_also_cancels_the_child_that_it_awaits(node, reuse):
     assert (node.ended(child)["state"], last) == ("cancelled", "cleaned")
 
 
-def test_a_stopped_durable_function_records_no_call_that_a_replay_would_lack(node, reuse):
-    job_id = submit_code(node, _CODE, function="submits", reuse=reuse, durable=True, timeout="2s")
+def test_a_durable_function_cleans_up_with_calls_only_after_its_last_timeout(node, reuse):
+    keys = {"durable": True, "timeout": "2s", "retry": {"max_attempts": 2, "delay": "1ms"}}
+    job_id = submit_code(node, _CODE, function="submits", reuse=reuse, **keys)
     assert node.ended(job_id)["reason"] == "timeout"
     assert node.call("GET", f"/jobs/{job_id}/calls")["items"] == []
-    log = log_of(node, job_id)
-    assert "cleaned\n" in log
-    assert "may still be replayed" in log
+    first = "".join(record["text"] for record in node.logs(job_id, attempt=1))
+    assert "cleaned\n" in first
+    assert "may still be replayed" in first
+    assert log_of(node, job_id) == "ready\ncleaned\nreleased machine\n"
 
 
 def test_a_cancelled_durable_function_cleans_up_with_steps_and_calls(node, reuse):

@@ -11,12 +11,13 @@ import os
 import sys
 import sysconfig
 import time
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 from typing import Final
 
-from actors.backends.job_supervisor.attempt import NEVER
+from actors.backends.job_supervisor.attempt import NEVER, Attempt
 from actors.backends.job_supervisor.children import Children
 from actors.backends.job_supervisor.commands.spawn import SpawnError
 from actors.backends.job_supervisor.forked.helper import Helper, helper_plan
@@ -26,10 +27,17 @@ from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.python.environments import Environment, environment_of
 from actors.backends.job_supervisor.python.own_node import node_variables
 from actors.backends.python import REASONS
-from actors.core.python.durable import RECORDED_CALLS, REPLAY, SUSPENSIONS
+from actors.core.python.durable import (
+    RECORDED_CALLS,
+    REPLAY,
+    SUSPENSIONS,
+    TIMED_OUT,
+    TIMEOUT_IS_FINAL,
+)
 from actors.core.python.preload import PRELOAD
 from actors.core.python.variables import CONVERT, SETUP, WORKER
 from actors.core.supervisor.log_record import STDERR
+from actors.core.supervisor.supervisor_protocol import ExitReason
 from actors.limits import PYTHON_INSTALL_S
 
 _SERVER: Final = ("-u", "-P", "-m", "actors.backends.python")
@@ -119,6 +127,14 @@ class Pythons(Forked):
         for name, value in (self._node | {"JOBD_TOKEN": attempt.launch.token or _NO_TOKEN}).items():
             environment.setdefault(name, value)
         return True
+
+    def _terminate(self, attempt: Attempt, cause: ExitReason, reason: str, grace_s: float) -> None:
+        """Tell a durable function if no replay follows, because every stop has the same signal."""
+        is_timeout = cause in ("timeout", "idle_timeout") and not attempt.is_ending
+        if is_timeout and TIMEOUT_IS_FINAL in attempt.launch.environment:
+            with suppress(OSError):
+                Path(attempt.directory, TIMED_OUT).touch(exist_ok=False)
+        super()._terminate(attempt, cause, reason, grace_s)
 
     # -- installations
 
