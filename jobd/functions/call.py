@@ -141,8 +141,7 @@ class Call(Generic[R]):
         kept.pop(job.id, None)
         if job.state != "succeeded":
             raise failure_of(self._client, job)
-        if warning := (job.detail or "").partition(WARNING)[2]:
-            logging.getLogger("jobd.client").warning("%s (job %s): %s", job.name, job.id, warning)
+        log_warning(job)
         text = (job.output_json or "").encode()
         outputs = (marked_output(self._client, job.id, task, text) for task in range(job.tasks))
         name = f"the result of job {job.id}"
@@ -183,6 +182,13 @@ def submit(definition: Definition, args: tuple[Any, ...], kwargs: dict[str, Any]
     if owner and not definition.is_attached:
         kept[call.id] = call
     return call
+
+
+def log_warning(job: JobDetail) -> bool:
+    """Log the warning of a job that has succeeded, and return whether it has any."""
+    if warning := (job.detail or "").partition(WARNING)[2]:
+        logging.getLogger("jobd.client").warning("%s (job %s): %s", job.name, job.id, warning)
+    return bool(warning)
 
 
 def failure_of(client: Client, job: JobDetail) -> JobFailed:

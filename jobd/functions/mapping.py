@@ -47,7 +47,7 @@ from jobd.client import JobDetail
 from jobd.client.operation import mint_key
 from jobd.client.retry import REFUSALS, outlasting
 from jobd.functions.arguments import with_argument_files
-from jobd.functions.call import failure_of
+from jobd.functions.call import failure_of, log_warning
 from jobd.functions.definition import Definition
 from jobd.functions.failure import JobFailed
 from jobd.functions.group_size import GroupSize
@@ -124,6 +124,7 @@ class _Map:
         self._unsent: dict[int, _Group] = {}
         self._window: dict[int, _Group] = {}  # the groups that have a job, the oldest first
         self._finished: dict[int, _Results] = {}
+        self._has_warned = False
         self._waiting_bytes = 0  # of the unsent groups and the finished results
         self._next = 0  # the index of the next result, if they come in order
         self._progress = Progress(definition.name, self._items.total)
@@ -294,6 +295,7 @@ class _Map:
         if job.state != "succeeded":
             yield from self._failed(group, failure_of(self._client, job), may_repeat=may_repeat)
             return
+        self._has_warned = self._has_warned or log_warning(job)
         try:
             with outlasting(unless=REFUSALS):
                 output, size_bytes = sized_output(self._client, job.id)

@@ -12,6 +12,7 @@ from typing import Any, Final
 
 from actors.backends.fork_server.note import with_note
 from actors.backends.python.call_values import CallValues
+from actors.backends.python.sent_files import SentFiles
 from actors.backends.python.tracebacks import fail, masked_failure, reason_of
 from actors.backends.python.unwinding import Unwinding
 from actors.core.python import groups
@@ -49,7 +50,9 @@ class EventLoop:
             self._runner.close()
 
 
-def call_function(load: Callable[[], Any], secrets: Sequence[str], loop: EventLoop) -> int:
+def call_function(
+    load: Callable[[], Any], secrets: Sequence[str], loop: EventLoop, files: SentFiles
+) -> int:
     """Run the job, and return its exit code. `secrets` are the variables that hold secrets."""
     began = time.monotonic()
     path = os.environ["JOBD_OUTPUT"]
@@ -74,11 +77,14 @@ def call_function(load: Callable[[], Any], secrets: Sequence[str], loop: EventLo
             else:
                 text = values.text_of(_awaited(_call(function, values.received(given)), loop))
         values.sync()
+        note = files.report_changes()
         if running.attempt is not None and running.attempt.repeated:
-            text = with_note(text, repeat_warning(running.attempt.repeated))
+            note = f"{repeat_warning(running.attempt.repeated)}; {note}".removesuffix("; ")
+        text = with_note(text, note) if note else text
     except KeyboardInterrupt:
         raise
     except BaseException as error:
+        files.report_changes()
         return 1 if stop.is_requested else fail(error, reason_of(error))
     fd = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
     with open(fd, "wb") as file:  # noqa: PTH123

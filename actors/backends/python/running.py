@@ -11,6 +11,7 @@ from typing import Any, NoReturn
 
 from actors.backends.python.calls import EventLoop, call_function
 from actors.backends.python.job_module import JobModule
+from actors.backends.python.sent_files import SentFiles
 from actors.backends.python.tracebacks import fail
 from actors.backends.python.unwinding import die_if_stopped
 
@@ -25,7 +26,7 @@ def run(module: JobModule, call: Any) -> NoReturn:
         except Exception as error:
             sys.exit(fail(error))
         sys.exit()
-    code = call_function(partial(module.function, function), secrets, EventLoop())
+    code = call_function(partial(module.function, function), secrets, EventLoop(), SentFiles())
     die_if_stopped()
     clean_up(module)
     os._exit(code)

@@ -24,6 +24,7 @@ from actors.backends.python.job_module import JobModule
 from actors.backends.python.remains import Remains, children, is_library
 from actors.backends.python.running import clean_up
 from actors.backends.python.unwinding import die_if_stopped, flush_output
+from actors.backends.python.watched_files import WatchedFiles
 from actors.core.python.durable import running
 from actors.core.python.stop import stop
 from actors.core.python.worker_packets import CallEnd, WorkerCall
@@ -92,6 +93,7 @@ class _Worker:
     def __init__(self, first: JobModule, *, has_cwd: bool) -> None:
         self.loop = _KeptLoop()
         self._first = first
+        self._files = WatchedFiles(_LIBC)
         self._pid = os.getpid()
         self.remains = Remains("" if has_cwd else os.getcwd())  # noqa: PTH109
         self._modules: dict[str, JobModule] = {}
@@ -107,7 +109,7 @@ class _Worker:
     def run(self, call: WorkerCall) -> tuple[int, bool]:
         """Return the exit code of a call, and whether another call may follow."""
         self._begin(call)
-        code = call_function(partial(self._function, call), call.secrets, self.loop)
+        code = call_function(partial(self._function, call), call.secrets, self.loop, self._files)
         if os.getpid() != self._pid:  # the function has forked
             return code, False
         is_tidy = self.remains.move_files(call.folder)

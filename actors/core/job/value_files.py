@@ -6,6 +6,7 @@ the files. Such a result, like that of a job in a pool, therefore keeps all data
 
 from __future__ import annotations
 
+import msgspec
 from msgspec.structs import replace
 
 from actors.core.files.work_port import FILES
@@ -14,6 +15,7 @@ from actors.core.python.tags import FILE, VALUES_SCHEMA
 from actors.core.python.variables import (
     ARGUMENT_FILES,
     ARGUMENTS,
+    DISCARDED,
     RESULT_FILES,
     RESULTS,
     SMALL_OUTPUT,
@@ -35,6 +37,8 @@ def with_value_folders(launch: Launch, view: View, spec: JobSpec, job: Job, top:
     variables = {}
     if any(each.target == ARGUMENT_FILES for each in spec.files):
         variables[ARGUMENTS] = f"{top}/{ARGUMENT_FILES}"
+    if spec.files and spec.artifacts is None and not spec.cwd:
+        variables[DISCARDED] = msgspec.json.encode([e.folder for e in spec.datasets]).decode()
     if not part_of(job) and level_of(view) >= VALUES_SCHEMA:
         variables[RESULTS] = f"{top}/{FILES}/{RESULT_FILES}"
         if spec.cache is not None or spec.output_schema is not None or job.parent:

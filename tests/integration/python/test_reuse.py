@@ -5,10 +5,12 @@ from __future__ import annotations
 import copy
 import os
 import signal
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
 
+import jobd
 from actors.backends.job_supervisor.commands.cgroup import Cgroups
 from jobd.client import Client
 from tests.integration.node_process import Refused, until
@@ -228,3 +230,32 @@ def test_durable_functions_their_children_and_maps_run_in_workers(client):
     first, second = (parent.submit().result(60) for _ in range(2))
     assert len({*first, *second}) == 1
     assert first[0] in workflows.pid_of_worker.options(client=client).map(range(3))
+
+
+@pytest.mark.parametrize("reuse", [False, True])
+def test_a_change_to_a_sent_file_gets_a_warning(client, tmp_path, caplog, reuse):
+    for name in "abc":
+        (tmp_path / name).write_text("old")
+    spec = {"name": "a", "type": "python", "function": "run", "code": _EVALUATES, "reuse": reuse}
+    spec["files"] = [{"source": str(tmp_path), "target": "data"}]
+
+    def warning(text, **keys):
+        caplog.clear()
+        with suppress(jobd.JobFailed):
+            jobd.Call(client.submit(spec | keys | {"input": {"text": text}}), client).result(60)
+        return caplog.text
+
+    append = "open('data/a', 'a').write('new')"
+    assert "copy of 'data/a';" in warning(f"{append}, os.chdir('/')")
+    assert "copy of 'data/b', 'data/c';" in warning("os.system('sed -i s/o/O/ data/b; rm data/c')")
+    warning(f"{append} / 0")
+    assert not warning("open('data/a', 'r+').read(), open('data/new', 'w').write('new')")
+    assert not warning(append, artifacts=["data"])
+    assert "copy of 'data/a', 'data/b'" in warning("os.rename('data', '.moved')")
+
+
+def test_a_map_warns_once_of_changed_files(client, tmp_path, caplog):
+    (notes := tmp_path / "notes").touch()
+    files = [{"source": str(notes), "target": "notes"}]
+    list(workflows.append.options(client=client, files=files).map("abc"))
+    assert caplog.text.count("copy of 'notes'") == 1

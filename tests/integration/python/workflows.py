@@ -146,3 +146,9 @@ def pid_of_worker(_: int) -> int:
 @jobd.job(reuse=True, durable=True)
 def pids_of_children() -> list[int]:
     return [pid_of_worker.submit(n).result() for n in range(3)]
+
+
+@jobd.job(reuse=True)
+def append(text):
+    with Path("notes").open("a") as file:
+        file.write(text)
