@@ -38,6 +38,7 @@ Each class carries `code` (stable, snake_case, mapped by the API to a status or 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import cached_property
 from typing import ClassVar, NamedTuple
 
 __all__ = [
@@ -99,6 +100,11 @@ class JobdError(Exception):
         super().__init__(message)
         self.message = message
         self.remedy = remedy
+
+    @cached_property
+    def __notes__(self) -> list[str]:  # type: ignore[override, unused-ignore]
+        """The lines that a traceback shows below the message."""
+        return [self.remedy] if self.remedy else []
 
 
 class InvalidInput(JobdError):

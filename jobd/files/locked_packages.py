@@ -52,20 +52,12 @@ class Packages(NamedTuple):
     overrides: tuple[str, ...] = ()
 
 
-def refusal(message: str, *, remedy: str = "") -> InvalidInput:
-    """Return an error whose remedy also appears in the traceback of a `submit`."""
-    error = InvalidInput(message, remedy=remedy)
-    if remedy:
-        error.add_note(remedy)
-    return error
-
-
 def read_toml(file: Path) -> dict[str, Any]:
     """Return the tables of a file."""
     try:
         return tomllib.loads(_read(file))
     except tomllib.TOMLDecodeError as error:
-        raise refusal(f"{file} is not TOML: {error}") from None
+        raise InvalidInput(f"{file} is not TOML: {error}") from None
 
 
 def locked_packages(lock: Path, owner: Path, choices: tuple[str, ...] = ()) -> Packages:
@@ -130,7 +122,7 @@ def _pylock(lock: Path, owner: Path, options: tuple[str, ...]) -> str:
 
 def _export(lock: Path, owner: Path, *options: str) -> str:
     if (uv := find_uv()) is None:
-        raise refusal(f"{lock} can't be read without uv", remedy="Run `pip install uv`.")
+        raise InvalidInput(f"{lock} can't be read without uv", remedy="Run `pip install uv`.")
     script = () if owner.name == "pyproject.toml" else (f"--script={owner.name}",)
     done = subprocess.run(  # noqa: S603
         (uv, *_EXPORT, *script, *options),
@@ -145,10 +137,10 @@ def _export(lock: Path, owner: Path, *options: str) -> str:
         return done.stdout
     cause = " ".join(done.stderr.split("error: ", 1)[-1].split())[:1000]
     if re.match(r"(Extra|Group)s? `|invalid value .* for '--(extra|group)", cause):
-        raise refusal(cause, remedy=f"Compare the job's extras and groups with {owner}.")
+        raise InvalidInput(cause, remedy=f"Compare the job's extras and groups with {owner}.")
     problem = f"doesn't match {owner.name}" if "--locked" in cause else f"can't be used: {cause}"
     command = " ".join(("uv lock", *script))
-    raise refusal(f"{lock} {problem}", remedy=f"Run `{command}` in {owner.parent}.")
+    raise InvalidInput(f"{lock} {problem}", remedy=f"Run `{command}` in {owner.parent}.")
 
 
 def _settings(folder: Path) -> dict[str, Any]:
@@ -162,7 +154,7 @@ def _script_settings(script: Path) -> dict[str, Any]:
     try:
         return dict(tomllib.loads(script_block(_read(script))).get("tool", {}).get("uv", {}))
     except ValueError as error:
-        raise refusal(f"{script}: {error}") from None
+        raise InvalidInput(f"{script}: {error}") from None
 
 
 def _overrides(settings: dict[str, Any]) -> Iterator[str]:
@@ -214,7 +206,7 @@ def _packages(lines: Iterable[tuple[str, str]], file: Path) -> Packages:
         elif option in ("", "-e", "--editable") and local.is_dir():
             folders.append(local.resolve())
         else:
-            raise refusal(
+            raise InvalidInput(
                 f"a node can't install `{f'{option} {value}'.strip()}` from {file}",
                 remedy="Use a package from an index, `NAME @ URL`, or the folder of a project.",
             )
@@ -230,4 +222,4 @@ def _read(file: Path) -> str:
         is_wide = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))  # from PowerShell
         return data.decode("utf-16" if is_wide else "utf-8-sig")
     except (OSError, UnicodeDecodeError) as error:
-        raise refusal(f"{file} can't be read: {error}") from None
+        raise InvalidInput(f"{file} can't be read: {error}") from None

@@ -32,7 +32,6 @@ from jobd.files.locked_packages import (
     listed_packages,
     locked_packages,
     read_toml,
-    refusal,
 )
 
 _log: Final = logging.getLogger("jobd.client")
@@ -52,7 +51,7 @@ def nearest_project(file: Path) -> Path:
     for folder in file.parents:
         if is_project(folder):
             return folder
-    raise refusal(
+    raise InvalidInput(
         f"there is no {_PYPROJECT} or {_REQUIREMENTS} in {file.parent} or above it",
         remedy="Run `pip freeze > requirements.txt` in the project's folder, or set `project` to "
         "another folder. If a job submits this function, give that job `project=True` too.",
@@ -71,7 +70,7 @@ def take_choices(job: dict[str, Any]) -> tuple[str, ...]:
     for key, option in ("extras", "--extra"), ("groups", "--group"):
         names = job.pop(key, None) or ()
         if not isinstance(names, list | tuple) or not all(type(name) is str for name in names):
-            raise refusal(f"`{key}` must be a list of names, not {names!r}")
+            raise InvalidInput(f"`{key}` must be a list of names, not {names!r}")
         choices |= {f"{option}={name}" for name in names}
     return tuple(sorted(choices))
 
@@ -81,7 +80,7 @@ def with_project(
 ) -> dict[str, Any]:
     """Return a job without its `project`, a path from `start`. `send` gets a label and a folder."""
     if job.get("cwd") is not None:
-        raise refusal(
+        raise InvalidInput(
             "`project` can't be combined with cwd, because JobD never writes into an existing "
             "directory",
             remedy="Leave out cwd.",
@@ -140,13 +139,13 @@ def with_script_lock(job: dict[str, Any], script: Path) -> dict[str, Any]:
 def _script_keys(packages: Packages, job: dict[str, Any]) -> dict[str, Any]:
     """Return the keys that send a script's lock as local files, which are uploaded later."""
     if job.get("cwd") is not None:
-        raise refusal("the lock can't be sent to a job with cwd")
+        raise InvalidInput("the lock can't be sent to a job with cwd")
     variables, contents = _installer_inputs(packages, job)
     folder = cache_of("script-locks")
     for name, data in contents.items():
         save(folder / name, data)
         if not os.access(folder / name, os.R_OK):
-            raise refusal(f"{folder} isn't writable")
+            raise InvalidInput(f"{folder} isn't writable")
     files = [{"source": str(folder / name), "target": name} for name in contents]
     return {"files": files, "environment": variables}
 
@@ -182,13 +181,13 @@ def _packages_of(folder: Path, choices: tuple[str, ...]) -> Packages:
             if (root / "uv.lock").is_file():
                 return locked_packages(root / "uv.lock", folder / _PYPROJECT, choices)
     if choices:
-        raise refusal(
+        raise InvalidInput(
             f"extras and groups need a uv.lock, but {folder} has none",
             remedy="Run `uv lock` in your project, or list the packages in `dependencies`.",
         )
     if is_listed:
         return listed_packages(folder / _REQUIREMENTS)
-    raise refusal(
+    raise InvalidInput(
         f"{folder} has neither a {_PYPROJECT} with a uv.lock nor a {_REQUIREMENTS}",
         remedy=f"Run `uv lock` in your project, or export its dependencies to {_REQUIREMENTS}.",
     )
@@ -222,7 +221,7 @@ def _installer_inputs(
     own = job["environment"] if isinstance(job.get("environment"), dict) else {}
     has_index = not _CHOSEN_INDEX.isdisjoint(own)
     if not has_index and (unsendable := packages.indexes.unsendable()):
-        raise refusal(
+        raise InvalidInput(
             f"the index {unsendable[0]} is local or has credentials, so it isn't sent",
             remedy="Set UV_INDEX or UV_FIND_LINKS in the job's `environment`.",
         )

@@ -18,7 +18,6 @@ from actors.core.python.variables import (
     PROJECT_ROOT,
 )
 from actors.errors import InvalidInput
-from jobd.files.locked_packages import refusal
 from jobd.files.project import code_folder, nearest_project, take_choices, with_defaults
 from jobd.files.selection import select_modules
 from jobd.functions.clients import blocking_client
@@ -58,7 +57,7 @@ def with_own_code(spec: dict[str, Any], source: Source) -> dict[str, Any]:
 
 def _check_choices(choices: tuple[str, ...]) -> None:
     if missing := sorted(set(choices).difference(os.environ.get(PROJECT_CHOICES, "").split())):
-        raise refusal(
+        raise InvalidInput(
             f"a child gets the packages of this job, which were chosen without {' '.join(missing)}",
             remedy="Give this job the child's `extras` and `groups` too.",
         )

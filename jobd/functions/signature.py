@@ -30,10 +30,7 @@ def naming_arguments() -> Iterator[None]:
     try:
         yield
     except InvalidSpec as error:
-        refused = InvalidSpec(list(map(named, error.problems)), remedy=error.remedy)
-        if error.remedy:
-            refused.add_note(error.remedy)  # for the traceback
-        raise refused from None
+        raise InvalidSpec(list(map(named, error.problems)), remedy=error.remedy) from None
 
 
 class Signature:

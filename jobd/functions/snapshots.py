@@ -17,10 +17,10 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from actors.core.python.variables import ARGUMENT_FILES, HASHES
+from actors.errors import InvalidInput
 from jobd.client import Client
 from jobd.client.endpoints import Ops
 from jobd.client.sent_files import sent_values
-from jobd.files.locked_packages import refusal
 from jobd.files.project import code_folder, with_defaults
 from jobd.files.selection import select_folder
 from jobd.files.sizes import some_of
@@ -102,7 +102,7 @@ def with_one_version(
             return _with_code(spec, sent)
     names = some_of(changed | {loaded.file} if loaded.has_changed() else changed)
     if not (snapshot and _fits(snapshot, loaded, changed) and _is_stored(snapshot, client)):
-        raise refusal(
+        raise InvalidInput(
             f"{names} changed after this process imported it, so a job would mix two versions of "
             "your code",
             remedy="Restart this process, or reload the changed modules.",

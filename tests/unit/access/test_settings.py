@@ -73,7 +73,7 @@ def test_a_person_is_invited_only_once_every_node_is_upgraded():
             keys.node("n2"): NodeRecord("old", level=4),
         }
         a.order.add(Txn((), tuple((key, encode(each)) for key, each in records.items())))
-        with pytest.raises(Conflict, match=r"older version.*: old$"):
+        with pytest.raises(Conflict, match=r"(?m)older version.*: old$"):
             await a.ask("create_invite", {"name": "guest", "scopes": ["read"]})
 
     run(scenario)
