@@ -19,6 +19,13 @@ _CHECK_URL: Final = "Check that the URL leads to JobD, and includes any path tha
 _RAISE_LIMIT: Final = "Raise the proxy's limit for request bodies (nginx: client_max_body_size)."
 _CHECK_NODE: Final = "Check that the node behind the proxy is running."
 _RAISE_TIMEOUT: Final = "If it is, raise the proxy's timeout (nginx: proxy_read_timeout)."
+# The keys that the Python library sends, and that nodes before 0.4.0 don't know.
+_NEWER_KEYS: Final = {
+    "$.reuse": "reused workers (the default in a jobd.App, unless you set reuse=False)",
+    "$.setup": "Python jobs with `setup`",
+    "$.retry_for": "Python functions with `retry_for`",
+    "$.tagged_input": "arguments such as bytes, arrays, tables and files",
+}
 
 
 def error_of(status: int, body: bytes) -> JobdError:
@@ -58,7 +65,7 @@ def _error_in(problem: dict[str, Any]) -> JobdError:
         remedy = "The node may be too old (see `jobctl node list`), or its URL has a wrong path."
     if kind is errors.InvalidSpec:
         places = (map(each.get, errors.Problem._fields) for each in problem.get("errors", ()))
-        return errors.InvalidSpec(list(map(errors.Problem._make, places)), remedy=remedy)
+        return _invalid_spec(list(map(errors.Problem._make, places)), remedy)
     if kind is errors.OutcomeUnknown:
         key, job_id = problem.get("idempotency_key", ""), problem.get("job_id", "")
         return errors.OutcomeUnknown(message, idempotency_key=key, job_id=job_id, remedy=remedy)
@@ -68,3 +75,17 @@ def _error_in(problem: dict[str, Any]) -> JobdError:
     if kind is errors.ActorUnavailable:
         return errors.ActorUnavailable(message, maybe_executed=True, remedy=remedy)
     return kind(message, remedy=remedy)
+
+
+def _invalid_spec(problems: list[errors.Problem], remedy: str) -> JobdError:
+    features = []
+    for i, each in enumerate(problems):
+        if each.path in _NEWER_KEYS and each.message.startswith("unknown key"):
+            problems[i] = each._replace(message=each.message.partition("; did you mean")[0])
+            features.append(_NEWER_KEYS[each.path])
+    if features:
+        remedy = (
+            f"You need JobD 0.4.0 or later for {' and '.join(features)}. "
+            "If `jobctl node list` shows older nodes, upgrade them."
+        )
+    return errors.InvalidSpec(problems, remedy=remedy)
