@@ -68,6 +68,10 @@ class Engine(ABC):
         """Return what NVIDIA's hook was told to give to containers."""
         return set(self._given_gpus.read_text().splitlines())
 
+    def forget_gpus(self) -> None:
+        """Clear the hook's record of earlier containers."""
+        self._given_gpus.unlink(missing_ok=True)
+
     @property
     def pid(self) -> int:
         """The process of the engine."""

@@ -46,6 +46,7 @@ def test_a_container_gets_the_cards_that_it_asked_for_and_no_others(
     script = "echo $NVIDIA_VISIBLE_DEVICES"
     container = {"type": "container", "image": IMAGE, "command": ["sh", "-c", script]}
     wanted = {"gpu": {"uuid": [OTHER]}}
+    engine.forget_gpus()
     assert said(node, node.submit(**container, resources=wanted)) == [OTHER]
     assert engine.gpus() == {f"NVIDIA_VISIBLE_DEVICES={OTHER}"}
     everything = {"NVIDIA_VISIBLE_DEVICES": "all"}
