@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from actors.errors import JobdError
+from actors.errors import ActorUnavailable, JobdError
 from jobd.cli.base.client import Client
 from jobd.discovery import is_alive, node_in
 from jobd.discovery.choice import Given, discover
@@ -16,7 +16,10 @@ def running_node(data: Path) -> tuple[Client, str] | None:
     node = node_in(data)
     if node is None or not is_alive(data):
         return None
-    return Client(lambda: discover(Given(data=str(data)), {})), node.note["node"]
+    try:
+        return Client(lambda: discover(Given(data=str(data)), {})), node.note["node"]
+    except ActorUnavailable:  # a node that has just joined closes its ports to load a snapshot
+        return None
 
 
 def why_not_ready(data: Path) -> str:
