@@ -492,8 +492,6 @@ ALERT_SENDS: Final = 2
 ALERT_SEND_S: Final = 60
 # The wait for the response to an alert's message. Then the delivery fails without a retry.
 ALERT_ANSWER_S: Final = 40
-# How long a rerun waits for the commits of Git refs. Steps with unresolved refs run again.
-GIT_RESOLVE_S: Final = 10
 
 # -- hooks and webhooks
 # Hooks in a cluster. A further hook is rejected with Busy (429).
@@ -758,6 +756,8 @@ LIVE_READ_S: Final = 100
 DOWNLOAD_REDIRECTS: Final = 10
 # The Git URLs, refs and commits that a job or a run records. An attempt that needs more fails.
 GIT_COMMITS_BYTES: Final = 8 * 1024
+# How long a rerun waits for the commits of Git refs. Steps with unresolved refs run again.
+GIT_RESOLVE_S: Final = 10
 
 # -- file sets
 # A larger file is split into several chunks.

@@ -96,9 +96,8 @@ class WorkDirectories:
             write_secret_files(files.parent, secrets)
         if user is not None:
             _hand_over(files, user, check)
-        with suppress(
-            FileNotFoundError
-        ):  # neither artifacts nor a child's project may include them
+        # Neither artifacts nor a child's project may include a call's arguments.
+        with suppress(FileNotFoundError):
             (files / ARGUMENT_FILES).rename(files.with_name(ARGUMENT_FILES))
         self._finish(attempt)
 

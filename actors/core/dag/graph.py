@@ -212,7 +212,7 @@ def cycle(waits_for: dict[str, Any]) -> list[str]:
 
 
 def refs_of(step: StepSpec) -> Iterator[tuple[Path, Ref | str]]:
-    """Yield what a step asks for; what can't be read of it is told elsewhere."""
+    """Yield a step's references. The pipeline's reader reports those that are malformed."""
     yield from refs_in({key: item for key, item in step.job.items() if key not in CODE})
     if step.map is not None:
         yield from refs_in(step.map.over, ("map", "over"))

@@ -188,7 +188,7 @@ def _kept(view: View, run: Run, place: str, step: Step) -> Step | None:
 
 
 def _is_there(view: View, step: Step) -> bool:
-    """Return whether what did a step is still there: its output is read from it."""
+    """Return whether the job or the sub-run that has a step's output still exists."""
     if step.job:
         return view.get(keys.job(step.job)) is not None
     return not step.run or view.get(keys.run(step.run)) is not None
