@@ -49,6 +49,7 @@ from actors.core.supervisor.supervisor_protocol import (
     PoolStatus,
     SetTimeout,
     Start,
+    Started,
     WorkerFiles,
 )
 from actors.errors import InvalidInput
@@ -58,6 +59,7 @@ from actors.limits import ABANDONED_S, POOL_TEXT_CHARS
 LINGER_S: Final = 60.0  # without an attempt and without a node, it ends
 _WRITE_AGAIN_S: Final = 1.0
 _LOOK_S: Final = 5.0  # whether the data directory is there, while no node is
+_QUIET_S: Final = 0.005  # a start isn't urgent news, and a short job's end can travel with it
 _SPAWNS: Final = 3  # then the node hears what has ended, and works while more are spawned
 _PEERS: Final = 16  # more connections are closed at once
 
@@ -115,6 +117,7 @@ class Supervisor:
         self._collect_at = self._alone_since + COLLECT_EVERY_S
         self._end_at = NEVER  # of what runs without its data directory
         self._has_successor = False
+        self._quiet_until = 0.0
         self._carry_out = self._effect_handlers()
 
     def _effect_handlers(self) -> dict[type, Callable[[Any], None]]:
@@ -186,7 +189,7 @@ class Supervisor:
         return self._registry.owner is None and not len(self._registry)
 
     def _wait_s(self) -> float:
-        at = min(self._attempts.due(), self._write_again_at)
+        at = min(self._attempts.due(), self._write_again_at, self._quiet_until or NEVER)
         if self._is_alone():
             at = min(at, self._alone_since + self._linger_s)
         elif self._registry.owner is None:
@@ -256,6 +259,9 @@ class Supervisor:
             if self._write_again_at == NEVER:
                 complain(f"the journal can't be written: {error}")
             self._write_again_at = time.monotonic() + _WRITE_AGAIN_S
+        if time.monotonic() < self._quiet_until:
+            return
+        self._quiet_until = 0.0
         for number, peer in list(self._peers.items()):
             if peer.has_backlog:
                 try:
@@ -286,7 +292,13 @@ class Supervisor:
 
     def _send(self, effect: registry.Send) -> None:
         peer = self._peers.get(effect.peer)
-        if peer is not None and not peer.send(effect.frame):
+        if peer is None:
+            return
+        if not isinstance(effect.frame, Started):
+            self._quiet_until = 0.0
+        elif not any(each.has_backlog for each in self._peers.values()):
+            self._quiet_until = time.monotonic() + _QUIET_S
+        if not peer.send(effect.frame):
             self._drop(effect.peer)
 
     def _register(self, effect: registry.Register) -> None:
