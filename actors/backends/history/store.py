@@ -15,6 +15,7 @@ import duckdb
 from actors.backends.history.days import Days
 from actors.backends.history.file import HistoryFile, refusing
 from actors.backends.history.rows import columns_of
+from actors.backends.history.schema import TABLES
 from actors.core.history.history import Batch, Item, Position, read_items
 from actors.model.run import RunSummary
 
@@ -26,6 +27,8 @@ class HistoryStore:
         self._file = file
         self._days = Days(file, keep_days=keep_days, parquet=parquet)
         self._position = self._read_position()
+        parse = file.connection.extract_statements  # it takes a third of a small insert's time
+        self._inserts = {table.name: parse(table.insert())[0] for table in TABLES}
 
     def position(self, revision: int) -> Position:
         """Return how far history is; one beyond the store's revision is moved aside before."""
@@ -44,7 +47,7 @@ class HistoryStore:
         with refusing("the history can't be written"), self._file.transaction() as connection:
             items = self._file.large.take(_fresh(connection, read_items(batch)))
             for table, columns in columns_of(items):
-                connection.execute(table.insert(), columns)
+                connection.execute(self._inserts[table.name], columns)
             connection.execute(
                 "update internal.meta set revision = ?, job = ?, task = ?",
                 [position.revision, position.job, position.task],
