@@ -216,6 +216,11 @@ def encode(noun: Any) -> bytes:
     return _SCHEMA_BYTE[1 if needs is None else needs(noun)] + _ENCODER.encode(noun)
 
 
+def stored_size(noun: Any) -> int:
+    """Return the length of `encode(noun)`, without the cost of finding its schema."""
+    return 1 + len(_ENCODER.encode(noun))
+
+
 def is_readable(value: bytes) -> bool:
     """Return whether this node knows the schema of a stored value."""
     return value[0] <= SCHEMA

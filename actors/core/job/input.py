@@ -9,7 +9,7 @@ from actors.core.job.modules import with_module
 from actors.core.records import content
 from actors.core.store.view import View
 from actors.model import keys
-from actors.model.codec import encode
+from actors.model.codec import stored_size
 from actors.model.spec import JobSpec
 
 
@@ -23,7 +23,7 @@ def keep_input(
     owner = keys.spec(job_id)
     if spec.input_digest:
         return spec, content.hold_again(view, owner, spec.input_digest)
-    if not spec.has_input or len(encode(spec)) <= limits.SPEC_BYTES:
+    if not spec.has_input or stored_size(spec) <= limits.SPEC_BYTES:
         return spec, content.Change()
     digest, change = content.hold(
         view, owner, "the input", msgspec.json.encode(spec.input), is_under_way=is_step

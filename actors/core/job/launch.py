@@ -25,6 +25,7 @@ from actors.core.spec.shebang import ignored_line_warning
 from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import (
+    CAPABILITIES,
     NOT_STARTED,
     NOT_STARTED_IN_TIME,
     ExitRecord,
@@ -42,6 +43,7 @@ from actors.model.spec_needs import capabilities_of_spec
 from actors.model.trace import SpanContext
 
 _ENCODER: Final = msgspec.json.Encoder()
+_CURRENT_CAPABILITIES: Final = frozenset(CAPABILITIES)
 
 
 class FiledOutput(NamedTuple):
@@ -202,6 +204,8 @@ def _given(**variables: str) -> dict[str, str]:
 
 def _check(spec: JobSpec, can: Collection[str]) -> None:
     """Raises Conflict when the job needs a capability that the job supervisor lacks."""
+    if can == _CURRENT_CAPABILITIES:
+        return
     if lacking := [need for need in capabilities_of_spec(spec) if need not in can]:
         raise Conflict(
             "this node's job supervisor is from an earlier release and can't run jobs with "
