@@ -6,14 +6,12 @@ import os
 from collections.abc import Mapping
 from typing import Final
 
-from actors.core.python.variables import WORKER
-
 _TOLD: Final = {"JobD-Job": "JOBD_JOB_ID", "traceparent": "TRACEPARENT"}
 
 
 def worker_token() -> str | None:
     """Return the token of the current call, if this process is a reused worker."""
-    return os.environ.get("JOBD_TOKEN") if WORKER in os.environ else None
+    return os.environ.get("JOBD_TOKEN") if "JOBD_REUSED_WORKER" in os.environ else None
 
 
 def headers_of(env: Mapping[str, str]) -> dict[str, str]:
