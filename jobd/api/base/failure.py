@@ -21,7 +21,7 @@ _CHECK_NODE: Final = "Check that the node behind the proxy is running."
 _RAISE_TIMEOUT: Final = "If it is, raise the proxy's timeout (nginx: proxy_read_timeout)."
 # The keys that the Python library sends, and that nodes before 0.4.0 don't know.
 _NEWER_KEYS: Final = {
-    "$.reuse": "reused workers (the default in a jobd.App, unless you set reuse=False)",
+    "$.reuse": "jobd.App and reused workers",
     "$.setup": "Python jobs with `setup`",
     "$.retry_for": "Python functions with `retry_for`",
     "$.tagged_input": "arguments such as bytes, arrays, tables and files",
@@ -85,7 +85,7 @@ def _invalid_spec(problems: list[errors.Problem], remedy: str) -> JobdError:
             features.append(_NEWER_KEYS[each.path])
     if features:
         remedy = (
-            f"You need JobD 0.4.0 or later for {' and '.join(features)}. "
+            f"You need JobD 0.4.0 or later for {', and for '.join(features)}. "
             "If `jobctl node list` shows older nodes, upgrade them."
         )
     return errors.InvalidSpec(problems, remedy=remedy)
