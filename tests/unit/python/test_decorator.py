@@ -17,6 +17,7 @@ import jobd
 from actors.core.python.plain_json import to_json
 from actors.core.spec.job import job_from_mapping
 from actors.errors import InvalidSpec
+from jobd.functions.app_keys import AppKeys
 from jobd.functions.group_size import GroupSize
 from tests.docs.pages import ROOT
 
@@ -263,3 +264,8 @@ def test_options_warns_once_about_the_keys_that_it_drops(caplog):
     first, second = caplog.messages
     assert "environment.DB" in first and "prod" not in first
     assert "retry.max_attempts, placement.labels.disk" in second
+
+
+@pytest.mark.parametrize("keys", [{}, {"resources": {"gpu": 1}}, {"reuse": False}])
+def test_an_app_reuses_workers_unless_a_function_needs_a_gpu_or_declines(keys):
+    assert AppKeys("shop").completed(keys).get("reuse", False) == (not keys)
