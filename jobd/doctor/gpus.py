@@ -71,4 +71,4 @@ def _measure(subject: Subject) -> Measured | Unmeasured:
     process.wait()
     if not line:
         return Unmeasured("the process that queries the NVIDIA driver died")
-    return msgspec.json.Decoder(Measured | Unmeasured).decode(line)  # type: ignore[no-any-return]
+    return msgspec.json.Decoder(Measured | Unmeasured).decode(line)
