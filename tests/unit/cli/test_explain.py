@@ -104,3 +104,19 @@ def test_an_editor_can_check_a_pipeline_with_the_schema(jobctl):
     spec = {"name": "p", "x-a": 1, "defaults": {"type": "command"}, "jobs": {"a": {"cmd": "a"}}}
     assert is_valid(spec)
     assert not is_valid(spec | {"defaults": {"typ": "command"}})
+
+
+@pytest.mark.parametrize(
+    ("job", "is_valid"),
+    [
+        ({"type": "javascript", "module": "./a.ts"}, True),
+        ({"type": "command", "cmd": "make", "cwd": "~/app"}, True),
+        ({"type": "command", "cmd": "a", "args": [5], "environment": {"A": 80, "B": True}}, True),
+        ({"type": "command", "cmd": "a", "args": [[]]}, False),
+        ({"type": "command", "cmd": "a", "timeout": True}, False),
+    ],
+)
+def test_the_schema_accepts_the_spellings_of_a_file(jobctl, job, is_valid):
+    for kind, spec in {"job": job, "broadcast": job, "pipeline": {"jobs": {"a": job}}}.items():
+        schema = json.loads(jobctl("explain", kind, "--schema").out)
+        assert Draft202012Validator(schema).is_valid({"name": "a"} | spec) == is_valid, kind
