@@ -48,8 +48,7 @@ def fetch_commit(
     """Return a ref's commit and files, using an empty `folder`. Raises InvalidInput, TooLarge."""
     git = _Git(folder, check)
     git.restrict(url, allowed)
-    git.run("fetch", "--quiet", "--depth=1", "--keep", "--no-tags", "--no-auto-gc", "--", url, ref)
-    commit = git.run("rev-parse", "FETCH_HEAD^{commit}")
+    commit = git.fetch(url, ref)
     return commit, git.pack(commit, store)
 
 
@@ -81,6 +80,7 @@ class _Git:
         self._check = check
         self._command = ["git", "-c", "core.hooksPath=/dev/null", "-c", "core.autocrlf=false"]
         self._environment = os.environ | {"GIT_DIR": str(folder), "GIT_TERMINAL_PROMPT": "0"}
+        self._environment["LC_ALL"] = "C"  # some errors are recognized by their text
         self.run("init", "--quiet", "--bare", "--template=")
 
     def restrict(self, text: str, allowed: Allowed) -> None:
@@ -113,6 +113,24 @@ class _Git:
         address = _addresses(host, allowed)[0]
         options = ("-oBatchMode=yes", f"-oHostName={address}", f"-oHostKeyAlias={known_as}")
         self._environment["GIT_SSH_COMMAND"] = f"{ssh} {shlex.join(options)}"
+
+    def fetch(self, url: str, ref: str) -> str:
+        """Fetch a ref and return its commit.
+
+        A plain sshd speaks Git's first protocol, which serves older commits only with the history.
+        """
+        fetch = ("fetch", "--quiet", "--keep", "--no-tags", "--no-auto-gc")
+        try:
+            self.run(*fetch, "--depth=1", "--", url, ref)
+        except InvalidInput as error:
+            if "unadvertised object" not in error.message:
+                raise
+        else:
+            return self.run("rev-parse", "FETCH_HEAD^{commit}")
+        self.run(*fetch, "--", url, "refs/heads/*:refs/heads/*", "refs/tags/*:refs/tags/*")
+        if commit := self.run("rev-list", "-1", "--ignore-missing", ref, "--"):
+            return commit
+        raise InvalidInput(f"no branch or tag contains the commit {ref}")
 
     def pack(self, commit: str, store: Store) -> Packed:
         """Store all files of a commit, including those that it leaves out of its archives."""
@@ -184,7 +202,9 @@ class _Git:
                     r"\1", " ".join(file.read(_ERROR_BYTES).decode(errors="replace").split())
                 )
             remedy = next((text for sign, text in _REMEDIES.items() if sign in said), "")
-            raise InvalidInput(said or f"Git exited with {process.returncode}", remedy=remedy)
+            raise InvalidInput(
+                said.rstrip(".") or f"Git exited with {process.returncode}", remedy=remedy
+            )
 
 
 def _addresses(host: str, allowed: Allowed) -> list[str]:

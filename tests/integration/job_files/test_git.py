@@ -95,6 +95,10 @@ def test_ssh_uses_the_machines_aliases_and_keys(repository, tmp_path, monkeypatc
         assert "the node's user" in refused.value.remedy
         file.write_text(line)
     assert fetched(url) == (commit, {"a": b"1"})
+    repository.commit({"a": "2"})  # this server now refuses a request for the first commit
+    assert fetched(url, commit) == (commit, {"a": b"1"})
+    with pytest.raises(InvalidInput, match="no branch or tag"):
+        fetched(url, "1" * 40)
 
 
 @pytest.mark.slow
