@@ -7,7 +7,8 @@ secrets just before the spawn, and masks them in every ending that it submits.
 
 When an attempt exits, the slot receives the exit record and submits the finish transaction while
 the log is archived. Once the change feed shows that the attempt is gone, the slot acknowledges it
-and becomes free. `attempt_files.py` adds the steps for a job with `files` or `artifacts`.
+and becomes free. `attempt_files.py` adds the steps for a job with `files` or `artifacts`, and
+`attempt_launch.py` builds the launch.
 """
 
 from __future__ import annotations
@@ -21,25 +22,12 @@ from actors import addresses, limits
 from actors.core import job
 from actors.core.cluster.node_state import is_alone
 from actors.core.consumer.input import BatchInput
-from actors.core.gpu.cards import cuda_indexes
 from actors.core.gpu.eviction import gives_way
 from actors.core.job.artifacts import release_gpus
-from actors.core.job.checkpoint import directory_of
-from actors.core.job.launch import (
-    ending,
-    in_pool,
-    late_ending,
-    launch,
-    output_to_file,
-    with_calls,
-    with_checkpoint,
-)
+from actors.core.job.launch import ending, in_pool, late_ending, output_to_file
 from actors.core.job.local_stops import LocalStops
-from actors.core.job.reuse import with_reuse, without_worker_files, worker_files
-from actors.core.job.run_date import date_of
-from actors.core.job.value_files import is_local_call, may_have_result_files, with_value_folders
-from actors.core.schedule.moment import nominal_time
-from actors.core.security.job_token import job_token
+from actors.core.job.reuse import without_worker_files, worker_files
+from actors.core.job.value_files import may_have_result_files
 from actors.core.spec.job_types import JOB_TYPES, JobType
 from actors.core.store.txn import Committed, Txn
 from actors.core.store.view import View
@@ -59,6 +47,7 @@ from actors.execution.attempt_checkpoint import (
     with_checkpoint_reason,
 )
 from actors.execution.attempt_files import INTERRUPTED, AttemptFiles, FilesStep
+from actors.execution.attempt_launch import LaunchBuilder
 from actors.execution.attempt_secrets import AttemptSecrets
 from actors.execution.attempt_volumes import AttemptVolumes, CheckVolumes, VolumesStep, needs_check
 from actors.execution.run_log import Archive, Archived
@@ -69,7 +58,6 @@ from actors.model.gpu import Card, GpuGrant
 from actors.model.job import Attempt
 from actors.model.keys import Key
 from actors.model.spec import JobSpec
-from actors.model.trace import SpanContext
 from actors.runtime import (
     After,
     Answered,
@@ -169,14 +157,14 @@ class ExecutorSlot(LoopActor):
         local_stops: Callable[[], LocalStops] = LocalStops,
     ) -> None:
         super().__init__()
-        self._name = name
+        self._launches = LaunchBuilder(
+            view, name, open_secret, job_types, cards, checkpoints, workspaces
+        )
         self._is_cut_off = False
         self._machine_stops = False
         self._view = view
         self._open_secret = open_secret
-        self._job_types = job_types
         self._cards = cards
-        self._checkpoints = checkpoints
         self._workspaces = workspaces
         self._check_volumes = check_volumes
         self._is_worker = is_worker
@@ -379,64 +367,19 @@ class ExecutorSlot(LoopActor):
             yield from self._compare()  # it may have to be killed
 
     def _launch(self, spec: JobSpec, *, adopts: bool) -> Launch:
-        """Return the attempt's launch.
-
-        Raises Unavailable while the encryption key is on its way.
-        """
+        """Return the launch, given the results of the earlier steps. Raises Unavailable."""
         if self._checkpoint and self._checkpoint.refusal:
             return Launch(argv=("",), refusal=self._checkpoint.refusal)
-        job_id, index, n = keys.attempt_parts(self.attempt)
-        entry = self._view.get(keys.job(job_id))
-        what = launch(
-            job.whole(self._view, spec),
-            self._open_if_stored if adopts else self._open_secret,
+        made = self._launches.build(
+            self.attempt,
+            self._fence,
+            spec,
+            self._input,
             can=self._can,
-            may_wait=adopts or self.clock.monotonic_s() - self._began_s < limits.SECRETS_WAIT_S,
-            job_id=job_id,
-            task_index=index,
-            n=n,
-            fence=self._fence,
-            node=self._name,
-            trace=self._span(job_id),
-            run=entry.noun.run if entry is not None else "",
-            step=entry.noun.step if entry is not None else "",
-            nominal=nominal_time(self._view, entry.noun.cause) if entry is not None else "",
-            date=date_of(self._view, entry.noun) if entry is not None else "",
-            gpus=[grant.uuid for grant in self._gpus],
-            gpu_indexes=cuda_indexes(self._gpus, self._cards()) if self._gpus else (),
-            job_types=self._job_types,
+            adopts=adopts,
+            waited_s=self.clock.monotonic_s() - self._began_s,
         )
-        if entry is not None and entry.noun.timeout_ms:
-            what = msgspec.structs.replace(what, timeout_ms=entry.noun.timeout_ms)
-        if self._job_types[spec.type].has_token:
-            what = msgspec.structs.replace(what, token=job_token(self._view, self.attempt))
-        if spec.server is not None and (attempt := self._view.get(self.attempt)) is not None:
-            environment = what.environment | {"JOBD_PORT": str(attempt.noun.port)}
-            what = msgspec.structs.replace(what, environment=environment)
-        if entry is not None:
-            what = with_reuse(what, self._view, spec, entry.noun.principal)
-        if entry is not None and self._workspaces is not None and is_local_call(spec):
-            top = str(self._workspaces.store.path(self.attempt))
-            what = with_value_folders(what, self._view, spec, entry.noun, top)
-        if spec.durable and entry is not None:
-            what = with_calls(what, self._view, job_id, spec, entry.noun.fails)
-        if self._input is not None:
-            what = self._input.given_to(what)
-        if spec.checkpoint is not None and entry is not None and not what.refusal:
-            path = f"{self._checkpoints}/{directory_of(job_id, entry.noun)}/{index}"
-            what = with_checkpoint(what, spec.checkpoint, path)
-        if self._files is not None and not what.refusal:
-            what = self._files.given_to(what)
-        return what
-
-    def _open_if_stored(self, name: str) -> str:
-        """Open a secret. One that has been deleted doesn't fail an attempt that is running."""
-        return self._open_secret(name) if self._view.get(keys.secret(name)) is not None else ""
-
-    def _span(self, job_id: str) -> SpanContext:
-        entry = self._view.get(keys.job(job_id))
-        trace = entry.noun.trace if entry is not None else ""
-        return job.attempt_span(job.job_span(job_id, trace), self.attempt)
+        return made if self._files is None or made.refusal else self._files.given_to(made)
 
     def _set_timeout(self) -> Iterator[Effect]:
         """Tell the supervisor of a timeout that a user has changed."""

@@ -1,0 +1,112 @@
+"""Build the `Launch` of an attempt from the store and from the settings of its node."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping
+from typing import Any
+
+from msgspec.structs import replace
+
+from actors import limits
+from actors.core import job
+from actors.core.consumer.input import BatchInput
+from actors.core.gpu.cards import cuda_indexes
+from actors.core.job.checkpoint import directory_of
+from actors.core.job.launch import launch, with_calls, with_checkpoint
+from actors.core.job.reuse import with_reuse
+from actors.core.job.run_date import date_of
+from actors.core.job.value_files import is_local_call, with_value_folders
+from actors.core.schedule.moment import nominal_time
+from actors.core.security.job_token import job_token
+from actors.core.spec.job_types import JobType
+from actors.core.store.view import View
+from actors.core.supervisor.supervisor_protocol import Launch
+from actors.execution.workspaces import Workspaces
+from actors.model import keys
+from actors.model.gpu import Card
+from actors.model.job import Attempt
+from actors.model.keys import Key
+from actors.model.spec import JobSpec
+
+
+class LaunchBuilder:
+    """One per slot. It keeps nothing from one attempt to the next."""
+
+    def __init__(
+        self,
+        view: View,
+        node_name: str,
+        open_secret: Callable[[str], str],
+        job_types: Mapping[str, JobType[Any, Any]],
+        cards: Callable[[], Iterable[Card]],
+        checkpoints: str,
+        workspaces: Workspaces | None,
+    ) -> None:
+        self._view = view
+        self._node_name = node_name
+        self._open_secret = open_secret
+        self._job_types = job_types
+        self._cards = cards
+        self._checkpoints = checkpoints
+        self._workspaces = workspaces
+
+    def build(
+        self,
+        attempt: Key[Attempt],
+        fence: int,
+        spec: JobSpec,
+        batch: BatchInput | None,
+        *,
+        can: frozenset[str],
+        adopts: bool,
+        waited_s: float,
+    ) -> Launch:
+        """Return the launch. Raises Unavailable while the encryption key is on its way."""
+        job_id, index, n = keys.attempt_parts(attempt)
+        entry = self._view.get(keys.job(job_id))
+        trace = entry.noun.trace if entry is not None else ""
+        claim = self._view.get(attempt)
+        gpus = claim.noun.gpus if claim is not None else ()
+        made = launch(
+            job.whole(self._view, spec),
+            self._open_if_stored if adopts else self._open_secret,
+            can=can,
+            may_wait=adopts or waited_s < limits.SECRETS_WAIT_S,
+            job_id=job_id,
+            task_index=index,
+            n=n,
+            fence=fence,
+            node=self._node_name,
+            trace=job.attempt_span(job.job_span(job_id, trace), attempt),
+            run=entry.noun.run if entry is not None else "",
+            step=entry.noun.step if entry is not None else "",
+            nominal=nominal_time(self._view, entry.noun.cause) if entry is not None else "",
+            date=date_of(self._view, entry.noun) if entry is not None else "",
+            gpus=[grant.uuid for grant in gpus],
+            gpu_indexes=cuda_indexes(gpus, self._cards()) if gpus else (),
+            job_types=self._job_types,
+        )
+        if entry is not None and entry.noun.timeout_ms:
+            made = replace(made, timeout_ms=entry.noun.timeout_ms)
+        if self._job_types[spec.type].has_token:
+            made = replace(made, token=job_token(self._view, attempt))
+        if spec.server is not None and claim is not None:
+            environment = made.environment | {"JOBD_PORT": str(claim.noun.port)}
+            made = replace(made, environment=environment)
+        if entry is not None:
+            made = with_reuse(made, self._view, spec, entry.noun.principal)
+        if entry is not None and self._workspaces is not None and is_local_call(spec):
+            top = str(self._workspaces.store.path(attempt))
+            made = with_value_folders(made, self._view, spec, entry.noun, top)
+        if spec.durable and entry is not None:
+            made = with_calls(made, self._view, job_id, spec, entry.noun.fails)
+        if batch is not None:
+            made = batch.given_to(made)
+        if spec.checkpoint is not None and entry is not None and not made.refusal:
+            path = f"{self._checkpoints}/{directory_of(job_id, entry.noun)}/{index}"
+            made = with_checkpoint(made, spec.checkpoint, path)
+        return made
+
+    def _open_if_stored(self, name: str) -> str:
+        """Open a secret. One that has been deleted doesn't fail an attempt that is running."""
+        return self._open_secret(name) if self._view.get(keys.secret(name)) is not None else ""
