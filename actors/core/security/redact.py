@@ -17,6 +17,10 @@ was wrapped into lines.
 
 The beginning of a window counts as an occurrence from `PART` bytes on, because runtimes cut the
 values in their errors: QuickJS after 63 characters, and Python after 200.
+
+Output with escape sequences is searched both with and without them: a hyperlink may contain a
+secret, and colours may split a secret. They don't count in 2 and 3, up to `COLOURED_WINDOW` bytes.
+The colour codes within a secret follow its mask, so that the rest of the output keeps its colours.
 """
 
 from __future__ import annotations
@@ -27,10 +31,13 @@ from functools import cached_property
 from itertools import chain, groupby
 from typing import Final
 
+from actors.core.text.terminal import ESCAPE, VisibleText, colour_codes
+
 MASK: Final = b"***"
 SHORTEST: Final = 4  # a shorter pattern would mask half the log
 PART: Final = 32  # a shorter beginning of a secret may be ordinary text, such as a URL
 WINDOW: Final = 76  # the width at which `base64` breaks its lines (RFC 2045 6.8)
+COLOURED_WINDOW: Final = 64 * WINDOW  # leaves room for colour codes around every byte
 _FEW: Final = 800  # patterns; for more, an index is faster than a search for each
 
 _Span = tuple[int, int]
@@ -63,20 +70,21 @@ class Redactor:
 
     def finds(self, data: bytes) -> bool:
         """Return whether a pattern occurs in these bytes."""
-        return any(pattern in data for pattern in self._patterns)
+        texts = (data, VisibleText(data).text) if ESCAPE in data else (data,)
+        return any(pattern in text for text in texts for pattern in self._patterns)
 
     def feed(self, data: bytes) -> bytes:
         """Take a piece and return what can be told by now."""
         data = self._held + data
-        settled = len(data) - self._open_end(data)
+        settled = len(data) - max(self._open_end(data), self._visible_open_end(data))
         out = self._mask(data, self._spans(data), settled)
         self._held = data[settled:]
         return out
 
     def flush(self) -> bytes:
         """Return what is held, if it is too little to tell of a secret."""
-        known = self._masking or len(self._held) >= SHORTEST
-        if known:
+        begun = max(self._open_end(self._held), len(VisibleText(self._held).text))
+        if self._masking or begun >= SHORTEST:
             return b""
         shown, self._done = self._held[self._done :], len(self._held)
         return shown
@@ -116,6 +124,14 @@ class Redactor:
                 return length
         return 0
 
+    def _visible_open_end(self, data: bytes) -> int:
+        """Return the length of the end of `data` that begins a pattern between escape sequences."""
+        if ESCAPE not in (end := data[-COLOURED_WINDOW:]):
+            return 0
+        visible = VisibleText(end)
+        length = self._open_end(visible.text)
+        return len(end) - visible.output_offset(len(visible.text) - length) if length else 0
+
     def _candidates(self, data: bytes) -> Iterable[bytes]:
         """Return the patterns to search for. Large secrets have thousands of windows."""
         if len(self._patterns) <= min(_FEW, len(data)):
@@ -130,12 +146,19 @@ class Redactor:
 
     def _spans(self, data: bytes) -> list[_Span]:
         """Return where patterns occur, in order."""
+        spans = self._literal_spans(data)
+        if ESCAPE in data:
+            visible = VisibleText(data)
+            for start, end in self._literal_spans(visible.text):
+                spans.append((visible.output_offset(start), visible.output_offset(end - 1) + 1))
+        return sorted(spans)
+
+    def _literal_spans(self, data: bytes) -> list[_Span]:
         spans: list[_Span] = []
         for pattern in self._candidates(data):
             if (start := data.find(pattern[:PART])) >= 0:
                 spans += _occurrences(pattern, data, start)
                 spans += _beginnings(pattern, data, start) if len(pattern) > PART else ()
-        spans.sort()
         return spans
 
     def _mask(self, data: bytes, spans: list[_Span], settled: int) -> bytes:
@@ -151,6 +174,7 @@ class Redactor:
             if at < end:
                 if not self._masking:
                     out.append(MASK)
+                out.append(colour_codes(data[max(at, start) : end]))
                 self._masking, at = True, end
         if at < settled:
             out.append(data[at:settled])

@@ -21,7 +21,8 @@ class Jobs:
     def test_a_job_has_its_input_secret_log_and_output(self, node):
         node.put_secret("db", "swordfish-42")
         job = node.run(
-            'echo "key $KEY"; echo ${#KEY}; echo oops >&2; cat "$JOBD_INPUT" > "$JOBD_OUTPUT"',
+            'printf "key %s\\033[K-42\\n" "${KEY%-42}"; '
+            'echo ${#KEY}; echo oops >&2; cat "$JOBD_INPUT" > "$JOBD_OUTPUT"',
             input={"n": [1, 2]},
             environment={"KEY": {"secret": "db"}},
         )

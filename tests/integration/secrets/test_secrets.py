@@ -266,3 +266,26 @@ def test_a_restarted_node_leaves_out_what_it_can_no_longer_mask(
     assert "points to '/***'" in told(node, same)
     assert node.job(changed)["state"] == "succeeded"
     assert files_with_it(node.data) == []
+
+
+@pytest.mark.slow
+def test_a_secret_that_colours_split_is_masked_in_logs_and_errors(node: NodeProcess) -> None:
+    put(node, "db")
+    split = r".replace('zq', '\x1b[31mzq\x1b[m')"
+    specs: list[dict[str, Any]] = [
+        {"shell": 'echo "$TOKEN" | grep --color=always zq; false'},
+        {
+            "type": "python",
+            "function": "run",
+            "code": f"import os\ndef run(): raise OSError(os.environ['TOKEN']{split})",
+        },
+        {
+            "type": "js",
+            "module": "m.js",
+            "code": f"export function run(c) {{ throw Error(c.env.TOKEN{split}) }}",
+        },
+    ]
+    for spec in specs:
+        job_id = node.submit(environment={"TOKEN": {"secret": "db"}}, **spec)
+        text = f"{node.ended(job_id)['detail']} {log_of(node, job_id)}"
+        assert ("***" in text, "Rw7" in text) == (True, False), text

@@ -11,8 +11,9 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from actors.core.security.redact import MASK, PART, SHORTEST, WINDOW, Redactor
+from actors.core.security.redact import COLOURED_WINDOW, MASK, PART, SHORTEST, WINDOW, Redactor
 from actors.core.security.secret_forms import forms_of, masked
+from actors.core.text.terminal import without_escapes
 
 # Few letters, so that patterns overlap, nest, repeat and are begun in vain.
 _PATTERNS = st.lists(st.text("ab\n", min_size=1, max_size=12).map(str.encode), max_size=5)
@@ -199,3 +200,48 @@ def test_many_patterns_are_found_like_a_few(patterns: list[bytes], pieces: list[
     redactor = Redactor([*patterns, *(b"%04d" % number for number in range(900))])
     out = b"".join([redactor.feed(piece) for piece in pieces]) + redactor.close()
     assert out == brute_force(patterns, b"".join(pieces))
+
+
+_CODES = [b"\x1b[01;31m\x1b[K", b"\x1b[m", b"\x1b(B", b"\x1b]8;;http://x\x1b\\", b"\x1b]8;;\x07"]
+
+
+def in_pieces(secret: bytes, stream: bytes, size: int) -> bytes:
+    redactor = Redactor([secret])
+    pieces = (stream[at : at + size] for at in range(0, len(stream), size))
+    return b"".join(map(redactor.feed, pieces)) + redactor.close()
+
+
+@given(
+    st.sampled_from([b"m0m[31m", b"http://me:hunter2@db", LONG.encode()]),
+    st.dictionaries(st.integers(0, 80), st.sampled_from(_CODES)),
+    st.integers(1, 40),
+)
+def test_a_secret_that_colours_split_is_masked(
+    secret: bytes, codes: dict[int, bytes], size: int
+) -> None:
+    line = b"".join(codes.get(i, b"") + bytes([byte]) for i, byte in enumerate(b"<%s>" % secret))
+    out = in_pieces(secret, line, size)
+    assert without_escapes(out).replace(MASK, b"") == b"<>"
+    assert out.decode() == masked(line.decode(), [secret.decode()])
+    assert Redactor([secret]).finds(line)
+    assert in_pieces(secret[:5] + b"other", line, size) == line
+
+
+@pytest.mark.parametrize(
+    ("line", "shown"),
+    [
+        (b"\x1b[31mhun\x1b[0mter2 ok", b"\x1b[31m***\x1b[0m ok"),
+        (b"\x1b]8;;x://hunter2\x07link", b"\x1b]8;;x://***\x07link"),
+        (b"\x1b]0;title\nhun\x1b[mter2", b"\x1b]0;title\n***\x1b[m"),
+        (b"\x1bhunter2", b"\x1b***"),
+    ],
+)
+def test_a_mask_keeps_the_escape_sequences_around_it(line: bytes, shown: bytes) -> None:
+    assert {in_pieces(b"hunter2", line, size) for size in (1, 5, 99)} == {shown}
+
+
+def test_colours_hold_back_neither_a_prompt_nor_endless_output() -> None:
+    redactor, prompt = Redactor([b"hunter2"]), b"\x1b[1mPath\x1b[0m"
+    assert redactor.feed(prompt) + redactor.flush() == prompt
+    endless = b" hunt" + b"\x1b[m" * COLOURED_WINDOW
+    assert redactor.feed(endless) == endless

@@ -33,6 +33,8 @@ _SOURCES: Final = (
     "actors/core/security/redact.py",
     "actors/core/security/secret_forms.py",
     "actors/core/spec/quantity.py",  # without its `__init__.py`, which needs msgspec
+    "actors/core/text/__init__.py",
+    "actors/core/text/terminal.py",
     "actors/folders/__init__.py",
     "actors/folders/removing.py",
     "actors/folders/system_authorities.py",
