@@ -128,11 +128,19 @@ def _hook(view: View, name: str) -> Entry[HookRecord]:
     return entry
 
 
+def _failure(record: HookRecord, deliveries: list[Delivery]) -> str | None:
+    """Return why the latest attempt failed. Each destination of an alert has its own."""
+    ordered = sorted(deliveries, key=lambda delivery: delivery.last_ms)
+    if record.alert is None:
+        return (ordered[-1].detail or None) if ordered else None
+    details = {delivery.event.subject: delivery.detail for delivery in ordered}
+    return next(filter(None, map(details.get, record.alert.to)), None)
+
+
 def _fields(view: View, name: str, entry: Entry[HookRecord]) -> dict[str, Any]:
     record = entry.noun
     sends, target = record.sends, record.target
     deliveries = [each.noun for _, each in view.scan(keys.deliveries_of(name))]
-    latest = max(deliveries, key=lambda delivery: delivery.last_ms, default=None)
     return {
         "name": name,
         "event": shown(record.events),
@@ -141,7 +149,7 @@ def _fields(view: View, name: str, entry: Entry[HookRecord]) -> dict[str, Any]:
         "starts": f"{target.kind}/{target.name}" if target is not None else None,
         "disabled": record.disabled or None,
         "pending": sum(delivery.state == "pending" for delivery in deliveries),
-        "failure": (latest.detail or None) if latest is not None else None,
+        "failure": _failure(record, deliveries),
         "waits": (shortage(view, target) if target is not None else backlog(view, name)) or None,
         "fires": record.fires,
         "refused": record.refused,
