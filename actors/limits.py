@@ -490,8 +490,10 @@ ALERT_FLAP_S: Final = 3 * 3600
 ALERT_SENDS: Final = 2
 # The time for sending an alert's message. Then the attempt fails.
 ALERT_SEND_S: Final = 60
-# The wait for the response to an alert's message. Then the delivery fails without a retry.
+# The wait for the response to an alert's message. Then a follow-up is sent.
 ALERT_ANSWER_S: Final = 40
+# Recipients of one URL that an alert's retry can skip. Further recipients get the message again.
+ALERT_RECIPIENTS: Final = 256
 
 # -- hooks and webhooks
 # Hooks in a cluster. A further hook is rejected with Busy (429).

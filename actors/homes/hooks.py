@@ -16,7 +16,7 @@ import msgspec
 
 from actors import limits
 from actors.core.alert.announce import CLAIM_MS, claim_message, sent_together
-from actors.core.alert.message import AlertMessage, message_of
+from actors.core.alert.message import AlertMessage, messages_by_recipients
 from actors.core.cluster.peers import Peers
 from actors.core.security.fetch_port import Outgoing, Received
 from actors.core.store.txn import Committed, Result, Txn
@@ -30,9 +30,9 @@ from actors.errors import JobdError, NotFound
 from actors.homes.event_reader import EventReader
 from actors.model import keys
 from actors.model.event import Event, Place
-from actors.model.hook import UNANSWERED, Alert, Delivery, HookRecord
+from actors.model.hook import Alert, Delivery, HookRecord
 from actors.model.keys import Key
-from actors.runtime import Context, Effect, Effects, handles
+from actors.runtime import Context, Effect, Effects, Reply, handles
 
 # A home that is up sends alone: an attempt takes long, and another one beside it is a second one.
 _RANK_MS: Final = 60_000
@@ -40,11 +40,16 @@ _TURN_MS: Final = 1_000  # an alert's message waits for the one before it
 
 
 class OutgoingAlert(NamedTuple):
-    """A message for an Apprise URL, which still lacks its log lines."""
+    """The messages for the recipients of an Apprise URL, which still lack their log lines."""
 
     url: str
-    message: AlertMessage
+    messages: dict[tuple[str, ...], AlertMessage]
+    reached: frozenset[str]
     log_lines: int
+
+
+class StopSending(msgspec.Struct, frozen=True):
+    """Begin no more deliveries. The reply says whether a result has yet to be recorded."""
 
 
 class Answer(msgspec.Struct, frozen=True):
@@ -76,7 +81,8 @@ class Hooks(EventReader):
         self._alert = alert
         self._together: dict[str, list[Key[Delivery]]] = {}  # the parts of each alert in flight
         self._claiming: dict[str, OutgoingAlert] = {}  # those that wait for their claims
-        self._unrecorded: dict[str, Sent] = {}  # of alerts that arrived, until the store says so
+        self._unrecorded: dict[str, Sent] = {}  # results, until the store has them
+        self._is_stopping = False
         self._open_secret = open_secret
         self._source = source
         self._deliveries: dict[str, DueIndex] = {}  # hook → those that it has to send
@@ -158,6 +164,8 @@ class Hooks(EventReader):
     def decide(self) -> Iterator[Effect]:
         """Send what is due, then act on new events."""
         now_ms = self.clock.now_ms()
+        for key in [key for key in self._unrecorded if not self.undecided(key)]:
+            yield from self._submit_result(key, now_ms)
         yield from self._send_due(now_ms)
         yield from super().decide()
 
@@ -175,7 +183,7 @@ class Hooks(EventReader):
                 self._due.set(name, now_ms + _RANK_MS)
                 continue
             room = min(limits.HOOK_SENDS_EACH - each[name], limits.HOOK_SENDS - len(self._sending))
-            room = room if self._peers.in_contact else 0
+            room = room if self._peers.in_contact and not self._is_stopping else 0
             for key in deliveries.pop(now_ms - rank * _RANK_MS, room):
                 assert keys.is_under(key, keys.DELIVERIES), "the index holds only deliveries"
                 if self._due_at(key) is not None and not self.undecided(key):
@@ -218,13 +226,9 @@ class Hooks(EventReader):
         is_claimed = any(part.claimed_until_ms > now_ms for part in parts.values())
         must_wait = is_claimed or len(self._together) >= limits.ALERT_SENDS
         is_open = any(each in self._sending or self.undecided(each) for each in parts)
-        if is_open or (must_wait and key not in self._unrecorded):
+        if is_open or must_wait:
             self._deliveries[keys.delivery_parts(key)[0]].set(key, now_ms + _TURN_MS)
             return
-        if key in self._unrecorded:
-            yield from self._record(key, self._unrecorded[key], now_ms)
-            return
-        parts = {each: part for each, part in parts.items() if each not in self._unrecorded}
         try:
             if secret not in alert.to:
                 raise NotFound(f"the alert no longer sends to the secret {secret}")
@@ -233,7 +237,9 @@ class Hooks(EventReader):
             yield from self._record(key, Sent(0, error.message, 0), now_ms)
             return
         self._sending[key], self._together[key] = self._monotonic_ms(), list(parts)
-        self._claiming[key] = OutgoingAlert(url, message_of(parts.values()), alert.log_lines)
+        messages = messages_by_recipients(list(parts.values()))
+        reached = frozenset(each for part in parts.values() for each in part.reached)
+        self._claiming[key] = OutgoingAlert(url, messages, reached, alert.log_lines)
         yield from self.submit(key, claim_message(self.view, key, parts, now_ms), ends=True)
 
     def _send_claimed(self, key: str, *, is_granted: bool) -> None:
@@ -256,31 +262,47 @@ class Hooks(EventReader):
         if began_ms is None or not keys.is_under(message.key, keys.DELIVERIES):
             return
         took_ms = self._monotonic_ms() - began_ms
-        status, detail, retry_after = message.received
-        result = Sent(status, detail, took_ms, retry_after)
-        now_ms, parts = self.clock.now_ms(), self._together.pop(message.key, [])
-        if result.is_delivered or detail == UNANSWERED:
-            self._unrecorded |= dict.fromkeys(parts, result)
-        else:  # a part that was not due keeps its retries
-            parts = [each for each in parts if (self._due_at(each) or 0) <= now_ms]
-        others = [each for each in parts if each != message.key]
-        for key in (*others, message.key):  # the last of them ends the claim
-            yield from self._record(key, result, now_ms)
+        status, detail, retry_after, reached, is_unconfirmed = message.received
+        result = Sent(status, detail, took_ms, retry_after, reached, is_unconfirmed)
+        now_ms = self.clock.now_ms()
+        for key in self._together.pop(message.key, []):
+            if key != message.key:
+                is_due = (self._due_at(key) or 0) <= now_ms
+                yield from self._record(key, result._replace(is_counted=is_due), now_ms)
+        yield from self._record(message.key, result, now_ms)  # last, because it ends the claim
         yield from self.decide()
 
-    def _record(self, key: Key[Delivery], result: Sent, now_ms: int) -> Iterator[Effect]:
-        self.outcomes["delivered" if result.is_delivered else "failed"] += 1
-        yield from self.submit(key, sent(self.view, key, result, now_ms=now_ms), ends=True)
+    @handles(StopSending)
+    def stop_sending(self, message: StopSending, context: Context) -> Effects:
+        """Leave the other deliveries to the next owner, or to the next start."""
+        self._is_stopping = True
+        return [Reply(context.reply, bool(self._sending or self._unrecorded))]
+
+    def _record(self, key: str, result: Sent, now_ms: int) -> Iterator[Effect]:
+        if result.is_delivered or result.is_counted:
+            self.outcomes["delivered" if result.is_delivered else "failed"] += 1
+        self._unrecorded[key] = result
+        yield from self._submit_result(key, now_ms)
+
+    def _submit_result(self, key: str, now_ms: int) -> Iterator[Effect]:
+        assert keys.is_under(key, keys.DELIVERIES), "only deliveries have results"
+        txn = sent(self.view, key, self._unrecorded[key], now_ms=now_ms)
+        if txn is None:
+            del self._unrecorded[key]
+        yield from self.submit(key, txn, ends=True)
 
     def decided(self, entity: str, result: Result) -> Effects:
         """Derive a delivery's time again: the feed may have shown it before the answer came."""
         if entity.startswith("delivery/"):
+            attempt = self._unrecorded.pop(entity, None)
+            if attempt and not isinstance(result, Committed):  # another node may have taken over
+                self._unrecorded[entity] = attempt._replace(is_counted=False)
             self._send_claimed(entity, is_granted=isinstance(result, Committed))
             self._update_delivery(entity)
         return None
 
     def refused(self, entity: str) -> None:
-        """Send a delivery again: its record was not written (the disk is full)."""
+        """Keep a delivery due: its claim or its result was not written (the disk is full)."""
         if entity.startswith("delivery/"):
             self._send_claimed(entity, is_granted=False)
             self._update_delivery(entity)

@@ -94,7 +94,11 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
         head.schema,
         6 if head.needs_schema_6 else 5 if head.has_newer_steps else 2 if head.is_packed else 1,
     ),
-    Delivery: lambda delivery: HEALTH_SCHEMA if delivery.claimed_until_ms else 1,
+    Delivery: lambda delivery: (
+        HEALTH_SCHEMA
+        if delivery.claimed_until_ms or delivery.reached or delivery.is_unconfirmed
+        else 1
+    ),
     FileSet: lambda _: 5,
     Grant: lambda _: 4,
     Group: lambda group: max(

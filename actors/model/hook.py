@@ -13,8 +13,7 @@ from actors.model.trigger import EventSource
 BodyFormat = Literal["cloudevents", "slack", "template"]
 DeliveryState = Literal["pending", "delivered", "failed"]
 
-# The detail of an alert's delivery that isn't retried, because the message has probably arrived.
-UNANSWERED: Final = "the service got the message but didn't respond; redeliver it if it is missing"
+ALERT_NEWS: Final = "alert"  # the event type of an alert's deliveries, except for tests
 
 
 class Sending(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
@@ -83,3 +82,5 @@ class Delivery(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     took_ms: int = 0
     is_cut: bool = False  # the event's data was too large to be kept
     claimed_until_ms: int = 0  # of an alert: a node is sending it, so no other node may
+    reached: tuple[str, ...] = ()  # of an alert: digests of the recipients that have it already
+    is_unconfirmed: bool = False  # of an alert: an attempt may have arrived

@@ -303,9 +303,9 @@ async def _serve(
         machine.start()
         if await _before(stopping, _announce(config, directory, node, http, metrics)):
             await stopping.wait()
-        if not (node.fatal.done() or node.arrived.done() or machine.is_restarting):
+        if not (node.fatal.done() or node.arrived.done()):
             stopping.clear()  # the next signal, or the disk's end, is not waited behind a job
-            await _before(stopping, _part_with_jobs(node, cancels=options.stop_jobs))
+            await _before(stopping, _wind_down(node, machine, options))
         if not (node.fatal.done() or node.arrived.done()):
             await node.leave()
     except JobdError:
@@ -540,6 +540,12 @@ def _point_to(data: Path) -> None:
             runtime,
             error,
         )
+
+
+async def _wind_down(node: Node, machine: LocalMachine, options: Options) -> None:
+    """Finish deliveries and jobs side by side, because systemd leaves time for only one wait."""
+    jobs = () if machine.is_restarting else (_part_with_jobs(node, cancels=options.stop_jobs),)
+    await asyncio.gather(node.finish_deliveries(), *jobs)
 
 
 async def _part_with_jobs(node: Node, *, cancels: bool) -> None:

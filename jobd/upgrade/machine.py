@@ -31,7 +31,7 @@ from jobd.upgrade.state_file import has_had_state, read_state, releases_folder, 
 _log: Final = logging.getLogger(__name__)
 _LOOK_S: Final = 0.25
 _RESPONSE_S: Final = 1.0  # for the response to the request that began the change
-_EXIT_S: Final = 30
+_EXIT_S: Final = 30 + limits.ALERT_SEND_S
 _CLEANING_S: Final = 600.0
 _ID_CHARACTERS: Final = 128
 

@@ -1,8 +1,9 @@
-"""Send the message on standard input with Apprise. If that fails, print the reason."""
+"""Send the messages on standard input with Apprise, and print the results."""
 
 from __future__ import annotations
 
 import logging
+import os
 import re
 import signal
 import sys
@@ -16,11 +17,11 @@ from apprise.attachment.file import AttachFile
 
 from actors import limits
 from actors.backends.alerts.guard import LOCAL, Guard
-from actors.backends.alerts.process import AppriseOrder
-from actors.backends.alerts.silence import Silence
+from actors.backends.alerts.process import AppriseMessage, AppriseOrder, AppriseReport
+from actors.backends.alerts.recipients import Recipients
+from actors.backends.alerts.silence import UNANSWERED, Silence
 from actors.core.alert.body import write_alert
 from actors.core.security.url_policy import parse_networks
-from actors.model.hook import UNANSWERED
 
 _LOCAL_SCHEMES: Final = re.compile(
     r"(blink1|cupss?|dbus|gio|glib|gnome|kde|macosx|qt|syslog|vapid|windows):", re.IGNORECASE
@@ -35,7 +36,8 @@ def send(order: AppriseOrder) -> str:
     """Return why the message was not sent, or ""."""
     if _LOCAL_SCHEMES.match(order.url):
         return LOCAL
-    guard, log = Guard(parse_networks(order.allowed_networks)), BufferingHandler(1000)
+    guard = Guard(parse_networks(order.allowed_networks), order.until_s)
+    log, silence = BufferingHandler(1000), Silence()
     sys.addaudithook(guard.audit)
     files: Any = AttachFile  # a URL can name templates and keys
     files.download = lambda *_, **__: guard.refuse(LOCAL)
@@ -45,8 +47,10 @@ def send(order: AppriseOrder) -> str:
         failure = _notify(order)
     except Exception as error:  # of any plugin; its text may quote the URL
         failure = f"Apprise failed with {type(error).__name__}"
-    if failure in ("", UNANSWERED):
-        return failure
+    if not failure:
+        return ""
+    if silence.has_occurred:
+        return UNANSWERED
     said = _masked(log.buffer[0].getMessage(), order.url) if log.buffer else ""
     return guard.refusal or (f"{failure} ({said})" if said else failure)
 
@@ -59,20 +63,33 @@ def _notify(order: AppriseOrder) -> str:
         return _NOT_A_URL
     if order.url.lower().startswith("mailto"):  # which has one timeout for everything
         service.socket_connect_timeout = service.socket_read_timeout
+    recipients = Recipients(service, order.reached, lambda each: _report(AppriseReport(each)))
+    failure = ""
+    for message in order.messages:
+        if message.to and recipients.seen.isdisjoint(message.to):  # the URL may have changed
+            continue
+        recipients.to = message.to
+        if not _is_accepted(service, message, order.url):
+            failure = "the service did not accept the message"
+    return failure
+
+
+def _is_accepted(service: Any, message: AppriseMessage, url: str) -> bool:
     text = apprise.NotifyFormat.TEXT  # Apprise escapes it for a service that needs another format
     body = write_alert(
-        order.lines,
-        order.log,
-        order.link,
-        most_bytes=service.body_maxlen - len(order.title),
-        is_fenced=service.resolve_format(text) == text and not _PLAIN_SCHEMES.match(order.url),
+        message.lines,
+        message.log,
+        message.link,
+        most_bytes=service.body_maxlen - len(message.title),
+        is_fenced=service.resolve_format(text) == text and not _PLAIN_SCHEMES.match(url),
     )
-    silence = Silence(order.title)
-    sys.addaudithook(silence.audit)
-    if apprise.Apprise(service, asset=asset).notify(body, order.title, order.tone, text):
-        return ""
-    is_silent = silence.has_lasted(service.socket_read_timeout)
-    return UNANSWERED if is_silent else "the service did not accept the message"
+    sender = apprise.Apprise(service, asset=service.asset)
+    return bool(sender.notify(body, message.title, message.tone, text))
+
+
+def _report(report: AppriseReport) -> None:
+    """Print a line at once, because the process may be killed."""
+    os.write(sys.stdout.fileno(), msgspec.json.encode(report) + b"\n")
 
 
 def _masked(text: str, url: str) -> str:
@@ -86,4 +103,5 @@ def _masked(text: str, url: str) -> str:
 if __name__ == "__main__":
     signal.alarm(2 * limits.ALERT_SEND_S)  # in case the node has died
     failed = send(msgspec.json.decode(sys.stdin.buffer.read(), type=AppriseOrder))
-    sys.stdout.buffer.write(failed.encode(errors="replace"))
+    failed = failed.encode(errors="replace").decode()
+    _report(AppriseReport(failure=failed, is_unconfirmed=failed == UNANSWERED))

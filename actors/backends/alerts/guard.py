@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import ipaddress
 import socket
+import time
 from typing import Any, Final, NoReturn
 
 from actors.core.security.url_policy import Networks, check_addresses
@@ -21,7 +22,8 @@ _ACTS: Final = ("subprocess.", "os.system", "os.exec", "os.posix_spawn", "syslog
 class Guard:
     """Apprise swallows exceptions, so `refusal` keeps the reason."""
 
-    def __init__(self, allowed: Networks) -> None:
+    def __init__(self, allowed: Networks, until_s: float) -> None:
+        self._until_s = until_s
         self._allowed = allowed
         self.refusal = ""
 
@@ -32,6 +34,8 @@ class Guard:
         if event in _SENDS and args[1] is not None:
             if args[0].family not in (socket.AF_INET, socket.AF_INET6):
                 self.refuse(LOCAL)
+            if time.time() > self._until_s:  # another node may have taken over
+                self.refuse("the node was asleep or too busy to send the message in time")
             self._check(args[1][0])
 
     def _check(self, host: str) -> None:

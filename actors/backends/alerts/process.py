@@ -6,13 +6,26 @@ import asyncio
 import os
 import sys
 from contextlib import suppress
+from http import HTTPStatus
 from typing import Final
 
 import msgspec
 
 from actors import limits
+from actors.core.security.fetch_port import Received
 
 _PASSED_ON: Final = ("SSL_CERT_FILE", "SSL_CERT_DIR")  # but no proxy, which would hide addresses
+
+
+class AppriseMessage(msgspec.Struct, frozen=True, kw_only=True):
+    """A message. Without `to`, it is for all recipients that haven't been reached before."""
+
+    title: str
+    lines: list[str]
+    log: list[str]
+    link: str
+    tone: str
+    to: tuple[str, ...] = ()
 
 
 class AppriseOrder(msgspec.Struct, frozen=True, kw_only=True):
@@ -20,15 +33,21 @@ class AppriseOrder(msgspec.Struct, frozen=True, kw_only=True):
 
     url: str
     allowed_networks: tuple[str, ...]
-    title: str
-    lines: list[str]
-    log: list[str]
-    link: str
-    tone: str
+    messages: list[AppriseMessage]
+    reached: frozenset[str]
+    until_s: float  # by the wall clock, which also runs while the machine sleeps
 
 
-async def run_apprise(order: AppriseOrder) -> str:
-    """Send a message. Return why that failed, or "" if the service has accepted it."""
+class AppriseReport(msgspec.Struct, frozen=True):
+    """A line of the process's output: a recipient that has its message, or the final result."""
+
+    reached: str = ""
+    failure: str = ""
+    is_unconfirmed: bool = False
+
+
+async def run_apprise(order: AppriseOrder) -> Received:
+    """Send the messages. The status is 200 if the service has accepted them all."""
     environment = {name: os.environ[name] for name in _PASSED_ON if name in os.environ}
     trusted = next(iter(environment.values()), "")
     try:
@@ -38,19 +57,25 @@ async def run_apprise(order: AppriseOrder) -> str:
             stdout=asyncio.subprocess.PIPE,
             stderr=asyncio.subprocess.DEVNULL,
             env={**environment, "REQUESTS_CA_BUNDLE": trusted, "NETRC": os.devnull},
+            start_new_session=True,  # Ctrl-C stops the node, which waits for the delivery
         )
     except OSError as error:
-        return f"no process could be started for Apprise: {error.strerror}"
+        return Received(0, f"no process could be started for Apprise: {error.strerror}")
+    output = asyncio.create_task(process.communicate(msgspec.json.encode(order)))
     try:
-        async with asyncio.timeout(limits.ALERT_SEND_S):
-            said, _ = await process.communicate(msgspec.json.encode(order))
-    except TimeoutError:
-        return f"the message was not sent within {limits.ALERT_SEND_S} s (ALERT_SEND_S)"
+        _, late = await asyncio.wait([output], timeout=limits.ALERT_SEND_S)
     finally:
-        if process.returncode is None:
-            with suppress(ProcessLookupError):
-                process.kill()
-            await process.wait()
-    if process.returncode:
-        return f"Apprise exited with status {process.returncode}; check that it is installed"
-    return said.decode(errors="replace")
+        with suppress(ProcessLookupError):
+            process.kill()
+        said, _ = await output
+    reports = msgspec.json.Decoder(AppriseReport).decode_lines(said)
+    reached = tuple(each.reached for each in reports if each.reached)
+    if reports and not (last := reports[-1]).reached:
+        status = 0 if last.failure else HTTPStatus.OK.value
+        return Received(status, last.failure, reached=reached, is_unconfirmed=last.is_unconfirmed)
+    failure = (
+        f"the message was not sent within {limits.ALERT_SEND_S} s (ALERT_SEND_S)"
+        if late
+        else f"Apprise exited with status {process.returncode}; check that it is installed"
+    )
+    return Received(0, failure, reached=reached, is_unconfirmed=(process.returncode or 0) < 0)

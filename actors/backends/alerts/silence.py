@@ -1,32 +1,33 @@
-"""Tell a service that got a message but never responded from a service that didn't get it.
+"""Tell a service that never responded to a message from a service that didn't get it.
 
-Apprise reports both as a failure, but a retry of the first would repeat the message.
+Apprise reports both as a failure, but in the first case the message may have arrived.
 """
 
 from __future__ import annotations
 
-import re
-import time
+from http.client import HTTPConnection
+from smtplib import SMTP, SMTPServerDisconnected
 from typing import Any, Final
 
-_END_OF_MAIL: Final = b"\r\n.\r\n"
+UNANSWERED: Final = "the service didn't respond, so the message may not have arrived"
 
 
 class Silence:
-    """The title's first word tells the request with the message from others, such as a login."""
+    """Watches all HTTP requests and mails of this process."""
 
-    def __init__(self, title: str) -> None:
-        self._word = re.split(rb"\W", title.encode())[0]
-        self._sent_s: float | None = None
+    def __init__(self) -> None:
+        self.has_occurred = False
+        self._watch(HTTPConnection, "getresponse", OSError)
+        self._watch(SMTP, "data", SMTPServerDisconnected)
 
-    def audit(self, event: str, args: tuple[Any, ...]) -> None:
-        """Note when the message is sent. This is for `sys.addaudithook`."""
-        if event == "socket.connect":
-            self._sent_s = None
-        elif event in ("http.client.send", "smtplib.send") and isinstance(args[1], bytes):
-            mark = _END_OF_MAIL if event == "smtplib.send" else self._word
-            self._sent_s = time.monotonic() if mark in args[1] else None
+    def _watch(self, client: type, method: str, no_response: type[OSError]) -> None:
+        original = getattr(client, method)
 
-    def has_lasted(self, time_s: float) -> bool:
-        """Return whether nothing has followed the message for so long."""
-        return self._sent_s is not None and time.monotonic() - self._sent_s >= time_s
+        def watched(*args: Any) -> Any:
+            try:
+                return original(*args)
+            except no_response:
+                self.has_occurred = True
+                raise
+
+        setattr(client, method, watched)

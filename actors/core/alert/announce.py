@@ -8,6 +8,8 @@ A3  The pause between a destination's messages grows while they keep coming. All
     deliveries are sent as one message.
 A4  A node claims a message in the store before it sends it. While the claim lasts, no node sends
     anything else to that destination, so a new owner neither repeats nor overtakes the message.
+A5  A retry skips the recipients that have the news. If the service didn't respond, or a claim ended
+    without a result, nobody can know whether they have it, so the retry is marked as a follow-up.
 """
 
 from __future__ import annotations
@@ -19,7 +21,7 @@ import msgspec
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.alert.message import Notice
+from actors.core.alert.message import Notice, may_have_arrived
 from actors.core.alert.news import news_for
 from actors.core.health.record import record_health
 from actors.core.health.subjects import subject_name
@@ -29,10 +31,9 @@ from actors.core.trigger.deliveries import OwnMessage, enqueue_own, room_of
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.health import Announced, HealthRecord
-from actors.model.hook import Delivery, HookRecord
+from actors.model.hook import ALERT_NEWS, Delivery, HookRecord
 from actors.model.keys import Key
 
-_NEWS: Final = "alert"  # the type of the deliveries' events
 CLAIM_MS: Final = 2 * limits.ALERT_SEND_S * 1000
 _GATHER_MS: Final = 2_000
 _PAUSES_MS: Final = (0, 5_000, 20_000, 60_000, 300_000)  # by the number of recent messages
@@ -66,7 +67,7 @@ def announce(view: View, found: Mapping[str, HealthRecord | None], now_ms: int) 
                 announced[subject][destination] = last
         if notices:
             data = {"notices": msgspec.to_builtins(notices)}
-            message = OwnMessage(_NEWS, secret, data, _due_ms(view, name, secret, now_ms))
+            message = OwnMessage(ALERT_NEWS, secret, data, _due_ms(view, name, secret, now_ms))
             messages.setdefault(name, []).append(message)
     updated = {key: replace(health, announced=announced[key]) for key, health in known.items()}
     txn = record_health(view, {**found, **updated}, now_ms)
@@ -79,7 +80,7 @@ def announce(view: View, found: Mapping[str, HealthRecord | None], now_ms: int) 
 
 def sent_together(view: View, key: Key[Delivery], due: Delivery) -> dict[Key[Delivery], Delivery]:
     """Return the deliveries that make up one message with a due delivery, oldest first (A3)."""
-    if due.event.type != _NEWS:
+    if due.event.type != ALERT_NEWS:
         return {key: due}
     ledger = _ledger(view, keys.delivery_parts(key)[0], due.event.subject)
     return {key: each for key, each in ledger.items() if each.state == "pending"}
@@ -90,7 +91,8 @@ def claim_message(
 ) -> Txn:
     """Return the transaction that claims a message in its due delivery (A4)."""
     entries = {each: entry for each in parts if (entry := view.get(each))}
-    claimed = replace(entries[key].noun, claimed_until_ms=now_ms + CLAIM_MS)
+    due = entries[key].noun
+    claimed = replace(due, claimed_until_ms=now_ms + CLAIM_MS, is_unconfirmed=may_have_arrived(due))
     checks = tuple(at(each, entry.revision) for each, entry in entries.items())
     return Txn(checks, ((key, encode(claimed)),), now_ms=now_ms)
 
@@ -99,7 +101,7 @@ def _ledger(view: View, name: str, secret: str) -> dict[Key[Delivery], Delivery]
     return {
         key: entry.noun
         for key, entry in view.scan(keys.deliveries_of(name))
-        if (entry.noun.event.type, entry.noun.event.subject) == (_NEWS, secret)
+        if (entry.noun.event.type, entry.noun.event.subject) == (ALERT_NEWS, secret)
     }
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import Final, Literal, NamedTuple
 
 import msgspec
@@ -13,6 +13,7 @@ from actors.core.spec.quantity import duration_text
 from actors.model.health import HealthFinding
 from actors.model.hook import Delivery
 
+_FOLLOW_UP: Final = "An earlier message was not confirmed, so you may know this already."
 _VERBS: Final = {
     "cancelled": "was cancelled",
     "missed": "missed a run",
@@ -43,22 +44,43 @@ class AlertMessage(NamedTuple):
     log: HealthFinding | None = None
 
 
+def may_have_arrived(delivery: Delivery) -> bool:
+    """Return whether an earlier attempt has an unknown result."""
+    return delivery.is_unconfirmed or delivery.claimed_until_ms > 0
+
+
+def messages_by_recipients(deliveries: Sequence[Delivery]) -> dict[tuple[str, ...], AlertMessage]:
+    """Return the news that recipients lack. The first key, (), is for those that have none."""
+    groups: dict[tuple[int, ...], list[str]] = {tuple(range(len(deliveries))): []}
+    reached = [set(each.reached) for each in deliveries]
+    for recipient in sorted(set[str]().union(*reached)):
+        if lacking := tuple(i for i, each in enumerate(reached) if recipient not in each):
+            groups.setdefault(lacking, []).append(recipient)
+    return {tuple(to): message_of(deliveries[i] for i in lacking) for lacking, to in groups.items()}
+
+
 def message_of(deliveries: Iterable[Delivery]) -> AlertMessage:
     """Return one message for these deliveries, which are in order. A test has no notices."""
     latest: dict[str, Notice] = {}
+    unconfirmed: dict[str, bool] = {}
     for delivery in deliveries:
         for notice in msgspec.convert(delivery.event.data.get("notices", ()), list[Notice]):
             replaced = latest.get(notice.subject, notice)
             finding = notice.finding or replaced.finding
             latest[notice.subject] = msgspec.structs.replace(notice, finding=finding)
+            unconfirmed[notice.subject] = may_have_arrived(delivery)
     if not latest:
         return AlertMessage("Test message from JobD", ["This alert works."])
     notices = sorted(latest.values(), key=_is_good)
     first, counts = notices[0], Counter(each.news for each in notices)
     totals = ", ".join(f"{count} {news}" for news, count in counts.items())
+    title = _headline(first) if len(notices) == 1 else f"JobD: {totals}"
+    lines = [_line(each) for each in notices]
+    if any(unconfirmed.values()):
+        title, lines[0] = f"Follow-up: {title}", f"{lines[0]} {_FOLLOW_UP}"
     return AlertMessage(
-        _headline(first) if len(notices) == 1 else f"JobD: {totals}",
-        [_line(each) for each in notices],
+        title,
+        lines,
         "success" if _is_good(first) else "failure",
         _page(first) if len(notices) == 1 else "/",
         None if first.news == "recovered" else first.finding,

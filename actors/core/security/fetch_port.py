@@ -22,9 +22,12 @@ class Outgoing(NamedTuple):
 class Received(NamedTuple):
     """The answer's status and the beginning of its body; 0 is none, and `detail` says why.
 
-    `retry_after` is that header, as it came.
+    `retry_after` is that header, as it came. An alert that has failed may still have `reached` some
+    recipients, and `is_unconfirmed` if it may have reached others.
     """
 
     status: int
     detail: str
     retry_after: str = ""
+    reached: tuple[str, ...] = ()
+    is_unconfirmed: bool = False

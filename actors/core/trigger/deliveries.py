@@ -16,6 +16,8 @@ L6  A hook does not send events about itself.
 L7  Data that is too large for a record is stored in chunks, which are deleted with the record. Each
     chunk counts as a delivery for L3 and L4, so that a hook and all of its keys fit into one
     transaction.
+L8  An alert's news that has reached nobody stays pending after the last retry, as long as that
+    leaves half of the room in L3 to other deliveries.
 """
 
 from __future__ import annotations
@@ -36,7 +38,7 @@ from actors.core.webhook.retry_after import asked_pause_ms
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.event import Event, EventDraft, Place, is_where, matches
-from actors.model.hook import UNANSWERED, Delivery, HookRecord
+from actors.model.hook import ALERT_NEWS, Delivery, HookRecord
 from actors.model.keys import Key
 
 PER_TXN: Final = 32
@@ -60,6 +62,9 @@ class Sent(NamedTuple):
     detail: str
     took_ms: int
     retry_after: str = ""  # as the answer says it
+    reached: tuple[str, ...] = ()
+    is_unconfirmed: bool = False
+    is_counted: bool = True  # otherwise the delivery keeps its retries, its time and its claim
 
     @property
     def is_delivered(self) -> bool:
@@ -185,10 +190,14 @@ def sent(view: View, key: Key[Delivery], result: Sent, *, now_ms: int) -> Txn | 
     entry = view.get(key)
     if entry is None or entry.noun.state != "pending":
         return None
+    record = _with_recipients(entry.noun, result)
+    if not (result.is_counted or result.is_delivered):
+        noted = Txn((at(key, entry.revision),), ((key, encode(record)),), now_ms=now_ms)
+        return noted if record != entry.noun else None
     name = keys.delivery_parts(key)[0]
     tries = entry.noun.tries + 1
     record = msgspec.structs.replace(
-        entry.noun,
+        record,
         attempts=entry.noun.attempts + 1,
         tries=tries,
         status=result.status,
@@ -210,13 +219,38 @@ def sent(view: View, key: Key[Delivery], result: Sent, *, now_ms: int) -> Txn | 
             disabled = msgspec.structs.replace(hook.noun, disabled=why)
             ops.append((keys.hook(name), encode(disabled)))
             events.append(_told("disabled", name, record, reason=why))
-    elif tries > len(RETRIES_MS) or result.detail == UNANSWERED:
-        record = msgspec.structs.replace(record, state="failed")
+    elif tries > len(RETRIES_MS):
+        if hook is not None and _is_still_owed(view, name, hook.noun, record):
+            record = msgspec.structs.replace(record, due_ms=now_ms + RETRIES_MS[-1])
+        else:
+            record = msgspec.structs.replace(record, state="failed")
         events.append(_told("failed", name, record, attempts=record.attempts))
     else:
         asked_ms = min(asked_pause_ms(result.retry_after, now_ms), RETRIES_MS[-1])
         record = _again(view, name, record, now_ms, asked_ms)
     return Txn(tuple(checks), (*ops, (key, encode(record))), tuple(events), now_ms=now_ms)
+
+
+def _with_recipients(record: Delivery, result: Sent) -> Delivery:
+    """Note who has an alert's message. Once all have it, a redelivery goes to all again."""
+    if result.is_delivered:
+        return msgspec.structs.replace(record, reached=(), is_unconfirmed=False)
+    return msgspec.structs.replace(
+        record,
+        reached=tuple(dict.fromkeys(record.reached + result.reached))[: limits.ALERT_RECIPIENTS],
+        is_unconfirmed=record.is_unconfirmed or result.is_unconfirmed,
+    )
+
+
+def _is_still_owed(view: View, name: str, hook: HookRecord, record: Delivery) -> bool:
+    """Return whether a delivery outlasts its retries (L8)."""
+    return (
+        hook.alert is not None
+        and record.event.type == ALERT_NEWS
+        and record.event.subject in hook.alert.to
+        and not (record.reached or record.is_unconfirmed)
+        and room_of(view, name) > limits.HOOK_PENDING // 2
+    )
 
 
 def _again(view: View, name: str, record: Delivery, now_ms: int, asked_ms: int) -> Delivery:

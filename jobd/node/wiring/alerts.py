@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import time
 from collections.abc import Callable, Mapping
 from functools import partial
-from http import HTTPStatus
 from typing import Final
 
-from actors.backends.alerts.process import AppriseOrder, run_apprise
+from actors import limits
+from actors.backends.alerts.process import AppriseMessage, AppriseOrder, run_apprise
+from actors.core.alert.message import AlertMessage
 from actors.core.security.authority import public_addresses
 from actors.core.security.fetch_port import Received
 from actors.core.security.sealing import Vault
@@ -27,7 +29,6 @@ from jobd.config import Config
 
 _log: Final = logging.getLogger(__name__)
 _LOG_S: Final = 5.0
-_FINISH_S: Final = 5.0
 
 
 class AlertSender:
@@ -48,10 +49,13 @@ class AlertSender:
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
 
-    async def finish(self) -> None:
-        """Wait briefly for the messages in flight, which a restart would otherwise repeat."""
-        if self._tasks:
-            await asyncio.wait(self._tasks, timeout=_FINISH_S)
+    async def finish(self) -> bool:
+        """Wait for the messages in flight, and return whether there were any."""
+        if not self._tasks:
+            return False
+        _log.info("waiting up to %d s for an alert to be delivered", limits.ALERT_SEND_S)
+        await asyncio.wait(self._tasks)
+        return True
 
     async def close(self) -> None:
         """Stop sending. The deliveries stay pending."""
@@ -60,22 +64,33 @@ class AlertSender:
         await asyncio.gather(*self._tasks, return_exceptions=True)
 
     async def _send(self, alert: OutgoingAlert, answer: Callable[[Received], None]) -> None:
-        message = alert.message
+        until_s = time.time() + _LOG_S + limits.ALERT_SEND_S
         try:
+            messages = (self._complete(*each, alert.log_lines) for each in alert.messages.items())
             order = AppriseOrder(
                 url=alert.url,
                 allowed_networks=self._config.hooks.allowed_networks,
-                title=message.title,
-                lines=message.lines,
-                log=await self._log_tail(message.log, alert.log_lines),
-                link=self._origin() + message.page,
-                tone=message.tone,
+                messages=await asyncio.gather(*messages),
+                reached=alert.reached,
+                until_s=until_s,
             )
-            failure = await run_apprise(order)
+            result = await run_apprise(order)
         except Exception:  # the hook waits for an answer
             _log.exception("an alert could not be prepared")
-            failure = "the message could not be prepared; the node's log has the cause"
-        answer(Received(0 if failure else HTTPStatus.OK.value, failure))
+            result = Received(0, "the message could not be prepared; the node's log has the cause")
+        answer(result)
+
+    async def _complete(
+        self, to: tuple[str, ...], message: AlertMessage, log_lines: int
+    ) -> AppriseMessage:
+        return AppriseMessage(
+            title=message.title,
+            lines=message.lines,
+            log=await self._log_tail(message.log, log_lines),
+            link=self._origin() + message.page,
+            tone=message.tone,
+            to=to,
+        )
 
     def _origin(self) -> str:
         http = self._config.http
@@ -102,6 +117,6 @@ class AlertSender:
             masker = Masker(list(map(self._vault.open, spec.noun.secret_names if spec else ())))
         except (JobdError, TimeoutError):
             return ["(The log can't be read at the moment.)"]
-        # Colours may have split a secret, so that the log's own masking has missed it.
+        # A job supervisor of 0.3.0 misses a secret that colours have split.
         lines = (without_escapes(each.data) for each in page.records)
         return [masker.masked(line.decode(errors="replace").rstrip()) for line in lines]

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable
+from contextlib import suppress
+from typing import Final
 
 from actors import addresses
 from actors.backends.fetch.posts import HttpFetch
@@ -10,8 +13,9 @@ from actors.core.cluster.peers import Peers
 from actors.core.security.sealing import Vault
 from actors.core.security.url_policy import parse_networks
 from actors.core.store.state import State
+from actors.errors import JobdError
 from actors.homes.consumers import Consumers
-from actors.homes.hooks import Answer, Hooks
+from actors.homes.hooks import Answer, Hooks, StopSending
 from actors.homes.registrations import RegistrationHome
 from actors.homes.triggers import Triggers
 from actors.runtime import LoopHost
@@ -19,6 +23,9 @@ from jobd import __version__
 from jobd.config import Config
 from jobd.node.wiring.actors import PinnedActors
 from jobd.node.wiring.alerts import AlertSender
+
+_RECORD_S: Final = 5.0
+_POLL_S: Final = 0.05
 
 
 def open_fetch(config: Config) -> HttpFetch:
@@ -56,6 +63,21 @@ def start_hooks(
             source=lambda: f"jobd://{cluster()}",
         ),
     )
+
+
+async def finish_deliveries(host: LoopHost, alerts: AlertSender) -> None:
+    """Begin no more deliveries, and wait until those in flight are recorded.
+
+    A webhook gets only `_RECORD_S`, because its receiver can recognise a repeat.
+    """
+    since_s = host.clock.monotonic_s()
+    with suppress(JobdError):
+        while await host.ask(addresses.HOOKS, StopSending(), timeout_s=_RECORD_S):
+            if await alerts.finish():
+                since_s = host.clock.monotonic_s()
+            elif host.clock.monotonic_s() > since_s + _RECORD_S:
+                return
+            await asyncio.sleep(_POLL_S)
 
 
 def repairs_of(actors: PinnedActors) -> int:

@@ -106,7 +106,7 @@ from jobd.node.wiring.execution import start_execution, supervisor_ports
 from jobd.node.wiring.files import open_chunks, start_files, start_trees
 from jobd.node.wiring.gpus import gpu_probe
 from jobd.node.wiring.groups import start_groups
-from jobd.node.wiring.hooks import open_fetch, repairs_of, start_hooks
+from jobd.node.wiring.hooks import finish_deliveries, open_fetch, repairs_of, start_hooks
 from jobd.node.wiring.inspector import NodeInspector
 from jobd.node.wiring.invited import is_out_of_reach
 from jobd.node.wiring.job_logs import start_job_logs
@@ -583,9 +583,12 @@ class Node:
         if not self.fatal.done():
             self.fatal.set_result(error)
 
+    async def finish_deliveries(self) -> None:
+        """Wait for the alerts and webhooks in flight, which a restart would otherwise repeat."""
+        await finish_deliveries(self.host, self._alerts)
+
     async def leave(self) -> None:
         """Hand over partitions, and have the others know unless jobs go on without this node."""
-        await self._alerts.finish()
         for address, message in ((addresses.PARTITIONS, HandOver()), (addresses.AGENT, Leave())):
             try:
                 await self.host.ask(address, message, timeout_s=_LEAVE_S)

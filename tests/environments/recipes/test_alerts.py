@@ -140,17 +140,78 @@ def test_a_secret_that_colours_have_split_stays_masked(tmp_path: Path) -> None:
         assert "DB=***" in text()
 
 
-def test_a_restart_during_a_delivery_repeats_nothing(tmp_path: Path) -> None:
-    def slowly(_: object) -> Answer:
-        time.sleep(3)
+def after(delay_s: float) -> Callable[[object], Answer]:
+    def respond(_: object) -> Answer:
+        time.sleep(delay_s)
         return 200, {}
 
+    return respond
+
+
+def test_a_restart_during_a_delivery_repeats_nothing(tmp_path: Path) -> None:
     with receiving() as receiver, alerting(tmp_path / "data") as (node, _):
         Jobctl(node.data)("alert", "add", "web", receiver.url.replace("http", "json"))
-        receiver.answer = slowly
+        receiver.answer = after(12)
         node.call("POST", "/hooks/web/test")
         until(lambda: len(receiver.came) == 2, 60)
         node.stop()
         node.start()
-        until(lambda: ledger(node, "web") == ["delivered"] * 2, 60)
+        assert ledger(node, "web") == ["delivered"] * 2
         assert len(receiver.came) == 2
+
+
+def test_a_restart_waits_for_the_response_to_a_webhook(tmp_path: Path) -> None:
+    with receiving() as receiver, alerting(tmp_path / "data") as (node, _):
+        receiver.answer = after(3)
+        node.call("PUT", "/hooks/web", {"on": "order", "webhook": {"url": receiver.url}})
+        node.call("POST", "/events", {"type": "order"})
+        until(lambda: receiver.came, 60)
+        node.stop()
+        node.start()
+        until(lambda: ledger(node, "web") == ["delivered"], 60)
+        assert len(receiver.came) == 1
+
+
+def add_alert(node: NodeProcess, name: str, **urls: str) -> None:
+    for secret, url in urls.items():
+        node.call(
+            "PUT", f"/secrets/{secret}", url.encode(), {"Content-Type": "application/octet-stream"}
+        )
+    node.call("PUT", f"/hooks/{name}", {"alert": {"to": [{"secret": each} for each in urls]}})
+
+
+def test_a_full_mailbox_makes_no_other_recipient_get_a_message_twice(tmp_path: Path) -> None:
+    with receiving_mail() as mailbox, alerting(tmp_path / "data") as (node, _):
+        mailbox.full = {"you@example.org"}
+        add_alert(node, "both", url=mailbox.url + ",you@example.org")
+        node.submit(type="command", name="a", shell="false", notify=True)
+        until(lambda: node.call("GET", "/hooks/both")["failure"], 60)
+        node.stop()
+        node.start()
+        until(lambda: node.call("GET", "/hooks/both/deliveries")["items"][0]["attempts"] == 2, 60)
+        mailbox.full = set()
+        node.submit(type="command", name="b", shell="false", notify=True)
+        until(lambda: ledger(node, "both") == ["delivered"] * 2, 60)
+    assert mailbox.subjects == {
+        "me@example.org": ["Job a failed", "Job b failed"],
+        "you@example.org": ["JobD: 2 ended"],
+    }
+
+
+def test_a_service_that_hangs_gets_a_follow_up(tmp_path: Path) -> None:
+    with receiving() as receiver, alerting(tmp_path / "data") as (node, _):
+        receiver.answer = lambda came: after(5 if len(receiver.came) == 1 else 0)(came)
+        add_alert(node, "web", url=receiver.url.replace("http", "json") + "?rto=2")
+        node.submit(type="command", name="a", shell="false", notify=True)
+        until(lambda: set(ledger(node, "web")) - {"pending"}, 60)
+    titles = [json.loads(came.body)["title"] for came in receiver.came]
+    assert titles == ["Job a failed", "Follow-up: Job a failed"]
+
+
+def test_a_destination_that_works_does_not_hide_one_that_fails(tmp_path: Path) -> None:
+    with receiving() as receiver, alerting(tmp_path / "data") as (node, _):
+        receiver.answer = after(2)
+        add_alert(node, "two", bad="nonsense", good=receiver.url.replace("http", "json"))
+        node.call("POST", "/hooks/two/test")
+        until(lambda: ledger(node, "two") == ["failed", "delivered"], 60)
+        assert node.call("GET", "/hooks/two")["failure"]

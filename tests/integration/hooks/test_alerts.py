@@ -6,30 +6,39 @@ import asyncio
 import json
 import time
 from pathlib import Path
+from typing import Any
 
 import pytest
 
 from actors import limits
 from actors.backends.alerts.guard import LOCAL
-from actors.backends.alerts.process import AppriseOrder, run_apprise
-from actors.model.hook import UNANSWERED
+from actors.backends.alerts.process import AppriseMessage, AppriseOrder, run_apprise
+from actors.backends.alerts.silence import UNANSWERED
+from actors.core.security.fetch_port import Received
 from tests.integration.hooks.mail_server import receiving_mail
 from tests.integration.hooks.receiver import Answer, receiving
 
 pytestmark = pytest.mark.slow
 
 
-def send(url: str, *allowed: str) -> str:
-    order = AppriseOrder(
-        url=url,
-        allowed_networks=allowed,
-        title="t",
-        lines=["cause"],
-        log=["``` @all"],
-        link="link",
-        tone="failure",
+def message(title: str, to: tuple[str, ...] = ()) -> AppriseMessage:
+    return AppriseMessage(
+        title=title, lines=["cause"], log=["``` @all"], link="link", tone="failure", to=to
     )
-    return asyncio.run(run_apprise(order))
+
+
+def attempt(url: str, **changes: Any) -> Received:
+    usual: dict[str, Any] = {
+        "allowed_networks": ("127.0.0.1/32",),
+        "messages": [message("t")],
+        "reached": frozenset(),
+        "until_s": time.time() + 600,
+    }
+    return asyncio.run(run_apprise(AppriseOrder(url=url, **usual | changes)))
+
+
+def send(url: str, *allowed: str) -> str:
+    return attempt(url, allowed_networks=allowed).detail
 
 
 def test_a_network_that_is_not_allowed_gets_no_connection() -> None:
@@ -72,7 +81,7 @@ def test_a_message_that_takes_too_long_fails(monkeypatch: pytest.MonkeyPatch) ->
 
 @pytest.mark.limits("ALERT_ANSWER_S")
 @pytest.mark.parametrize(("query", "failure"), [("", ""), ("?rto=0.5", UNANSWERED)])
-def test_a_late_response_is_no_reason_to_send_again(query: str, failure: str) -> None:
+def test_a_late_response_is_awaited_up_to_the_limit(query: str, failure: str) -> None:
     def late(_: object) -> Answer:
         time.sleep(4.5)  # by itself, Apprise waits for 4 s
         return 200, {}
@@ -80,3 +89,36 @@ def test_a_late_response_is_no_reason_to_send_again(query: str, failure: str) ->
     with receiving() as receiver:
         receiver.answer = late
         assert send(receiver.url.replace("http", "json") + query, "127.0.0.1/32") == failure
+
+
+def test_a_mail_without_a_response_is_unconfirmed() -> None:
+    with receiving_mail() as mailbox:
+        mailbox.delay_s = 3
+        assert attempt(mailbox.url + "&rto=1").is_unconfirmed
+
+
+def test_a_sender_that_has_overslept_sends_nothing() -> None:
+    with receiving_mail() as mailbox:
+        result = attempt(mailbox.url, until_s=time.time())
+    assert (result.status, result.is_unconfirmed, mailbox.messages) == (0, False, [])
+
+
+def test_a_retry_skips_the_mailbox_that_has_the_message() -> None:
+    with receiving_mail() as mailbox:
+        url, mailbox.full = mailbox.url + "&cc=you@example.org", {"you@example.org"}
+        first = attempt(url)
+        mailbox.full = set()
+        assert (first.status, attempt(url, reached=frozenset(first.reached)).status) == (0, 200)
+    assert mailbox.subjects == {"me@example.org": ["t"], "you@example.org": ["t"]}
+
+
+def test_each_topic_gets_the_news_that_it_lacks() -> None:
+    with receiving() as receiver:
+        url = receiver.url.replace("http", "ntfy") + "/good/bad?mode=private"
+        receiver.answer = lambda came: (503 if b'"bad"' in came.body else 200, {})
+        reached = attempt(url).reached
+        receiver.answer = lambda _: (200, {})
+        messages = [message("all"), message("rest", reached)]
+        assert attempt(url, reached=frozenset(reached), messages=messages).status == 200
+    posts = [json.loads(came.body) for came in receiver.came[2:]]
+    assert [(each["topic"], each["title"]) for each in posts] == [("bad", "all"), ("good", "rest")]

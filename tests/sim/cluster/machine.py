@@ -273,7 +273,7 @@ class Process:
 
         def alert(key: str, outgoing: OutgoingAlert) -> None:
             receiver.alert(
-                outgoing.message.title, lambda received: self._sent(Answer(key, received))
+                outgoing.messages[()].title, lambda received: self._sent(Answer(key, received))
             )
 
         state, peers = self.state, self.peers

@@ -9,10 +9,11 @@ from actors.core.ownership.homes import ranked
 from actors.core.security.fetch_port import Received
 from actors.core.store.level import level_of
 from actors.core.store.txn import Txn
+from actors.homes.health import HealthWatch
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.health import HEALTH_SCHEMA
-from actors.model.hook import UNANSWERED, Alert, HookRecord
+from actors.model.hook import Alert, HookRecord
 from actors.model.trigger import EventSource
 from actors.store.replica_messages import SubmitTxn
 from tests.sim.cluster.host import at
@@ -71,6 +72,25 @@ def test_a_message_is_sent_again_after_its_sender_has_crashed(cluster: Alerting)
     assert len(cluster.receiver.titles) == 2
 
 
-def test_a_message_without_a_response_is_not_retried(cluster: Alerting) -> None:
-    cluster.receiver.alert_answer = Received(0, UNANSWERED)
-    assert cluster.run_until(lambda: cluster.ledger() == ["failed"], 30)
+def test_a_message_without_a_response_gets_a_follow_up(cluster: Alerting) -> None:
+    cluster.receiver.alert_answer = Received(0, "no response", is_unconfirmed=True)
+    assert cluster.run_until(lambda: len(cluster.receiver.titles) == 2, 30)
+    assert cluster.receiver.titles[1] == f"Follow-up: {cluster.receiver.titles[0]}"
+
+
+def test_a_sender_that_is_cut_off_repeats_nothing_when_it_returns(cluster: Alerting) -> None:
+    cluster.isolate(cluster.sender)
+    cluster.run_for(130)
+    cluster.host.heal()
+    assert cluster.run_until(lambda: cluster.ledger()[0] == "delivered", 15)
+    assert len(cluster.receiver.titles) == 1
+
+
+def test_the_successor_of_a_sender_that_is_cut_off_sends_a_follow_up(
+    cluster: Alerting, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(HealthWatch, "_should_own", lambda _: False)  # no further news
+    cluster.isolate(cluster.sender)
+    cluster.boot()
+    assert cluster.run_until(lambda: len(cluster.receiver.titles) == 2, 200)
+    assert cluster.receiver.titles[1] == f"Follow-up: {cluster.receiver.titles[0]}"

@@ -9,13 +9,15 @@ import pytest
 from actors import limits
 from actors.core.alert.announce import announce, sent_together
 from actors.core.alert.body import write_alert
-from actors.core.alert.message import AlertMessage, message_of
+from actors.core.alert.message import AlertMessage, message_of, messages_by_recipients
 from actors.core.store.txn import Txn
 from actors.core.trigger import Sent, sent
+from actors.core.trigger.deliveries import RETRIES_MS
 from actors.model import keys
 from actors.model.codec import decode, encode
+from actors.model.event import Event
 from actors.model.health import HealthFinding, HealthRecord
-from actors.model.hook import Alert, HookRecord
+from actors.model.hook import Alert, Delivery, HookRecord
 from actors.model.trigger import EventSource
 from tests.unit.health.watched import Watched
 
@@ -43,6 +45,13 @@ class Alerted(Watched):
                     self.commit(sent(self.state, part, Sent(200, "", 1), now_ms=self.now))
                 return [message_of(parts.values())]
         return []
+
+    def ledger(self) -> list[Delivery]:
+        return [entry.noun for _, entry in self.state.scan(keys.DELIVERIES)]
+
+    def fail_delivery(self, **result: Any) -> None:
+        key, _ = next(self.state.scan(keys.DELIVERIES))
+        self.commit(sent(self.state, key, Sent(0, "no", 1, **result), now_ms=self.now))
 
     def titles(self, *exit_codes: int) -> list[str]:
         found = []
@@ -113,3 +122,43 @@ def test_a_hook_of_an_earlier_release_opens_and_keeps_its_schema() -> None:
     old = ("t", 1, 1, (("a",), ()), ("https://e.com",), None, (0, 0), "", 0, 0, "", 0, {})
     hook = decode("hook", encode(old))
     assert (hook.alert, hook.delivers, encode(hook)[0]) == (None, True, 1)
+
+
+def test_a_delivery_of_an_earlier_release_opens_and_keeps_its_schema() -> None:
+    event = Event(1, 0, 1, "a", "s", {})
+    delivery = decode("delivery", encode((event, "pending", 1, 1, 0, 0, 0, "", 0, 0, False)))
+    assert (delivery.reached, delivery.is_unconfirmed, encode(delivery)[0]) == ((), False, 1)
+
+
+def test_a_recipient_gets_only_the_news_that_it_lacks() -> None:
+    world = Alerted()
+    world.run(11)
+    world.fail_delivery(reached=("me",), is_counted=False)
+    assert list(messages_by_recipients(world.ledger())) == [()]
+    world.run(0)
+    assert {to: each.lines for to, each in messages_by_recipients(world.ledger()).items()} == {
+        (): [f"{RECOVERED}. The problem was: exit code 11."],
+        ("me",): [f"{RECOVERED}."],
+    }
+
+
+@pytest.mark.limits("ALERT_RECIPIENTS")
+def test_a_delivery_remembers_a_bounded_number_of_recipients() -> None:
+    world = Alerted()
+    world.run(1)
+    world.fail_delivery(reached=tuple(map(str, range(limits.ALERT_RECIPIENTS + 1))))
+    assert len(world.ledger()[0].reached) == limits.ALERT_RECIPIENTS
+
+
+@pytest.mark.parametrize(
+    ("result", "state"),
+    [({}, "pending"), ({"reached": ("me",)}, "failed"), ({"is_unconfirmed": True}, "failed")],
+)
+def test_news_that_has_reached_nobody_outlasts_the_retries(
+    result: dict[str, Any], state: str
+) -> None:
+    world = Alerted()
+    world.run(1)
+    for _ in range(len(RETRIES_MS) + 1):
+        world.fail_delivery(**result)
+    assert world.ledger()[0].state == state
