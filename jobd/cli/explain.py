@@ -75,7 +75,7 @@ def explain(ctx: click.Context, path: str, as_schema: bool) -> None:
 
 def _for_editors(path: str) -> Schema:
     """Return the schema at a path, which also allows the `x-` keys of a YAML file."""
-    from jobd.cli.specs.editor_schema import widen_for_files
+    from actors.core.spec.editor_schema import widen_for_files
 
     schemas = [widen_for_files(schema, path.rpartition(".")[2]) for _, schema in _find(path)]
     if "." in path:
