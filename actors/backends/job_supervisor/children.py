@@ -7,13 +7,16 @@ from collections.abc import Callable
 from resource import struct_rusage
 from typing import Final
 
+from actors.backends.proc import mark_of_process
+
 
 class Children:
     """Waits for every child of this process: a pid is used only before that."""
 
     def __init__(self) -> None:
         self._handlers: Final[dict[int, Callable[[int, struct_rusage], None]]] = {}
-        self.on_orphan: Callable[[int], None] = lambda _: None  # called with its pid
+        # Called with the pid, the usage and the attempt's mark.
+        self.on_orphan: Callable[[int, struct_rusage, int | None], None] = lambda *_: None
 
     def __contains__(self, pid: object) -> bool:
         """Whether this process spawned it."""
@@ -27,17 +30,22 @@ class Children:
         """Wait for all that have ended."""
         while True:
             try:
-                pid, status, usage = os.wait4(-1, os.WNOHANG)
+                child = os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)
             except ChildProcessError:
                 return
-            if pid == 0:
+            if child is None:
                 return
-            self.ended(pid, status, usage)
+            mark = None if child.si_pid in self else mark_of_process(child.si_pid)
+            try:
+                pid, status, usage = os.wait4(child.si_pid, 0)
+            except ChildProcessError:  # a thread has waited for its own subprocess
+                continue
+            self.ended(pid, status, usage, mark)
 
-    def ended(self, pid: int, status: int, usage: struct_rusage) -> None:
+    def ended(self, pid: int, status: int, usage: struct_rusage, mark: int | None = None) -> None:
         """Report the end of a process that was waited for, here or by its fork server."""
         handler = self._handlers.pop(pid, None)
         if handler is not None:
             handler(status, usage)
         else:
-            self.on_orphan(pid)
+            self.on_orphan(pid, usage, mark)

@@ -188,7 +188,7 @@ def _attempt_columns(session: Session) -> tuple[Column, ...]:
         ("EXIT", lambda item: "" if item["exit_code"] is None else str(item["exit_code"])),
         ("NODE", lambda item: session.node_name(item["node"])),
         ("BEGAN", lambda item: age(item["started_at"])),
-        ("CPU", lambda item: f"{item['cpu_ms'] / 1000:.1f}s"),
+        ("CPU", lambda item: f"{item['cpu_ms'] / 1000:.1f}s" if item["cpu_ms"] else ""),
     )
 
 

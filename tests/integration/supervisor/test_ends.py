@@ -57,6 +57,17 @@ def test_codes_signals_output_and_usage(tmp_path: Path) -> None:
     run(scenario, tmp_path)
 
 
+@pytest.mark.parametrize("name", ["TERM", "KILL"])
+def test_the_usage_includes_a_program_whose_shell_is_stopped(tmp_path: Path, name: str) -> None:
+    program = f"""import os, signal, time
+weights = b"x" * (64 << 20)
+while time.process_time() < 0.2: pass
+os.killpg(0, signal.SIG{name})"""
+    end = one(tmp_path, shell(f"{sys.executable} -Sc '{program}'; echo done"))
+    assert end.cpu_ms >= 200
+    assert end.max_rss_bytes > 64 << 20
+
+
 def test_the_output_of_python_is_not_lost_in_its_buffer(tmp_path: Path) -> None:
     one(tmp_path, Launch(argv=(sys.executable, "-c", "import os; print(1); os.abort()")))
     assert text_of(tmp_path, stream=1) == b"1\n"

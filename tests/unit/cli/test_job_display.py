@@ -99,3 +99,10 @@ def test_ps_shows_the_exit_code_node_and_duration(served, jobctl):
     reason, code, _, node, duration = jobctl("ps").out.decode().split()[-5:]
     assert (reason, code, node, duration) == ("exit", "3", "n1", "0:00:00")
     assert jobctl("ps", "-o", "wide").out.endswith(b"train --lr 1\n")
+
+
+def test_an_unknown_cpu_time_is_not_shown_as_zero(served, jobctl):
+    job = jobctl("job", "create", "j", "--", "true").out.decode().strip()
+    served.do(served.node.start, job)
+    shown = jobctl("job", "attempts", job).out.decode()
+    assert "running" in shown and "0.0s" not in shown

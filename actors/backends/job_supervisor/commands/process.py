@@ -92,7 +92,8 @@ class Process:
         self._pass_on_at = NEVER  # half of the grace is over
         self._told: set[int] = set()  # who got the kill signal by itself
         self._status = 0
-        self._usage: struct_rusage | None = None
+        self._cpu_s = 0.0
+        self._max_rss_bytes = 0
 
     # -- output
 
@@ -171,9 +172,15 @@ class Process:
 
     # -- the end
 
+    def add_usage(self, usage: struct_rusage) -> None:
+        """Count the CPU time and the memory of the leader or of an orphan, which has exited."""
+        self._cpu_s += usage.ru_utime + usage.ru_stime
+        self._max_rss_bytes = max(self._max_rss_bytes, _own_rss_bytes(usage))
+
     def leader_exited(self, status: int, usage: struct_rusage) -> None:
         """Note that the leader was waited for: from here on its pid may be reused."""
-        self.ended, self._status, self._usage = True, status, usage
+        self.ended, self._status = True, status
+        self.add_usage(usage)
         if self.attempt.cause is None:
             self._leave_until = min(time.monotonic() + LEFT_RUNNING_S, self.attempt.timeout_at)
             self.attempt.lift_limits()
@@ -240,7 +247,7 @@ class Process:
 
     def complete(self, failure: Failure) -> None:
         """Nothing of it is left: report how it ended."""
-        assert self._usage is not None, "still running"
+        assert self.ended, "still running"
         self._drain()
         code = os.waitstatus_to_exitcode(self._status)
         reason, detail = self._why(code)
@@ -264,8 +271,8 @@ class Process:
             obstacle=said.reason,
             code=code if code >= 0 else None,
             signal=-code if code < 0 else None,
-            cpu_ms=round((self._usage.ru_utime + self._usage.ru_stime) * 1000),
-            max_rss_bytes=_own_rss_bytes(self._usage),
+            cpu_ms=round(self._cpu_s * 1000),
+            max_rss_bytes=self._max_rss_bytes,
             left_in=left_in,
         )
 

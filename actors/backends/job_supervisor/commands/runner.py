@@ -4,7 +4,7 @@ Invariants
 1. An attempt's end is reported once, when its processes are gone and its pipes have been read.
 2. Each iteration of the loop takes a bounded time, whatever a job does.
 
-Children are reaped with `wait4(-1)` instead of pidfds, because orphans must be reaped anyway and
+Children are reaped with `wait4` instead of pidfds, because orphans must be reaped anyway and
 `wait4` returns the resource usage. A process id is used only until its process is reaped, so it
 can't have been reused.
 """
@@ -138,9 +138,9 @@ class Commands:
             listener.refused(str(error))
             return
 
-        def exited(status: int, _: struct_rusage) -> None:
+        def exited(status: int, usage: struct_rusage) -> None:
             del process.shells[pid]
-            self._orphan_ended(pid)
+            self._orphan_ended(pid, usage, None)
             code = os.waitstatus_to_exitcode(status)
             listener.exited(code if code >= 0 else 128 - code)
 
@@ -180,7 +180,10 @@ class Commands:
         process.leader_exited(status, usage)
         self._sweep_at = 0.0
 
-    def _orphan_ended(self, pid: int) -> None:
+    def _orphan_ended(self, pid: int, usage: struct_rusage, mark: int | None) -> None:
+        for process in self._running.values():
+            if process.mark == mark:  # a shell that is stopped doesn't wait for its program
+                process.add_usage(usage)
         self._orphans.reaped(pid)
         self._sweep_at = 0.0
 
