@@ -3,19 +3,22 @@
 Invariants
 1. Each stream's bytes are written in order and unchanged, except for secrets. Secrets are masked
    first, so no buffer here ever holds one.
-2. A record holds whole lines, or one piece of a line that is longer than `line_bytes`.
+2. A record holds whole lines, or one piece of a line that is redrawn or exceeds `line_bytes`.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection
 from pathlib import Path
+from typing import Final
 
 from actors.backends.job_supervisor.log_chunks import LogChunks
 from actors.backends.job_supervisor.log_overlap import Overlap, overlaps_from
 from actors.core.security.redact import Redactor
 from actors.core.supervisor.log_record import PARTIAL, STDERR, STDOUT
 from actors.limits import LOG_ATTEMPT_BYTES, LOG_LINE_BYTES
+
+_REDRAWS_BYTES: Final = 16 * 1024
 
 
 class LogWriter:
@@ -69,7 +72,7 @@ class LogWriter:
             self._open_lines[stream] = data[end:]
             data = data[:end]
         if data:
-            self.chunks.append(stream, data, 0, now_ms)
+            self._append(stream, data, 0, now_ms)
 
     def _feed_long(self, stream: int, data: bytes, now_ms: int) -> None:
         """Write data that exceeds `line_bytes`, and split the lines that are too long."""
@@ -83,8 +86,17 @@ class LogWriter:
             else:
                 self._open_lines[stream] = data[start:]
                 return
-            self.chunks.append(stream, data[start:end], flags, now_ms)
+            self._append(stream, data[start:end], flags, now_ms)
             start = end
+
+    def _append(self, stream: int, data: bytes, flags: int, now_ms: int) -> None:
+        """Split a burst of redraws, because a full log can drop only whole records."""
+        while len(data) > _REDRAWS_BYTES and data.find(b"\n", 0, _REDRAWS_BYTES + 1) < 0:
+            if (cut := data.rfind(b"\r", 1, _REDRAWS_BYTES)) < 0:
+                break
+            self.chunks.append(stream, data[:cut], PARTIAL, now_ms)
+            data = data[cut:]
+        self.chunks.append(stream, data, flags, now_ms)
 
     def flush(self, now_ms: int) -> None:
         """Write the unfinished lines, so that a prompt without a newline becomes visible."""
@@ -99,7 +111,7 @@ class LogWriter:
     def write_open_line(self, stream: int, now_ms: int) -> None:
         """Write a stream's unfinished line, except for bytes that may be the start of a secret."""
         if data := self._open_lines.pop(stream, b""):
-            self.chunks.append(stream, data, PARTIAL, now_ms)
+            self._append(stream, data, PARTIAL, now_ms)
 
     def has_open_line(self, stream: int) -> bool:
         """Return whether a stream has an unfinished line that is not on disk."""

@@ -310,3 +310,17 @@ def test_a_full_log_drops_redraws_before_lines(tmp_path, epochs, keeps_all, draw
     ends = (drawing % 99 + b"\n\n\nepoch %d\n" % epoch for epoch in range(epochs))
     assert all(end in text for end in ends) == keeps_all
     assert len(page.records) + sum(end - start for start, end in page.gaps) == page.next_seq
+
+
+def test_a_full_log_keeps_its_lines_when_a_bar_is_redrawn_without_pause(tmp_path):
+    logs = JobLogs(tmp_path)
+    directory = logs.spool_directory(key("j"))
+    directory.mkdir(parents=True)
+    writer = LogWriter(str(directory), log_bytes=900_000)
+    for epoch in range(10):
+        writer.feed(STDOUT, b"\r%099d" % epoch * 1500 + b"\nepoch\n", 0)
+    writer.close(0)
+    page = logs.read(key("j"))
+    logs.close()
+    assert [record.data for record in page.records].count(b"epoch\n") == 10
+    assert page.gaps
