@@ -9,11 +9,25 @@ import pytest
 
 from actors import limits
 from actors.core.job.finish import Ending
+from actors.core.store.txn import Txn
+from actors.model import keys
+from actors.model.codec import SCHEMA, encode
 from actors.model.job import Output
+from actors.model.level import Level
 from jobd.api.gateway.reads import Reads
 from jobd.api.view_builders.comparison import comparison_of, parameters_of
 from jobd.api.views.comparison_views import ComparedJob
 from tests.unit.http.jobs import forget, submit
+
+
+@pytest.fixture
+def served(served):
+    set_schema(served, SCHEMA)
+    return served
+
+
+def set_schema(served, schema):
+    served.do(served.node.commit, Txn((), ((keys.LEVEL, encode(Level(schema))),)))
 
 
 def finish(served, job_id, output):
@@ -122,3 +136,10 @@ def test_a_slow_node_causes_a_warning(served, jobctl, monkeypatch):
     assert "not responding" not in jobctl("job", "compare", job_id).err
     monkeypatch.setattr(Reads, "metrics", lambda *_: asyncio.Event().wait())
     assert "a node is not responding" in jobctl("job", "compare", job_id).err
+
+
+def test_an_unfinished_upgrade_explains_the_missing_metrics(served, jobctl):
+    finish(served, job_id := submit(served), {})
+    assert not jobctl("job", "compare", job_id).err
+    set_schema(served, 6)
+    assert "upgraded every node" in jobctl("job", "compare", job_id).err
