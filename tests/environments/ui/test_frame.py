@@ -185,3 +185,20 @@ def test_unused_screens_are_under_more_and_names_are_found(memory_tab):
     for name, kind in (("resize.js", "module"), (tab.node.node.name, "node")):
         tab.dialog.get_by_role("combobox").fill(name)
         expect(tab.dialog.get_by_role("listbox")).to_contain_text(name + kind)
+
+
+def test_the_palette_finds_keys_and_runs(tab):
+    tab.node.call("PUT", "/kv/models/champion", 1)
+    steps = {"only": {"type": "command", "cmd": "true"}}
+    tab.node.call("PUT", "/pipelines/nightly", {"name": "nightly", "jobs": steps})
+    run = tab.node.call("POST", "/pipelines/nightly/trigger", {})["run_id"]
+    tab.log_in()
+    for texts, hint, page in (
+        (("champ", "models/ch"), "championkey", "/kv?namespace=models&key=champion"),
+        ((run, run[-6:]), "run of nightly", f"/run?id={run}"),
+    ):
+        for text in texts:
+            tab.page.keyboard.press("Control+k")
+            tab.dialog.get_by_role("combobox").fill(text)
+            tab.dialog.get_by_role("option").filter(has_text=hint).click()
+            expect(tab.page).to_have_url(page)

@@ -2,9 +2,10 @@
 
 import { useState, type KeyboardEvent, type ReactNode } from "react";
 import { hasPage, pageOf } from "@/lib/address";
-import { url } from "@/lib/api";
+import { get, url } from "@/lib/api";
 import { useDebounced } from "@/lib/debounce";
-import { useApi, useWholeList } from "@/lib/queries";
+import { shortId } from "@/lib/format";
+import { useApi, useRead, useWholeList } from "@/lib/queries";
 import { useMissingScope } from "@/lib/session";
 import { Dialog } from "../dialog";
 import { mayNavigate, useGo } from "../link";
@@ -13,6 +14,8 @@ import { Cut, Time } from "../text";
 import { SCREENS } from "./screens";
 
 const SHOWN = 12;
+/** Each namespace takes a request. */
+const SEARCHED_NAMESPACES = 20;
 const STILL = { live: false };
 
 /** Return all objects of a list. An object without a page of its own leads to the list's screen. */
@@ -34,6 +37,36 @@ const closest = <Entry extends { label: string }>(entries: Entry[], text: string
   entries
     .filter(({ label }) => label.toLowerCase().includes(text.toLowerCase()))
     .toSorted((a, b) => (text ? a.label.length - b.label.length : 0));
+
+/** Return the runs whose id begins with a text, or whose short id is that text. */
+function useRuns(q: string) {
+  const filter = q === shortId(q) ? { short_id: q } : { id_prefix: q };
+  const enabled = /^[0-9a-z]{6,26}$/.test(q);
+  const runs = useApi("/runs", { ...filter, limit: SHOWN }, { ...STILL, enabled }).data?.items;
+  return (runs ?? []).map(({ id, pipeline }) => ({
+    label: id,
+    href: pageOf("run", id),
+    hint: `run of ${pipeline}`,
+  }));
+}
+
+/** Return the keys that begin with a text. `NAMESPACE/KEY` reaches any namespace. */
+function useKeys(q: string, namespaces: { name: string }[]) {
+  const searches = namespaces.flatMap(({ name: namespace }, at) => {
+    if (q.startsWith(`${namespace}/`)) return { namespace, prefix: q.slice(namespace.length + 1) };
+    return q && at < SEARCHED_NAMESPACES ? { namespace, prefix: q } : [];
+  });
+  async function search({ namespace, prefix }: (typeof searches)[number]) {
+    const { items } = await get("/kv/{namespace}", { namespace, prefix, limit: SHOWN });
+    return items.map(({ key }) => ({
+      label: `${namespace}/${key}`,
+      href: url("/kv", { namespace, key }),
+      hint: "key",
+    }));
+  }
+  const found = useRead(["keys", searches], () => Promise.all(searches.map(search)), STILL);
+  return found.data?.flat() ?? [];
+}
 
 function useMatches(text: string): { label: string; href: string; hint: ReactNode }[] {
   const q = useDebounced(text);
@@ -68,6 +101,8 @@ function useMatches(text: string): { label: string; href: string; hint: ReactNod
       href: url("/kv", { namespace: name }),
       hint: "namespace",
     })),
+    ...useKeys(q, namespaces),
+    ...useRuns(q),
     ...broadcasts.map(({ group_id, name }) => ({
       label: name,
       href: pageOf("broadcast", group_id),
@@ -114,7 +149,7 @@ export function Palette({ onClose }: { onClose: () => void }) {
         aria-expanded
         aria-controls="matches"
         aria-activedescendant={match && `match-${chosen}`}
-        placeholder="Search for a page, a name or a job id"
+        placeholder="Search for a page, a name or an id"
         value={text}
         onKeyDown={press}
         onChange={(event) => {
