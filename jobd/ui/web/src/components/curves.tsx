@@ -18,8 +18,22 @@ const countsSteps = ({ points }: MetricSeries) =>
     );
   });
 
-const elapsedMs = ({ time }: MetricPoint, { points }: MetricSeries) =>
-  Date.parse(time) - Date.parse(points[0]?.time ?? time);
+const steps = ({ points }: MetricSeries) => points.map(({ step }) => step ?? 0);
+
+/** A job may wait hours for its next attempt, so that wait counts only as a usual interval. */
+function runningMs({ points }: MetricSeries) {
+  const intervals = points.map((point, at) => {
+    const before = points[at - 1];
+    if (!before) return 0;
+    return sameAttempt(point, before) ? Date.parse(point.time) - Date.parse(before.time) : null;
+  });
+  const known = intervals.slice(1).filter(isNumber);
+  const usual = known.toSorted((a, b) => a - b)[known.length >> 1];
+  if (usual === undefined)
+    return points.map(({ time }) => Date.parse(time) - Date.parse(points[0]?.time ?? time));
+  let sum = 0;
+  return intervals.map((interval) => (sum += interval ?? usual));
+}
 
 function Figures({ last, best }: MetricSeries) {
   return (
@@ -40,19 +54,17 @@ export function Curves({ chosen, others = [] }: { chosen: MetricSeries; others?:
       </p>
     );
   const bySteps = drawn.every(countsSteps);
-  const xOf = bySteps ? ({ step }: MetricPoint) => step ?? 0 : elapsedMs;
-  const right = drawn
-    .flatMap((series) => series.points.map((point) => xOf(point, series)))
-    .reduce((a, b) => Math.max(a, b), 1);
+  const positions = drawn.map(bySteps ? steps : runningMs);
+  const right = positions.flat().reduce((a, b) => Math.max(a, b), 1);
   const bottom = Math.min(0, ...drawn.map(({ min }) => min ?? 0));
   const top = Math.max(0, ...drawn.map(({ max }) => max ?? 0));
 
   /** A NaN or a new attempt interrupts the line. */
-  const outline = (series: MetricSeries) =>
+  const outline = (series: MetricSeries, xs: number[] = []) =>
     series.points.map((point, at) => {
       if (!isNumber(point.value)) return "";
       const before = series.points[at - 1];
-      const x = (100 * xOf(point, series)) / right;
+      const x = (100 * (xs[at] ?? 0)) / right;
       const y = 100 - 100 * ((point.value - bottom) / (top - bottom) || 0);
       const continues = sameAttempt(point, before) && isNumber(before?.value);
       return continues ? `L${x} ${y}` : `M${x} ${y}h0`;
@@ -76,7 +88,7 @@ export function Curves({ chosen, others = [] }: { chosen: MetricSeries; others?:
           <path
             key={at}
             className={series === chosen ? "chosen" : "other"}
-            d={outline(series).join("")}
+            d={outline(series, positions[at]).join("")}
           />
         ))}
       </svg>

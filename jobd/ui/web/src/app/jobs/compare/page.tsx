@@ -51,7 +51,6 @@ function Ranking({ items, parameters, results }: Comparison) {
               {[...parameters, ...results].map((name, at) => (
                 <Heading key={at} name={name} />
               ))}
-              <th>State</th>
               <Heading name="duration">Duration</Heading>
             </tr>
           </thead>
@@ -60,6 +59,9 @@ function Ranking({ items, parameters, results }: Comparison) {
               <tr key={keyOf(row)}>
                 <td>
                   <Link href={pageOf("job", row.id, { task: row.task })}>{nameOf(row)}</Link>
+                  <div className="second">
+                    <State state={row.state} />
+                  </div>
                 </td>
                 {parameters.map((name) => (
                   <td key={name} className="right mono">
@@ -71,9 +73,6 @@ function Ranking({ items, parameters, results }: Comparison) {
                     {figure(row.results[name])}
                   </td>
                 ))}
-                <td>
-                  <State state={row.state} />
-                </td>
                 <td className="right">{duration(row.duration_ms)}</td>
               </tr>
             ))}
