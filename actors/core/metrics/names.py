@@ -9,7 +9,7 @@ from typing import Final, Literal
 REPORT_PREFIX: Final = "::report "
 _LOWER: Final = ("loss", "perplexity", "ppl", "mae", "mse", "rmse", "wer", "cer", "nll")
 _HIGHER: Final = ("acc", "accuracy", "f1", "auc", "recall", "reward", "bleu", "iou", "psnr")
-_SIGNS: Final = (REPORT_PREFIX, "%|", "/step", "it/s", "= failures =", "= errors =")
+_SIGNS: Final = (REPORT_PREFIX, "%|", "/step", "it/s", "s/it", "= failures =", "= errors =")
 _MARKS: Final = tuple(each.encode() for each in (*_SIGNS, *_LOWER, *_HIGHER))
 _WORDS: Final = re.compile(r"f1|[a-z]+")
 

@@ -19,11 +19,15 @@ _LABEL_CHARS: Final = 40
 _COUNT: Final = r"\d{1,15}(?:\.\d{1,20})?[kMGT]?"
 _SCALES: Final = {"k": "e3", "M": "e6", "G": "e9", "T": "e12"}
 _TQDM: Final = re.compile(
-    rf"\d{{1,3}}%\|[^|]*\| *(?P<done>{_COUNT})/(?P<total>{_COUNT}) "
+    rf"\d{{1,3}}%(?:\|[^|]*\|)? *(?P<done>{_COUNT})/(?P<total>{_COUNT}) "
     r"\[[\d:]+<(?P<left>\d{1,9}(?::\d\d){1,2})?.*\]"
 )
+_TQDM_WITHOUT_TOTAL: Final = re.compile(
+    r"(?<!\S)(?P<done>[1-9]\d{0,14})(?:it|/\?)(?P<total>)(?P<left>) \[\d+:\d\d.*\]"
+)
 _KERAS: Final = re.compile(
-    r"^ *(?P<done>\d{1,15})/(?P<total>\d{1,15}) ━+ (?P<left>\d{1,9}(?::\d\d){0,2})s? \d+\w?s/step"
+    r"^ *(?P<done>\d{1,15})/(?P<total>\d{1,15}) (?:━+|\[[=>.]+\] -(?: ETA:)?) "
+    r"(?P<left>\d{1,9}(?::\d\d){0,2})s? (?:\d+\w?s/step|- )"
 )
 _LIGHTNING_RICH: Final = re.compile(
     r"(?<![━╸╺ ])[━╸╺ ]++(?P<done>\d{1,15})/(?P<total>\d{1,15}) +[\d:]+ • "
@@ -36,7 +40,7 @@ _PYTEST_SUMMARY: Final = re.compile(rb"= short test summary info =| in \d+\.\d\d
 _PAIR: Final = re.compile(
     r"(?<![\w/?&.@-])((?:(?:train|training|val|valid|validation|eval|test) )?[a-z][\w/@-]*+)"
     r"""(['"]? ?[=:] *+['"]?(?:tensor\(|np\.float\d\d\()?| )"""
-    r"([-+]?(?>\d+(?:\.\d+)?(?:e[-+]?\d+)?|\.\d+|nan|infinity|inf))(?![\w/]|\.\w|[:,-]\d)",
+    r"([-+]?(?>\d+(?:\.\d+)?(?:e[-+]?\d+)?|\.\d+|nan|infinity|inf))(?![\w/]|\.\w|[:,-]\d|\.?\*{3})",
     re.IGNORECASE | re.ASCII,
 )
 _STEPS: Final = ("step", "global_step", "iter", "iteration")
@@ -58,12 +62,13 @@ class Reading(NamedTuple):
     progress: Completion | None = None
     step: float | None = None
     is_bar: bool = False
+    is_nested: bool = False
 
 
 def reported(line: bytes) -> Reading | None:
     """Return the contents of a `::report` line, or None unless it has an object of numbers."""
     before, prefix, text = line.decode(errors="replace").partition(REPORT_PREFIX)
-    if not prefix or (before.strip() and not _TQDM.search(before)):  # a bar leaves its line open
+    if not prefix or (before.strip() and not guessed(before.encode()).is_bar):  # its line is open
         return None
     try:
         values = json.loads(text, parse_int=float)
@@ -90,7 +95,7 @@ def is_test_failure(line: bytes, follows_failure: bool) -> bool:
 def guessed(line: bytes) -> Reading:
     """Return the progress and the numbers in ordinary output."""
     text = _REQUEST.sub("", without_escapes(line).decode(errors="replace"))
-    bar = _TQDM.search(text) or _KERAS.match(text)
+    bar = _TQDM.search(text) or _KERAS.match(text) or _TQDM_WITHOUT_TOTAL.search(text)
     if bar is None and text.startswith("Epoch "):
         bar = _LIGHTNING_RICH.search(text)
     values, step = {}, None
@@ -105,8 +110,7 @@ def guessed(line: bytes) -> Reading:
     if bar is None:
         values = values if any(map(better_end, values)) else {}
         return Reading(values, step=step, is_bar=text.startswith(_RICH_COLUMN))
-    is_nested = CURSOR_UP in line  # the outer bar says more about the job
-    return Reading(values, None if is_nested else _completion(bar), step, is_bar=True)
+    return Reading(values, _completion(bar), step, is_bar=True, is_nested=CURSOR_UP in line)
 
 
 def _is_count(number: float) -> bool:
@@ -115,13 +119,13 @@ def _is_count(number: float) -> bool:
 
 def _completion(bar: re.Match[str]) -> Completion:
     done, total = (
-        float(count[:-1] + _SCALES.get(count[-1], count[-1]))
+        float(count[:-1] + _SCALES.get(count[-1], count[-1])) if count else 0
         for count in bar.group("done", "total")
     )
     remaining_s = None
-    if done >= total:  # Keras then shows the elapsed time
+    if bar["total"] and done >= total:  # Keras then shows the elapsed time
         remaining_s = 0.0
     elif bar["left"]:
         remaining_s = sum(float(n) * 60**i for i, n in enumerate(bar["left"].split(":")[::-1]))
-    label = bar.string[: bar.start()].strip(": ")[:_LABEL_CHARS]
+    label = bar.string[: bar.start()].strip(":| ")[:_LABEL_CHARS]
     return Completion(done, total or None, remaining_s, label)

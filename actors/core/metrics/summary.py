@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import re
 from typing import Final, Protocol
 
 import msgspec
@@ -23,6 +24,7 @@ from actors.core.text.terminal import CURSOR_UP
 from actors.model.metric import Metric
 
 _RECENT_BYTES: Final = 128 * 1024
+_TQDM_CLOCK: Final = re.compile(rb"[\dkMGTt?] \[\d+:[\d:]+(?:<|, )")
 
 
 class ReadMetrics(msgspec.Struct, frozen=True):
@@ -69,6 +71,7 @@ class LogSummary(msgspec.Struct):
     time_ms: int = 0
     curves: dict[str, list[Point]] = {}
     progress: Completion | None = None
+    nested_bar: tuple[str, float | None] | None = None  # its label and total
     pace_from: tuple[int, float] = (0, 0.0)  # the time and `done` of the first report
     recent: list[LogRecord] = []  # the last records, without those that were drawn over
     recent_bytes: int = 0
@@ -95,7 +98,7 @@ class LogSummary(msgspec.Struct):
                 self.in_test_failure = is_test_failure(line, self.in_test_failure)
                 if may_have_metrics(line):
                     self._read(line)
-        if b"%|" in rest and rest.rstrip().endswith((b"]", CURSOR_UP)):
+        if rest.rstrip().endswith((b"]", CURSOR_UP)) and _TQDM_CLOCK.search(rest):
             self._read(rest)  # a bar's line stays open until its next drawing
 
     def close(self) -> None:
@@ -145,8 +148,17 @@ class LogSummary(msgspec.Struct):
         left_s = max(0, total - now.done) / (now.done - first) * (self.time_ms - since_ms) / 1000
         return Completion(now.done, total, left_s if math.isfinite(left_s) else None)
 
+    def _advance(self, now: Completion, is_nested: bool) -> None:
+        """Follow the outer bar. tqdm draws a nested bar for the last time in the outer row."""
+        bar, outer = (now.label, now.total), self.progress
+        if is_nested:
+            self.nested_bar = bar
+        elif not outer or bar != self.nested_bar or bar == (outer.label, outer.total):
+            self.progress, self.nested_bar = now, None
+
     def _add(self, reading: Reading) -> None:
-        self.progress = reading.progress or self.progress
+        if reading.progress:
+            self._advance(reading.progress, reading.is_nested)
         for name, number in reading.values.items():
             if name not in self.curves and (
                 len(self.curves) >= limits.METRIC_SERIES

@@ -165,3 +165,30 @@ def test_a_large_backlog_is_sampled_and_a_damaged_summary_is_derived_again(tmp_p
         assert (values(found), found.is_truncated) == ({"loss": [0, 3]}, True)
         next(tmp_path.rglob("summary")).write_bytes(b"\x83")
     logs.close()
+
+
+@pytest.mark.parametrize(
+    ("bar", "progress"),
+    [
+        (" 25% 1/4 [00:03<00:09,  3.00s/it]", Completion(1, 4, 9)),
+        ("rows: 41it [02:03,  3.00s/it]", Completion(41, None, None, "rows")),
+        ("Epoch 0: |    | 41/? [00:04<00:00,  9.50it/s]", Completion(41, None, None, "Epoch 0")),
+        (" 3/90 [=>......] - ETA: 1:05 - loss: 0.3", Completion(3, 90, 65)),
+    ],
+    ids=["ncols=0", "generator", "Lightning's stream", "Keras 2"],
+)
+def test_other_forms_of_bars(bar, progress):
+    found = summarized(f"\r{bar}", is_finished="ETA" in bar)
+    assert found.progress == progress
+    assert found.curves.keys() <= {"loss"}
+    assert values(summarized(bar, '::report {"score": 1}\n')) == {"score": [1]}
+
+
+def test_saving_a_checkpoint_does_not_look_like_the_end():
+    outer = "\r 33%|███▎      | 16/48 [01:28<02:22,  4.44s/it]"
+    inner = "\rWriting model shards: 100%|██████████| 1/1 [00:02<00:00,  2.31s/it]"
+    assert summarized(outer, f"\n{inner}\x1b[A", f"{inner}\n").progress == Completion(16, 48, 142)
+
+
+def test_a_partly_masked_number_is_left_out():
+    assert values(summarized("loss=1 acc=0.*** f1=0.5***\n")) == {"loss": [1]}
