@@ -75,7 +75,9 @@ class LogSummaries:
             with_curves=asked.with_curves, with_recent=asked.with_recent
         )
         usage = followed.usage.copy() if asked.with_usage else None
-        return msgspec.structs.replace(found, usage=usage)
+        index = followed.summary.line_index
+        marks = (*index.marks, index.end) if asked.with_line_marks else ()
+        return msgspec.structs.replace(found, usage=usage, line_marks=marks)
 
     @refusing("the job logs")
     def add_usage(self, sampled: UsageSampled) -> None:

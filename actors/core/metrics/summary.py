@@ -9,6 +9,7 @@ from typing import Final, Protocol
 import msgspec
 
 from actors import limits
+from actors.core.metrics.line_index import LineIndex, LineMark
 from actors.core.metrics.names import may_have_metrics
 from actors.core.metrics.recognize import Completion, Reading, guessed, is_test_failure, reported
 from actors.core.metrics.redraws import draws_over
@@ -34,6 +35,7 @@ class ReadMetrics(msgspec.Struct, frozen=True):
     with_curves: bool
     with_recent: bool = False
     with_usage: bool = False
+    with_line_marks: bool = False
 
 
 class AttemptMetrics(msgspec.Struct, frozen=True):
@@ -45,6 +47,7 @@ class AttemptMetrics(msgspec.Struct, frozen=True):
     is_truncated: bool = False
     recent: list[LogRecord] = []
     usage: UsageHistory | None = None
+    line_marks: tuple[LineMark, ...] = ()
 
 
 class SummaryStore(Protocol):
@@ -78,6 +81,7 @@ class LogSummary(msgspec.Struct):
     is_exact: bool = False
     in_test_failure: bool = False
     is_truncated: bool = False
+    line_index: LineIndex = msgspec.field(default_factory=LineIndex)
 
     def feed(self, record: LogRecord) -> None:
         """Add the next record. A repeated record changes nothing."""
@@ -88,6 +92,7 @@ class LogSummary(msgspec.Struct):
             self.recent, self.recent_bytes = [], 0
         self.next_seq, self.time_ms = record.seq + line_count(record.data), record.time_ms
         self._remember(record)
+        self.line_index.add(record)
         if record.stream == SUPERVISOR:
             return
         data = (self.open_lines.get(record.stream, b"") + record.data).replace(b"\r", b"\n")

@@ -19,7 +19,7 @@ from msgspec import Meta
 
 from actors import limits
 from actors.core.cluster.node_names import with_node_names
-from actors.core.metrics.summary import ReadMetrics
+from actors.core.metrics.summary import AttemptMetrics, ReadMetrics
 from actors.core.records.retention_policy import policy_of
 from actors.core.storage.ports import LogPage
 from actors.core.store.view import View
@@ -39,6 +39,7 @@ from jobd.api.base.stamp import stamp
 from jobd.api.history.callers import own_job
 from jobd.api.history.past_jobs import view_of
 from jobd.api.jobs.hidden_specs import shown_to
+from jobd.api.jobs.line_numbers import line_numbers
 from jobd.api.jobs.log_notices import notices_after
 from jobd.api.jobs.log_search import PAGE_LINES, first_lines, last_lines, line_filter
 from jobd.api.routing.call import HEARTBEAT_S, Call, Item, Items, Reply, Stream
@@ -67,7 +68,8 @@ class LogQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True)
 
     `tail` gives the last lines instead, and `before` the last ones below a seq. `q` keeps only the
     lines that contain a text, in any case; its page may be empty and yet not the last. These three
-    return lines as a terminal shows them, each with the seq of its last piece.
+    return lines as a terminal shows them, each with the seq of its last piece. `numbered` adds
+    line numbers.
     """
 
     task: TaskIndex = 0
@@ -79,6 +81,7 @@ class LogQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True)
     q: str = ""
     since: Since | None = None
     stream: Literal["stdout", "stderr", "jobd"] | None = None
+    numbered: bool = False
 
 
 class StreamQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -130,10 +133,11 @@ async def read_logs(call: Call[LogQuery, None]) -> Reply:
     node, stream = node_of_attempt(view, job_id, query.task, attempt), _number(query.stream)
     read = partial(call.gateway.reads.log, job_id, query.task, attempt, stream=None, node=node)
     wanted, older = line_filter(query.q, stream), 0
+    key = keys.attempt(job_id, query.task, attempt)
     if not attempt:
         page = LogPage([], 0, (progress or job).state in TERMINAL, [])
     elif backwards:
-        recent = partial(_recent, call.gateway, keys.attempt(job_id, query.task, attempt), node)
+        recent = partial(_recent, call.gateway, key, node)
         page, older = await last_lines(
             read, wanted, query.before, query.tail or query.limit, recent
         )
@@ -143,6 +147,14 @@ async def read_logs(call: Call[LogQuery, None]) -> Reply:
         page = await read(query.from_, query.limit, stream=stream)
     since_ms = moment_or_ago("since", query.since, call.clock())
     lines = [_line(query.task, attempt, r) for r in _packed(page.records) if r.time_ms >= since_ms]
+    if query.numbered and lines:
+        asked = ReadMetrics(key, with_curves=False, with_line_marks=True)
+        marks = (await _summary(call.gateway, asked, node)).line_marks
+        are_adjacent = backwards and not (query.q or query.stream)
+        numbers = await line_numbers(
+            read, marks, page.records, are_adjacent=are_adjacent, from_start=not older
+        )
+        lines = [msgspec.structs.replace(line, number=numbers[line.seq]) for line in lines]
     kept_from_ms = call.clock() - policy_of(call.gateway.view).logs_ms
     is_empty = attempt > 0 and page.end and page.next_seq <= 0
     expired = is_empty and _ended_ms(progress or job, attempt) < kept_from_ms
@@ -153,10 +165,14 @@ async def read_logs(call: Call[LogQuery, None]) -> Reply:
 
 async def _recent(gateway: Gateway, attempt: str, node: str | None) -> list[LogRecord]:
     asked = ReadMetrics(attempt, with_curves=False, with_recent=True)
+    return (await _summary(gateway, asked, node)).recent
+
+
+async def _summary(gateway: Gateway, asked: ReadMetrics, node: str | None) -> AttemptMetrics:
     try:
-        return (await gateway.reads.metrics(asked, node)).recent
+        return await gateway.reads.metrics(asked, node)
     except NodeUnreachable:  # an older node has no summaries
-        return []
+        return AttemptMetrics()
 
 
 def _ended_ms(progress: Progress, attempt: int) -> int:

@@ -16,7 +16,8 @@ from actors.core.text.terminal import without_escapes
 from jobd.api.jobs.shown_lines import ShownLines
 
 PAGE_LINES: Final = 2_000
-_Read = Callable[[int, int], Awaitable[LogPage]]  # from a seq on, at most so many lines
+_FULL_PAGES: Final = 16  # of `LOG_PAGE_BYTES`, after which a backward request stops too
+ReadPage = Callable[[int, int], Awaitable[LogPage]]  # from a seq on, at most so many lines
 _Wanted = Callable[[LogRecord], bool]
 
 
@@ -34,7 +35,7 @@ def line_filter(text: str, stream: int | None) -> _Wanted:
     return lambda line: stream in (None, line.stream) and (not folded or matches(line.data))
 
 
-async def first_lines(read: _Read, wanted: _Wanted, seq: int, count: int) -> LogPage:
+async def first_lines(read: ReadPage, wanted: _Wanted, seq: int, count: int) -> LogPage:
     """Return the first wanted lines from a seq on."""
     found: list[LogRecord] = []
     gaps: list[tuple[int, int]] = []
@@ -56,7 +57,7 @@ async def first_lines(read: _Read, wanted: _Wanted, seq: int, count: int) -> Log
 
 
 async def last_lines(
-    read: _Read,
+    read: ReadPage,
     wanted: _Wanted,
     before: int | None,
     count: int,
@@ -72,6 +73,7 @@ async def last_lines(
     gaps: list[tuple[int, int]] = []
     recent: list[LogRecord] = []
     screen, width = ShownLines(PAGE_LINES), min(count + 1, PAGE_LINES)
+    room = _FULL_PAGES * limits.LOG_PAGE_BYTES
     for _ in range(limits.LOG_SEARCH_LINES // PAGE_LINES):
         if pieces := _pieces_below(recent, high):
             high = pieces[0].seq
@@ -81,12 +83,12 @@ async def last_lines(
                 high = await _start_of_gap(read, high)
                 missing[0] = (high, missing[0][1])
             gaps = missing + gaps
-        is_full = sum(len(piece.data) for piece in pieces) >= limits.LOG_PAGE_BYTES
-        width = len(pieces) if is_full else PAGE_LINES
+        size = sum(len(piece.data) for piece in pieces)
+        width, room = len(pieces) if size >= limits.LOG_PAGE_BYTES else PAGE_LINES, room - size
         found += filter(wanted, screen.add(pieces, gaps))
         # Without an older line, the next page could begin within a bar that this page shows.
         is_done = len(found) == count and screen.pending_below
-        if not high or is_done or _fitting(found, count) < len(found):
+        if not high or is_done or room <= 0 or _fitting(found, count) < len(found):
             break
         if read_recent and any(piece.flags & PARTIAL for piece in pieces):
             recent, read_recent = await read_recent(), None
@@ -107,7 +109,7 @@ def _pieces_below(recent: list[LogRecord], high: int) -> list[LogRecord]:
 
 
 async def _between(
-    read: _Read, low: int, high: int
+    read: ReadPage, low: int, high: int
 ) -> tuple[list[LogRecord], list[tuple[int, int]], int]:
     """Return the last pieces of [low, high) that fit in a page, their gaps, and their start."""
     pieces: list[LogRecord] = []
@@ -121,10 +123,14 @@ async def _between(
             low = pieces[0].seq
         gaps += [(start, min(end, high)) for start, end in page.gaps if start < high]
         seq = page.next_seq if page.records else high
+        is_full = sum(len(piece.data) for piece in pieces) >= limits.LOG_PAGE_BYTES
+        if is_full and seq < high - len(pieces):  # the pieces in between wouldn't fit either
+            low = seq = high - len(pieces)
+            pieces = []
     return pieces, [gap for gap in gaps if gap[0] >= low], low
 
 
-async def _start_of_gap(read: _Read, missing: int) -> int:
+async def _start_of_gap(read: ReadPage, missing: int) -> int:
     """Return where the gap around a missing seq begins, by bisection."""
     low, high = 0, missing
     while low < high:

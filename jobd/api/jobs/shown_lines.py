@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from actors import limits
-from actors.core.supervisor.log_record import PARTIAL, LogRecord
+from actors.core.supervisor.log_record import PARTIAL, TRUNCATED, LogRecord
 from actors.core.text.terminal import CURSOR_UP, redraw_start
 
 _KEPT_ROWS: Final = 100  # below the cursor; no screen of bars is taller
@@ -59,7 +59,10 @@ class ShownLines:
         starts = {start for start, _ in gaps}
         for piece in reversed(pieces):
             if piece.seq + 1 in starts:
+                drawn = {key: row for key, row in self._rows.items() if row.is_whole}
                 yield from self.flush()
+                if not piece.flags & TRUNCATED:  # only redraws are missing, so the bars go on
+                    self._rows = drawn
             self._add(piece)
             while self._pending and self._is_ready(piece.seq):
                 yield from self._take()

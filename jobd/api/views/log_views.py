@@ -12,7 +12,7 @@ class LogLine(msgspec.Struct, frozen=True, omit_defaults=True, kw_only=True):
 
     The content is in `text` if it is valid UTF-8, and in `base64` otherwise. Each line has a
     sequence number, and `seq` is the number of the first. `truncated` is true if the job wrote more
-    than the log can keep.
+    than the log can keep. If you ask for it, `number` is the line number, which skips redraws.
     """
 
     seq: int
@@ -24,6 +24,7 @@ class LogLine(msgspec.Struct, frozen=True, omit_defaults=True, kw_only=True):
     base64: bytes | None = None
     partial: bool = False
     truncated: bool = False
+    number: int | None = None
 
     @property
     def data(self) -> bytes:

@@ -111,3 +111,19 @@ def test_only_web_addresses_become_links(memory_tab):
     served.do(served.node.run, job, out=b"See http://example.org/a?b=1. Or javascript:alert(1)\n")
     tab.log_in(f"/job?id={job}")
     expect(tab.main.locator(".line > span a")).to_have_attribute("href", "http://example.org/a?b=1")
+
+
+def test_the_numbers_of_a_long_log_skip_its_redraws(tab, tmp_path):
+    os.mkfifo(pipe := tmp_path / "pipe")
+    bars = r"for n in $(seq 50); do printf '\n\rbatch\033[A'; done"
+    job = tab.node.submit(shell=f"{bars}; seq -f '\rline %g.' 1600; cat 0<>{pipe}")
+    tab.log_in(f"/job?id={job}")
+    lines = tab.main.get_by_role("log").locator(".line")
+    expect(lines.last).to_have_text("1600line 1600.")
+    pipe.write_text("live\n")
+    expect(lines.last).to_have_text("1601live")
+    tab.main.get_by_label("Search the log").fill("line 555.")
+    expect(lines).to_have_text(["555line 555."])
+    tab.link("555").click()
+    expect(lines.last).to_have_text("1054line 1054.")
+    tab.node.call("POST", f"/jobs/{job}/cancel", {})

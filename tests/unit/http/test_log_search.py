@@ -11,10 +11,13 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from actors import limits
+from actors.core.metrics.line_index import LineIndex
 from actors.core.metrics.summary import LogSummary
 from actors.core.storage.ports import LogPage
 from actors.core.supervisor.log_record import PARTIAL, STDERR, STDOUT, LogRecord
 from jobd.api.jobs import log_search
+from jobd.api.jobs.line_numbers import line_numbers
+from jobd.api.jobs.shown_lines import ShownLines
 from tests.unit.http.facade import Facade
 from tests.unit.http.jobs import submit
 from tests.unit.memory.files import MemoryJobLogs
@@ -151,3 +154,50 @@ def test_paging_backwards_gives_each_shown_line_once(pieces, count):
         page, before = tail_of(pieces, count, before)
         lines[:0] = page
     assert lines == re.sub(rb".*\r", b"", b"".join(pieces)).splitlines(keepends=True)
+
+
+@pytest.mark.limits(METRIC_POINTS=4)
+@pytest.mark.parametrize("keeps_redraws", [True, False])
+@pytest.mark.parametrize("redraw", [[], [b"\r1%"], [b"\n", b"\r1%\x1b[A"]])
+def test_line_numbers_skip_redraws_anywhere_in_a_log(redraw, keeps_redraws):
+    logs, index = MemoryJobLogs(), LineIndex()
+    for number in range(1, 701):
+        for data in (*redraw * (number % 5), b"\r%d\n" % number):
+            record = LogRecord(index.end.seq, 0, STDOUT, PARTIAL * (data[-1:] != b"\n"), data)
+            index.add(record)
+            if keeps_redraws or data not in redraw:
+                logs.records["x"].append(record)
+    assert len(index.marks) <= limits.METRIC_POINTS
+
+    async def read(seq, limit):
+        return logs.read("x", seq, limit)
+
+    lines = [each for each in logs.records["x"] if each.data not in redraw]
+    for some, are_adjacent in ((lines[::7], False), (lines[333:], True)):
+        found = line_numbers(read, [*index.marks, index.end], some, are_adjacent=are_adjacent)
+        assert asyncio.run(found) == {line.seq: int(line.data) for line in some}
+
+
+@pytest.mark.limits(LOG_PAGE_BYTES=1000)
+@pytest.mark.parametrize(("count", "most_reads"), [(6, 12), (1000, 40)])
+def test_a_tail_reads_only_the_end_of_a_log_with_large_pieces(count, most_reads):
+    records, reads = [], []
+    for seq in range(0, 2000, 2):
+        records.append(LogRecord(seq, 0, STDERR, PARTIAL, b"\r1%" * 80))
+        records.append(LogRecord(seq + 1, 0, STDOUT, 0, b"%d\n" % seq))
+
+    async def read(seq, limit):
+        reads.append(seq)
+        page = records[seq:][: min(limit, 10)]
+        return LogPage(page, page[-1].seq + 1, False, [])
+
+    page, older = asyncio.run(log_search.last_lines(read, bool, None, count))
+    assert [each for each in page.records if each.stream == STDOUT] == records[older | 1 :: 2]
+    assert len(page.records) >= 6 and len(reads) <= most_reads
+
+
+def test_a_bar_stays_one_line_across_its_dropped_redraws():
+    first, last = (LogRecord(seq, 0, STDERR, PARTIAL, b"\r%d%%" % seq) for seq in (0, 9))
+    screen = ShownLines(100)
+    lines = [*screen.add([first, last], [(1, 9)]), *screen.flush()]
+    assert [line.data for line in lines] == [b"9%"]

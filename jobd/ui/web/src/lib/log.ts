@@ -16,6 +16,7 @@ const REREAD_MS = 1000;
 
 export interface Line {
   seq: number;
+  number: number;
   text: string;
   stream: string;
   time: string;
@@ -28,10 +29,18 @@ export const bytesOf = (base64?: string | null) =>
 export function linesOf(record: LogLine): Line[] {
   const { seq, stream, time, partial } = record;
   const text = record.text ?? new TextDecoder().decode(bytesOf(record.base64));
+  const first = record.number ?? seq + 1;
   return text
     .replace(/\n$/, "")
     .split("\n")
-    .map((text, index) => ({ seq: seq + index, text, stream, time, partial }));
+    .map((text, index) => ({
+      seq: seq + index,
+      number: first + index,
+      text,
+      stream,
+      time,
+      partial,
+    }));
 }
 
 /** Add lines as a terminal would: pieces are joined, and a carriage return starts a line over. */
@@ -39,9 +48,9 @@ function append(lines: Line[], added: Line[]) {
   for (let line of added) {
     const last = lines.at(-1);
     if (last?.partial && last.stream === line.stream && last.text.length < LINE_CHARS) {
-      line = { ...line, text: last.text + line.text };
+      line = { ...line, number: last.number, text: last.text + line.text };
       lines.pop();
-    }
+    } else if (last) line = { ...line, number: last.number + 1 };
     lines.push({ ...line, text: line.text.slice(line.text.trimEnd().lastIndexOf("\r") + 1) });
   }
 }
@@ -65,16 +74,16 @@ export interface Excerpt {
   tail?: Excerpt;
 }
 
-/** Count the lines of a short log. A long log has only sequence numbers, which count redraws too. */
-export function lineNumber({ seq }: Line, excerpt: Excerpt) {
+/** Count the lines of a short log. The node's numbers leave out another stream's unfinished line. */
+export function lineNumber({ seq, number }: Line, excerpt: Excerpt) {
   const { lines, hasEarlier, hasGaps } = excerpt.tail ?? excerpt;
-  if (hasEarlier || hasGaps || lines.length > READ_LINES) return seq + 1;
+  if (hasEarlier || hasGaps || lines.length > READ_LINES) return number;
   return lines.findLastIndex((line) => line.seq < seq) + 2;
 }
 
 async function read(id: string, { around, ...params }: Selection, signal: AbortSignal) {
   const page = (before?: number) =>
-    get("/jobs/{id}/logs", { id, ...params, tail: READ_LINES, before });
+    get("/jobs/{id}/logs", { id, ...params, tail: READ_LINES, before, numbered: true });
   const end = around === undefined ? undefined : around + READ_LINES / 2;
   const last = await page(end);
   let { items, next_before } = last;
