@@ -47,6 +47,11 @@ class CheckpointDirectories:
             (self._root / job_id / _PROTECTED).touch()
             sync_path(self._root / job_id)
 
+    def protected(self, job_id: str) -> list[int]:
+        """Return the tasks of a job whose checkpoints are protected."""
+        names = [path.name for path in (self._root / job_id).glob("*")] if is_id(job_id) else []
+        return [int(name) for name in names if name.isdecimal()] if _PROTECTED in names else []
+
     @refusing("the checkpoints")
     def delete(self, job_id: str, task: int | None = None) -> None:
         """Delete a task's checkpoint, or all of a job's. A repeat has no effect."""

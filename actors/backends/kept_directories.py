@@ -61,6 +61,7 @@ class KeptDirectories:
         self._checkpoints = checkpoints
         self._work = work
         self._volumes = volumes
+        self.protected_checkpoints = checkpoints.protected
         self.take = work.take
         self.attempts = work.attempts
         self.empty_trash = work.empty_trash

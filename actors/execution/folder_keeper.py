@@ -41,9 +41,10 @@ _TASKS: Final = count()  # a task would cancel another task of the same name
 
 
 class FindFolders(msgspec.Struct, frozen=True):
-    """Answered with FoundFolders."""
+    """Answered with FoundFolders. `checkpoints` asks for the protected checkpoints instead."""
 
     job_id: str
+    checkpoints: bool = False
 
 
 class FoundFolders(msgspec.Struct, frozen=True):
@@ -107,9 +108,10 @@ class FolderKeeper(LoopActor):
     @handles(FindFolders)
     def find(self, message: FindFolders, context: Context) -> Effects:
         """List the folders of a job."""
+        find = self._folders.protected_checkpoints if message.checkpoints else self._folders.of_job
 
         async def work() -> FoundFolders:
-            return FoundFolders(tuple(await self._folders.of_job(message.job_id)))
+            return FoundFolders(tuple(await find(message.job_id)))
 
         return [PassOn(addresses.FILES, self._task(work))]
 

@@ -37,6 +37,9 @@ class KeptStore(Protocol):
     def attempts(self) -> list[str]:
         """Return the attempts that have a directory."""
 
+    def protected_checkpoints(self, job_id: str) -> list[int]:
+        """Return the tasks of a job whose checkpoints a restored cluster didn't know."""
+
     def has_files(self, attempt: str) -> bool:
         """Return whether an attempt has left anything that can be read."""
 
@@ -151,6 +154,12 @@ class KeptFolders:
         return await self._threads.run(
             lambda: [each for each in folders if self._store.has_files(each.attempt)]
         )
+
+    async def protected_checkpoints(self, job_id: str) -> list[KeptFolder]:
+        """Describe the protected checkpoints of a job as folders of the attempt 0."""
+        tasks = await self._threads.run(self._store.protected_checkpoints, job_id)
+        folders = (self._from_now(keys.attempt(job_id, task, 0), True) for task in tasks)
+        return [replace(folder, is_protected=True) for folder in folders]
 
     async def items(self) -> list[DiskItem]:
         """List the folders with their sizes. Raises UnmeasuredError."""

@@ -8,7 +8,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from actors.errors import Forbidden, NotFound
+from actors.errors import Forbidden, InvalidInput, NotFound
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Call, all_items, run_flow
 from jobd.client.operation import Operation, as_it_is, body_of, json_body
@@ -145,13 +145,16 @@ class JobDownload:
 
     def _checkpoints(self, job: dict[str, Any]) -> list[_TaskFiles]:
         kept = job.get("checkpoints", ()) if self.task is None else ()
-        tasks = sorted(task for each in kept for task in each["tasks"]) or [self.task or 0]
+        tasks = sorted(task for each in kept for task in each["tasks"])
+        if not job and self.task is None:  # a restore may have undone it
+            tasks = sorted({each["task"] for each in self._folders(checkpoint=True)})
+        tasks = tasks or [self.task or 0]
         return [self._open(task, None, path=tuple(self.paths), checkpoint=True) for task in tasks]
 
     def _folders(self, **query: Any) -> list[dict[str, Any]]:
         try:
             page = self.call(Ops.list_job_folders(self.job_id, **query))
-        except (Forbidden, NotFound):  # a narrow token, an older node, or a job without a record
+        except (Forbidden, InvalidInput, NotFound):  # a narrow token, an older node, or no record
             return []
         for node in page["unreachable"]:
             self.warn(f"node {node} is unreachable, and may keep files of the job")

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 from collections.abc import AsyncGenerator, Collection, Iterable, Sequence
+from contextlib import suppress
 from functools import partial
 from itertools import islice
 from typing import Any, Final
@@ -13,6 +14,7 @@ import msgspec
 
 from actors import addresses, limits
 from actors.core.cluster.peers import Peers
+from actors.core.cluster.restore import LEAP
 from actors.core.files.bundle import Chunk
 from actors.core.files.kept import KeptFolder, Source
 from actors.core.files.listing import FileEntry
@@ -22,6 +24,7 @@ from actors.execution.folder_keeper import FindFolders, OpenFolder, ReadFolder
 from actors.execution.folder_readings import FolderSet
 from actors.files.node_files import NodeFiles, tar_of
 from actors.model import keys
+from actors.model.ids import is_id
 from actors.runtime import LoopHost
 from actors.runtime.messages.address import at_node
 
@@ -67,6 +70,20 @@ class JobFolders:
 
         await asyncio.gather(*map(ask, nodes))
         return sorted(folders, key=lambda folder: folder.attempt), sorted(away)
+
+    async def protected(self, job_id: str, checkpoints: bool) -> dict[KeptFolder, str]:
+        """Return a job's folders or checkpoints that an adoption protected, with their nodes."""
+        found: dict[KeptFolder, str] = {}
+
+        async def ask(node: str) -> None:
+            with suppress(NodeUnreachable):
+                kept = await self._ask(node, FindFolders(job_id, checkpoints))
+                found.update({each: node for each in kept.folders if each.is_protected})
+
+        if is_id(job_id) and self._view.revision >= LEAP:
+            nodes = [keys.last(key) for key, _ in self._view.scan(keys.NODES)]
+            await asyncio.gather(*map(ask, filter(self.may_keep, nodes)))
+        return dict(sorted(found.items(), key=lambda each: (each[0].attempt, each[1])))
 
     async def describe(self, source: Source) -> FolderSet:
         """Return the set of some files, or after a moment the progress of hashing them."""

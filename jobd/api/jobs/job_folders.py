@@ -50,6 +50,7 @@ class FoldersQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=T
 
     task: TaskIndex | None = None
     uncollected: bool = False
+    checkpoint: bool = False
 
 
 class FolderQuery(TaskQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -75,10 +76,32 @@ async def list_job_folders(call: Call[FoldersQuery, None]) -> Reply:
 
     A folder is kept after a failure, if a pattern of `artifacts` has matched nothing, or if the
     artifacts could not be collected.
+
+    After a restore, an admin also gets the folders that the backup didn't know, or with
+    `checkpoint` only such checkpoints. These stay beyond `expires_at`, until you prune them.
     """
-    view = await view_of(call.gateway, call.path("id"))
-    items, away = await _find(call, view, call.query.task, call.query.uncollected)
+    query = call.query
+    protected = [] if query.uncollected else await _protected(call)
+    try:
+        view = await view_of(call.gateway, call.path("id"))
+    except NotFound:
+        if not protected:
+            raise
+        view = None
+    if view is None or query.checkpoint:
+        return Reply(FolderPage(protected, None, []))
+    items, away = await _find(call, view, query.task, query.uncollected)
+    items = [*(each for each in protected if each not in items), *items]
     return Reply(FolderPage(items, None, [name_of(call.gateway.view, node) for node in away]))
+
+
+async def _protected(call: Call[Any, Any]) -> list[FolderView]:
+    """Only an admin gets these folders, because the cluster doesn't know whose they are."""
+    if not call.principal.may("admin"):
+        return []
+    found = await call.gateway.job_folders.protected(call.path("id"), call.query.checkpoint)
+    items = (_folder_view(folder, node, "lost") for folder, node in found.items())
+    return [each for each in items if call.query.task in (None, each.task)]
 
 
 async def _find(
@@ -98,25 +121,39 @@ async def _find(
     nodes = {summary.node for summary in attempts.values()}
     folders, away = await service.find(job_id, set(filter(service.may_keep, nodes)))
     items = [
-        _folder_view(folder, attempts[folder.attempt])
+        _folder_view(folder, attempts[folder.attempt].node, attempts[folder.attempt].outcome)
         for folder in folders
         if folder.attempt in attempts and (folder.is_uncollected or not only_uncollected)
     ]
     return items, away
 
 
-def _folder_view(folder: KeptFolder, summary: Summary) -> FolderView:
+def _folder_view(folder: KeptFolder, node: str, outcome: str) -> FolderView:
+    _, task, n = keys.attempt_parts(folder.attempt)
     return FolderView(
-        task=keys.attempt_parts(folder.attempt)[1],
-        attempt=summary.n,
-        node=summary.node,
+        task=task,
+        attempt=n,
+        node=node,
         expires_at=stamp(folder.until_ms),
-        was_lost=summary.outcome == "lost",
+        was_lost=outcome == "lost",
     )
 
 
 async def _source(call: Call[Any, Any], *, is_open: bool = False) -> Source:
     """Return the files that a request names. If they are open, their node needn't be searched."""
+    job_id, query = call.path("id"), call.query
+    try:
+        return await _recorded_source(call, is_open)
+    except NotFound:
+        found = [each for each in await _protected(call) if query.attempt in (0, each.attempt)]
+        if not found:
+            raise
+    attempt = keys.attempt(job_id, query.task, found[-1].attempt)
+    directory = job_id if query.checkpoint else ""
+    return Source(found[-1].node, Selection(attempt, query.path or (".",), checkpoint=directory))
+
+
+async def _recorded_source(call: Call[Any, Any], is_open: bool) -> Source:
     job_id, query = call.path("id"), call.query
     view, n = await view_of(call.gateway, job_id), query.attempt
     if query.checkpoint:

@@ -17,7 +17,6 @@ from jobd.client.flow import all_items
 
 _WAIT_S: Final = 90.0
 _LOOK_S: Final = 0.5
-_PLACES: Final = {"checkpoint": "checkpoints/{}", "folder": "work/{}.*"}
 
 
 @click.command()
@@ -47,21 +46,22 @@ def adopt(session: Session, reference: str) -> None:
     names = (item["name"] for item in client.run(all_items(Ops.list_datasets())))
     if count := sum(name.startswith(RECOVERED) for name in names):
         note(
-            f"Files that the backup didn't know are now datasets named {RECOVERED}*: {count}",
+            f"Files and logs that the backup lacks are now datasets named {RECOVERED}*: {count}",
             "  They stay until you run `jobctl dataset delete`.",
         )
-    if places := _unknown_places(session, node):
+    if commands := _download_commands(session, node):
         note(
-            "Jobs that the backup didn't know have left files in the node's data directory:",
-            *(f"  {place}" for place in places),
+            "Jobs that the backup didn't know have left files on the node. To fetch them:",
+            *(f"  {command}" for command in commands),
             "  They stay until you run `jobctl node prune` with --checkpoint or --folder.",
         )
 
 
-def _unknown_places(session: Session, node: str) -> list[str]:
-    places = {
-        _PLACES[item["kind"]].format(item["name"])
+def _download_commands(session: Session, node: str) -> list[str]:
+    commands = {
+        f"jobctl job download {item['name']} --{item['kind']}"
         for item in session.client.call(Ops.get_node_disk(node))["items"]
-        if item["kind"] in _PLACES and not session.client.find(Ops.get_job(item["name"]))
+        if item["kind"] in ("checkpoint", "folder")
+        and not session.client.find(Ops.get_job(item["name"]))
     }
-    return sorted(places)
+    return sorted(commands)
