@@ -115,6 +115,11 @@ class Archive:
         ).fetchone()
         return None if row is None else Archived(*row)
 
+    def since(self, since_ms: int) -> list[str]:
+        """Return the attempts that ended at or after a time."""
+        rows = self._index.execute("SELECT attempt FROM log WHERE ended_ms >= ?", (since_ms,))
+        return [attempt for (attempt,) in rows]
+
     def chunks(self, log: Archived, from_seq: int) -> Iterator[bytes]:
         """Yield an archived log's chunks that reach beyond `from_seq`.
 

@@ -130,6 +130,11 @@ class JobLogs:
         """Remove the oldest archived logs until this much is freed; return how many went."""
         return self._archive.shrink(needed_bytes)
 
+    @refusing("the job logs")
+    def since(self, since_ms: int) -> list[str]:
+        """Return the attempts whose logs weren't archived before a time."""
+        return sorted({*self.spooled(), *self._archive.since(since_ms)})
+
     def spool_directory(self, attempt_key: str) -> Path:
         """Return the directory that has an attempt's chunks until they are archived."""
         return self._spool_of(attempt_key) / directory_name(attempt_key)

@@ -11,8 +11,8 @@ from actors.core.job.carryover import (
     CarriedOver,
     Carryover,
     next_txn,
+    unknown_attempts,
     unknown_checkpoints,
-    unknown_folders,
 )
 from actors.core.store.view import View
 from actors.errors import Forbidden, JobdError
@@ -80,6 +80,6 @@ class CarryoverDoor(LoopActor):
         if txn is not None:
             return Ask(addresses.REPLICA, SubmitTxn(txn), request)
         unknown = unknown_checkpoints(self._view, node, page)
-        return Reply(
-            reply, CarriedOver(self._executed(), unknown, unknown_folders(self._view, page))
-        )
+        folders = unknown_attempts(self._view, node, page.folders)
+        logs = unknown_attempts(self._view, node, page.logs)
+        return Reply(reply, CarriedOver(self._executed(), unknown, folders, logs))

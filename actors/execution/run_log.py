@@ -47,6 +47,12 @@ class ReadLog(msgspec.Struct, frozen=True):
     stream: int | None = None
 
 
+class ListLogs(msgspec.Struct, frozen=True):
+    """Answered with the attempts whose logs weren't archived before a time."""
+
+    since_ms: int
+
+
 class Archive(msgspec.Struct, frozen=True):
     """Store a finished attempt's log, and its output as a file. The response is `Archived`.
 
@@ -176,6 +182,11 @@ class RunLog(ThreadActor):
         """Answer with records."""
         asked = (message.attempt, message.from_seq, message.limit, message.stream)
         return _answer(context, lambda: self._logs.read(*asked))
+
+    @handles(ListLogs)
+    def list_logs(self, message: ListLogs, context: Context) -> Effects:
+        """Answer with attempts."""
+        return _answer(context, lambda: self._logs.since(message.since_ms))
 
     @handles(Archive)
     def archive(self, message: Archive, context: Context) -> Effects:

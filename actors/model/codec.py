@@ -65,6 +65,7 @@ _JOB_FIELDS_OF_7: Final = attrgetter(
     "timeout_ms",
     "resumes",
     "commits",
+    "undone_n",
 )
 
 # Which schema a noun needs that has fields of a later one than the first, by its type.

@@ -107,6 +107,7 @@ class Job(Progress, frozen=True, array_like=True, kw_only=True):
     unsaved: int = 0  # the interrupted attempts in a row that left its checkpoint unchanged
     metrics: tuple[Metric, ...] = ()  # of its finished attempts
     commits: dict[str, str] | None = None  # like those of a run, if it is no step
+    undone_n: int = 0  # a restore has undone attempts up to this number, so new attempts skip them
 
 
 class Attempt(msgspec.Struct, frozen=True, array_like=True, gc=False):

@@ -31,6 +31,7 @@ from actors.model.epoch import Epoch
 from actors.model.node import NodeRecord
 from actors.model.session import Former
 
+_STAGING_MS: Final = 600_000  # a backup's state is a little older than its date
 _JOIN_AGAIN: Final = "Add the machine as a new node with `jobctl invite --node`."
 
 
@@ -44,6 +45,7 @@ class Descent(msgspec.Struct, frozen=True):
     cluster: str
     ancestors: tuple[str, ...] = ()
     is_adopted: bool = False
+    known_until_ms: int = 0  # the cluster may have missed the node's later work
 
 
 ADOPTION_TYPES: Final = (AskDescent, Descent)
@@ -91,8 +93,10 @@ def adopt(view: View, node: str, now_ms: int) -> Txn | None:
 
 def descent(view: View, cluster: str, node: str) -> Descent:
     """Return a cluster's response to a node's `AskDescent`."""
-    former = former_of(view, node)
-    return Descent(cluster, former.clusters, former.is_adopted) if former else Descent(cluster)
+    session = view.get(keys.session(node))
+    if session is None or (former := session.noun.former) is None:
+        return Descent(cluster)
+    return Descent(cluster, former.clusters, former.is_adopted, session.noun.since_ms - _STAGING_MS)
 
 
 def may_leave(view: View, node: str, epoch: Epoch, silent_s: float, reported: int) -> bool:

@@ -8,11 +8,13 @@ O1  An attempt that both states show as running continues. If only the backup sh
     ended, and is recorded as lost. Otherwise the worker would start it a second time.
 O2  A job's attempt numbers continue after those that the worker has used. The worker stops an
     attempt that only the old state shows, with its grace period, before it claims work again (R4).
+    If a task doesn't exist yet or is running elsewhere, all of its job's tasks skip those numbers.
 O3  A dataset that was pushed after the backup gets its name back. If the restored cluster has used
     that name since, or if the files are unknown artifacts, the name begins with `RECOVERED`.
 O4  A checkpoint that no job of the restored cluster owns stays until a user deletes it.
 O5  So does the folder of an attempt whose end the restored cluster has missed. It may have the only
     copy of a result that the worker could no longer record.
+O6  The logs and large outputs of such attempts are copied into a dataset, which never expires.
 """
 
 from __future__ import annotations
@@ -30,7 +32,7 @@ from actors.core.files.listing import Summary as SetSummary
 from actors.core.files.references import holders_of, is_referenced
 from actors.core.job.checkpoint import UNDONE_BY_RESTORE, is_kept
 from actors.core.job.finish import LOST, finish
-from actors.core.job.work import load, put
+from actors.core.job.work import load, load_job, put
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
 from actors.model import keys
@@ -53,6 +55,7 @@ class Carryover(msgspec.Struct, frozen=True):
     """A page of a worker's report. Answered with CarriedOver.
 
     Every page lists all `running` attempts. `used` has the worker's last attempt of each task.
+    `folders` and `logs` also name attempts of jobs that the old state has evicted.
     """
 
     running: frozenset[str]
@@ -60,6 +63,7 @@ class Carryover(msgspec.Struct, frozen=True):
     files: Sequence[HeldFiles] = ()
     checkpoints: Sequence[tuple[str, int]] = ()
     folders: Sequence[str] = ()
+    logs: Sequence[str] = ()
 
 
 class CarriedOver(msgspec.Struct, frozen=True):
@@ -68,13 +72,18 @@ class CarriedOver(msgspec.Struct, frozen=True):
     index: int
     unknown: tuple[tuple[str, int], ...]
     unknown_folders: tuple[str, ...]
+    unknown_logs: tuple[str, ...]
 
 
 CARRYOVER_TYPES: Final = (Carryover, CarriedOver)
 
 
 def report(
-    old: View, node: str, checkpoints: Sequence[tuple[str, int]], folders: Sequence[str] = ()
+    old: View,
+    node: str,
+    checkpoints: Sequence[tuple[str, int]],
+    folders: Sequence[str] = (),
+    logs: Sequence[str] = (),
 ) -> list[Carryover]:
     """Return a worker's report. Its checkpoints come last, because O2 gives some an owner."""
     running = frozenset(key for key, entry in old.scan(keys.ATTEMPTS) if entry.noun.node == node)
@@ -85,8 +94,15 @@ def report(
         *(Carryover(running, used=used[page]) for page in _pages(len(used))),
         *(Carryover(running, files=files[page]) for page in _pages(len(files))),
         *(Carryover(running, folders=folders[page]) for page in _pages(len(folders))),
+        *(Carryover(running, logs=logs[page]) for page in _pages(len(logs))),
         *(Carryover(running, checkpoints=kept[page]) for page in _pages(len(kept))),
     ]
+
+
+def report_of_logs(first: Carryover, node: str, copy: SetSummary, now_ms: int) -> Carryover:
+    """Return a further page of a report, which makes a copy of unknown logs a dataset (O6)."""
+    contents = Dataset(copy.digest, copy.files, copy.size_bytes, node, now_ms)
+    return Carryover(first.running, files=[HeldFiles("logs", 0, contents)])
 
 
 def _pages(count: int) -> list[slice]:
@@ -114,9 +130,10 @@ def _held(old: View, node: str) -> Iterator[HeldFiles]:
 
 def next_txn(view: View, node: str, page: Carryover, now_ms: int) -> Txn | None:
     """Return the next transaction for a page, or None once it is recorded. Raises Busy."""
+    used = chain(page.used, page.folders, page.logs)
     txns = chain(
         _losses(view, node, page.running, now_ms),
-        (_skip_to(view, node, attempt, now_ms) for attempt in page.used),
+        (_skip_to(view, node, attempt, now_ms) for attempt in used),
         (_keep_files(view, node, held, now_ms) for held in page.files),
     )
     return next((txn for txn in txns if txn is not None), None)
@@ -127,17 +144,20 @@ def unknown_checkpoints(view: View, node: str, page: Carryover) -> tuple[tuple[s
     return tuple(each for each in page.checkpoints if not is_kept(view, node, *each))
 
 
-def unknown_folders(view: View, page: Carryover) -> tuple[str, ...]:
-    """Return the attempts whose folders the worker has to protect (O5)."""
-    return tuple(attempt for attempt in page.folders if not _is_known(view, attempt))
+def unknown_attempts(view: View, node: str, attempts: Sequence[str]) -> tuple[str, ...]:
+    """Return the attempts whose folders or logs the worker has to protect (O5, O6)."""
+    return tuple(attempt for attempt in attempts if not _is_known(view, node, attempt))
 
 
-def _is_known(view: View, attempt: str) -> bool:
+def _is_known(view: View, node: str, attempt: str) -> bool:
+    """The restored cluster may have given the same number to an attempt on another node."""
+    if (running := view.get(attempt)) is not None:
+        return bool(running.noun.node == node)
     job_id, index, n = keys.attempt_parts(attempt)
     work = load(view, job_id, index)
     ended = work.record.last if work is not None else ()
-    is_recorded = any(each.n == n and each.detail != UNDONE_BY_RESTORE for each in ended)
-    return is_recorded or view.get(attempt) is not None
+    recorded = (each for each in ended if not each.detail.startswith(UNDONE_BY_RESTORE))
+    return any((each.n, each.node) == (n, node) for each in recorded)
 
 
 def _losses(view: View, node: str, running: frozenset[str], now_ms: int) -> Iterator[Txn | None]:
@@ -151,11 +171,20 @@ def _skip_to(view: View, node: str, attempt: str, now_ms: int) -> Txn | None:
     """O2. The summary also tells the job's next attempt where its checkpoint is."""
     job_id, index, n = keys.attempt_parts(attempt)
     work = load(view, job_id, index)
-    if work is None or work.record.n >= n or work.record.state in (*TERMINAL, "running"):
+    if work is not None and (work.record.n >= n or work.record.state in TERMINAL):
         return None
+    if work is None or work.record.state == "running":
+        return _skip_in_all_tasks(view, job_id, n, now_ms)
     undone = Summary(n, "lost", _UNDONE.reason, node, now_ms, now_ms, detail=_UNDONE.detail)
     last = (*work.record.last, undone)[-limits.ATTEMPT_SUMMARIES :]
     return Txn(work.checks(), (put(work.key, replace(work.record, n=n, last=last)),), (), now_ms)
+
+
+def _skip_in_all_tasks(view: View, job_id: str, n: int, now_ms: int) -> Txn | None:
+    work = load_job(view, job_id)
+    if work is None or work.job.undone_n >= n or work.job.state in TERMINAL:
+        return None
+    return Txn(work.checks(), (put(work.key, replace(work.job, undone_n=n)),), (), now_ms)
 
 
 def _keep_files(view: View, node: str, held: HeldFiles, now_ms: int) -> Txn | None:

@@ -74,7 +74,7 @@ def claim(
         return Wait("gone", "the job is not in this node's view")
     if wait := _obstacle(view, work, node, gpus):
         return wait
-    n = work.record.n + 1
+    n = max(work.record.n, work.job.undone_n) + 1
     attempt = keys.attempt(job_id, work.task_index, n)
     record = move(
         work.record,

@@ -252,6 +252,9 @@ class JobLogStore(Protocol):
     ) -> LogPage:
         """Return records of an attempt from `from_seq` on, with the gaps between."""
 
+    def since(self, since_ms: int) -> list[str]:
+        """Return the attempts whose logs weren't archived before a time."""
+
     def archive(self, attempt_key: str, now_ms: int, log_seq: int = 0) -> None:
         """Move a finished attempt's records out of the spool; their age counts from now on.
 

@@ -18,7 +18,7 @@ from actors.backends.work_directories import WorkDirectories
 from actors.core.cluster.adoption import AskDescent, Descent, may_leave, why_not_follow
 from actors.core.consensus.group import Group
 from actors.core.files.work_port import WORK_ROOT
-from actors.core.job.carryover import CarriedOver, report
+from actors.core.job.carryover import CarriedOver, report, report_of_logs
 from actors.core.store.view import View
 from actors.errors import JobdError
 from actors.runtime.hosts.clock import SystemClock
@@ -29,6 +29,7 @@ from jobd.node.serving.cluster_port import endpoint
 from jobd.node.wiring.entrance import Entrance
 from jobd.node.wiring.links import NodeLinks
 from jobd.node.wiring.snapshots import AdoptionFolder
+from jobd.node.wiring.unknown_logs import UnknownLogs
 
 _log: Final = logging.getLogger(__name__)
 
@@ -37,13 +38,20 @@ class ClusterSwitch:
     """Prepares the switch while the node runs, and commits it once the node has stopped."""
 
     def __init__(
-        self, config: Config, directory: NodeDirectory, view: View, group: Group, links: NodeLinks
+        self,
+        config: Config,
+        directory: NodeDirectory,
+        view: View,
+        group: Group,
+        links: NodeLinks,
+        logs: UnknownLogs,
     ) -> None:
         self._config = config
         self._directory = directory
         self._view = view
         self._group = group
         self._links = links
+        self._logs = logs
         self._folder = AdoptionFolder(directory.path, config.storage.engine)
         self._checkpoints = CheckpointDirectories(directory.path / "checkpoints")
         self._work = WorkDirectories(directory.path / WORK_ROOT)
@@ -81,18 +89,24 @@ class ClusterSwitch:
             other: Descent = await entrance.ask(voter, addresses.JOIN, AskDescent())
             obstacle = why_not_follow(self._group.epoch.cluster, other)
             if not obstacle:
-                await self._move(entrance, other.cluster)
+                await self._move(entrance, other)
             return obstacle
         finally:
             await entrance.close()
 
-    async def _move(self, entrance: Entrance, cluster: str) -> None:
-        voter = await entrance.link_to(cluster)
+    async def _move(self, entrance: Entrance, other: Descent) -> None:
+        voter = await entrance.link_to(other.cluster)
         checkpoints = sorted(await asyncio.to_thread(self._checkpoints.all))
         folders = await asyncio.to_thread(self._work.attempts)
-        revision = self._view.revision
-        pages = report(self._view, self._directory.node_id, checkpoints, folders)
+        logs = await self._logs.since(other.known_until_ms)
+        node, revision = self._directory.node_id, self._view.revision
+        pages = report(self._view, node, checkpoints, folders, logs)
         self._recorded = [await entrance.ask(voter, addresses.CARRYOVER, page) for page in pages]
+        unknown = [attempt for page in self._recorded for attempt in page.unknown_logs]
+        for copy in await self._logs.save(unknown, self._folder.scratch):
+            if copy.files:
+                page = report_of_logs(pages[0], node, copy, SystemClock().now_ms())
+                self._recorded.append(await entrance.ask(voter, addresses.CARRYOVER, page))
         await entrance.receive(voter, self._folder, self._recorded[-1].index)
         self._reported = revision
 

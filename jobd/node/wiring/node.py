@@ -121,6 +121,7 @@ from jobd.node.wiring.servers import start_servers
 from jobd.node.wiring.tls import NodeTls
 from jobd.node.wiring.topics import open_topic_log, start_topics
 from jobd.node.wiring.tunnels import open_tunnels
+from jobd.node.wiring.unknown_logs import UnknownLogs
 from jobd.node.wiring.upgrades import FORMATS, NodeUnderChange
 from jobd.node.wiring.workspaces import open_kept_folders, ref_resolver
 from jobd.release.installed import own_release
@@ -178,7 +179,6 @@ class Node:
         self._saving = self.host.beside(self._identities.keep_saved())
         self._upkeep: list[asyncio.Task[None]] = []
         self.links = self._make_links()
-        self.switch = ClusterSwitch(config, directory, self.state, self._group, self.links)
         self.metrics = NodeMetrics(self.state)
         self.metrics.registry.register(self.spans)
         self._traces = JobTraces(self.state, self.spans.recorder)
@@ -194,6 +194,8 @@ class Node:
         self._chunks = open_chunks(directory.path, config.storage.files.max_percent)
         copied_bytes = config.node.copied_artifacts_bytes
         self.files = NodeFiles(self.host, self.state, self.peers, self._chunks, copied_bytes)
+        logs = UnknownLogs(self.host, self._chunks, self._outputs)
+        self.switch = ClusterSwitch(config, directory, self.state, self._group, self.links, logs)
         self._space = DiskSpace(self.host, self.state, directory, self._disk_users)
         self._history = HistoryProcess(self.host, directory, config, disk_usage)
         self._inspector = self._make_inspector()

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from contextlib import ExitStack
+from pathlib import Path
 
 import pytest
 
 from tests.integration.access.conftest import invite_of, public_node
-from tests.integration.node_process import NodeProcess, until
+from tests.integration.node_process import NodeProcess, Refused, until
 
 pytestmark = pytest.mark.slow
 
@@ -18,6 +19,18 @@ from jobd.node.wiring import link_trouble
 limits.ADOPTION_SILENCE_S = link_trouble.TELL_EVERY_S = 1
 runpy.run_module("jobd", run_name="__main__")
 """
+
+
+def fetch_unknown_files(jobctl, voter, job, told):
+    for kind, file in ("folder", "model"), ("checkpoint", "epoch"):
+        fetched = jobctl("job", "download", job, f"--{kind}", "--to", kind)
+        assert fetched.code == 0, fetched.err
+        assert [Path(kind, task, file).read_text() for task in "01"] == ["weights\n"] * 2
+        assert file in jobctl("job", "files", job, f"--{kind}").out
+        assert f"jobctl job download {job} --{kind}" in told
+    token = voter.call("POST", "/tokens", {"name": "guest", "scopes": ["read", "run"]})["token"]
+    with pytest.raises(Refused, match="404"):
+        voter.call("GET", f"/jobs/{job}/folder", headers={"Authorization": f"Bearer {token}"})
 
 
 def test_a_worker_follows_its_restored_voter_for_good(jobctl, tmp_path):
@@ -39,11 +52,12 @@ def test_a_worker_follows_its_restored_voter_for_good(jobctl, tmp_path):
         backup = jobctl("backup", "create", "backups").out.strip()
         jobctl("job", "cancel", undone)
         pc.ended(undone)
-        newer = pc.submit(shell="echo weights >model", artifacts=["model"], **on_pc)
+        newer = pc.submit(shell="echo weights >model; echo done $DB", artifacts=["model"], **on_pc)
         assert pc.ended(newer)["state"] == "succeeded"
-        model = "echo weights >model; echo up; sleep 600"
-        unrecorded = pc.submit(shell=model, artifacts=["model"], **on_pc)
-        until(lambda: pc.logs(unrecorded))
+        model = "echo weights | tee model $JOBD_CHECKPOINT/epoch; sleep 600"
+        unrecorded = pc.submit(shell=model, artifacts=["model"], checkpoint={}, tasks=2, **on_pc)
+        until(lambda: sum(f.stat().st_size for f in pc.data.glob("checkpoints/*/*/epoch")) == 16)
+        until(lambda: pc.logs(unrecorded, task=1))
         cloud.kill()
 
         port = next(word for word in cloud._args if word.startswith("--cluster="))
@@ -55,14 +69,16 @@ def test_a_worker_follows_its_restored_voter_for_good(jobctl, tmp_path):
         until(lambda: jobctl("status").code == 0)
         assert "has taken its place" in jobctl("cluster", "adopt", "cloud").err
         adopted = jobctl("cluster", "adopt", "pc").err
-        assert "named recovered-*: 1" in adopted, pc.log()
-        assert f"work/{unrecorded}" in adopted
-        (marker,) = pc.data.glob("work/*/protected-*")
-        assert (marker.parent / "files/model").read_text() == "weights\n"
+        assert "named recovered-*: 2" in adopted, pc.log()
+        fetch_unknown_files(jobctl, new, unrecorded, adopted)
+        recovered, logs = new.call("GET", "/datasets")["items"]
+        assert jobctl("dataset", "download", logs["name"], "--to", "logs").code == 0
+        assert Path(f"logs/{newer}.0.1.log").read_text() == "done ***\n"
+        assert Path(f"logs/{unrecorded}.1.1.log").read_text() == "weights\n"
+        assert not Path(f"logs/{job}.0.1.log").exists()
 
         (tmp_path / "go").touch()
         assert (new.ended(job)["state"], new.job(job)["attempt"]) == ("succeeded", 1)
-        (recovered,) = new.call("GET", "/datasets")["items"]
         files = [{"dataset": recovered["name"], "target": "old"}]
         reads = new.submit(
             shell='grep weights old/model && test "$DB" = fish', files=files, **on_pc

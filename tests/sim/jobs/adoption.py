@@ -11,6 +11,7 @@ once       No attempt starts twice on the worker.
 alone      Two attempts of one job never run side by side.
 continues  An attempt that both clusters show as running survives the switch.
 data       A switch deletes no dataset and no checkpoint.
+logs       A log that the new cluster has never heard of gets into a dataset.
 waits      Jobs wait for the worker that has their datasets or checkpoints.
 """
 
@@ -25,7 +26,7 @@ from actors.core.cluster.lacked_sets import LackedSets
 from actors.core.files import datasets, holders
 from actors.core.files.listing import Summary
 from actors.core.files.restore import only_holder
-from actors.core.job import carryover
+from actors.core.job import carryover, task_set
 from actors.core.job.checkpoint import bound_to, is_kept
 from actors.core.job.work import load
 from actors.core.store.state import State
@@ -41,11 +42,12 @@ from tests.unit.jobs.resuming import NEWEST
 
 
 class Cluster(Given):
-    """A cluster with the worker `NODE`. `ancestors` and `is_confirmed` are the model's truth."""
+    """A cluster with the worker `NODE`. Its attributes are the model's truth."""
 
     def __init__(self, name: str) -> None:
         super().__init__()
         self.name, self.ancestors, self.is_confirmed = name, set(), False
+        self.claimed = set()
         self.commit(NEWEST)
         self.open_session()
 
@@ -57,6 +59,7 @@ class Cluster(Given):
     def restored(self, name: str) -> Cluster:
         new, old = Cluster(name), self.state
         new.ancestors, new.state = {*self.ancestors, self.name}, State()
+        new.claimed = set(self.claimed)
         rows = [(key, *old.raw(key)) for kind in NOUNS for key, _ in old.scan(f"{kind}/")]
         new.state.restore(restore.leaped(old.revision), rows, b"")
         times = {"made_ms": self.now, "now_ms": self.now}
@@ -69,6 +72,20 @@ class Cluster(Given):
         for key, entry in new.state.scan(keys.DATASETS):
             need(entry.noun.set in LackedSets(new.state, "cloud"), "waits", key)
         return new
+
+    def pending(self) -> Iterator[tuple[str, int]]:
+        """Advance the fan-outs, and yield the tasks that can be claimed."""
+        for key, entry in list(self.state.scan(keys.JOBS)):
+            while txn := task_set.advance(self.state, job_id := keys.last(key), self.now):
+                self.commit(txn)
+            for index in range(entry.noun.tasks):
+                if (work := load(self.state, job_id, index)) and work.record.state == "pending":
+                    yield job_id, index
+
+    def carry_over(self, page: carryover.Carryover) -> Iterator[None]:
+        while txn := carryover.next_txn(self.state, NODE, page, self.now):
+            self.commit(txn)
+            yield
 
     def attempts(self) -> set[str]:
         return {key for key, _ in self.state.scan(keys.ATTEMPTS)}
@@ -96,12 +113,12 @@ class Worker:
 
     def _submit(self) -> None:
         self.own.minted = self.step
-        self.own.accept(checkpoint=Checkpoint(), node_lost=NodeLost(then="requeue"))
+        fan_out = self.random.choice([{}, {"tasks": 3, "parallelism": 2, "min_success": 1}])
+        self.own.accept(checkpoint=Checkpoint(), node_lost=NodeLost(then="requeue"), **fan_out)
 
     def _claim(self) -> None:
-        jobs = self.own.state.scan(keys.JOBS)
-        if pending := [keys.last(key) for key, entry in jobs if entry.noun.state == "pending"]:
-            self._start(self.own.claim(self.random.choice(pending)))
+        if pending := list(self.own.pending()):
+            self._start(self.own.claim(*self.random.choice(pending)))
 
     def _start(self, attempt: str) -> None:
         task = keys.attempt_parts(attempt)[:2]
@@ -109,6 +126,7 @@ class Worker:
         need(attempt not in self.started, "once", attempt)
         self.running.add(attempt)
         self.started.add(attempt)
+        self.own.claimed.add(attempt)
         self.checkpoints.add(task)
 
     def _end(self) -> None:
@@ -141,23 +159,27 @@ class Worker:
         self.adoption = self._follow(self.random.choice(self.clusters))
 
     def _follow(self, new: Cluster) -> Iterator[None]:
-        old, protected = self.own, set()
+        old, protected, copied = self.own, set(), set()
         if adoption.why_not_follow(old.name, adoption.descent(new.state, new.name, NODE)):
             return
         reported = old.state.revision
         if not self._may_leave(reported):
             return
         shared = self.running & new.attempts()
-        for page in carryover.report(old.state, NODE, sorted(self.checkpoints)):
-            while txn := carryover.next_txn(new.state, NODE, page, new.now):
-                new.commit(txn)
-                yield
+        logs = sorted(self.started)
+        for page in carryover.report(old.state, NODE, sorted(self.checkpoints), logs=logs):
+            yield from new.carry_over(page)
+            copied.update(carryover.unknown_attempts(new.state, NODE, page.logs))
             protected.update(carryover.unknown_checkpoints(new.state, NODE, page))
+        copy = Summary(f"{self.step + 128:02x}" * 32, 1, 1)
+        yield from new.carry_over(carryover.report_of_logs(page, NODE, copy, new.now))
         yield
         if self._may_leave(reported):
             need(shared <= new.attempts(), "continues", str(shared))
             self.checkpoints -= protected
             self._switch(old, new)
+            need(set(logs) <= new.claimed | copied, "logs", str(logs))
+            need(bool(datasets.dataset_of(new.state, copy.digest)), "logs", copy.digest)
 
     def _may_leave(self, reported: int) -> bool:
         epoch = Epoch(1, self.own.name, (Member("cloud"),), 1)
@@ -179,5 +201,5 @@ class Worker:
             need(is_kept(new.state, NODE, *each), "data", str(each))
             work = load(new.state, *each)
             if work.record.state == "pending":
-                bound = bound_to(new.state, work.job, 0, work.record, work.spec)
+                bound = bound_to(new.state, work.job, each[1], work.record, work.spec)
                 need(bound is not None and bound.node == NODE, "waits", str(each))

@@ -38,6 +38,8 @@ BUGS = {
     "an ended attempt stays open": (carryover, "_losses", lambda *_: (), "alone"),
     "running attempts are lost": (carryover, "_losses", _all_are_lost, "continues"),
     "attempt numbers repeat": (carryover, "_skip_to", lambda *_: None, "once"),
+    "new tasks repeat numbers": (carryover, "_skip_in_all_tasks", lambda *_: None, "once"),
+    "new logs expire": (carryover, "unknown_attempts", lambda *_: (), "logs"),
     "datasets count as lost": (lacked_sets, "awaited_worker", lambda *_: None, "waits"),
     "a job starts afresh elsewhere": (checkpoint, "UNDONE_BY_RESTORE", "never", "waits"),
     "new datasets expire": (carryover, "_keep_files", lambda *_: None, "data"),

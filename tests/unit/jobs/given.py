@@ -69,9 +69,8 @@ class Given:
 
     def claim(self, job_id: str, index: int = 0, **who: Any) -> str:
         """Claim the next attempt; return its key."""
-        work = self.record(job_id, index)
         self.commit(self.try_claim(job_id, index, **who))
-        return keys.attempt(job_id, index, work.n + 1)
+        return keys.attempt(job_id, index, self.record(job_id, index).n)
 
     def try_claim(
         self, job_id: str, index: int = 0, view: View | None = None, **who: Any
