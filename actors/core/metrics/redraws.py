@@ -15,8 +15,8 @@ _Cursor = tuple[int, bool]  # its row, and whether the next text replaces that r
 
 
 def draws_over(record: LogRecord, earlier: LogRecord) -> bool:
-    """Return whether a record replaces all of the record just before it on a terminal."""
-    if earlier.flags != PARTIAL or earlier.stream != record.stream or CURSOR_UP in earlier.data:
+    """Return whether a record replaces all of its stream's previous record on a terminal."""
+    if earlier.flags != PARTIAL or CURSOR_UP in earlier.data:
         return False
     return redraw_start(record.data.partition(b"\n")[0].partition(CURSOR_UP)[0]) > 0
 

@@ -25,6 +25,7 @@ from actors.core.text.terminal import CURSOR_UP
 from actors.model.metric import Metric
 
 _RECENT_BYTES: Final = 128 * 1024
+_REDRAW_REACH: Final = 8  # records; the other stream may print between two drawings
 _TQDM_CLOCK: Final = re.compile(rb"[\dkMGTt?] \[\d+:[\d:]+(?:<|, )")
 
 
@@ -124,8 +125,11 @@ class LogSummary(msgspec.Struct):
         )
 
     def _remember(self, record: LogRecord) -> None:
-        if self.recent and draws_over(record, self.recent[-1]):
-            self.recent_bytes -= _weight(self.recent.pop())
+        for back, earlier in enumerate(reversed(self.recent[-_REDRAW_REACH:]), 1):
+            if earlier.stream == record.stream:
+                if draws_over(record, earlier):
+                    self.recent_bytes -= _weight(self.recent.pop(-back))
+                break
         self.recent.append(record)
         self.recent_bytes += _weight(record)
         while self.recent_bytes > _RECENT_BYTES:

@@ -12,7 +12,7 @@ from actors.backends.job_logs import JobLogs
 from actors.backends.job_supervisor.log_chunks import LogChunks
 from actors.core.metrics.recognize import Completion
 from actors.core.metrics.summary import AttemptMetrics, LogSummary, ReadMetrics
-from actors.core.supervisor.log_record import STDOUT, LogRecord
+from actors.core.supervisor.log_record import PARTIAL, STDERR, STDOUT, LogRecord
 from actors.model.metric import Metric
 from tests.unit.metrics.captured import CAPTURED
 
@@ -192,3 +192,11 @@ def test_saving_a_checkpoint_does_not_look_like_the_end():
 
 def test_a_partly_masked_number_is_left_out():
     assert values(summarized("loss=1 acc=0.*** f1=0.5***\n")) == {"loss": [1]}
+
+
+def test_the_recent_records_lack_the_redraws_between_the_lines_of_another_stream():
+    summary = LogSummary()
+    for step in range(3):
+        summary.feed(LogRecord(summary.next_seq, 0, STDERR, PARTIAL, b"\r%d%%" % step))
+        summary.feed(LogRecord(summary.next_seq, 0, STDOUT, 0, b"line\n"))
+    assert [each.data for each in summary.recent] == [b"line\n", b"line\n", b"\r2%", b"line\n"]
