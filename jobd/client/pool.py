@@ -7,8 +7,8 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Iterator
-from contextlib import contextmanager
-from typing import TYPE_CHECKING
+from contextlib import AbstractContextManager, contextmanager, nullcontext
+from typing import TYPE_CHECKING, cast
 
 from actors.errors import ActorUnavailable
 from jobd.client.failover import Nodes
@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from actors.runtime.transport.zmq_context import ZmqContext
     from jobd.transport.connection import Connection
     from jobd.transport.http_connection import HttpConnection
+    from jobd.transport.path_watch import PathWatch
 
 
 class Pool:
@@ -31,6 +32,7 @@ class Pool:
         self._lock = threading.Lock()
         self._idle: list[Connection | HttpConnection] = []
         self._idle_local: list[Connection | HttpConnection] = []  # to local listeners
+        self._watches: dict[str, PathWatch] = {}  # by the URL of a local listener
         self._context: ZmqContext | None = None
         self._origin = Origin("client")
         self._is_closed = False
@@ -54,7 +56,8 @@ class Pool:
         connection = None
         try:
             connection = self._reuse(self._idle_for(place), place) or self._open(place, timeout_s)
-            yield connection
+            with self._watching(connection):
+                yield connection
             with self._lock:
                 if not self._is_closed and token == self._token:
                     self._idle_for(place).append(connection)
@@ -78,6 +81,16 @@ class Pool:
             self._busy += 1
         self._close_idle()
         self._leave()
+
+    def _watching(self, connection: Connection | HttpConnection) -> AbstractContextManager[None]:
+        """Watch the path to a local listener, as long as a voter could take over."""
+        url, local = connection.address, self._nodes.local
+        if url not in local.pins or local.is_outage:
+            return nullcontext()
+        from jobd.transport.path_watch import PathWatch
+
+        interrupt = cast("HttpConnection", connection).interrupt
+        return self._watches.setdefault(url, PathWatch(url)).guarding(interrupt)
 
     def _leave(self) -> None:
         with self._lock:

@@ -4,16 +4,24 @@ from __future__ import annotations
 
 import json
 import os
+import signal
 import subprocess
 import sys
 import time
 import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from tests.environments.pools.engine import in_network
 from tests.integration.node_process import until
-from tests.integration.service.three_machines import filtered, home_bytes, networks, set_up
+from tests.integration.service.three_machines import (
+    filtered,
+    home_bytes,
+    networks,
+    set_up,
+    throttled,
+)
 from tests.support.parts import need
 
 pytestmark = pytest.mark.timeout(400)
@@ -59,6 +67,26 @@ def test_a_firewall_on_the_pc_costs_less_than_a_second(inside, home):
     with filtered(inside, "pc", "INPUT -p tcp --dport 8444 -j DROP"):
         delay_s = min(push(home, f"relayed{i}", 1) for i in range(3)) - direct_s
     assert delay_s < 1
+
+
+def test_a_transfer_leaves_a_dead_path_at_once_but_stays_with_a_slow_pc(inside, home):
+    def sent():
+        counter = "/sys/class/net/wan/statistics/tx_bytes"
+        return int(subprocess.check_output([*inside["laptop"], "cat", counter]))
+
+    with throttled(inside["laptop"], "wan", "20mbit"), ThreadPoolExecutor() as threads:
+        sent_before, relayed = sent(), home_bytes(inside) + 200_000
+        pushing = threads.submit(push, home, "interrupted", 2 * SIZE)
+        until(lambda: sent() > sent_before + 2_000_000)
+        home.nodes["pc"].send_signal(signal.SIGSTOP)
+        time.sleep(2.5)
+        home.nodes["pc"].send_signal(signal.SIGCONT)
+        assert home_bytes(inside) < relayed
+        with filtered(inside, "pc", "INPUT -s 192.168.1.3 -j DROP"):
+            began = time.monotonic()
+            until(lambda: home_bytes(inside) > relayed)
+            assert time.monotonic() - began < 2.5
+            pushing.result()
 
 
 def test_an_outage_leaves_logs_servers_and_cancelling(inside, home):
