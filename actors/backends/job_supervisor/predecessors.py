@@ -11,6 +11,7 @@ Invariants
 from __future__ import annotations
 
 import os
+import re
 import signal
 import threading
 import time
@@ -34,11 +35,12 @@ from actors.core.supervisor.attempt_mark import mark_of
 MAKE_WAY: Final = signal.SIGURG  # supervisors up to release 0.3.0 ignore it
 ORPHAN_GRACE_S: Final = 10.0  # the default of `kill_grace`, as the spec of the job is unknown
 _HOME: Final = "jobs.home"
+_LOGGED_HOME: Final = re.compile(rb'"message":"node \w+ serves \S+ \(data in ([^"]+)\)"')
 
 
 def record_home(data: Path) -> None:
     """Record the path at which a node uses a supervisor's directory."""
-    with suppress(OSError):  # on a full disk the file is empty, which matches no path
+    with suppress(OSError):  # on a full disk the file is empty
         (run_directory(data) / _HOME).write_bytes(bytes(data.resolve()))
 
 
@@ -121,7 +123,9 @@ class Predecessors:
             origin = origin or str(Path(f"/proc/{pid}/cwd").readlink())
         path = Path(origin or "")
         spools = (each for each in (path, *path.parents) if each.name == "spool")
-        is_from_here = any(self._data in spool.parents[:2] for spool in spools)
+        is_from_here = any(
+            self._data in each.parents[:2] or self._was_here(each) for each in spools
+        )
         return (is_from_here or mark in self._kill_at) and self._sees_directory(pid)
 
 
@@ -135,7 +139,12 @@ def predecessors_of(data: Path) -> Predecessors:
 
 
 def _home_of(data: Path) -> Path:
-    return Path(os.fsdecode(read_proc(str(run_directory(data) / _HOME))))
+    """Return the path at which a directory was last used. Release 0.3.0 only logged it."""
+    run = run_directory(data)
+    if recorded := read_proc(str(run / _HOME)):
+        return Path(os.fsdecode(recorded))
+    logged = _LOGGED_HOME.findall(read_proc(f"{run}/node.log.1") + read_proc(f"{run}/node.log"))
+    return Path(os.fsdecode(logged[-1] if logged else b""))
 
 
 def _lineage(pid: int) -> list[int]:
