@@ -34,6 +34,7 @@ GAPS = {
         "test_exit_code_255_counts_if_the_engine_saw_the_end": _SEES_ENDS,
         "test_a_container_that_its_engine_has_ended_is_lost_whatever_its_exit_code": _OUTLIVES,
         "test_limits_and_no_network_hold_inside": "has no ulimits, and no `network: none`",
+        "test_a_forgotten_attempt_makes_way_and_keeps_its_files": "lacks Docker's API",
         "test_ulimits_hold_inside": "has no ulimits",
         "test_a_port_that_is_not_published_is_not_the_jobs": "has no `network: none`",
         "test_a_tmpfs_has_its_size_and_is_open_to_any_user": "has no tmpfs",

@@ -12,7 +12,6 @@ from unittest import mock
 import pytest
 
 from actors.backends.job_supervisor.containers.docker.engine import DockerEngine
-from actors.backends.job_supervisor.containers.docker.mounts import VOLUME
 from actors.backends.job_supervisor.containers.engine import name_of
 from actors.backends.job_supervisor.containers.open_engine import open_engine
 from actors.core.supervisor.supervisor_protocol import Container, Launch
@@ -217,7 +216,7 @@ def test_a_container_that_its_engine_has_ended_is_lost_whatever_its_exit_code(
 
 
 def test_a_volume_goes_whose_labels_an_engine_forgot_as_it_stopped(engine: Engine) -> None:
-    first, tenth = (f"{name_of(f'attempt/j/0/{n}')}{VOLUME}0" for n in (1, 10))
+    first, tenth = (f"{name_of(f'attempt/j/0/{n}')}.volume-0" for n in (1, 10))
     for name in (first, tenth):
         engine.docker("volume", "create", name)
     DockerEngine(engine.host, "owner").clear("attempt/j/0/1")

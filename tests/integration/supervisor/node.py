@@ -66,13 +66,15 @@ def wait_gone(pid: int, within_s: float = WAIT_S) -> None:
 class Node:
     """One node process's connection. `end` kills its supervisor too."""
 
-    def __init__(self, data: Path, incarnation: int = 1) -> None:
+    def __init__(self, data: Path, incarnation: int = 1, engine: str = "") -> None:
         self.data = data
         self.frames: list[SupervisorFrame] = []
         self.lost = False
         self.welcome: Welcome
         self._more = asyncio.Event()
-        self.client = SupervisorClient(data, "n1", incarnation, self._take, self._lose)
+        self.client = SupervisorClient(
+            data, "n1", incarnation, self._take, self._lose, engine=engine
+        )
 
     async def connect(self) -> Node:
         self.welcome = await self.client.connect()

@@ -11,8 +11,9 @@ from pathlib import Path
 import pytest
 
 from actors.backends.job_supervisor.process_tree import kill_all
+from actors.core.supervisor.supervisor_protocol import Container, Kill, Launch, Start
 from tests.integration.node_process import running, until
-from tests.integration.supervisor.node import Node, is_alive, serves, shell
+from tests.integration.supervisor.node import Node, attempt, is_alive, serves, shell
 
 pytestmark = pytest.mark.slow
 
@@ -34,6 +35,10 @@ async def leave_job(data: Path, supervisor: str) -> tuple[Node, int]:
     pid = await old.start(shell(script, cwd=str(data.parent), kill_grace_ms=30_000))
     await asyncio.to_thread(until, (data.parent / "ready").exists)
     await (old.end() if supervisor == "killed" else old.client.close())
+    if supervisor == "deaf":  # that release only logged its path
+        (data / "run" / "jobs.home").unlink()
+        line = f'{{"seq":2,"message":"node n1 serves http://127.0.0.1:1 (data in {data})"}}'
+        (data / "run" / "node.log").write_text(line)
     return old, pid
 
 
@@ -97,3 +102,31 @@ def test_a_python_job_is_killed_after_its_grace_period(tmp_path: Path, monkeypat
 
     asyncio.run(scenario())
     assert not is_alive(pid)
+
+
+WITHOUT_ENGINE = """
+from actors.backends.job_supervisor import __main__
+from actors.backends.job_supervisor.containers import container
+container._ENGINE_AWAY_S = 1
+__main__.main()
+"""
+
+
+def test_containers_do_not_wait_for_ever_if_the_engine_can_not_list_strays(tmp_path: Path) -> None:
+    data, engine = tmp_path / "data", f"unix://{tmp_path}/none"
+    flags = (f"--data={data}", f"--engine={engine}")
+    subprocess.run([sys.executable, "-c", WITHOUT_ENGINE, *flags], check=True)
+    until(lambda: serves(data))
+
+    async def scenario() -> None:
+        node = await Node(data, engine=engine).connect()
+        launch = Launch(argv=("true",), container=Container(image="none"))
+        try:
+            node.client.send(Start(attempt("cancelled"), 1, launch))
+            node.client.send(Kill(attempt("cancelled"), "cancel", 0))
+            assert (await node.ended("cancelled")).reason == "killed"
+            assert (await node.run(launch)).obstacle == "engine"
+        finally:
+            await node.end()
+
+    asyncio.run(scenario())

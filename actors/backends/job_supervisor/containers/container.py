@@ -47,6 +47,7 @@ from actors.backends.job_supervisor.containers.images import Images
 from actors.backends.job_supervisor.containers.meter import Meter, Usage
 from actors.backends.job_supervisor.containers.output_queue import OutputQueue
 from actors.backends.job_supervisor.containers.problems import NO_ANSWER, REMOVED, CannotStartError
+from actors.backends.job_supervisor.containers.strays import Strays
 from actors.backends.job_supervisor.containers.upkeep import remove
 from actors.backends.job_supervisor.containers.volumes import with_volumes_ready
 from actors.backends.job_supervisor.containers.work import copy_out, has_unmatched
@@ -124,6 +125,7 @@ class Container:
         engine: Engine,
         images: Images,
         meter: Meter,
+        strays: Strays,
         listener: Listener,
         on_loop: Callable[[Callable[[], None]], None],
         left: Left | None,
@@ -145,6 +147,7 @@ class Container:
         self._engine = engine
         self._images = images
         self._meter = meter
+        self._strays = strays
         self._handle = engine.handle(attempt.key, attempt.launch, self)
         self._listener = listener
         self._on_loop = on_loop
@@ -245,6 +248,7 @@ class Container:
             raise _LostError(
                 "the job supervisor or the container engine died while the container was starting"
             )
+        self._strays.stop(self.attempt.key, lambda: self.is_given_up)
         if not self._is_new:  # an earlier try may have left parts of it
             self._engine.clear(self.attempt.key)
         self._is_new = False  # there may be one from now on
@@ -285,10 +289,11 @@ class Container:
         handle.read_rest()
         work = launch.work
         uncopied = copy_out(handle, work) if work is not None and work.artifacts else ""
-        was_stopped = self.kill_at != NEVER
+        why = handle.loss(was_away=self._was_engine_away)
+        was_stopped = self.kill_at != NEVER or bool(why)
         if work is not None and (found.code or uncopied or was_stopped or has_unmatched(work)):
             self._is_removable = self._engine.keep_folder(self.attempt.key, Path(work.directory))
-        if why := handle.loss(was_away=self._was_engine_away):
+        if why:
             raise _LostError(why)
         try:
             handle.fetch_output(self.spool / "output", launch.output_bytes or OUTPUT_BYTES)

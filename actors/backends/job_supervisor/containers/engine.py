@@ -142,6 +142,9 @@ class Engine(Protocol):
     def foreign_containers(self) -> dict[str, dict[str, str]]:
         """Return the labels of the running containers of other data directories, by id."""
 
+    def mark_stray(self, container: str, labels: dict[str, str]) -> None:
+        """Mark another owner's container, so that `Handle.loss` rejects its exit code."""
+
     def clear(self, attempt: str) -> None:
         """Kill an attempt's container, and remove it with all that belongs to it alone."""
 

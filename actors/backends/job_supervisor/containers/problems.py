@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 
 NO_ANSWER: Final = "the container engine is not responding; check that it is running on this node"
 ENGINE_STOPPED: Final = "the container engine stopped while it ran"
+DISPLACED: Final = "another node took the place of this node, and stopped the container"
 REMOVED: Final = "the container was removed outside JobD"
 NOT_STARTED: Final = "the container can't be started"
 _MISSING_DRIVER_FILE: Final = re.compile(

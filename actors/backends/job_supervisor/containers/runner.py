@@ -27,8 +27,8 @@ from actors.backends.job_supervisor.containers.images import Images
 from actors.backends.job_supervisor.containers.meter import Meter
 from actors.backends.job_supervisor.containers.shell import stop_signal
 from actors.backends.job_supervisor.containers.shell_threads import run_shell
-from actors.backends.job_supervisor.containers.strays import stop_strays
-from actors.backends.job_supervisor.containers.upkeep import remove_leftovers, tidy
+from actors.backends.job_supervisor.containers.strays import Strays
+from actors.backends.job_supervisor.containers.upkeep import insist, remove_leftovers, tidy
 from actors.backends.job_supervisor.loop_calls import LoopCalls
 from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.runner import Left
@@ -64,8 +64,8 @@ class Containers:
         self._left: dict[str, Left] = {}  # by an earlier instance, and not started again yet
         self._unwritten: list[Container] = []  # wait for the journal
         self._on_loop = LoopCalls(poller)
-        self._strays = threading.Thread(target=stop_strays, args=(engine, data), daemon=True)
-        self._strays.start()
+        self._strays = Strays(engine, data)
+        _in_thread(partial(insist, self._strays.stop))
 
     @property
     def cgroup(self) -> CgroupMode:
@@ -90,15 +90,18 @@ class Containers:
             attempt.failed(_NO_EXEC)
             return
         container = Container(
-            attempt, self._engine, self._images, self._meter, self, self._on_loop, left
+            attempt,
+            self._engine,
+            self._images,
+            self._meter,
+            self._strays,
+            self,
+            self._on_loop,
+            left,
         )
         self._running[attempt.key] = container
         self._left.pop(attempt.key, None)
-        _in_thread(container.run if left else partial(self._run_after_strays, container))
-
-    def _run_after_strays(self, container: Container) -> None:
-        self._strays.join()
-        container.run()
+        _in_thread(container.run)
 
     def terminate(self, attempt: Attempt, cause: ExitReason, reason: str, grace_s: float) -> None:
         """End it; one that has exited keeps its own end."""

@@ -23,7 +23,7 @@ def remove(engine: Engine, attempt: str) -> None:
 
     While the engine is away the container may run, so nobody may take it for ended.
     """
-    _insist(lambda: engine.clear(attempt))
+    insist(lambda: engine.clear(attempt))
 
 
 def remove_leftovers(engine: Engine, is_known: Callable[[str], bool], work: Path) -> None:
@@ -42,7 +42,7 @@ def remove_leftovers(engine: Engine, is_known: Callable[[str], bool], work: Path
                 engine.clear(attempt)
 
     while True:
-        _insist(clear)
+        insist(clear)
         time.sleep(_TIDY_S)
 
 
@@ -54,7 +54,8 @@ def tidy(images: Images) -> None:
         time.sleep(_TIDY_S)
 
 
-def _insist(action: Callable[[], None]) -> None:
+def insist(action: Callable[[], None]) -> None:
+    """Repeat an action until the engine responds."""
     while True:
         with suppress(EngineAwayError, OSError):
             return action()

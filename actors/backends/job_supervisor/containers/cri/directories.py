@@ -38,12 +38,11 @@ class Directories:
     def __init__(self, data: Path, owner: str) -> None:
         self._mounts = data / "mounts"
         self._volumes = data / "volumes"
-        self._prefix = f"jobd-{hashlib.sha256(owner.encode()).hexdigest()[:12]}-"
+        self._owner = owner
 
     def of(self, attempt: str) -> Places:
         """Return the directories of an attempt's container."""
-        name = directory_name(attempt)
-        return Places(self._mounts / name, MEMORY / f"{self._prefix}{name}")
+        return Places(self._mounts / directory_name(attempt), _in_memory(self._owner, attempt))
 
     def create(self, attempt: str) -> None:
         """Create the directories of an attempt's container. Raises OSError, also if they exist."""
@@ -72,6 +71,16 @@ class Directories:
         if not (self._volumes / name).exists():
             share(self._volumes / name)
         return self._volumes / name
+
+
+def stray_mark(owner: str, attempt: str) -> Path:
+    """Return the file which says that another node has stopped a container."""
+    return _in_memory(owner, attempt) / "stray"
+
+
+def _in_memory(owner: str, attempt: str) -> Path:
+    digest = hashlib.sha256(owner.encode()).hexdigest()[:12]
+    return MEMORY / f"jobd-{digest}-{directory_name(attempt)}"
 
 
 def share(directory: Path, mode: int = 0o777) -> Path:

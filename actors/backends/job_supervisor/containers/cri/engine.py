@@ -19,7 +19,7 @@ from actors.backends.job_supervisor.containers.cri.creation import (
     SIGNAL_LABEL,
     Site,
 )
-from actors.backends.job_supervisor.containers.cri.directories import Directories
+from actors.backends.job_supervisor.containers.cri.directories import Directories, stray_mark
 from actors.backends.job_supervisor.containers.cri.errors import refusing, responding
 from actors.backends.job_supervisor.containers.cri.files import move_files
 from actors.backends.job_supervisor.containers.cri.handle import CriHandle
@@ -71,6 +71,11 @@ class CriEngine:
             if state and state.state == RUNNING
             if state.labels.get(OWNER_LABEL) not in (None, self._site.owner)
         }
+
+    def mark_stray(self, container: str, labels: dict[str, str]) -> None:
+        """Leave a file beside the log of another owner's container."""
+        with suppress(FileNotFoundError, PermissionError):
+            stray_mark(labels[OWNER_LABEL], labels[ATTEMPT_LABEL]).touch()
 
     def clear(self, attempt: str) -> None:
         """Remove an attempt's sandbox with its container, and then its directories."""

@@ -12,6 +12,7 @@ from typing import BinaryIO, Final
 from actors.backends.cri import messages as cri
 from actors.backends.cri.client import CriError
 from actors.backends.job_supervisor.containers.cri.creation import SECRETS_LABEL, Site, create
+from actors.backends.job_supervisor.containers.cri.directories import stray_mark
 from actors.backends.job_supervisor.containers.cri.errors import refusing, responding
 from actors.backends.job_supervisor.containers.cri.files import (
     fetch_output,
@@ -22,6 +23,7 @@ from actors.backends.job_supervisor.containers.cri.log_file import LogFile
 from actors.backends.job_supervisor.containers.cri.ports import published_by
 from actors.backends.job_supervisor.containers.engine import IMAGE_LABEL, Found, Image, Log
 from actors.backends.job_supervisor.containers.problems import (
+    DISPLACED,
     ENGINE_STOPPED,
     NOT_STARTED,
     REMOVED,
@@ -138,6 +140,8 @@ class CriHandle:
 
     def loss(self, *, was_away: bool) -> str:
         """Return why the exit code can't be trusted. A monitor keeps it if containerd dies."""
+        if stray_mark(self._site.owner, self._attempt).exists():
+            return DISPLACED
         state = self._state
         if state.state != cri.EXITED or state.reason == "Unknown":
             return ENGINE_STOPPED

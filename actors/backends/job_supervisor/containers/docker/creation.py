@@ -7,7 +7,7 @@ from itertools import chain
 from typing import Any, Final
 
 from docker.api.client import APIClient
-from docker.errors import APIError, NotFound
+from docker.errors import APIError
 
 from actors.backends.job_supervisor.containers.devices import GivenDevices, given_devices
 from actors.backends.job_supervisor.containers.docker.daemon import Daemon, remove_if_possible
@@ -18,6 +18,12 @@ from actors.backends.job_supervisor.containers.docker.mounts import (
     image_mounts,
     mounts,
     tmpfs_mounts,
+)
+from actors.backends.job_supervisor.containers.docker.names import (
+    inspect,
+    owner_of,
+    set_aside,
+    unused_volume_prefix,
 )
 from actors.backends.job_supervisor.containers.docker.request import create_request
 from actors.backends.job_supervisor.containers.docker.traits import Traits, host_address
@@ -54,9 +60,11 @@ def create(client: APIClient, daemon: Daemon, key: str, launch: Launch, image: I
     labels = {OWNER_LABEL: daemon.owner, ATTEMPT_LABEL: key, IMAGE_LABEL: image.digest}
     if traits.has_live_restore:
         labels[OUTLIVES_LABEL] = "1"
-    if launch.work is not None and launch.work.has_volume:
-        given.append(work_mount(name_of(key), labels))
-    given += image_mounts(image.volumes, given, labels, name_of(key))
+    has_work = launch.work is not None and launch.work.has_volume
+    if has_work or image.volumes:
+        prefix = unused_volume_prefix(client, daemon.owner, key)
+        given += [work_mount(prefix, labels)] if has_work else []
+        given += image_mounts(image.volumes, given, labels, prefix)
     request = create_request(
         launch,
         key,
@@ -86,20 +94,21 @@ def _create_as(client: APIClient, name: str, request: dict[str, Any], owner: str
     try:
         created = client.create_container_from_config(request, name)
     except APIError as error:
-        if "already in use" not in str(error) or not _is_abandoned(client, name, owner):
+        if "already in use" not in str(error) or not _free_name(client, name, owner):
             raise
-        remove_if_possible(client.remove_container, name, force=True)
         created = client.create_container_from_config(request, name)
     return str(created["Id"])
 
 
-def _is_abandoned(client: APIClient, name: str, owner: str) -> bool:
-    try:
-        found = client.inspect_container(name)
-    except NotFound:  # a Podman that was killed has the container only in its storage
-        return True
-    labels = found["Config"]["Labels"] or {}
-    return bool(labels.get(OWNER_LABEL) == owner and found["State"]["Status"] == "created")
+def _free_name(client: APIClient, name: str, owner: str) -> bool:
+    found = inspect(client, name)  # a Podman that was killed has the container only in its storage
+    if found is None or (owner_of(found), found["State"]["Status"]) == (owner, "created"):
+        remove_if_possible(client.remove_container, name, force=True)
+    elif owner_of(found) not in (None, owner) and found["State"]["Status"] == "exited":
+        set_aside(client, found)
+    else:
+        return False
+    return True
 
 
 def _omit_unspecified(bindings: dict[str, list[dict[str, str]]]) -> None:

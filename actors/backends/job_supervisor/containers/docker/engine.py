@@ -20,7 +20,7 @@ from actors.backends.job_supervisor.containers.docker.kept_volumes import (
     keep_volume,
     kept_attempts,
 )
-from actors.backends.job_supervisor.containers.docker.mounts import VOLUME
+from actors.backends.job_supervisor.containers.docker.names import set_aside, volumes_of
 from actors.backends.job_supervisor.containers.engine import (
     ATTEMPT_LABEL,
     OWNER_LABEL,
@@ -30,7 +30,6 @@ from actors.backends.job_supervisor.containers.engine import (
     Image,
     Log,
     OnPause,
-    name_of,
 )
 from actors.backends.job_supervisor.containers.shell import SHELL_LABEL, sending, stop_signal
 from actors.core.supervisor.supervisor_protocol import Container, Exec, Launch
@@ -64,6 +63,11 @@ class DockerEngine:
         ours = self._daemon.owner
         return {each["Id"]: each["Labels"] for each in found if each["Labels"][OWNER_LABEL] != ours}
 
+    def mark_stray(self, container: str, labels: dict[str, str]) -> None:
+        """Rename another owner's container."""
+        with self._client() as client:
+            set_aside(client, client.inspect_container(container))
+
     def keep_folder(self, attempt: str, directory: Path) -> bool:
         """Pin an attempt's work volume with a container that never starts."""
         with self._client() as client:
@@ -80,9 +84,8 @@ class DockerEngine:
         with self._client() as client:
             for found in client.containers(all=True, filters={"label": wanted}):
                 remove_if_possible(client.remove_container, found["Id"], v=True, force=True)
-            prefix = f"{name_of(attempt)}{VOLUME}"
-            for found in client.volumes(filters={"name": prefix})["Volumes"] or ():
-                remove_if_possible(client.remove_volume, found["Name"])
+            for volume in volumes_of(client, attempt):
+                remove_if_possible(client.remove_volume, volume)
 
     def signal(self, container: str, number: int) -> None:
         """Send a signal to the first process of a container."""

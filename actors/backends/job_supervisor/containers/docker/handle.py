@@ -23,19 +23,21 @@ from actors.backends.job_supervisor.containers.docker.daemon import HTTP_ERRORS,
 from actors.backends.job_supervisor.containers.docker.files import fetch_output
 from actors.backends.job_supervisor.containers.docker.kept_output import KeptOutput, pieces
 from actors.backends.job_supervisor.containers.docker.kept_volumes import temporary_reader
+from actors.backends.job_supervisor.containers.docker.names import is_set_aside, own_container
 from actors.backends.job_supervisor.containers.docker.work import copy_in, write_artifacts
 from actors.backends.job_supervisor.containers.engine import (
-    ATTEMPT_LABEL,
     IMAGE_LABEL,
-    OWNER_LABEL,
     CopyError,
     EngineAwayError,
     Found,
     Image,
     Log,
-    name_of,
 )
-from actors.backends.job_supervisor.containers.problems import ENGINE_STOPPED, NOT_STARTED
+from actors.backends.job_supervisor.containers.problems import (
+    DISPLACED,
+    ENGINE_STOPPED,
+    NOT_STARTED,
+)
 from actors.backends.job_supervisor.containers.volumes import has_dataset_in_work
 from actors.core.files.patterns import Patterns
 from actors.core.supervisor.supervisor_protocol import Launch
@@ -79,16 +81,10 @@ class DockerHandle:
         if stream is not None:  # it is part of a reference cycle, and would stay open
             stream._response.close()
         with self._client() as client:
-            try:
-                found = client.inspect_container(name_of(self._attempt))
-            except APIError as error:
-                if error.status_code == 404:
-                    return None
-                raise
-        labels, state = found["Config"]["Labels"], found["State"]
-        whose = labels.get(OWNER_LABEL), labels.get(ATTEMPT_LABEL)
-        if whose != (self._daemon.owner, self._attempt) or state["Status"] == "removing":
+            found = own_container(client, self._daemon.owner, self._attempt)
+        if found is None or found["State"]["Status"] == "removing":
             return None
+        labels, state = found["Config"]["Labels"], found["State"]
         self._id, self._found = found["Id"], found
         return Found(
             id=self._id,
@@ -187,6 +183,8 @@ class DockerHandle:
 
     def loss(self, *, was_away: bool) -> str:
         """Return why the exit code that was found can't be trusted, or an empty text."""
+        if is_set_aside(self._found):
+            return DISPLACED
         # Its output ends with the engine, too, and another one may have answered since.
         if self._is_read and self._found["State"]["ExitCode"] not in _CODES_OF_ENGINE:
             return ""
@@ -226,7 +224,7 @@ class DockerHandle:
 
         def copy(client: APIClient) -> None:
             with (  # an archive of the container itself would include the whole dataset
-                temporary_reader(client, self._daemon.owner, self._attempt)
+                temporary_reader(client, self._daemon.owner, self._attempt, self._found)
                 if has_dataset_in_work(self._launch)
                 else nullcontext(self._id)
             ) as container:

@@ -18,35 +18,30 @@ from typing import Any, Final
 
 from docker.api.client import APIClient
 from docker.errors import APIError
-from docker.errors import NotFound as NotInEngine
 
 from actors import limits
 from actors.backends.disk import sync_path
 from actors.backends.job_supervisor.complaints import complain
 from actors.backends.job_supervisor.containers.docker.daemon import Daemon, remove_if_possible
 from actors.backends.job_supervisor.containers.docker.files import PIECE_BYTES, Pieces, archive_at
-from actors.backends.job_supervisor.containers.docker.work import work_volume
+from actors.backends.job_supervisor.containers.docker.names import (
+    FOLDER_OWNER_LABEL,
+    inspect,
+    own_container,
+    reader_of,
+    volumes_of,
+)
+from actors.backends.job_supervisor.containers.docker.work import is_work_volume
 from actors.backends.job_supervisor.containers.engine import EngineAwayError, name_of
 from actors.backends.job_supervisor.containers.work import WORK
 from actors.core.files.work_port import IN_ENGINE
 from actors.errors import NotFound, Unavailable
 from actors.folders.tar_reader import Readable
 
-_OWNER_LABEL: Final = "jobd.folder_owner"
 _ATTEMPT_LABEL: Final = "jobd.folder_of"
 _CHECKPOINTS_LABEL: Final = "jobd.checkpoints_in"
 _PROCESS_LABEL: Final = "jobd.node_process"
 _THIS_PROCESS: Final = uuid.uuid4().hex
-
-
-def _reader_of(attempt: str) -> str:
-    return f"{name_of(attempt)}.folder"
-
-
-def _inspect(client: APIClient, name: str) -> dict[str, Any] | None:
-    with suppress(NotInEngine):
-        return dict(client.inspect_container(name))
-    return None
 
 
 def _reader_request(image: str, mount: object, labels: dict[str, str]) -> dict[str, Any]:
@@ -73,28 +68,35 @@ def _create_checkpoint_reader(client: APIClient, directory: Path) -> str:
     raise Unavailable("the container engine can't create a container to read the checkpoint")
 
 
-def _create_reader(client: APIClient, owner: str, attempt: str, image: str) -> None:
-    volume = work_volume(name_of(attempt))
+def _work_volume(container: dict[str, Any], attempt: str) -> str | None:
+    names = (mount.get("Name", "") for mount in container["Mounts"])
+    return next((name for name in names if is_work_volume(name, attempt)), None)
+
+
+def _create_reader(client: APIClient, owner: str, attempt: str, original: dict[str, Any]) -> None:
+    image, volume = original["Image"], _work_volume(original, attempt)
     mount = {"Type": "volume", "Source": volume, "Target": WORK, "VolumeOptions": {"NoCopy": True}}
-    request = _reader_request(image, mount, {_OWNER_LABEL: owner, _ATTEMPT_LABEL: attempt})
-    if _inspect(client, _reader_of(attempt)) is None:
-        client.create_container_from_config(request, _reader_of(attempt))
+    request = _reader_request(image, mount, {FOLDER_OWNER_LABEL: owner, _ATTEMPT_LABEL: attempt})
+    if inspect(client, reader_of(attempt)) is None:
+        client.create_container_from_config(request, reader_of(attempt))
 
 
 @contextmanager
-def temporary_reader(client: APIClient, owner: str, attempt: str) -> Iterator[str]:
+def temporary_reader(
+    client: APIClient, owner: str, attempt: str, original: dict[str, Any]
+) -> Iterator[str]:
     """Yield the name of a reader, which shows the work volume without the mounts inside it."""
-    _create_reader(client, owner, attempt, client.inspect_container(name_of(attempt))["Image"])
+    _create_reader(client, owner, attempt, original)
     try:
-        yield _reader_of(attempt)
+        yield reader_of(attempt)
     finally:
-        remove_if_possible(client.remove_container, _reader_of(attempt), v=True, force=True)
+        remove_if_possible(client.remove_container, reader_of(attempt), v=True, force=True)
 
 
 def keep_volume(client: APIClient, owner: str, attempt: str, directory: Path) -> bool:
     """Create an attempt's reader, as `Engine.keep_folder` describes."""
-    original, volume = _inspect(client, name_of(attempt)), work_volume(name_of(attempt))
-    if original is None or all(mount.get("Name") != volume for mount in original["Mounts"]):
+    original = own_container(client, owner, attempt)
+    if original is None or _work_volume(original, attempt) is None:
         return True
     try:
         (directory / IN_ENGINE).touch()
@@ -102,7 +104,7 @@ def keep_volume(client: APIClient, owner: str, attempt: str, directory: Path) ->
     except OSError as error:
         complain(f"the folder of {attempt} can't be marked: {error.strerror}")
     try:
-        _create_reader(client, owner, attempt, original["Image"])
+        _create_reader(client, owner, attempt, original)
     except APIError as error:
         complain(f"the container of {attempt} stays for its folder: {error.explanation}")
         return bool(original["State"]["Running"])
@@ -111,15 +113,16 @@ def keep_volume(client: APIClient, owner: str, attempt: str, directory: Path) ->
 
 def kept_attempts(client: APIClient, owner: str) -> list[str]:
     """Return the attempts that have a reader."""
-    found = client.containers(all=True, filters={"label": f"{_OWNER_LABEL}={owner}"})
+    found = client.containers(all=True, filters={"label": f"{FOLDER_OWNER_LABEL}={owner}"})
     return [each["Labels"][_ATTEMPT_LABEL] for each in found]
 
 
 def drop_volume(client: APIClient, attempt: str) -> None:
     """Remove an attempt's work volume, with the containers that pin it."""
-    for name in (_reader_of(attempt), name_of(attempt)):
+    for name in (reader_of(attempt), name_of(attempt)):
         remove_if_possible(client.remove_container, name, v=True, force=True)
-    remove_if_possible(client.remove_volume, work_volume(name_of(attempt)))
+    for volume in volumes_of(client, attempt):
+        remove_if_possible(client.remove_volume, volume)
 
 
 class DockerVolumes:
@@ -144,7 +147,7 @@ class DockerVolumes:
     def archive(self, attempt: str) -> Iterator[Readable]:
         """Open the archive of a whole volume. In a deeper path, the engine would follow links."""
         with self._client() as client:
-            found = _inspect(client, _reader_of(attempt)) or _inspect(client, name_of(attempt))
+            found = inspect(client, reader_of(attempt)) or inspect(client, name_of(attempt))
             if found is None:
                 raise NotFound("the container that kept the job's folder was removed outside JobD")
             # Without the dot, Docker puts the folder's name before each path, but Podman doesn't.
@@ -169,7 +172,10 @@ class DockerVolumes:
         except OSError as error:
             raise Unavailable(f"the container engine failed: {error}") from None
         sizes = {each["Name"]: each["UsageData"]["Size"] for each in usage.get("Volumes") or ()}
-        return {each: max(0, sizes.get(work_volume(name_of(each)), 0)) for each in attempts}
+        return {
+            each: sum(max(0, size) for name, size in sizes.items() if is_work_volume(name, each))
+            for each in attempts
+        }
 
     def drop(self, attempt: str) -> None:
         """Remove an attempt's volume."""

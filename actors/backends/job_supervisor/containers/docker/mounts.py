@@ -10,8 +10,6 @@ from actors.backends.job_supervisor.containers.volumes import needs_label
 from actors.core.supervisor.supervisor_protocol import Container, Volume
 from actors.core.supervisor.volume import is_name
 
-VOLUME: Final = ".volume-"  # between the name of a container and the number of its volume
-
 _LABELS: Final = {"": "", "shared": "z", "private": "Z"}  # as the engines write them
 
 
@@ -54,7 +52,7 @@ def image_mounts(
     paths: Sequence[str],
     given: Sequence[Mapping[str, Any]],
     labels: Mapping[str, str],
-    container: str,
+    prefix: str,
 ) -> list[dict[str, Any]]:
     """Return the mounts that an image asks for and the job doesn't give.
 
@@ -66,7 +64,7 @@ def image_mounts(
     return [
         {
             "Type": "volume",
-            "Source": f"{container}{VOLUME}{number}",
+            "Source": f"{prefix}{number}",
             "Target": path,
             "VolumeOptions": {"Labels": labels},
         }

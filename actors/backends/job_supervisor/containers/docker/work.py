@@ -26,7 +26,7 @@ from actors.backends.job_supervisor.containers.docker.files import (
     archive_at,
     stat_of,
 )
-from actors.backends.job_supervisor.containers.docker.mounts import VOLUME
+from actors.backends.job_supervisor.containers.docker.names import volume_prefix
 from actors.backends.job_supervisor.containers.problems import CannotStartError
 from actors.backends.job_supervisor.containers.work import WORK, files_of
 from actors.backends.job_supervisor.work_files import archive_of
@@ -43,16 +43,16 @@ _DIRECTORY_BIT: Final = 1 << 31  # of a mode, as the engine reports it
 _Members = Iterator[tuple[tarfile.TarInfo, TarReader]]  # each with the reader of its data
 
 
-def work_volume(container: str) -> str:
-    """Return the name of the volume that is a container's working directory."""
-    return f"{container}{VOLUME}work"
+def is_work_volume(volume: str, attempt: str) -> bool:
+    """Return whether a volume was made as an attempt's working directory."""
+    return volume.startswith(volume_prefix(attempt)) and volume.endswith("work")
 
 
-def work_mount(container: str, labels: Mapping[str, str]) -> dict[str, Any]:
+def work_mount(prefix: str, labels: Mapping[str, str]) -> dict[str, Any]:
     """Return the mount of a container's working directory."""
     return {
         "Type": "volume",
-        "Source": work_volume(container),
+        "Source": f"{prefix}work",
         "Target": WORK,
         "VolumeOptions": {"Labels": labels},
     }
