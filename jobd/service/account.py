@@ -6,6 +6,7 @@ import grp
 import multiprocessing
 import os
 import pwd
+import stat
 import subprocess
 from collections.abc import Callable
 from concurrent.futures import ProcessPoolExecutor
@@ -18,17 +19,28 @@ from jobd.service.layout import SYSTEM_USER
 
 _T = TypeVar("_T")
 ENGINE_GROUP: Final = "docker"
-_GPU_GROUP: Final = "render"  # `video` would also give every job the cameras
+_CAMERA_GROUP: Final = "video"  # on openSUSE, Gentoo and Jetson boards, it also owns the GPUs
+_GPU_DEVICES: Final = ("/dev/nvidiactl", "/dev/nvmap", "/dev/kfd", "/dev/dri/renderD128")
 _SERVICE_PATH: Final = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 
 def service_groups() -> dict[str, int]:
     """Return the groups of this machine that may use Docker and GPUs, with their IDs."""
     found = {}
-    for name in (ENGINE_GROUP, _GPU_GROUP):
+    for name in (ENGINE_GROUP, "render", _CAMERA_GROUP):
         with suppress(KeyError):
-            found[name] = grp.getgrnam(name).gr_gid
+            gid = grp.getgrnam(name).gr_gid
+            if name != _CAMERA_GROUP or any(_needs_group(each, gid) for each in _GPU_DEVICES):
+                found[name] = gid
     return found
+
+
+def _needs_group(device: str, gid: int) -> bool:
+    try:
+        status = Path(device).stat()
+    except OSError:
+        return False
+    return status.st_gid == gid and not status.st_mode & stat.S_IWOTH
 
 
 def system_user() -> pwd.struct_passwd | None:

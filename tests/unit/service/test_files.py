@@ -168,9 +168,19 @@ def test_wsl_gets_the_steps_that_apply_to_it():
         assert step not in worker
 
 
-def test_the_service_may_use_gpus_but_no_camera(tmp_path, monkeypatch):
-    groups = {name: SimpleNamespace(gr_name=name, gr_gid=9) for name in ("render", "video")}
+@pytest.mark.parametrize(
+    ("owner", "mode", "joined"),
+    [("render", 0o660, "render"), ("video", 0o666, "render"), ("video", 0o660, "render video")],
+)
+def test_the_service_joins_the_cameras_group_only_for_a_gpu(
+    tmp_path, monkeypatch, owner, mode, joined
+):
+    (gpu := tmp_path / "nvidiactl").touch()
+    gpu.chmod(mode)
+    monkeypatch.setattr("jobd.service.account._GPU_DEVICES", (tmp_path / "kfd", gpu))
+    groups = {name: SimpleNamespace(gr_gid=-1) for name in ("render", "video")}
+    groups[owner].gr_gid = gpu.stat().st_gid
     monkeypatch.setattr(grp, "getgrnam", groups.__getitem__)
     layout = Layout(*(tmp_path / f".{each}" if isinstance(each, Path) else each for each in SYSTEM))
     _, unit = make_plan(layout, SimpleNamespace(version=254), "", joins=False).files
-    assert "SupplementaryGroups=render" in unit.text.splitlines()
+    assert f"SupplementaryGroups={joined}" in unit.text.splitlines()
