@@ -81,7 +81,12 @@ def await_certificate(data: Path, before: Renewal, say: Callable[[str], None]) -
     say(f"Waiting for a certificate from {before.order.directory}...")
     if summary := as_owner_of(data, partial(_wait, AcmeFolder(data), before)):
         say(f"{summary[0].upper()}{summary[1:]}.")
-        say("Logins and JOBD_CA keep working. Other programs must stop using ca.pem for this name.")
+    if not before.was_issued:  # also after a failure, because a later try succeeds unattended
+        say(
+            f"Warning: once {', '.join(before.order.names)} has its public certificate, programs "
+            "that trust only ca.pem, such as `curl --cacert ca.pem`, fail until you remove that "
+            "setting. Logins, workers and JOBD_CA keep working."
+        )
 
 
 def _wait(folder: AcmeFolder, before: Renewal) -> str:

@@ -4,6 +4,7 @@ import pytest
 
 from actors import limits
 from actors.errors import ConfigError
+from jobd.service.acme import await_certificate
 from jobd.service.layout import user_layout
 from jobd.service.plan import make_plan
 from jobd.service.settings import config_file
@@ -65,3 +66,10 @@ def test_a_repeated_installation_keeps_the_authority(tmp_path):
 def test_a_hopeless_plan_is_rejected(tmp_path, public, acme, cause):
     with pytest.raises(ConfigError, match=cause):
         make_plan(user_layout({"HOME": str(tmp_path)}), None, public, joins=False, acme=acme)
+
+
+def test_the_owner_is_warned_about_ca_pem_even_if_the_first_order_fails(tmp_path):
+    AcmeFolder(tmp_path).save(Renewal(ORDER).ended(OrderFailure("closed", "Open"), 1))
+    said = []
+    await_certificate(tmp_path, Renewal(ORDER), said.append)
+    assert any("ca.pem" in line and ORDER.names[0] in line for line in said)
