@@ -84,6 +84,7 @@ def _build(path: Path, python: str, requirements: list[str]) -> None:
     _uv("venv", "--no-project", "--python", python if is_own else f"{python},>=3.11", str(path))
     if not is_own:  # the node's compiled packages don't fit another version of Python
         requirements = [*requirements, *_CLIENT.values()]
+        _pin_interpreter(path / "bin/python")
     os.chdir(path)  # uv splits the paths in its options at spaces
     for name, data in files.items():
         Path(name).write_bytes(data)
@@ -105,6 +106,13 @@ def _build(path: Path, python: str, requirements: list[str]) -> None:
         _link(_CALLER, path / CALLER_PACKAGES)
     sync_file_system(path)  # or after a power loss, the mark could be there without the packages
     (path / READY).touch()
+
+
+def _pin_interpreter(link: Path) -> None:
+    """Bypass a link such as /usr/bin/python3, which a system upgrade points at another version."""
+    interpreter = link.resolve()
+    link.unlink()
+    link.symlink_to(interpreter)
 
 
 def _install_locked(settings: LockSettings, hashes: str) -> None:

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import os
 import re
+import subprocess
 import sys
 from pathlib import Path
 
@@ -17,3 +19,19 @@ def test_the_lock_of_a_plain_installation_has_uv():
 def test_a_service_finds_uv_without_a_path(monkeypatch):
     monkeypatch.setenv("PATH", "")
     assert Path(install._find_uv()) == Path(sys.prefix, "bin", "uv")
+
+
+def test_an_environment_keeps_its_python_when_the_system_gets_another(tmp_path, monkeypatch):
+    (default := tmp_path / "python3").symlink_to(Path(sys.executable).resolve())
+    monkeypatch.chdir(tmp_path)
+    for name in [name for name in os.environ if name.startswith(("UV_", "VIRTUAL_ENV", "CONDA_"))]:
+        monkeypatch.delenv(name)
+    monkeypatch.setenv("PATH", str(tmp_path))
+    monkeypatch.setenv("UV_PYTHON_PREFERENCE", "only-system")
+    monkeypatch.setenv("UV_OFFLINE", "1")
+    monkeypatch.setattr(install, "_resolve", lambda *_: None)  # it needs an index
+    monkeypatch.setattr(install, "sync_file_system", lambda _: None)
+    install._build(tmp_path / "env", ">=3", [])
+    default.unlink()
+    default.symlink_to("/bin/false")
+    subprocess.run([tmp_path / "env/bin/python", "-c", "import msgspec"], check=True)
