@@ -10,8 +10,9 @@ import pytest
 
 from actors.errors import Unavailable
 from jobd.ui.export import export
-from jobd.ui.npm import has_system_node
+from jobd.ui.npm import Npm, has_system_node
 from tests.support.parts import need
+from tests.unit.access.certificates import Ca
 
 pytestmark = pytest.mark.slow
 
@@ -54,3 +55,11 @@ def test_a_user_without_a_cache_gets_an_export(web: Path, tmp_path: Path) -> Non
     (tmp_path / "cache").write_text("not a directory")
     export(web, tmp_path / "static")
     assert (tmp_path / "static" / "index.html").read_text() == "first"
+
+
+def test_npm_gets_the_system_s_authorities(web: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (web / "company.pem").write_text(pem := Ca(web / "ca").pem)
+    monkeypatch.setenv("SSL_CERT_FILE", str(web / "company.pem"))
+    monkeypatch.delenv("NODE_EXTRA_CA_CERTS", raising=False)
+    Npm(web).run(web, "exec", "--call", 'cp "$NODE_EXTRA_CA_CERTS" trusted', remedy="")
+    assert (web / "trusted").read_text() == pem
