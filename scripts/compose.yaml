@@ -15,6 +15,7 @@ services:
       - 127.0.0.1:8080:8080
     volumes:
       - data:/data
+    shm_size: 1gb # as for container jobs: Docker's 64 MB are too few for data loaders
     restart: unless-stopped
     stop_grace_period: 45s
 volumes:

@@ -49,6 +49,7 @@ def test_clients_reach_a_node_that_compose_builds_from_the_checkout(tmp_path):
         token = engine.docker("exec", "jobd", "cat", "/data/admin.token")
         assert client("-m", "jobd.cli", "run", "--", "hostname") == "jobd"
         assert client("greet.py") == "jobd greets Ann"
+        client("-m", "jobd.cli", "run", "--", "fallocate", "--length=100M", "/dev/shm/batch")
         compose("down")
         compose("up", "--wait")
         assert "greet" in client("-m", "jobd.cli", "job", "list")
