@@ -5,6 +5,7 @@
         packed/<n>.seg           the chunks of small logs, concatenated
         large/<job>.<t>.<n>/     the chunk files of a large log, moved unchanged, then `header`
                                  and `summary` (job_log_summaries.py)
+        unknown/, copying/       see `jobd/node/wiring/unknown_logs.py`
 
 A node may finish two hundred jobs a second, so short logs share segments. A segment entry is `[len
 u32][crc32c u32][header len u32][header][chunk bytes]`, little-endian. The header is JSON (attempt,

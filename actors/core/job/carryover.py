@@ -15,6 +15,7 @@ O4  A checkpoint that no job of the restored cluster owns stays until a user del
 O5  So does the folder of an attempt whose end the restored cluster has missed. It may have the only
     copy of a result that the worker could no longer record.
 O6  The logs and large outputs of such attempts are copied into a dataset, which never expires.
+    Those that still grow during their grace period are copied once they have ended.
 """
 
 from __future__ import annotations
@@ -99,10 +100,9 @@ def report(
     ]
 
 
-def report_of_logs(first: Carryover, node: str, copy: SetSummary, now_ms: int) -> Carryover:
-    """Return a further page of a report, which makes a copy of unknown logs a dataset (O6)."""
-    contents = Dataset(copy.digest, copy.files, copy.size_bytes, node, now_ms)
-    return Carryover(first.running, files=[HeldFiles("logs", 0, contents)])
+def held_logs(node: str, copy: SetSummary, now_ms: int) -> HeldFiles:
+    """Describe a copy of unknown logs, which is kept like unknown artifacts (O6)."""
+    return HeldFiles("logs", 0, Dataset(copy.digest, copy.files, copy.size_bytes, node, now_ms))
 
 
 def _pages(count: int) -> list[slice]:
@@ -134,7 +134,7 @@ def next_txn(view: View, node: str, page: Carryover, now_ms: int) -> Txn | None:
     txns = chain(
         _losses(view, node, page.running, now_ms),
         (_skip_to(view, node, attempt, now_ms) for attempt in used),
-        (_keep_files(view, node, held, now_ms) for held in page.files),
+        (keep_files(view, node, held, now_ms) for held in page.files),
     )
     return next((txn for txn in txns if txn is not None), None)
 
@@ -151,9 +151,9 @@ def unknown_attempts(view: View, node: str, attempts: Sequence[str]) -> tuple[st
 
 def _is_known(view: View, node: str, attempt: str) -> bool:
     """The restored cluster may have given the same number to an attempt on another node."""
-    if (running := view.get(attempt)) is not None:
-        return bool(running.noun.node == node)
     job_id, index, n = keys.attempt_parts(attempt)
+    if (running := view.get(keys.attempt(job_id, index, n))) is not None:
+        return running.noun.node == node
     work = load(view, job_id, index)
     ended = work.record.last if work is not None else ()
     recorded = (each for each in ended if not each.detail.startswith(UNDONE_BY_RESTORE))
@@ -187,7 +187,7 @@ def _skip_in_all_tasks(view: View, job_id: str, n: int, now_ms: int) -> Txn | No
     return Txn(work.checks(), (put(work.key, replace(work.job, undone_n=n)),), (), now_ms)
 
 
-def _keep_files(view: View, node: str, held: HeldFiles, now_ms: int) -> Txn | None:
+def keep_files(view: View, node: str, held: HeldFiles, now_ms: int) -> Txn | None:
     """O3. This may exceed `DATASETS`, because the alternative is to lose the files."""
     contents, name = held.contents, held.name
     known = view.get(keys.dataset(name))

@@ -18,7 +18,7 @@ from actors.backends.work_directories import WorkDirectories
 from actors.core.cluster.adoption import AskDescent, Descent, may_leave, why_not_follow
 from actors.core.consensus.group import Group
 from actors.core.files.work_port import WORK_ROOT
-from actors.core.job.carryover import CarriedOver, report, report_of_logs
+from actors.core.job.carryover import CarriedOver, Carryover, report
 from actors.core.store.view import View
 from actors.errors import JobdError
 from actors.runtime.hosts.clock import SystemClock
@@ -56,6 +56,7 @@ class ClusterSwitch:
         self._checkpoints = CheckpointDirectories(directory.path / "checkpoints")
         self._work = WorkDirectories(directory.path / WORK_ROOT)
         self._recorded: list[CarriedOver] = []
+        self._open_logs: list[str] = []
         self._reported: int | None = None  # the old state's revision, once the new state is here
 
     async def prepare(self, keys: Keys | None, restart: Callable[[], None]) -> None:
@@ -74,6 +75,10 @@ class ClusterSwitch:
             if obstacle != logged:
                 logged = obstacle
                 _log.warning("not following the cluster at a voter's address: %s", obstacle)
+
+    async def complete(self) -> None:
+        """After a switch, keep the logs of the attempts that the switch stops."""
+        await self._logs.save_postponed(self._view)
 
     def _may_leave(self, reported: int) -> bool:
         node, silent_s = self._directory.node_id, self._links.without_voters_s()
@@ -103,10 +108,9 @@ class ClusterSwitch:
         pages = report(self._view, node, checkpoints, folders, logs)
         self._recorded = [await entrance.ask(voter, addresses.CARRYOVER, page) for page in pages]
         unknown = [attempt for page in self._recorded for attempt in page.unknown_logs]
-        for copy in await self._logs.save(unknown, self._folder.scratch):
-            if copy.files:
-                page = report_of_logs(pages[0], node, copy, SystemClock().now_ms())
-                self._recorded.append(await entrance.ask(voter, addresses.CARRYOVER, page))
+        copies, self._open_logs = await self._logs.save(unknown)
+        last = Carryover(pages[0].running, files=copies)
+        self._recorded.append(await entrance.ask(voter, addresses.CARRYOVER, last))
         await entrance.receive(voter, self._folder, self._recorded[-1].index)
         self._reported = revision
 
@@ -122,5 +126,6 @@ class ClusterSwitch:
                 self._checkpoints.protect(job_id)
             for attempt in page.unknown_folders:
                 protect_folder(self._work, attempt, SystemClock().now_ms())
+        self._logs.postpone(self._open_logs)
         self._folder.commit()
         _log.info("left the cluster %s for its restored successor", self._group.epoch.cluster)

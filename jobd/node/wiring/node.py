@@ -194,7 +194,7 @@ class Node:
         self._chunks = open_chunks(directory.path, config.storage.files.max_percent)
         copied_bytes = config.node.copied_artifacts_bytes
         self.files = NodeFiles(self.host, self.state, self.peers, self._chunks, copied_bytes)
-        logs = UnknownLogs(self.host, self._chunks, self._outputs)
+        logs = UnknownLogs(self.host, directory, self.files, self._outputs)
         self.switch = ClusterSwitch(config, directory, self.state, self._group, self.links, logs)
         self._space = DiskSpace(self.host, self.state, directory, self._disk_users)
         self._history = HistoryProcess(self.host, directory, config, disk_usage)
@@ -383,6 +383,7 @@ class Node:
         if self._config.cluster.enabled:
             self.links.open(link, self._config.cluster, contacts)
             self._upkeep.append(self.host.beside(self.switch.prepare(self.keys, self._has_arrived)))
+            self._upkeep.append(self.host.beside(self.switch.complete()))
 
     @property
     def _gpus(self) -> Gpus:

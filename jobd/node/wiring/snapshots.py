@@ -99,7 +99,6 @@ class AdoptionFolder(IncomingFolder):
     def __init__(self, data: Path, engine: str) -> None:
         super().__init__(data, engine)
         self._incoming, self._folder = self._folder, data / _ADOPTION
-        self.scratch = self._folder / "scratch"  # for use before the snapshot arrives
 
     def complete(self, arrived: Arrived) -> None:
         """Make the snapshot durable."""

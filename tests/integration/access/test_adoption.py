@@ -33,6 +33,13 @@ def fetch_unknown_files(jobctl, voter, job, told):
         voter.call("GET", f"/jobs/{job}/folder", headers={"Authorization": f"Bearer {token}"})
 
 
+def unknown_logs(jobctl, voter, pc):
+    until(lambda: not any(pc.data.glob("joblogs/unknown/*")))
+    for each in voter.call("GET", "/datasets")["items"]:
+        assert jobctl("dataset", "download", each["name"], "--to", each["name"]).code == 0
+    return {file.stem: file.read_text() for file in Path().glob("recovered-logs-*/*.log")}
+
+
 def test_a_worker_follows_its_restored_voter_for_good(jobctl, tmp_path):
     with ExitStack() as stack:
         cloud = public_node(tmp_path / "cloud")
@@ -54,7 +61,8 @@ def test_a_worker_follows_its_restored_voter_for_good(jobctl, tmp_path):
         pc.ended(undone)
         newer = pc.submit(shell="echo weights >model; echo done $DB", artifacts=["model"], **on_pc)
         assert pc.ended(newer)["state"] == "succeeded"
-        model = "echo weights | tee model $JOBD_CHECKPOINT/epoch; sleep 600"
+        model = "trap 'echo bye' TERM; echo weights | tee model $JOBD_CHECKPOINT/epoch; "
+        model += "sleep 600 & wait"
         unrecorded = pc.submit(shell=model, artifacts=["model"], checkpoint={}, tasks=2, **on_pc)
         until(lambda: sum(f.stat().st_size for f in pc.data.glob("checkpoints/*/*/epoch")) == 16)
         until(lambda: pc.logs(unrecorded, task=1))
@@ -69,17 +77,15 @@ def test_a_worker_follows_its_restored_voter_for_good(jobctl, tmp_path):
         until(lambda: jobctl("status").code == 0)
         assert "has taken its place" in jobctl("cluster", "adopt", "cloud").err
         adopted = jobctl("cluster", "adopt", "pc").err
-        assert "named recovered-*: 2" in adopted, pc.log()
+        assert "named recovered-*" in adopted, pc.log()
         fetch_unknown_files(jobctl, new, unrecorded, adopted)
-        recovered, logs = new.call("GET", "/datasets")["items"]
-        assert jobctl("dataset", "download", logs["name"], "--to", "logs").code == 0
-        assert Path(f"logs/{newer}.0.1.log").read_text() == "done ***\n"
-        assert Path(f"logs/{unrecorded}.1.1.log").read_text() == "weights\n"
-        assert not Path(f"logs/{job}.0.1.log").exists()
+        logs = unknown_logs(jobctl, new, pc)
+        assert logs[f"{newer}.0.1"] == "done ***\n" and f"{job}.0.1" not in logs
+        assert logs[f"{unrecorded}.1.1"] == "weights\nbye\n"
 
         (tmp_path / "go").touch()
         assert (new.ended(job)["state"], new.job(job)["attempt"]) == ("succeeded", 1)
-        files = [{"dataset": recovered["name"], "target": "old"}]
+        files = [{"dataset": new.call("GET", "/datasets")["items"][0]["name"], "target": "old"}]
         reads = new.submit(
             shell='grep weights old/model && test "$DB" = fish', files=files, **on_pc
         )
@@ -87,12 +93,15 @@ def test_a_worker_follows_its_restored_voter_for_good(jobctl, tmp_path):
 
         assert "restored from a backup" in new.ended(undone)["detail"]
         until(lambda: reads in jobctl("--data", str(pc.data), "sql", "select id from jobs").out)
+        check_that_the_old_voter_is_refused(cloud, new, pc)
 
-        restored = new.call("GET", "/cluster")["cluster"]
-        new.kill()
-        pc.kill()
-        cloud.start()
-        pc.launch()
-        until(lambda: f"not to {restored}" in pc.log())
-        until(pc._found)
-        assert pc.call("GET", "/cluster")["cluster"] == restored
+
+def check_that_the_old_voter_is_refused(cloud, new, pc):
+    restored = new.call("GET", "/cluster")["cluster"]
+    new.kill()
+    pc.kill()
+    cloud.start()
+    pc.launch()
+    until(lambda: f"not to {restored}" in pc.log())
+    until(pc._found)
+    assert pc.call("GET", "/cluster")["cluster"] == restored

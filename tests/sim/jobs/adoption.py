@@ -172,7 +172,8 @@ class Worker:
             copied.update(carryover.unknown_attempts(new.state, NODE, page.logs))
             protected.update(carryover.unknown_checkpoints(new.state, NODE, page))
         copy = Summary(f"{self.step + 128:02x}" * 32, 1, 1)
-        yield from new.carry_over(carryover.report_of_logs(page, NODE, copy, new.now))
+        held = carryover.held_logs(NODE, copy, new.now)
+        yield from new.carry_over(carryover.Carryover(page.running, files=[held]))
         yield
         if self._may_leave(reported):
             need(shared <= new.attempts(), "continues", str(shared))

@@ -42,7 +42,7 @@ BUGS = {
     "new logs expire": (carryover, "unknown_attempts", lambda *_: (), "logs"),
     "datasets count as lost": (lacked_sets, "awaited_worker", lambda *_: None, "waits"),
     "a job starts afresh elsewhere": (checkpoint, "UNDONE_BY_RESTORE", "never", "waits"),
-    "new datasets expire": (carryover, "_keep_files", lambda *_: None, "data"),
+    "new datasets expire": (carryover, "keep_files", lambda *_: None, "data"),
     "new checkpoints are swept": (carryover, "unknown_checkpoints", lambda *_: (), "data"),
 }
 
