@@ -1,5 +1,6 @@
 """The installer turns the PC's backup into a new cloud machine, as root and under systemd."""
 
+import json
 import re
 import shutil
 
@@ -20,6 +21,9 @@ def test_the_recovery_key_of_the_set_up_restores_the_cloud_machine(tmp_path):
         pc.run(*re.findall(r"(?m)^  (sudo python3 .*)", printed), user="ann")
         invite = re.findall(r"(?m)^  (python3 .*)", printed)[0].split()[-1]
         pc.run(f"jobctl login {invite} && jobctl kv put notes/a kept", user="ann")
+        shutil.copy(archive(tmp_path, version="7.2"), pc.root / "srv")
+        pc.run("jobctl node upgrade pc /srv/jobd-7.2.zip", user="ann")
+        pc.run("jobctl node config pc --set node.slots=7", user="ann")
         of_the_voter = pc.run("jobctl backup create backups", user="ann").split()[-1]
         pc.run(f"jobctl backup verify {of_the_voter}", user="ann")
 
@@ -42,3 +46,13 @@ def test_the_recovery_key_of_the_set_up_restores_the_cloud_machine(tmp_path):
         assert "already been restored" in restore(key="")
         assert "kept" in pc.run("jobctl kv get notes/a", user="ann")
         assert "cloud" in pc.run("jobctl run -- hostname", user="ann")
+
+        pc.run("jobctl cluster adopt pc", user="ann")
+        check_release_and_settings(pc)
+        pc.run("jobctl node restart pc", user="ann")
+        check_release_and_settings(pc)
+
+
+def check_release_and_settings(pc):
+    node = json.loads(pc.run("jobctl node get pc -o json", user="ann"))
+    assert (node["state"], node["version"], node["slots_total"]) == ("up", "7.2", 7)
