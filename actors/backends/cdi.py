@@ -10,6 +10,7 @@ from typing import Final, NamedTuple
 
 CDI_FOLDERS: Final = ("/etc/cdi", "/var/run/cdi")
 CDI_KIND: Final = "nvidia.com/gpu"
+_KIND: Final = re.compile(rf"""kind"?:\s*["']?{CDI_KIND}""")  # not management.nvidia.com/gpu
 _HOST_PATH: Final = re.compile(r"""hostPath"?:\s*["']?(/[^"'\n]*)""")  # in YAML or JSON
 
 
@@ -24,7 +25,7 @@ def find_cdi_file(folders: Sequence[str]) -> CdiFile | None:
     """Return the file that an engine uses. A later folder overrides the earlier folders."""
     for file in (file for folder in reversed(folders) for file in Path(folder).glob("*")):
         with suppress(OSError, UnicodeError):
-            if file.suffix in (".json", ".yaml") and CDI_KIND in (text := file.read_text()):
+            if file.suffix in (".json", ".yaml") and _KIND.search(text := file.read_text()):
                 return CdiFile(file, list(filter(_is_missing, _HOST_PATH.findall(text))))
     return None
 

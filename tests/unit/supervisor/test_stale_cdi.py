@@ -18,6 +18,9 @@ from jobd.doctor.toolkit import cdi_file, toolkit
         "crun: cannot stat `/usr/lib64/libEGL_nvidia.so.550.78`: No such file or directory",
         "failed to fulfil mount request: open /usr/lib/libcuda.so.580.9: no such file or directory",
         "stat /lib/firmware/nvidia/550.78/gsp_ga10x.bin: no such file or directory",
+        "crun: cannot stat `/usr/share/vulkan/icd.d/nvidia_icd.json`: No such file or directory",
+        "open /run/nvidia-persistenced/socket: no such file or directory",
+        'failed to stat CDI host device "/dev/dri/card1": no such file or directory',
     ],
 )
 def test_the_error_says_to_regenerate_the_file(error):
@@ -46,3 +49,8 @@ def test_the_doctor_reports_the_file_and_docker_avoids_it(tmp_path, name):
     assert cdi_file([str(tmp_path), str(tmp_path / "run")]).status == "ok"
     library.touch()
     assert way_of(docker, ["GPU-1"]) == "cdi"
+
+
+def test_a_file_of_another_vendor_does_not_count(tmp_path):
+    (tmp_path / "management.yaml").write_text("kind: management.nvidia.com/gpu")
+    assert "wasn't found" in cdi_file([str(tmp_path)]).message

@@ -11,7 +11,8 @@ DISPLACED: Final = "another node took the place of this node, and stopped the co
 REMOVED: Final = "the container was removed outside JobD"
 NOT_STARTED: Final = "the container can't be started"
 _MISSING_DRIVER_FILE: Final = re.compile(
-    r"(/lib(nv|cuda|\w+_nvidia)[\w-]*\.so\.\d+\.|/firmware/nvidia/|/wsl/drivers/).*no such file"
+    r"(/lib(nv|cuda|\w+_nvidia)[\w-]*\.so\.\d+\.|/firmware/nvidia/|/wsl/drivers/"
+    r"|/\w*nvidia[\w.]*\.json|/nvidia-\w+/socket|cdi host device).*no such file"
 )
 _REGENERATE_CDI: Final = (
     "NVIDIA's CDI file is probably older than the driver, so run `nvidia-ctk cdi generate` on the "
