@@ -155,10 +155,17 @@ class PortMapping(Message, frozen=True):
     host_ip: Annotated[str, 4] = ""
 
 
+class SelinuxLabel(Message, frozen=True):
+    """The label of a sandbox and its containers. By default, each sandbox gets its own level."""
+
+    level: Annotated[str, 4] = ""
+
+
 class SandboxSecurity(Message, frozen=True):
     """The isolation of a sandbox."""
 
     namespaces: Annotated[Namespaces, 1] = Namespaces()
+    selinux: Annotated[SelinuxLabel | None, 2] = None
 
 
 class LinuxSandbox(Message, frozen=True):

@@ -9,6 +9,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
 from types import SimpleNamespace
+from unittest import mock
 
 import grpc
 import pytest
@@ -20,11 +21,11 @@ from actors.backends.job_supervisor.containers.cri import log_file
 from actors.backends.job_supervisor.containers.cri.engine import CriEngine
 from actors.backends.job_supervisor.containers.cri.files import mounted_paths
 from actors.backends.job_supervisor.containers.cri.log_file import LogFile, output_in
-from actors.backends.job_supervisor.containers.cri.request import unsupported
+from actors.backends.job_supervisor.containers.cri.request import sandbox_config, unsupported
 from actors.backends.job_supervisor.containers.problems import CannotStartError, cannot
 from actors.core.files.listing import FileEntry
 from actors.core.supervisor.log_record import STDERR, STDOUT
-from actors.core.supervisor.supervisor_protocol import Container, Launch
+from actors.core.supervisor.supervisor_protocol import Container, Launch, Volume
 from actors.errors import ConfigError
 from jobd import config
 from jobd.doctor.containers import containers
@@ -200,3 +201,15 @@ def test_the_doctor_names_a_missing_extra_and_a_socket_without_cri(tmp_path, mon
     monkeypatch.setitem(sys.modules, "grpc", None)
     (finding,) = containers(Subject(settings, {}))
     assert "jobctl node upgrade NODE --extra cri" in finding.remedy
+
+
+def test_jobs_that_share_files_get_the_same_selinux_level():
+    def label(*volumes):
+        rest = {"name": mock.Mock(), "labels": {}, "log_directory": "", "dns": None}
+        container = Container(image="a", volumes=volumes)
+        return sandbox_config(container, mock.Mock(), mock.Mock(), **rest).linux.security.selinux
+
+    dataset = Volume("/tree", "/x", read_only=True, is_own=True)
+    for shared in (dataset, Volume("models", "/x"), Volume("/a", "/x", selinux="shared")):
+        assert label(shared).level == "s0"
+    assert label(Volume("/a", "/x")) is label(Volume("/a", "/x", selinux="private")) is None

@@ -22,8 +22,10 @@ from actors.backends.job_supervisor.containers.environment import (
     variables_of,
 )
 from actors.backends.job_supervisor.containers.program import Program
+from actors.backends.job_supervisor.containers.volumes import needs_label
 from actors.core.supervisor.published_port import published_port
 from actors.core.supervisor.supervisor_protocol import Container, Launch
+from actors.core.supervisor.volume import is_name
 
 SHELL: Final = "/bin/sh"
 _CPU_PERIOD_US: Final = 100_000
@@ -82,6 +84,14 @@ def _namespaces(container: Container, program: Program) -> cri.Namespaces:
     )
 
 
+def _selinux_label(container: Container) -> cri.SelinuxLabel | None:
+    """Jobs that share files need the same level, because containerd gives mounts a job's level."""
+    volumes = container.volumes
+    is_shared = any(each.selinux or is_name(each.source) or needs_label(each) for each in volumes)
+    is_private = any(each.selinux == "private" for each in volumes)
+    return cri.SelinuxLabel("s0") if is_shared and not is_private else None
+
+
 def sandbox_config(
     container: Container,
     program: Program,
@@ -103,7 +113,9 @@ def sandbox_config(
         labels=labels,
         linux=cri.LinuxSandbox(
             cgroup_parent="system.slice" if setup.has_systemd_cgroups else "",
-            security=cri.SandboxSecurity(_namespaces(container, program)),
+            security=cri.SandboxSecurity(
+                _namespaces(container, program), _selinux_label(container)
+            ),
             sysctls=_SYSCTLS if has_own_network else {},
         ),
     )
