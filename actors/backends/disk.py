@@ -14,10 +14,10 @@ from pathlib import Path
 from typing import Final
 
 from actors import limits
-from actors.backends.wsl import windows_drive
 from actors.core.storage.ports import DiskUsage
 from actors.core.text.sizes import size_text
 from actors.errors import JobdError, ReadOnly, StorageFailed
+from actors.folders.windows_drive import windows_drive
 
 NO_ROOM: Final = frozenset({errno.ENOSPC, errno.EDQUOT, errno.EFBIG})
 # Holds `storage.min_free` in a data directory. Job supervisors outlive their node and its settings.

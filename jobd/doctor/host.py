@@ -14,11 +14,12 @@ from typing import Final
 from actors.backends.disk import disk_usage
 from actors.backends.disk_users.engine import open_store, with_engine
 from actors.backends.memory_controller import lacks_memory_controller
-from actors.backends.wsl import is_wsl, windows_drive
+from actors.backends.wsl import is_wsl
 from actors.core.cluster.heartbeat import CLOCK_SKEW
 from actors.core.placement import READ_ONLY
 from actors.core.storage.ports import DiskUsage
 from actors.core.text.sizes import size_text
+from actors.folders.windows_drive import windows_drive
 from jobd.api.views.diagnosis_views import Finding
 from jobd.doctor.subject import Subject, ok, problem, warning
 

@@ -6,7 +6,6 @@ import asyncio
 import hashlib
 import os
 import secrets
-import shutil
 import sys
 from collections.abc import Callable, Mapping
 from pathlib import Path
@@ -16,6 +15,7 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.errors import DataDirectory, InvalidInput, JobdError
+from actors.folders.windows_drive import real_free_bytes
 from actors.model.codec import SCHEMA
 from jobd.release.installed import read_manifest, release_in
 from jobd.release.installer.cleaning import remove_unused
@@ -95,7 +95,7 @@ class Preparation:
 
     async def _need_room(self, needed: int) -> None:
         self._enter("checking the disk")
-        free = (await asyncio.to_thread(shutil.disk_usage, self._folder)).free
+        free = await asyncio.to_thread(real_free_bytes, self._folder)
         if free < needed:
             raise DataDirectory(
                 f"{self._folder} has {free // _MIB} MiB free, and needs {needed // _MIB} MiB",

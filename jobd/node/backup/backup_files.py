@@ -27,6 +27,7 @@ from typing import BinaryIO, Final
 import msgspec
 
 from actors.errors import Corrupt, DataDirectory, ReadOnly
+from actors.folders.windows_drive import real_free_bytes
 
 FORMAT: Final = 1
 MANIFEST: Final = "manifest.json"
@@ -326,7 +327,7 @@ def _sync(file: BinaryIO) -> None:
 
 def need_room(directory: Path, needed: int) -> None:
     """Raise ReadOnly unless a directory's disk has room for this many bytes."""
-    free = shutil.disk_usage(directory).free
+    free = real_free_bytes(directory)
     if free < needed + _SPARE_BYTES:
         raise ReadOnly(
             f"{directory} has {free >> 20} MiB free, {(needed + _SPARE_BYTES) >> 20} are needed",

@@ -14,7 +14,6 @@ from __future__ import annotations
 
 import asyncio
 import secrets
-import shutil
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from pathlib import Path
@@ -25,6 +24,7 @@ import msgspec
 from actors import addresses, limits
 from actors.core.history.history_port import CopyHistory
 from actors.errors import Conflict, NotFound, ReadOnly
+from actors.folders.windows_drive import real_free_bytes
 from actors.history.store import WRITER
 from actors.runtime import LoopHost
 from actors.store.image_writer import CopyImage, ImageCopied
@@ -157,7 +157,7 @@ class Backups:
         history = self._directory.path / "history" / "jobd.duckdb"
         copied = self._image_bytes() + (history.stat().st_size if history.exists() else 0)
         needed = copied + _SPARE_BYTES
-        free = shutil.disk_usage(self._directory.path).free
+        free = real_free_bytes(self._directory.path)
         if free < needed:
             raise ReadOnly(
                 f"a backup temporarily needs {needed >> 20} MiB, but the disk has only "

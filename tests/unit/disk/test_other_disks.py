@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends import container_engine, wsl
+from actors.backends import container_engine
 from actors.backends.disk import check_room, disk_usage
 from actors.backends.disk_users import docker_store
 from actors.backends.disk_users.docker_store import DockerStore
@@ -13,6 +13,9 @@ from actors.backends.disk_users.engine import with_engine
 from actors.core.cluster.disk_conditions import disk_conditions
 from actors.core.storage.cleaning import next_deletion
 from actors.core.storage.disk_users import DiskItem, Disks
+from actors.errors import ReadOnly
+from actors.folders import windows_drive
+from jobd.node.backup.backup_files import need_room
 
 MIB = 1 << 20
 
@@ -36,7 +39,7 @@ def test_wsl_is_as_full_as_its_windows_drive(tmp_path, monkeypatch, folder, size
     image.touch()
     os.truncate(image, size_mib * MIB)
     (tmp_path / "mounts").write_text(rf"C:\134 {tmp_path} 9p rw,aname=drvfs;path=C:\;uid=1000 0 0")
-    monkeypatch.setattr(wsl, "_MOUNTS", tmp_path / "mounts")
+    monkeypatch.setattr(windows_drive, "_MOUNTS", tmp_path / "mounts")
     monkeypatch.setattr(os, "statvfs", statvfs)
     assert disk_usage(Path("/")).free_bytes == free_mib * MIB
     disks = Disks(disk_usage(Path("/")))
@@ -44,6 +47,18 @@ def test_wsl_is_as_full_as_its_windows_drive(tmp_path, monkeypatch, folder, size
     assert next_deletion([checkpoint], disks, 0) is None, "that would free nothing in Windows"
     assert ("Windows drive" in disk_conditions(disks, "pc").get("disk_full", "")) == (free_mib == 1)
     check_room(Path("/proc"), 100 * MIB)  # another file system
+    with pytest.raises(ReadOnly, match=f"has {free_mib} MiB free"):
+        need_room(Path("/"), 1000 * MIB)
+
+
+def test_the_windows_drive_is_found_with_virtiofs(tmp_path, monkeypatch):
+    image = tmp_path / "c/Users/ann/AppData/Local/wsl/{1a2b}/ext4.vhdx"
+    image.parent.mkdir(parents=True)
+    image.touch()
+    (tmp_path / "mounts").write_text(f"drvfs {tmp_path}/c virtiofs rw,noatime 0 0")
+    monkeypatch.setattr(windows_drive, "_MOUNTS", tmp_path / "mounts")
+    monkeypatch.setattr(os, "statvfs", lambda _: os.statvfs_result((1,) * 10))
+    assert windows_drive.windows_drive(Path("/")) == tmp_path / "c"
 
 
 @pytest.mark.parametrize("socket", ["/run", "/var/run/docker"], ids=["system", "Docker's own"])
