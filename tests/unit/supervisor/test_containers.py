@@ -268,6 +268,12 @@ def test_the_failure_of_the_snap_package_has_a_remedy(said: bytes) -> None:
     assert not complaints_in(b"chown: /data: Operation not permitted\n")
 
 
+def test_vllm_beside_a_desktop_has_a_remedy() -> None:
+    said = b"(21.1/24.0 GiB) on startup is less than desired GPU memory utilization (0.9, 21.6 GiB)"
+    advice = advice_on(None, Container(image="a"), 1, complaints_in(said))
+    assert "--gpu-memory-utilization" in advice.text
+
+
 @pytest.mark.parametrize(
     ("time", "same"),
     [

@@ -17,6 +17,7 @@ _COMPLAINTS: Final = re.compile(
     rb"|(?P<not_first>can only run as pid 1)"
     rb"|(?P<missing>failed to exec pid1: no such file)|(?P<cant_run>failed to exec pid1)"
     rb"|(?P<format>exec \S+: exec format error)"  # without an init process
+    rb"|(?P<gpu_share>less than desired gpu memory utilization)"
     # AppArmor keeps the snap of Docker from starting any program under `no-new-privileges`.
     rb'|(?P<confined>exec (/\S+:|user process caused:?) "?operation not permitted)'
 )
@@ -61,6 +62,11 @@ def advice_on(engine: Engine, container: Container, code: int, complaints: Set[s
             "Docker's snap package can't start containers that are barred from gaining privileges;"
             " install Docker from another package, or add the image to"
             " execution.container.new_privileges on the node"
+        )
+    if "gpu_share" in complaints:
+        return Advice(
+            "vLLM needs its whole share of the GPU to be free; add or lower its option"
+            " --gpu-memory-utilization"
         )
     if code == _BUS_ERROR:
         return Advice(
