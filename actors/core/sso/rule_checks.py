@@ -41,6 +41,21 @@ def check_rules(provider: Provider) -> None:
         _check_rule(rule)
 
 
+def admits_strangers(provider: Provider, rule: Rule) -> bool:
+    """Return whether anybody can match a rule. An earlier release may have stored such a rule."""
+    is_public = provider.issuer.removesuffix("/") in _PROJECT_CLAIMS
+    return is_public and rule.claims.keys() <= _SHARED_CLAIMS
+
+
+def rule_warnings(provider: Provider) -> list[str]:
+    """Return a warning if an earlier release has stored a rule that this release would reject."""
+    try:
+        check_rules(provider)
+    except InvalidInput as error:
+        return [f"{error.message}. {error.remedy}"]
+    return []
+
+
 def _check_rule(rule: Rule) -> None:
     if rule.claims.keys() <= _SHARED_CLAIMS:
         raise InvalidInput(

@@ -6,6 +6,7 @@ from itertools import takewhile
 from typing import Any, Final
 
 from actors.core.sso.claims import is_email_verified, is_same_issuer, texts_of
+from actors.core.sso.rule_checks import admits_strangers
 from actors.errors import Forbidden
 from actors.model.provider import Provider, Rule
 from actors.model.token import Identity, Token
@@ -40,6 +41,12 @@ def admit(
     for rule in provider.rules:
         matched = _matched(rule, usable)
         if len(matched) == len(rule.claims):
+            if admits_strangers(provider, rule):
+                raise Forbidden(
+                    f"the rule for {who} would admit anybody's repository at {provider.issuer}",
+                    remedy="Ask an administrator to name your repository in that rule, with "
+                    "`jobctl sso put`.",
+                )
             identity = Identity(name, provider.issuer, claims["sub"], matched, needs_trust)
             until_ms = now_ms + provider.ttl_ms
             return Token(

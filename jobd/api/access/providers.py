@@ -11,7 +11,7 @@ from msgspec import Meta
 from actors.core.security.url_policy import parse_url
 from actors.core.spec.quantity import DURATION_PATTERN, duration_text
 from actors.core.sso.claims import texts_of
-from actors.core.sso.rule_checks import check_rules
+from actors.core.sso.rule_checks import check_rules, rule_warnings
 from actors.errors import InvalidInput
 from actors.model import keys
 from actors.model.ids import NAME_RE
@@ -77,7 +77,7 @@ async def list_providers(call: Call[ReadQuery, None]) -> Reply:
     """List the identity providers with their rules."""
     entries = call.gateway.view.scan(keys.PROVIDERS)
     items = [
-        ProviderView(keys.last(key), _spec(entry.noun), _rule_warnings(entry.noun))
+        ProviderView(keys.last(key), _spec(entry.noun), rule_warnings(entry.noun))
         for key, entry in entries
     ]
     return Reply(ProviderPage(items, None))
@@ -144,15 +144,6 @@ def _provider(body: ProviderBody) -> Provider:
 def _rule(body: RuleBody) -> Rule:
     claims = {claim: texts_of(value) for claim, value in body.claims.items()}
     return Rule(claims, *permissions_of(body.scopes, body.only))
-
-
-def _rule_warnings(provider: Provider) -> list[str]:
-    """An earlier release may have stored a rule that this release would reject."""
-    try:
-        check_rules(provider)
-    except InvalidInput as error:
-        return [f"{error.message}. {error.remedy}"]
-    return []
 
 
 def _check_ca(pem: str) -> None:

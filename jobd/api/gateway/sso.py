@@ -21,6 +21,7 @@ from actors.core.sso import rules
 from actors.core.sso.claims import check_claims, claims_for_log, with_userinfo
 from actors.core.sso.code_flow import CodeFlow
 from actors.core.sso.port import ProviderPort, ProviderPorts
+from actors.core.sso.rule_checks import rule_warnings
 from actors.core.store.txn import Txn, at, with_checks
 from actors.core.store.view import View
 from actors.errors import Busy, Forbidden, InvalidInput, NotFound, Unauthenticated, Unavailable
@@ -204,6 +205,8 @@ class SingleSignOn:
                 "sign-in rejected: %s; claims: %s", refusal.message, claims_for_log(claims)
             )
             raise
+        for warning in rule_warnings(provider):
+            _log.warning("%s signs in at a provider with an unsafe rule: %s", token.name, warning)
 
         def decide() -> Txn:
             entry = state.get(keys.provider(name))

@@ -6,9 +6,11 @@ import msgspec
 import pytest
 
 from actors import limits
+from actors.core.sso.rules import admit
 from actors.errors import Forbidden, InvalidInput, Unauthenticated, Unavailable
 from actors.model import keys
 from actors.model.codec import decode, encode
+from actors.model.provider import Provider, Rule
 from tests.support.identity_providers import RULES
 from tests.unit.access.sign_ins import play, principal, put, redirect
 
@@ -162,3 +164,24 @@ def test_the_settings_need_schema_7_and_a_provider_that_uses_them():
         for key, value in {"request_scopes": ["a"], "client_auth": "post"}.items():
             with pytest.raises(InvalidInput, match=f"`{key}` needs"):
                 await put(node, idp, **{key: value})
+
+
+def stored_earlier(issuer, claim):
+    return Provider(
+        issuer, "ci", False, (Rule({claim: ("owner",)}, ("read",), ()),), 60_000, "", ""
+    )
+
+
+def test_a_stored_rule_that_anybody_can_match_admits_nobody():
+    claims = {"sub": "a", "user_access_level": "owner", "user_login": "owner"}
+    with pytest.raises(Forbidden, match="anybody's repository"):
+        admit("ci", stored_earlier(GITLAB, "user_access_level"), claims, b"", 0)
+    assert admit("ci", stored_earlier(GITLAB, "user_login"), claims, b"", 0).name == "ci:a"
+
+
+def test_a_wide_rule_of_a_private_provider_is_logged_at_each_sign_in(caplog):
+    @play
+    async def _(node, _, idp):
+        await node.gateway.sso.put("ci", stored_earlier(idp.issuer, "user_access_level"))
+        await node.ask("sign_in", {"id_token": idp.id_token(user_access_level="owner")})
+        assert "a rule needs a claim" in caplog.text
