@@ -21,9 +21,17 @@ def repaired_arguments(arguments: dict[str, Any], schema: dict[str, Any]) -> dic
     }
 
 
+def _types(schema: object) -> set[str]:
+    """Return the types that a schema names. Without any, it may accept a string."""
+    keywords = schema if isinstance(schema, dict) else {}
+    if named := keywords.get("type"):
+        return set(named) if isinstance(named, list) else {named}
+    choices = keywords.get("anyOf") or keywords.get("oneOf") or ()
+    return {name for choice in choices for name in _types(choice)} or {"string"}
+
+
 def _parsed(value: object, schema: object) -> object:
-    named = schema.get("type") if isinstance(schema, dict) else None
-    types = set(named) if isinstance(named, list) else {named}
+    types = _types(schema)
     if isinstance(value, str) and types & {"object", "array"} and "string" not in types:
         with suppress(ValueError, RecursionError):  # the check of the arguments reports it
             return msgspec.json.decode(value)

@@ -118,6 +118,12 @@ def _of_pipeline(name: str, schema: dict[str, Any]) -> Definition:
     is_plain = all(_PROPERTY.fullmatch(k) and isinstance(v, dict) for k, v in properties.items())
     if not is_plain or _ROOT_KEYWORDS & schema.keys() or _ONLY_RE2.search(compact(schema)):
         return _definition(tool_name(name), f"{text} Input schema: {compact(schema)}", _ANY_INPUTS)
+    properties = {
+        key: _ANY_INPUTS | each
+        if each.get("type") == "object" and "properties" not in each
+        else each
+        for key, each in properties.items()
+    }
     schema = schema | {"type": "object", "properties": properties}
     return _definition(tool_name(name), f"{text} {schema.pop('description', '')}".strip(), schema)
 

@@ -14,8 +14,9 @@ import pytest
 
 from actors import limits
 from jobd.cli.base.failure import Failure
+from jobd.cli.mcp.arguments import repaired_arguments
 from jobd.cli.mcp.call import Call, Calls
-from jobd.cli.mcp.offer import Offer, tool_name
+from jobd.cli.mcp.offer import Offer, _of_pipeline, tool_name
 from jobd.cli.mcp.responses import ROOM_BYTES, compact, page_of, size_of
 from jobd.cli.mcp.tools import TOOLS, ReadLog, RunJob, RunPipeline, Wait
 from jobd.client.endpoints import Ops
@@ -171,3 +172,14 @@ def test_an_assistant_does_not_start_with_an_empty_token(jobctl, monkeypatch):
     monkeypatch.setenv("JOBD_TOKEN", "")
     ran = jobctl("mcp", "--allow", "run")
     assert (ran.code, ran.err.splitlines()[0]) == (64, "jobctl: JOBD_TOKEN is empty")
+
+
+def test_an_optional_object_may_arrive_as_text():
+    for other, expected in (({"type": "null"}, {}), ({"type": "string"}, "{}"), ({}, "{}")):
+        schema = {"properties": {"a": {"anyOf": [{"type": "object"}, other]}}}
+        assert repaired_arguments({"a": "{}"}, schema) == {"a": expected}
+
+
+def test_an_object_among_a_pipelines_inputs_says_that_it_takes_any_keys():
+    tool = _of_pipeline("train", {"properties": {"config": {"type": "object"}}})
+    assert tool["inputSchema"]["properties"]["config"]["additionalProperties"] is True
