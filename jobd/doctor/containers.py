@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 
 from actors.backends.container_engine import (
@@ -61,7 +62,9 @@ def devices(subject: Subject) -> Iterator[Finding]:
     """Check that the listed devices are connected, and that commands can open them too."""
     for path in subject.config.execution.container.devices:
         found = devices_at(path).values()
-        closed = {each.gid for each in found if not os.access(each.path, os.R_OK | os.W_OK)}
+        # A GPU computes through its render node. The card next to that node is for displays.
+        needed = [each for each in found if each.path.match("dri/renderD*")] or found
+        closed = {each.gid for each in needed if not os.access(each.path, os.R_OK | os.W_OK)}
         if not found:
             remedy = "Connect the device, or correct execution.container.devices."
             yield warning("devices", f"{path} isn't connected, so its jobs wait", remedy)
@@ -79,14 +82,15 @@ def devices(subject: Subject) -> Iterator[Finding]:
 
 
 def _selinux(subject: Subject) -> Iterator[Finding]:
-    folder = subject.sysfs / "fs/selinux"
-    try:
-        is_enforced = (folder / "enforce").read_text().startswith("1")
-        is_allowed = (folder / "booleans/container_use_devices").read_text().startswith("1")
-    except OSError:
-        return
-    has_devices = subject.config.execution.container.devices or has_driver(subject.environment)
-    if has_devices and is_enforced and not is_allowed:
+    def switch(name: str) -> str:
+        with suppress(OSError):
+            return (subject.sysfs / "fs/selinux" / name).read_text()[:1]
+        return ""
+
+    is_denied = switch("enforce") == "1" and switch("booleans/container_use_devices") == "0"
+    allows_nvidia = switch("booleans/container_use_xserver_devices") == "1"
+    lacks_gpus = has_driver(subject.environment) and not allows_nvidia
+    if is_denied and (lacks_gpus or subject.config.execution.container.devices):
         yield warning(
             "devices",
             "SELinux may deny containers access to GPUs and other devices",

@@ -319,6 +319,17 @@ def test_selinux_keeps_containers_from_the_gpu(subject, tmp_path, boolean, is_de
     with engine_that_says(tmp_path / "s", description(SecurityOptions=["name=selinux"])) as engine:
         fedora = subject(environment={"LD_LIBRARY_PATH": str(tmp_path), **engine})
         assert ("setsebool" in str(list(containers.containers(fedora)))) == is_denied
+        (tmp_path / "sys/fs/selinux/booleans/container_use_xserver_devices").write_text("1 1")
+        assert "setsebool" not in str(list(containers.containers(fedora)))
+
+
+def test_a_gpu_needs_only_its_render_node(subject, monkeypatch):
+    listing = subject({"execution.container.devices": ["/dev/dri"]})
+    paths = Path("/dev/dri/card0"), Path("/dev/dri/renderD128")
+    found = {path: SimpleNamespace(path=path, gid=0) for path in paths}
+    monkeypatch.setattr(containers, "devices_at", lambda _: found)
+    monkeypatch.setattr("os.access", lambda path, _: path != paths[0])
+    assert next(containers.devices(listing)).status == "ok"
 
 
 def test_a_listed_device_is_missing_or_closed_to_commands(subject, monkeypatch):
