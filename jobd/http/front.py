@@ -30,6 +30,7 @@ from jobd.http.callers import remote_of
 from jobd.http.connections import note_arrival
 from jobd.http.dispatch import respond_problem
 from jobd.http.exchange import EXCHANGE, Exchange
+from jobd.http.model_clients import refusal_for_ollama
 from jobd.http.tracing import RequestTrace, random_hex
 from jobd.span import Span
 
@@ -111,6 +112,8 @@ def _answer(error: Exception, request: web.Request, request_id: str) -> web.Stre
 
 def _respond(problem: ProblemDetails, request: web.Request) -> web.Response:
     if request.path.startswith(f"{PREFIX}/servers/"):
+        if problem.status == 401 and (refusal := refusal_for_ollama(request)) is not None:
+            return refusal
         message = ". ".join(filter(None, (problem.detail or problem.title, problem.remedy)))
         problem = replace(problem, message=message)
     return respond_problem(problem)

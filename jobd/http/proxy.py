@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import asyncio
 import fnmatch
+import logging
 import re
 import socket
 from collections.abc import AsyncIterator, Iterator
@@ -34,8 +35,10 @@ from jobd.api.routing.validity import Validity
 from jobd.http.connections import note_arrival
 from jobd.http.exchange import EXCHANGE
 from jobd.http.locations import forwarded_prefix, location_in_server
+from jobd.http.model_clients import own_key_error
 from jobd.tunnel.ends import End, SocketEnd, splice, unless
 
+_log: Final = logging.getLogger("jobd.http")
 _HOST: Final = "localhost"  # Jupyter and Ollama reject other names
 _PREFIX_SEGMENTS: Final = len(("", "api", "v1", "servers", "NAME"))
 _LOOK_S: Final = 0.25
@@ -93,10 +96,10 @@ async def proxy(request: web.Request, proxied: Proxied, validity: Validity) -> w
         )
     if name := _not_utf8(_without(request.headers, _KEPT_FROM_SERVER)):
         raise InvalidInput(f"the header {name} is not UTF-8", remedy=_ENCODE_IT)
-    response = web.StreamResponse()
+    response, connected = web.StreamResponse(), asyncio.Event()
     try:
-        async with unless(partial(_hang_up, request)):
-            await validity.during(_exchange(request, proxied, response))
+        async with unless(partial(_hang_up, request, connected)):
+            await validity.during(_exchange(request, proxied, response, connected))
     except JobdError:
         if not response.prepared:
             raise
@@ -105,19 +108,28 @@ async def proxy(request: web.Request, proxied: Proxied, validity: Validity) -> w
     return response
 
 
-async def _hang_up(request: web.Request) -> JobdError:
+async def _hang_up(request: web.Request, connected: asyncio.Event) -> JobdError:
     while request.transport is not None and not request.transport.is_closing():
         await asyncio.sleep(_LOOK_S)  # aiohttp tells a handler nothing when its client is gone
+    if not connected.is_set():
+        _log.warning(
+            "a client stopped waiting for %s before the server was ready; try again, or raise the "
+            "client's timeout (in Open WebUI, AIOHTTP_CLIENT_TIMEOUT_MODEL_LIST)",
+            request.rel_url.raw_path,
+        )
     return Unavailable("the client has hung up")
 
 
-async def _exchange(request: web.Request, proxied: Proxied, response: web.StreamResponse) -> None:
+async def _exchange(
+    request: web.Request, proxied: Proxied, response: web.StreamResponse, connected: asyncio.Event
+) -> None:
     *prefix, rest = request.rel_url.raw_path.split("/", _PREFIX_SEGMENTS)
     root = "/".join(prefix)
     pairs = request.rel_url.raw_query_string.split("&")
     query = "&".join(pair for pair in pairs if not _has_token(request, pair))
     url = URL.build(scheme="http", host=_HOST, path=f"/{rest}", query_string=query, encoded=True)
     async with proxied.opening as far, _session_over(far) as (session, broken):
+        connected.set()
         try:
             async with session.request(
                 request.method,
@@ -180,9 +192,13 @@ async def _pass_back(
     response.headers["X-Accel-Buffering"] = "no"  # or nginx would hold back a stream
     if (location := response.headers.get("Location")) is not None:
         response.headers["Location"] = _relocated(request, prefix, location)
+    if explained := await own_key_error(answer):
+        response.content_type, response.content_length = "application/json", len(explained)
     await response.prepare(request)
     answered = note_arrival(request)  # what the client still sends is the body, not a new request
     try:
+        if explained:
+            await response.write(explained)
         async for piece in answer.content.iter_any():
             await response.write(piece)
     finally:

@@ -222,6 +222,33 @@ def test_an_error_has_the_message_that_openais_sdk_shows(web):
     assert web.request("OPTIONS", "/").json["message"] == "this path does not support OPTIONS"
 
 
+def test_ollamas_cli_is_told_to_use_a_forward(node):
+    def ask(method, path, agent="ollama/0.24.0 (amd64 linux) Go/go1.26"):
+        with closing(http.client.HTTPConnection(node.url.removeprefix("http://"))) as to:
+            to.request(method, f"/api/v1/servers/any{path}", headers={"User-Agent": agent})
+            response = to.getresponse()
+            return response.status, b"jobctl job forward" in response.read()
+
+    assert (ask("HEAD", "/"), ask("GET", "/api/tags")) == ((200, False), (403, True))
+    assert ask("HEAD", "/", "curl/8") == (401, False)
+
+
+def test_a_server_that_wants_its_own_key_is_explained(web):
+    refused = web.request("GET", "/v1/models")
+    assert (refused.status, b"--api-key" in refused.body) == (401, True)
+    assert "Unauthorized" in refused.json["error"]["message"]
+    for path, headers in {"/v1/login": {}, "/v1/models": {"X-Api-Key": "wrong"}}.items():
+        assert web.request("GET", path, **headers).json == {"error": "Unauthorized"}
+
+
+def test_a_client_that_gives_up_on_a_cold_start_is_logged(server, tmp_path):
+    with server.define(tmp_path / "loaded").sending("GET", "/v1/models"):
+        [job] = until(lambda: server.jobs)
+    until(lambda: f"stopped waiting for /api/v1/servers/{server.name}/" in server.node.log(), 20)
+    (tmp_path / "loaded").touch()
+    assert server.warm() == job["id"], "the start has continued"
+
+
 def test_a_narrow_token_can_use_a_running_server_but_not_its_job(web):
     job_id, (shop, _) = web.warm(), narrow(web)
     assert shop.warm() == job_id

@@ -50,6 +50,10 @@ class Handler(BaseHTTPRequestHandler):
         }
         self._send(307, b"<script></script>", headers)
 
+    def v1(self):
+        """Respond like vLLM with --api-key."""
+        self._send(401, b'{"error": "Unauthorized"}')
+
     def named(self):
         """Send a header in the encoding that the query names."""
         name = "café".encode(self.path.partition("?")[2]).decode("latin-1")
