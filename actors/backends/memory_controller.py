@@ -3,12 +3,19 @@
 from __future__ import annotations
 
 from pathlib import Path
+from typing import Final
+
+CGROUP_ROOT: Final = Path("/sys/fs/cgroup")
+MEMORY_NOT_LIMITED: Final = (
+    "`resources.memory` is reserved but not enforced, because the kernel's memory controller is "
+    "off; add `cgroup_enable=memory` to the node's kernel command line, and reboot"
+)
 
 
 def lacks_memory_controller(root: Path) -> bool:
-    """Return whether the cgroups at a mount point are of version 2, and limit only the CPU."""
+    """Return whether the cgroups at a mount point can limit the CPU, but not memory."""
     try:
         controllers = (root / "cgroup.controllers").read_text().split()
-    except OSError:
-        return False
+    except OSError:  # version 1 has a folder for each controller
+        controllers = [folder.name for folder in root.glob("*")]
     return "cpu" in controllers and "memory" not in controllers

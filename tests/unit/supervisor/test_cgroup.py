@@ -2,11 +2,20 @@
 
 from __future__ import annotations
 
+import os
+import shutil
 from pathlib import Path
+from unittest import mock
 
 import pytest
 
+from actors.backends.job_supervisor.attempt import Attempt
+from actors.backends.job_supervisor.commands import runner
 from actors.backends.job_supervisor.commands.cgroup import Cgroups, Group
+from actors.backends.job_supervisor.containers import container
+from actors.backends.job_supervisor.containers.problems import CannotStartError
+from actors.backends.job_supervisor.spool import chunks_behind
+from actors.core.supervisor.supervisor_protocol import Container, Launch
 
 V2_FILES = ("cgroup.procs", "cgroup.kill", "cgroup.events", "cgroup.subtree_control")
 
@@ -80,6 +89,46 @@ def test_a_kernel_without_the_memory_controller_still_limits_the_cpu(tmp_path: P
     cgroups, ours = v2_host(tmp_path, controllers="cpuset cpu io pids")
     assert (ours / "cgroup.subtree_control").read_text() == "+cpu"
     assert [path.name for path in (ours / limited(cgroups).name).iterdir()] == ["cpu.max"]
+
+
+def test_version_1_without_the_memory_controller_still_limits_the_cpu(tmp_path):
+    _, root = hybrid_host(tmp_path)
+    shutil.rmtree(root / "memory")
+    (tmp_path / "self").write_text("3:cpu,cpuacct:/\n0::/\n")
+    group = limited(Cgroups(root, tmp_path / "self"))
+    assert (root / "cpu/jobd" / group.name / "cpu.cfs_quota_us").read_text() == "150000"
+
+
+@pytest.mark.parametrize("controllers", ["cpu", "cpu memory"])
+def test_a_command_is_told_that_its_memory_has_no_limit(tmp_path, monkeypatch, controllers):
+    cgroups, ours = v2_host(tmp_path, controllers=controllers)
+    plant(ours / "j.00000.0001", *V2_FILES)
+    monkeypatch.setattr(runner, "Cgroups", lambda: cgroups)
+    launch = Launch(argv=("true",), memory_bytes=1)
+    attempt = Attempt("attempt/j/00000/0001", launch, str(tmp_path), mock.Mock())
+    poller, children = mock.Mock(), mock.Mock()
+    runner.Commands(poller, children).start(attempt)
+    os.waitpid(children.watch.call_args.args[0], 0)
+    for call in poller.watch.call_args_list:
+        os.close(call.args[0])
+    attempt.log.close(0)
+    log = b"".join(path.read_bytes() for path in chunks_behind(tmp_path, 0))
+    assert (b"cgroup_enable=memory" in log) == (controllers == "cpu")
+
+
+@pytest.mark.parametrize(("controllers", "limit"), [("cpu", 0), ("cpu memory", 1)])
+def test_a_container_is_told_that_its_memory_has_no_limit(
+    tmp_path, monkeypatch, controllers, limit
+):
+    (tmp_path / "cgroup.controllers").write_text(controllers)
+    monkeypatch.setitem(vars(container), "CGROUP_ROOT", tmp_path)
+    launch = Launch(argv=(), memory_bytes=1, container=Container(image="a"))
+    attempt = Attempt("a", launch, str(tmp_path), mock.Mock())
+    engine, listener = mock.Mock(), mock.Mock()
+    engine.handle().create.side_effect = CannotStartError("the request is enough")
+    container.Container(attempt, engine, mock.Mock(), None, listener, lambda f: f(), None).run()
+    assert engine.handle().create.call_args.args[0].memory_bytes == limit
+    assert ("cgroup_enable=memory" in str(listener.noted.call_args)) == (not limit)
 
 
 def test_hybrid(tmp_path: Path) -> None:

@@ -16,7 +16,7 @@ import os
 from pathlib import Path
 from typing import Final
 
-from actors.backends.memory_controller import lacks_memory_controller
+from actors.backends.memory_controller import CGROUP_ROOT, lacks_memory_controller
 from actors.core.supervisor.supervisor_protocol import CgroupMode
 
 _OURS: Final = "jobd"
@@ -106,12 +106,10 @@ class Group:
 class Cgroups:
     """What of cgroups can be used here; `mode` says it in one word."""
 
-    def __init__(
-        self, root: Path = Path("/sys/fs/cgroup"), own: Path = Path("/proc/self/cgroup")
-    ) -> None:
+    def __init__(self, root: Path = CGROUP_ROOT, own: Path = Path("/proc/self/cgroup")) -> None:
         self.mode: CgroupMode = "none"
         self._parents: dict[str, Path] = {}
-        self._limits_memory = not lacks_memory_controller(root)
+        self.has_memory_controller = not lacks_memory_controller(root)
         try:
             paths = _own_paths(own.read_text())
         except OSError:
@@ -126,7 +124,7 @@ class Cgroups:
         directories = {kind: parent / name for kind, parent in self._parents.items()}
         for directory in directories.values():
             directory.mkdir(exist_ok=True)
-        return Group(name, directories, limits_memory=self._limits_memory)
+        return Group(name, directories, limits_memory=self.has_memory_controller)
 
     def find(self, name: str) -> Group | None:
         """Return a group that an earlier instance made, if it is still there."""
@@ -151,7 +149,7 @@ class Cgroups:
             self.mode, self._parents = "v2", {"unified": parent}
 
     def _enable_controllers(self, group: Path) -> None:
-        controllers = "+memory +cpu" if self._limits_memory else "+cpu"
+        controllers = "+memory +cpu" if self.has_memory_controller else "+cpu"
         control = group / "cgroup.subtree_control"
         try:
             control.write_text(controllers)
@@ -164,17 +162,17 @@ class Cgroups:
 
     def _use_hybrid(self, root: Path, paths: dict[str, str]) -> None:
         parents = {"unified": root / "unified" / paths.get("", "/").lstrip("/") / _OURS}
-        for controller in ("memory", "cpu"):
-            own = paths.get(controller)
-            if own is not None:
-                parents[controller] = root / controller / own.lstrip("/") / _OURS
+        for controller in ("memory", "cpu") if self.has_memory_controller else ("cpu",):
+            if (own := paths.get(controller)) is None:
+                return
+            parents[controller] = root / controller / own.lstrip("/") / _OURS
         try:
             for parent in parents.values():
                 parent.mkdir(exist_ok=True)
         except OSError:
             return
         usable = all(os.access(parent, os.W_OK) for parent in parents.values())
-        if usable and len(parents) == 3 and (parents["unified"] / "cgroup.kill").exists():
+        if usable and (parents["unified"] / "cgroup.kill").exists():
             self.mode, self._parents = "hybrid", parents
 
 

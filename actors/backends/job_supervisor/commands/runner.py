@@ -43,6 +43,7 @@ from actors.backends.job_supervisor.process_tree import ATTEMPT_VARIABLE, read_s
 from actors.backends.job_supervisor.runner import Left
 from actors.backends.job_supervisor.shells.port import ShellListener, ShellProcess
 from actors.backends.job_supervisor.spool import PASSABLE, Spawned, directory_name, write_whole
+from actors.backends.memory_controller import MEMORY_NOT_LIMITED
 from actors.core.supervisor.supervisor_protocol import CgroupMode, Exec, ExitReason, Launch
 
 _WATCH_S: Final = 1.0  # daemons of running and of ended attempts are looked for
@@ -97,6 +98,8 @@ class Commands:
         return spawn(plan)
 
     def _adopt(self, attempt: Attempt, plan: Plan, child: Child, group: Group | None) -> None:
+        if attempt.launch.memory_bytes and not self._cgroups.has_memory_controller:
+            attempt.log_note(MEMORY_NOT_LIMITED)
         status = read_stat(child.pid)
         process = self._running[attempt.key] = Process(attempt, plan, child, group)
         self._children.watch(child.pid, partial(self._leader_ended, process))

@@ -34,6 +34,8 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Final, Literal, NamedTuple, Protocol
 
+from msgspec.structs import replace
+
 from actors.backends.job_supervisor.attempt import NEVER, Attempt
 from actors.backends.job_supervisor.complaints import complain
 from actors.backends.job_supervisor.containers.advice import (
@@ -52,6 +54,11 @@ from actors.backends.job_supervisor.containers.upkeep import remove
 from actors.backends.job_supervisor.containers.volumes import with_volumes_ready
 from actors.backends.job_supervisor.containers.work import copy_out, has_unmatched
 from actors.backends.job_supervisor.runner import Left
+from actors.backends.memory_controller import (
+    CGROUP_ROOT,
+    MEMORY_NOT_LIMITED,
+    lacks_memory_controller,
+)
 from actors.core.supervisor.log_record import STDERR
 from actors.core.supervisor.supervisor_protocol import ExitReason
 from actors.limits import OUTPUT_BYTES
@@ -257,6 +264,9 @@ class Container:
         if self.is_given_up:
             return False
         launch = with_volumes_ready(launch, self.note)
+        if launch.memory_bytes and lacks_memory_controller(CGROUP_ROOT):
+            self.note(MEMORY_NOT_LIMITED)
+            launch = replace(launch, memory_bytes=0)  # Docker drops the limit, other engines fail
         self.id = self._handle.create(launch, image, lambda: self.is_given_up)
         self._ask(self._listener.starting)
         if self.is_given_up:
