@@ -67,6 +67,7 @@ def exec_(session: Session, reference: str, words: tuple[str, ...], task: int | 
     from jobd.cli.base.shell import run_shell
 
     argv = _argv(words, click.get_current_context().meta[ARGV])
+    session.needs_quorum = False
     client, job_id = session.client, session.one_job(reference, ended=False)
     if not argv and is_interactive(client, job_id):
         wait_for(client, job_id, until="running")

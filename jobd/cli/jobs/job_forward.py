@@ -69,6 +69,7 @@ def forward(
     A server needs no PORT. Each connection starts the server if necessary, and the command runs
     until you press Ctrl-C.
     """
+    session.needs_quorum = False
     if task is None and (server := _server(session.client, reference, forwards)) is not None:
         _forward_server(session.client, server, forwards)
         return

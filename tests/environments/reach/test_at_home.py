@@ -95,8 +95,20 @@ def test_an_outage_leaves_logs_servers_and_cancelling(inside, home):
     spec |= {"type": "command", "trigger": {"serve": {"port": 6006}}}
     laptop.run("jobctl", "apply", "-f", "-", given=json.dumps(spec))
 
-    def visit(path):
-        with laptop.start("jobctl", "job", "forward", "web", stdout=subprocess.PIPE) as forward:
+    laptop.run(
+        "jobctl",
+        "run",
+        "-d",
+        "--name=board",
+        "--node=pc",
+        "--",
+        sys.executable,
+        *serve[:-1],
+        "6007",
+    )
+
+    def visit(path, target=("web",)):
+        with laptop.start("jobctl", "job", "forward", *target, stdout=subprocess.PIPE) as forward:
             try:
                 address = forward.stdout.readline().split()[1]
                 with in_network(forward.pid):
@@ -109,6 +121,8 @@ def test_an_outage_leaves_logs_servers_and_cancelling(inside, home):
         visit("?early")
         time.sleep(10)  # the PC notices
         visit("?late")
+        visit("", ("board", "6007"))
+        assert "inside" in laptop.run("jobctl", "exec", "board", "--", "/bin/echo", "inside")
         assert "Serving HTTP" in laptop.run("jobctl", "job", "logs", "web")
         program = "from jobd.client import Client; print(list(Client().datasets.list()))"
         laptop.run("python", "-c", program)
