@@ -5,11 +5,21 @@ from __future__ import annotations
 from contextlib import suppress
 from pathlib import Path
 
+from actors.backends.proc import read_proc
+
 
 def is_from_elsewhere(pid: int) -> bool:
-    """Return whether a process has loaded its packages from another environment, if that shows."""
-    theirs, ours = _packages(str(pid)), _packages("self")
-    return bool(theirs and ours) and theirs != ours
+    """Return whether a process has another environment's packages or other groups, if that shows.
+
+    Jobs inherit their supervisor's groups, and `jobd install` may have changed those of the node.
+    """
+    pairs = ((read(str(pid)), read("self")) for read in (_packages, _groups))
+    return any(theirs and ours and theirs != ours for theirs, ours in pairs)
+
+
+def _groups(process: str) -> bytes:
+    lines = read_proc(f"/proc/{process}/status").splitlines()
+    return next((line for line in lines if line.startswith(b"Groups:")), b"")
 
 
 def _packages(process: str) -> bytes:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import signal
 import subprocess
 from collections import defaultdict
@@ -16,6 +17,7 @@ from actors.core.supervisor.supervisor_protocol import VERSION
 from actors.model import keys
 from jobd.node.wiring import old_supervisors as module
 from jobd.node.wiring.upgrades import FORMATS
+from tests.support.parts import need
 from tests.support.waiting import eventually
 from tests.unit.pools.holder import Holder
 
@@ -67,3 +69,11 @@ def test_a_silent_supervisor_from_elsewhere_is_killed(tmp_path, monkeypatch, spa
 
 def test_a_release_whose_supervisors_would_refuse_the_previous_release_gets_no_trial():
     assert FORMATS["the messages to job supervisors"] == VERSION
+
+
+def test_a_supervisor_with_other_groups_counts_as_old():
+    need("root", os.geteuid() == 0, "only root can change groups")
+    for groups, is_old in ((None, False), ([*os.getgroups(), 4321], True)):
+        with subprocess.Popen(["cat"], stdin=subprocess.PIPE, extra_groups=groups) as supervisor:
+            assert module.is_from_elsewhere(supervisor.pid) == is_old
+        assert not module.is_from_elsewhere(supervisor.pid)
