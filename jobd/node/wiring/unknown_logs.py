@@ -113,8 +113,8 @@ class UnknownLogs:
         return not (await self._read(attempt, -1)).end
 
     async def _save_set(self, attempts: Sequence[str]) -> Summary:
-        clear = partial(asyncio.to_thread, shutil.rmtree, self._scratch, ignore_errors=True)
-        await clear()
+        clear = partial(shutil.rmtree, self._scratch, ignore_errors=True)
+        await asyncio.to_thread(clear)
         try:
             with refusing(_WHAT):
                 self._scratch.mkdir(0o700)
@@ -126,7 +126,7 @@ class UnknownLogs:
                     seq = page.next_seq
             return await self._files.threads.run(self._store, attempts, self._scratch)
         finally:
-            await clear()
+            await asyncio.to_thread(clear)
 
     @refusing(_WHAT)
     def _store(self, attempts: Sequence[str], scratch: Path) -> Summary:
