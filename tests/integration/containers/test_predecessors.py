@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from actors.backends.disk_users.engine import open_store
 from tests.integration.containers.engines import Docker, Engine
 from tests.integration.containers.jobs import IMAGE, ended, lines, submit
 from tests.integration.containers.kills import (
@@ -89,6 +90,8 @@ def test_a_forgotten_attempt_makes_way_and_keeps_its_files(engine, node, suffix,
     job = node.ended(job_id)
     assert (job["exit_code"], lines(node, job)) == (3, [])
     assert (engine.exit_code(left), engine.exit_code(unrelated)) == (7, None)
+    named_volumes = open_store(engine.environment["DOCKER_HOST"], node.data).volumes()
+    assert job_id not in str(named_volumes)
     for container, files in ((left, "old"), (f"{name}.folder", "new")):
         listing = ("sh", "-c", "cd /w || cd /jobd/work; ls")
         assert engine.docker("run", "--rm", f"--volumes-from={container}", IMAGE, *listing) == files

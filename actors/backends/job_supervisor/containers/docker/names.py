@@ -73,4 +73,4 @@ def unused_volume_prefix(client: APIClient, owner: str, attempt: str) -> str:
         return volume_prefix(attempt)
     if (reader := inspect(client, reader_of(attempt))) and owner_of(reader) != owner:
         set_aside(client, reader)
-    return f"{volume_prefix(attempt)}{os.urandom(4).hex()}-"
+    return f"{volume_prefix(attempt)}{os.urandom(4).hex()}_"
