@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 import time
 from typing import Final
 
@@ -25,12 +26,13 @@ _LOOK_S: Final = 0.5
 def adopt(session: Session, reference: str) -> None:
     """Bring a worker back after a restore.
 
-    The worker keeps its data and settings, and permanently leaves the old cluster. It stops the
-    attempts that started after the backup.
+    The worker keeps its files and settings, and permanently leaves the old cluster. It stops the
+    attempts that started after the backup, and forgets the records that are newer than the backup.
     """
     from actors.model.dataset import RECOVERED  # msgspec would slow down every command
 
     client, node = session.client, node_id(session, reference)
+    _confirm(reference)
     client.call(Ops.adopt_node(node))
     note(f"waiting for node/{reference} to connect")
     deadline_s = time.monotonic() + _WAIT_S
@@ -55,6 +57,17 @@ def adopt(session: Session, reference: str) -> None:
             *(f"  {command}" for command in commands),
             "  They stay until you run `jobctl node prune` with --checkpoint or --folder.",
         )
+
+
+def _confirm(node: str) -> None:
+    """Name the records that an adoption discards. At a terminal, ask first."""
+    note(
+        f"node/{node} will forget all records that are newer than the restored backup, such as "
+        "jobs, results, schedules and secrets.",
+        f"  A backup from `jobctl backup create DIR --from {node}` has them all.",
+    )
+    if sys.stdin.isatty():
+        click.confirm("Adopt the node?", abort=True, err=True)
 
 
 def _download_commands(session: Session, node: str) -> list[str]:
