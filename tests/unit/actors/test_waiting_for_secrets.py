@@ -46,7 +46,7 @@ def test_it_starts_once_the_key_is_there(monkeypatch: pytest.MonkeyPatch, is_lat
     put = Txn((), ((keys.secret("db"), encode(Secret(1, b"", b"", 0))),))
     ask(sim, sim.node.gateway._writer.write(lambda: put))
     for index in range(SLOTS):
-        monkeypatch.setattr(sim.node.actor(addresses.slot(index)), "_open_secret", opened)
+        monkeypatch.setattr(sim.node.actor(addresses.slot(index))._launches, "_open_secret", opened)
     job_id = submit(sim, SPEC).job_id
     assert sim.run_until(lambda: sim.node.state.count("attempt") == 1, 10.0)
     sim.run_until(lambda: not sim.node.state.count("attempt"), 2 * limits.SECRETS_WAIT_S)

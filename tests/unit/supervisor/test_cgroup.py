@@ -126,7 +126,8 @@ def test_a_container_is_told_that_its_memory_has_no_limit(
     attempt = Attempt("a", launch, str(tmp_path), mock.Mock())
     engine, listener = mock.Mock(), mock.Mock()
     engine.handle().create.side_effect = CannotStartError("the request is enough")
-    container.Container(attempt, engine, mock.Mock(), None, listener, lambda f: f(), None).run()
+    images, strays = mock.Mock(), mock.Mock()
+    container.Container(attempt, engine, images, None, strays, listener, lambda f: f(), None).run()
     assert engine.handle().create.call_args.args[0].memory_bytes == limit
     assert ("cgroup_enable=memory" in str(listener.noted.call_args)) == (not limit)
 
