@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import socket
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import closing
 from functools import partial
 from itertools import count
@@ -44,6 +44,7 @@ from actors.runtime.link.mesh import LinkRow, Mesh
 from actors.runtime.messages.address import at_node
 from actors.runtime.transport.curve import Curve
 from actors.runtime.transport.keys import Keys
+from actors.runtime.transport.monitor import UNKNOWN_KEY
 from actors.store.incoming import FetchSnapshot, Incoming
 from jobd.config import Config
 from jobd.node.data.data_directory import NodeDirectory
@@ -241,7 +242,7 @@ class Entrance:
             self._dial("", host, key)  # with its own key, because its token is used up
         if invite is not None:
             self._watch = asyncio.create_task(
-                self._fail_without_links(partial(why_give_up, invite))
+                self._fail_without_links(partial(why_give_up, invite, has_asked=True))
             )
         await self._fetch(cluster)
 
@@ -265,13 +266,17 @@ class Entrance:
         self._mesh.connect(node, address, key, curve=ticket)
 
     async def _let_in(
-        self, ask: JoinCluster, hosts: Iterable[str], invite: NodeInvite | None
+        self, ask: JoinCluster, hosts: dict[str, bytes], invite: NodeInvite | None
     ) -> str:
         """Ask one node after the other until one has let this one in; return the cluster's id."""
-        said, began_s = "", self._loop.time()
+        said, began_s, has_asked = "", self._loop.time(), False
         for tries in count():
+            rows = self._mesh.rows()
+            if has_asked and not self._mesh.guests() and UNKNOWN_KEY in (row.error for row in rows):
+                for host, key in hosts.items():  # the token is used up, but the response was lost
+                    self._dial("", host, key)
             if invite is not None and not self._mesh.guests():
-                error = why_give_up(invite, self._mesh.rows(), self._loop.time() - began_s)
+                error = why_give_up(invite, rows, self._loop.time() - began_s, has_asked=has_asked)
                 if error is not None:
                     raise error
             reason = f"no response from {', '.join(hosts)}" if tries > _QUIET_TRIES else said
@@ -279,7 +284,7 @@ class Entrance:
                 try:
                     joined: Joined = await self.ask(node, addresses.JOIN, ask)
                 except _LATER as later:
-                    reason = later.message
+                    reason, began_s, has_asked = later.message, self._loop.time(), True
                     continue
                 self._directory.belong(joined.epoch.cluster)
                 for each in joined.nodes:

@@ -32,11 +32,17 @@ def is_out_of_reach(settings: ClusterSection, bound: str, others: Iterable[str])
     return not settings.advertise and is_loopback(bound.rpartition(":")[0]) and any(is_elsewhere)
 
 
-def why_give_up(invite: NodeInvite, rows: list[LinkRow], waited_s: float) -> JobdError | None:
-    """Return the error of a node that none of the invite's nodes has let in, if it is time."""
+def why_give_up(
+    invite: NodeInvite, rows: list[LinkRow], waited_s: float, *, has_asked: bool
+) -> JobdError | None:
+    """Return the error of a node that none of the invite's nodes has let in, if it is time.
+
+    A node that `has_asked` to join may have used up the invite itself, so its own key gets time.
+    """
     is_rejected = [row.error == UNKNOWN_KEY for row in rows]
     is_late = waited_s >= limits.INVITE_JOIN_S
-    if any(is_rejected) and (is_late or (all(is_rejected) and waited_s >= _LAG_S)):
+    is_hopeless = all(is_rejected) and waited_s >= _LAG_S and not has_asked
+    if any(is_rejected) and (is_late or is_hopeless):
         expiry = time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime(invite.expires_ms // 1000))
         return Unauthenticated(
             "the cluster rejects this invite: it has been used or withdrawn, or it has expired "

@@ -11,11 +11,15 @@ import pytest
 
 from actors.core.security.invite_text import NodeInvite, parse_node_invite
 from actors.errors import Unavailable
+from actors.runtime.hosts.clock import SystemClock
 from jobd.client import Client
 from jobd.config import Config
+from jobd.config_sections.cluster import ClusterSection
 from jobd.dev.free_port import free_port
 from jobd.node.data.data_directory import NodeDirectory, new_node_id
 from jobd.node.wiring.entrance import Entrance
+from jobd.node.wiring.invited import make_keys
+from jobd.node.wiring.port_keys import open_keys
 from tests.integration.access.conftest import invite_of, public_node, public_url
 from tests.integration.node_process import NodeProcess, Refused, running, until
 from tests.unit.access.certificates import Ca
@@ -163,3 +167,33 @@ def test_a_node_gives_up_on_a_closed_port(tmp_path, was_admitted):
     with pytest.raises(Unavailable, match=f"can be reached \\({address}: ") as raised:
         asyncio.run(join())
     assert "firewall or router" in raised.value.remedy
+
+
+def test_a_node_joins_although_its_connection_breaks_before_the_response(nodes, tmp_path):
+    class Unlucky(Entrance):
+        has_lost_response = False
+
+        async def ask(self, node, address, message):
+            response = await super().ask(node, address, message)
+            if self.has_lost_response:
+                return response
+            self.has_lost_response = True
+            await asyncio.sleep(1.5)  # the voter remembers a used token's key for a moment
+            self._mesh._dials.of(node).failed("its connection is gone")
+            raise Unavailable("the connection broke")
+
+    async def join():
+        behind_nat = ClusterSection(advertise=f"127.0.0.1:{free_port()}")
+        keys = open_keys(directory.path, behind_nat, SystemClock())
+        entrance = Unlucky(Config(cluster=behind_nat), directory, "tcp://127.0.0.1:*", keys)
+        try:
+            await asyncio.wait_for(entrance.accept(invite), 60)
+        finally:
+            await entrance.close()
+
+    cloud = nodes(public_node(tmp_path / "cloud")).start()
+    invite = parse_node_invite(cloud.call("POST", "/invites/nodes", {})["invite"])
+    with closing(NodeDirectory.open(tmp_path / "pc", new_id=new_node_id())) as directory:
+        make_keys(directory.path, invite)
+        asyncio.run(join())
+        assert directory.cluster_id != directory.node_id
