@@ -34,8 +34,8 @@ def test_the_first_command_reaches_a_job(tmp_path, python):
             )
             variables += " SSL_CERT_FILE=/etc/ssl/certs/ca-certificates.crt"  # it was moved
         run = f"cd my*; {variables} scripts/run &>log &"
-        wait = "until grep -qs 'from its checkpoint' log || ! kill -0 $!; do sleep 0.3; done"
-        assert "from its checkpoint" in pc.run(f"{run} {wait}; cat log", user="ann")
+        wait = "until grep -qs 'resumes from' log || ! kill -0 $!; do sleep 0.3; done"
+        assert "resumes from" in pc.run(f"{run} {wait}; cat log", user="ann")
         pc.run("cd my*; .venv/bin/pip --version", user="ann")
 
 
