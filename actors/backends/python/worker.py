@@ -19,6 +19,7 @@ from typing import Any, Final, NoReturn
 import msgspec
 
 from actors.backends.fork_server.server import PACKET_BYTES
+from actors.backends.python.call_variables import CallVariables
 from actors.backends.python.calls import EventLoop, call_function
 from actors.backends.python.job_module import JobModule
 from actors.backends.python.remains import Remains, children, is_library
@@ -97,7 +98,7 @@ class _Worker:
         self._pid = os.getpid()
         self.remains = Remains("" if has_cwd else os.getcwd())  # noqa: PTH109
         self._modules: dict[str, JobModule] = {}
-        self._variables: dict[str, str] = {}
+        self._variables = CallVariables()
         self._note_state()
 
     def _note_state(self) -> None:
@@ -118,10 +119,7 @@ class _Worker:
         return code, is_sound and self.remains.are_harmless() and self._restore()
 
     def _begin(self, call: WorkerCall) -> None:
-        for name in self._variables.keys() - call.variables.keys():
-            os.environ.pop(name, None)
-        self._variables = call.variables
-        os.environ.update(call.variables)
+        self._variables.replace(call.variables)
         with suppress(ValueError):  # under a finite hard limit, no process has a mark
             resource.setrlimit(resource.RLIMIT_RTTIME, (call.mark, resource.RLIM_INFINITY))
         sys.argv = [call.module, *call.args]

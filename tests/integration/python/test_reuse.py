@@ -91,6 +91,22 @@ def test_each_call_has_its_own_log_files_usage_and_outcome(calls):
     assert "new process, because it uses artifacts" in calls.log("0", artifacts=["out"])
 
 
+def test_native_code_finds_each_calls_variables_in_the_same_memory(calls):
+    text = "ctypes.CDLL(None).getenv(b'JOBD_JOB_ID'), os.system('echo $JOBD_JOB_ID')"
+    addresses = set()
+    for _ in range(3):
+        job_id = calls.job(text)["id"]
+        assert log_of(calls.node, job_id) == f"{job_id}\n"
+        addresses.add(calls.node.call("GET", f"/jobs/{job_id}/output")[0])
+        calls.value("os.environ.pop('JOBD_JOB_ID')")
+    assert len(addresses) == 1
+
+
+def test_a_call_that_replaces_os_environ_doesnt_mislead_the_next(calls):
+    pid = calls.value("setattr(os, 'environ', os.environ.copy()) or os.getpid()")
+    assert calls.value("-os.getpid()") == -pid
+
+
 def test_calls_with_another_submitter_variable_or_secret_revision_get_another_worker(calls, client):
     secret, pids = {"KEY": {"secret": "reused"}}, []
     calls.keys["environment"] = secret
