@@ -39,6 +39,7 @@ from actors.backends.job_supervisor.spool import Spool, directory_name
 from actors.backends.job_supervisor.succession import boot_id, take_over
 from actors.core.security.secret_forms import masked
 from actors.core.supervisor import attempt_registry as registry
+from actors.core.supervisor.report_batch import ReportBatch
 from actors.core.supervisor.supervisor_protocol import (
     Configure,
     Exec,
@@ -49,7 +50,6 @@ from actors.core.supervisor.supervisor_protocol import (
     PoolStatus,
     SetTimeout,
     Start,
-    Started,
     WorkerFiles,
 )
 from actors.errors import InvalidInput
@@ -59,7 +59,6 @@ from actors.limits import ABANDONED_S, POOL_TEXT_CHARS
 LINGER_S: Final = 60.0  # without an attempt and without a node, it ends
 _WRITE_AGAIN_S: Final = 1.0
 _LOOK_S: Final = 5.0  # whether the data directory is there, while no node is
-_QUIET_S: Final = 0.005  # a start isn't urgent news, and a short job's end can travel with it
 _SPAWNS: Final = 3  # then the node hears what has ended, and works while more are spawned
 _PEERS: Final = 16  # more connections are closed at once
 
@@ -117,7 +116,7 @@ class Supervisor:
         self._collect_at = self._alone_since + COLLECT_EVERY_S
         self._end_at = NEVER  # of what runs without its data directory
         self._has_successor = False
-        self._quiet_until = 0.0
+        self._batch = ReportBatch()
         self._carry_out = self._effect_handlers()
 
     def _effect_handlers(self) -> dict[type, Callable[[Any], None]]:
@@ -189,7 +188,7 @@ class Supervisor:
         return self._registry.owner is None and not len(self._registry)
 
     def _wait_s(self) -> float:
-        at = min(self._attempts.due(), self._write_again_at, self._quiet_until or NEVER)
+        at = min(self._attempts.due(), self._write_again_at, self._batch.deadline)
         if self._is_alone():
             at = min(at, self._alone_since + self._linger_s)
         elif self._registry.owner is None:
@@ -259,9 +258,8 @@ class Supervisor:
             if self._write_again_at == NEVER:
                 complain(f"the journal can't be written: {error}")
             self._write_again_at = time.monotonic() + _WRITE_AGAIN_S
-        if time.monotonic() < self._quiet_until:
+        if self._batch.waits(time.monotonic()):
             return
-        self._quiet_until = 0.0
         for number, peer in list(self._peers.items()):
             if peer.has_backlog:
                 try:
@@ -270,6 +268,7 @@ class Supervisor:
                     self._drop(number)
                 else:
                     self._poller.watch_writes(peer.fileno(), wanted=peer.has_backlog)
+        self._batch.written(has_backlog=any(peer.has_backlog for peer in self._peers.values()))
 
     def _close(self, effect: registry.Close) -> None:
         self._tell()
@@ -294,10 +293,7 @@ class Supervisor:
         peer = self._peers.get(effect.peer)
         if peer is None:
             return
-        if not isinstance(effect.frame, Started):
-            self._quiet_until = 0.0
-        elif not any(each.has_backlog for each in self._peers.values()):
-            self._quiet_until = time.monotonic() + _QUIET_S
+        self._batch.add(effect.frame, time.monotonic())
         if not peer.send(effect.frame):
             self._drop(effect.peer)
 
@@ -332,6 +328,7 @@ class Supervisor:
             self._forget(attempt)
 
     def _acknowledged(self, effect: registry.Forget) -> None:
+        self._batch.acknowledged(effect.attempt)
         self._forget(effect.attempt)
         if self._pool is not None:
             self._pool.acknowledged(effect.attempt)
