@@ -7,6 +7,7 @@ import sys
 
 import click
 
+from actors.errors import JobdError
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.output import note
 from jobd.cli.base.session import Session, pass_session
@@ -43,6 +44,10 @@ def add_alert(session: Session, name: str, url: str) -> None:
         raise Failure(f"there already is a hook {name}", remedy=remedy, exit_code=USAGE)
     client.call(Ops.put_secret(to["secret"], body=url.encode()))
     if stored is None:
-        client.call(Ops.put_hook(name, body=json.dumps({"alert": {"to": to}}).encode()))
+        try:
+            client.call(Ops.put_hook(name, body=json.dumps({"alert": {"to": to}}).encode()))
+        except JobdError:
+            note(f"the URL stays stored; to remove it, run `jobctl secret delete {to['secret']}`")
+            raise
     note(f"hook/{name} {'created' if stored is None else 'updated'}")
     send_test(session, name)
