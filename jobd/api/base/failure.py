@@ -59,9 +59,10 @@ def _foreign_error(status: int) -> JobdError:
 def _error_in(problem: dict[str, Any]) -> JobdError:
     if "reason" in problem:  # a failed health check is not a problem document
         return errors.Unavailable(problem["reason"])
-    kind = _CLASSES.get(problem["type"].rpartition(":")[2], JobdError)
+    code = problem["type"].rpartition(":")[2]
+    kind = _CLASSES.get(code, JobdError)
     message, remedy = problem.get("detail") or problem["title"], problem.get("remedy", "")
-    if message == NO_ROUTE:
+    if message == NO_ROUTE or (code == "method_not_allowed" and not remedy):
         remedy = "The node may be too old (see `jobctl node list`), or its URL has a wrong path."
     if kind is errors.InvalidSpec:
         places = (map(each.get, errors.Problem._fields) for each in problem.get("errors", ()))
