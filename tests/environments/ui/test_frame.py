@@ -202,3 +202,10 @@ def test_the_palette_finds_keys_and_runs(tab):
             tab.dialog.get_by_role("combobox").fill(text)
             tab.dialog.get_by_role("option").filter(has_text=hint).click()
             expect(tab.page).to_have_url(page)
+
+
+def test_the_error_page_of_a_proxy_gets_a_remedy(tab: Tab) -> None:
+    tab.tolerate("504")
+    tab.page.route("**/api/v1/secrets*", lambda route: route.fulfill(status=504, body="<h1>"))
+    tab.log_in("/secrets")
+    tab.sees("raise the proxy's timeout")

@@ -8,6 +8,13 @@ import { endSession, stored } from "./storage";
 const VERSION = "/api/v1";
 export const API = ROOT + VERSION;
 const TIMEOUT_MS = 30_000;
+const CHECK_NODE = "Check that the node behind the proxy is running.";
+const PROXY_REMEDIES: Record<number, string> = {
+  413: "Raise the proxy's limit for request bodies (nginx: client_max_body_size).",
+  502: CHECK_NODE,
+  503: CHECK_NODE,
+  504: `${CHECK_NODE} If it is, raise the proxy's timeout (nginx: proxy_read_timeout).`,
+};
 
 type Readable<Body> = { get: { responses: { 200: { content: { "application/json": Body } } } } };
 type Replies = {
@@ -98,7 +105,7 @@ export async function request(
   const details = await response
     .text()
     .then(parseJson<object>)
-    .catch(() => ({}));
+    .catch(() => ({ remedy: PROXY_REMEDIES[status] }));
   throw new Problem({
     status,
     title: `${status} ${statusText}`,
