@@ -94,6 +94,10 @@ def test_a_python_job_is_killed_after_its_grace_period(tmp_path: Path, monkeypat
     with running(data) as old:
         job_id = old.submit(type="python", code=STUBBORN, function="main")
         pid = int(until(lambda: old.logs(job_id, stream="stdout"))[0]["text"])
+        old.kill()
+        supervisor = old.supervisor_pid(data / "python")
+        kill_all([supervisor])
+        until(lambda: not is_alive(supervisor))
     data.rename(tmp_path / "old")
     assert is_alive(pid)
 
