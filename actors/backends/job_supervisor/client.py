@@ -126,6 +126,12 @@ class SupervisorClient(asyncio.Protocol):
         """
         if not may_hold_attempts(self._data):
             await self._outwait_predecessors()
+        welcome = await self._connect_or_start()
+        if self._transport is None:  # lost while a second start was awaited
+            raise Unavailable("the job supervisor closed the connection")
+        return welcome
+
+    async def _connect_or_start(self) -> Welcome:
         loop = asyncio.get_running_loop()
         deadline = loop.time() + _CONNECT_S
         starts = _Starts(self._start)

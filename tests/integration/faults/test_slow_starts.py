@@ -7,6 +7,7 @@ import shlex
 import signal
 import sys
 from contextlib import closing, suppress
+from functools import partial
 
 import pytest
 
@@ -20,6 +21,7 @@ from actors.runtime import LoopHost
 from jobd.config import Config
 from jobd.node.data.data_directory import NodeDirectory, new_node_id
 from jobd.node.processes import history_process
+from jobd.node.processes.supervisor_port import ReconnectingPort
 from tests.integration.supervisor.node import Node
 
 pytestmark = pytest.mark.slow
@@ -58,6 +60,47 @@ def test_a_job_supervisor_that_answers_slowly_gets_no_rival(tmp_path, starts, mo
         assert starts() == before
 
     asyncio.run(connect_twice())
+
+
+def test_a_job_supervisor_that_dies_while_its_rival_loads_is_replaced(
+    tmp_path, starts, monkeypatch
+):
+    """A second start is still under way when the first supervisor greets the node."""
+    monkeypatch.setattr(client, "_START_S", 0)
+    connect, greet, killed = client.connect, client.SupervisorClient._greet, []
+
+    def connect_late(data):
+        if not (tmp_path / "starts").exists() or starts() < 2:
+            raise ConnectionRefusedError
+        return connect(data)
+
+    async def kill_the_first(self, connection):
+        welcome = await greet(self, connection)
+        if not killed:
+            killed.append(welcome.pid)
+            os.kill(welcome.pid, signal.SIGKILL)
+        return welcome
+
+    async def await_a_successor():
+        frames = asyncio.Queue()
+        port = ReconnectingPort(
+            partial(client.SupervisorClient, tmp_path / "data", new_node_id(), 1),
+            beside=asyncio.create_task,
+            on_frame=frames.put_nowait,
+            on_lost=lambda: port.open(),  # noqa: PLW0108 - it doesn't exist yet
+            on_trouble=print,
+        )
+        port.open()
+        async with asyncio.timeout(30):
+            while (pid := (await frames.get()).pid) in killed:
+                pass
+        await port.close()
+        os.kill(pid, signal.SIGKILL)
+
+    monkeypatch.setattr(client, "connect", connect_late)
+    monkeypatch.setattr(client.SupervisorClient, "_greet", kill_the_first)
+    asyncio.run(await_a_successor())
+    assert killed
 
 
 def ask_history(data, tries=1):
