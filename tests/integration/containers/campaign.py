@@ -62,6 +62,7 @@ class Campaign:
         self._ledger = ledger
         self._rng = random.Random(seed)
         self._is_over = threading.Event()
+        self._has_progress = threading.Event()
         self.kinds: Counter[str] = Counter()
         self.faults: Counter[str] = Counter()
         self.repeats = 0  # of attempts that were lost
@@ -113,6 +114,7 @@ class Campaign:
             time.sleep(self._rng.random())
             self._insist(partial(self._node.call, "POST", f"/jobs/{job_id}/cancel"))
         job = self._wait(job_id, "succeeded", "failed", "cancelled")
+        self._has_progress.set()
         self.repeats += max(0, job["attempt"] - 1)
         reason = job["reason"] if job["state"] == "failed" else ""
         if job["state"] != kind.state or reason not in kind.reasons:
@@ -147,7 +149,11 @@ class Campaign:
 
     def _break(self, every_s: float) -> None:
         faults = (self._kill_supervisor, self._kill_node, self._kill_engine, self._stop_engine)
-        while not self._is_over.wait(self._rng.uniform(0.5, 1.5) * every_s):
+        pause_s = every_s
+        while not self._is_over.wait(self._rng.uniform(0.5, 1.5) * pause_s):
+            # A busy machine may need longer than a pause to recover, and would never finish a job.
+            pause_s = every_s if self._has_progress.is_set() else 2 * pause_s
+            self._has_progress.clear()
             for fault in self._rng.sample(faults, self._rng.choice((1, 1, 2))):
                 self.faults[fault.__name__.strip("_")] += 1
                 fault()

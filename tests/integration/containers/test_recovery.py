@@ -237,6 +237,7 @@ def test_a_lost_response_to_the_start_does_not_block_the_output(engine: Engine, 
     opened.clear(key)
 
 
+@pytest.mark.timeout(400)  # longer than the campaign waits for a job, so that it can name the job
 def test_jobs_of_all_kinds_end_once_whatever_is_killed(
     engine: Engine, node: NodeProcess, shared: Path
 ) -> None:
