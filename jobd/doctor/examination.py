@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import Final
 
 from jobd.api.views.diagnosis_views import Diagnosis, Finding
-from jobd.doctor import containers, extras, gpus, host, network, pools, recovery, upgrades
+from jobd.doctor import containers, extras, gpus, history, host, network, pools, recovery, upgrades
 from jobd.doctor.subject import Subject, problem
 
 Check = Callable[[Subject], Iterable[Finding]]
@@ -24,6 +24,7 @@ CHECKS: Final[tuple[Check, ...]] = (
     host.clock,
     host.cgroups,
     host.sleep,
+    history.history,
     containers.containers,
     containers.devices,
     extras.extras,

@@ -46,6 +46,7 @@ _STOP_S: Final = 2.0
 _LOOK_S: Final = 0.02
 _FIRST_PAUSE_S: Final = 0.2
 _LONGEST_PAUSE_S: Final = 30.0
+_UNSUPPORTED_PAUSE_S: Final = 300.0  # only another version of DuckDB can help
 _STEADY_S: Final = 60.0  # who lived that long does not count as one that ends soon
 
 
@@ -73,7 +74,7 @@ class HistoryProcess:
         self._began_s = 0.0
         self._pause_s = 0.0
         self._starts = 0
-        self._lacked_room = False
+        self._status = 0  # with which the last process exited
         self._start_at_s = 0.0
         self._patience_s = _START_S
         self._kill_at_s: float | None = None  # while the process has no link
@@ -159,6 +160,11 @@ class HistoryProcess:
                     self._start()
                 except Exception as error:  # P1: no process to be had, or no socket
                     raise Unavailable(f"the history process can't start: {error}") from error
+            elif self._status == -signal.SIGILL:
+                raise Unavailable(
+                    "the history is down, because DuckDB doesn't run on this node's processor",
+                    remedy="Run `jobctl node doctor NODE` to see how to fix that.",
+                )
             is_starting = self._pid is not None and now_s < self._began_s + _SLOW_START_S
             if now_s > deadline and not is_starting:
                 raise Unavailable("the history process did not start in time")
@@ -174,7 +180,7 @@ class HistoryProcess:
             self._patience_s = min(2 * self._patience_s, _LONGEST_START_S)
 
     def _start(self) -> None:
-        if self._lacked_room and self._disk(self._directory.path).is_full:
+        if self._status == errno.ENOSPC and self._disk(self._directory.path).is_full:
             raise OSError("the disk is full")
         if self._link is None:
             self._link = self._bind()
@@ -221,10 +227,12 @@ class HistoryProcess:
         self._let_go()
         status = os.waitstatus_to_exitcode(os.waitpid(self._pid, 0)[1])
         self._pid = None
-        self._lacked_room = status == errno.ENOSPC
+        self._status = status
         soon = self._loop.time() - self._began_s < _STEADY_S
         longer_s = min(max(2 * self._pause_s, _FIRST_PAUSE_S), _LONGEST_PAUSE_S)
         self._pause_s = longer_s if soon else _FIRST_PAUSE_S
+        if status == -signal.SIGILL:
+            self._pause_s = _UNSUPPORTED_PAUSE_S
         self._start_at_s = self._loop.time() + self._pause_s
         _log.warning(
             "the history process exited with status %d; it restarts when it is needed", status

@@ -56,6 +56,7 @@ def test_root_gets_a_system_service(guest, installed, delegates):
     assert re.search(r"ok node guest is a voter, running \S+ as jobd", report)
     assert f"{'ok' if delegates else 'warning'} cgroups" in report
     assert "ok sleep" in report
+    assert "warning history" in report, "the emulated processor has no AVX2"
     assert "Open the TCP ports 8443 and 7800" in report
     assert "jobctl login " in report
     assert guest.run("stat -c '%U %a' /var/lib/jobd; find /var/lib/jobd ! -user jobd") == "jobd 700"

@@ -87,7 +87,7 @@ def test_a_job_supervisor_that_dies_while_its_rival_loads_is_replaced(
             partial(client.SupervisorClient, tmp_path / "data", new_node_id(), 1),
             beside=asyncio.create_task,
             on_frame=frames.put_nowait,
-            on_lost=lambda: port.open(),  # noqa: PLW0108 - it doesn't exist yet
+            on_lost=lambda: port.open(),
             on_trouble=print,
         )
         port.open()
@@ -133,6 +133,13 @@ def test_a_slow_history_process_gets_more_time_until_it_is_up(tmp_path, starts, 
     monkeypatch.setattr(history_process, "_SLOW_START_S", 0.5)
     assert ask_history(tmp_path / "data", tries=200) == Position()
     assert starts() > 1
+
+
+def test_a_history_process_that_the_processor_rejects_is_not_restarted_at_once(tmp_path, starts):
+    python = tmp_path / "python"
+    python.write_text(python.read_text().replace("sleep 0.6", "ulimit -c 0; kill -ILL $$"))
+    assert ask_history(tmp_path / "data") is None
+    assert starts() == 1
 
 
 @pytest.mark.slow

@@ -20,7 +20,7 @@ from actors.core.scheduling.pool_report import PoolReport
 from actors.core.storage.ports import DiskUsage
 from jobd import config as configuration
 from jobd.api.views.node_views import Condition
-from jobd.doctor import containers, gpus, host, network
+from jobd.doctor import containers, gpus, history, host, network
 from jobd.doctor.examination import examine
 from jobd.doctor.pools import pools
 from jobd.doctor.subject import Running, Subject
@@ -337,3 +337,13 @@ def test_a_listed_device_is_missing_or_closed_to_commands(subject, monkeypatch):
     assert [each.status for each in containers.devices(listing)] == ["ok", "warning"]
     monkeypatch.setattr("os.access", lambda *_: False)
     assert "commands can't" in next(containers.devices(listing)).message
+
+
+def test_duckdb_is_tried_on_a_processor_without_avx2(subject, tmp_path, monkeypatch):
+    """The stage `systemd` has such a processor."""
+    monkeypatch.setattr(history, "_CPU_INFO", os.devnull)
+    assert not list(history.history(subject()))
+    (python := tmp_path / "python").write_text("#!/bin/sh\nulimit -c 0\nkill -ILL $$\n")
+    python.chmod(0o700)
+    monkeypatch.setattr("sys.executable", str(python))
+    assert "records no history. In a virtual machine" in only(history.history(subject()))
