@@ -169,14 +169,8 @@ class Gateway:
 
     async def wait_job(self, job_id: str, until: Until, timeout_s: float) -> None:
         """Wait until a job has reached `until` or is gone, or until the timeout."""
-
-        def there() -> bool:
-            entry = self._state.get(keys.job(job_id))
-            if entry is None or entry.noun.state in TERMINAL:
-                return True
-            return until == "running" and entry.noun.state == "running"
-
-        await self.reads.wait(job_id, there, timeout_s)
+        states = {*TERMINAL, "running"} if until == "running" else TERMINAL
+        await self.reads.wait_for_state(job_id, states, timeout_s)
 
     # -- events
 

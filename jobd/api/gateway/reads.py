@@ -8,8 +8,16 @@ and outputs, because no record says which of them has one.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Sequence
-from contextlib import AsyncExitStack, aclosing, asynccontextmanager, suppress
+from collections.abc import (
+    AsyncGenerator,
+    AsyncIterator,
+    Awaitable,
+    Callable,
+    Container,
+    Iterator,
+    Sequence,
+)
+from contextlib import ExitStack, aclosing, asynccontextmanager, contextmanager, suppress
 from functools import partial
 from pathlib import Path
 from typing import TypeVar
@@ -113,7 +121,7 @@ class Reads:
         """Give an event that is set when the job's log has grown or its records changed."""
         event = asyncio.Event()
         if job_id == ANYTHING or self._state.count("session") <= 1:
-            async with self._watching(Watch(job_id, event.set)):
+            with self._watching(Watch(job_id, event.set)):
                 yield event
             return
         async with self._peers.following(self._state, job_id, event.set) as look:
@@ -122,7 +130,7 @@ class Reads:
                 look()  # it may run elsewhere now
                 event.set()
 
-            async with self._watching(Watch(job_id, wake)):
+            with self._watching(Watch(job_id, wake)):
                 yield event
 
     async def wait(self, subject: str, there: Callable[[], bool], timeout_s: float) -> None:
@@ -131,6 +139,31 @@ class Reads:
             async with self.wakeups(subject) as wakeup:
                 await _until(there, wakeup, timeout_s)
 
+    async def wait_for_state(self, job_id: str, states: Container[str], timeout_s: float) -> None:
+        """Return once a job is in one of these states or is gone, or at the timeout.
+
+        Unlike with `wait`, neither the job's log nor its other changes resume the caller.
+        """
+        key, loop = keys.job(job_id), asyncio.get_running_loop()
+        over = loop.create_future()
+
+        def end() -> None:
+            if not over.done():
+                over.set_result(None)
+
+        def look() -> None:
+            if (entry := self._state.get(key)) is None or entry.noun.state in states:
+                end()
+
+        look()
+        if not over.done():
+            timer = loop.call_later(timeout_s, end)
+            try:
+                with self._watching(Watch(job_id, look)):
+                    await over
+            finally:
+                timer.cancel()
+
     async def wait_for_change(self, watched: Sequence[str], timeout_s: float) -> None:
         """Return once one of these jobs or triggers has changed, or at the timeout."""
 
@@ -138,13 +171,13 @@ class Reads:
             return [entry.revision if (entry := self._state.get(key)) else 0 for key in watched]
 
         seen, wakeup = revisions(), asyncio.Event()
-        async with AsyncExitStack() as stack:
+        with ExitStack() as stack:
             for key in watched:
-                await stack.enter_async_context(self._watching(Watch(keys.last(key), wakeup.set)))
+                stack.enter_context(self._watching(Watch(keys.last(key), wakeup.set)))
             await _until(lambda: revisions() != seen, wakeup, timeout_s)
 
-    @asynccontextmanager
-    async def _watching(self, watch: Watch) -> AsyncIterator[None]:
+    @contextmanager
+    def _watching(self, watch: Watch) -> Iterator[None]:
         self._host.tell(addresses.WAKEUPS, watch)
         try:
             yield
