@@ -4,8 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.bench.environments import interpreter
-from tests.environments.recipes.training import PACKAGES
+from tests.environments.recipes.training import training_python
 from tests.integration.node_process import running
 from tests.integration.python.jobs import submit_code
 
@@ -22,7 +21,7 @@ def run(rows):
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize("layout", range(5))  # fragmentation depends on the heap's random layout
 def test_calls_with_tensors_of_a_mebibyte_leave_no_memory_behind(tmp_path, layout):
-    (packages,) = Path(interpreter("training", PACKAGES)).parents[1].glob("lib/*/site-packages")
+    (packages,) = Path(training_python()).parents[1].glob("lib/*/site-packages")
     environment = {"PYTHONPATH": str(packages), "OMP_NUM_THREADS": "1"}
     with running(tmp_path / "data", "--slots=1") as node:
         keys = {"reuse": True, "environment": environment, "input": {"rows": 1024}}
