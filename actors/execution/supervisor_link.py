@@ -148,6 +148,7 @@ class SupervisorLink(LoopActor):
         self._executor = executor
         self._port = port
         self._welcome: Welcome | None = None
+        self._can = frozenset[str]()
         self._ready = False
         self._links = 0
         self._has_session = False
@@ -216,7 +217,7 @@ class SupervisorLink(LoopActor):
     @handles(Welcome)
     def welcome(self, message: Welcome, context: Context) -> Effects:
         """Ask the supervisor for everything that it holds."""
-        self._welcome, self._is_dormant = message, False
+        self._welcome, self._can, self._is_dormant = message, message.can, False
         self._port.send(ListHeld())
         return None
 
@@ -292,9 +293,8 @@ class SupervisorLink(LoopActor):
 
     def _now(self, attempt: str) -> HeldNow:
         assert self._welcome is not None, "a mirror has an instance"
-        welcome = self._welcome
         held = self._held.get(attempt)
-        return HeldNow(attempt, held, welcome.instance, self._links, welcome.can)
+        return HeldNow(attempt, held, self._welcome.instance, self._links, self._can)
 
     @handles(Call)
     def called(self, message: Call, context: Context) -> Effects:

@@ -14,6 +14,7 @@ B4  A decision that raises is reported and retried later, without delaying other
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator
 from itertools import islice
 from typing import ClassVar, Final
@@ -58,6 +59,7 @@ class Home(StoreActor):
         self._pass_at = (0, "")  # the reconcile pass: which kind it is at, and behind which key
         self.is_scanning = False  # the current pass reads the records for the first time
         self.repairs = 0
+        self._tick_s = -math.inf  # when the timer expires
 
     # -- for subclasses
 
@@ -153,11 +155,15 @@ class Home(StoreActor):
         ahead_s = (next_ms - now_ms) / 1000 if next_ms is not None else self.longest_timer_s
         # What is due already waits for an answer or for a bucket to pass: look again in a second.
         pause_s = 0.0 if busy else ahead_s if ahead_s > 0 else 1.0
-        yield After(min(pause_s, self.longest_timer_s), _Tick(), key="due")
+        pause_s, now_s = min(pause_s, self.longest_timer_s), self.clock.monotonic_s()
+        if pause_s < self.longest_timer_s or now_s >= self._tick_s:  # else an earlier timer is set
+            self._tick_s = now_s + pause_s
+            yield After(pause_s, _Tick(), key="due")
 
     @handles(_Tick)
     def tick(self, message: _Tick, context: Context) -> Effects:
         """Decide what is due by now."""
+        self._tick_s = -math.inf
         return self.decide()
 
     def decided(self, entity: str, result: Result) -> Effects:

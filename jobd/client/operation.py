@@ -108,7 +108,7 @@ class Operation(NamedTuple, Generic[T_co]):
         return self.with_query(wait=f"{int(wait_s * 1_000)}ms")._replace(takes_s=wait_s)
 
     def _requesting(self, **fields: Any) -> Operation[T_co]:
-        return self._replace(request=self.request._replace(**fields))
+        return Operation(self.request._replace(**fields), *self[1:])
 
 
 def mint_key(given: str | None = None) -> str:

@@ -34,6 +34,10 @@ CONNECT_S: Final = 2.0
 HELLO_S: Final = float(limits.PEER_TIMEOUT_S)
 SLICE_S: Final = 0.2  # between two looks at the time and at the connection
 _LINGER_MS: Final = 200
+# pyzmq's enums and its methods for several frames would double the cost of a small message.
+_SOCKET: Final = zmq.backend.Socket
+_NOBLOCK: Final = int(zmq.NOBLOCK)
+_SNDMORE: Final = int(zmq.SNDMORE)
 _ENDS: Final = (
     zmq.EVENT_CLOSED  # the connection was refused, and ZeroMQ won't try again
     | zmq.EVENT_DISCONNECTED
@@ -238,8 +242,11 @@ class Connection:
     # -- the socket
 
     def _send(self, part: bytes) -> None:
+        *first, last = message_of([part])
         try:
-            self._dealer.send_multipart(message_of([part]), zmq.NOBLOCK)
+            for frame in first:
+                _SOCKET.send(self._dealer, frame, _NOBLOCK | _SNDMORE)
+            _SOCKET.send(self._dealer, last, _NOBLOCK)
         except zmq.Again:
             if not self.session.welcome.done and self._monitor.poll(0):
                 raise broken(self.address, self._monitor, self.session) from None
@@ -249,12 +256,14 @@ class Connection:
     def _step(self) -> None:
         """Receive a message, or see after a moment that the link still is one."""
         try:
-            frames = self._dealer.recv_multipart()
+            frames = [_SOCKET.recv(self._dealer, 0, False)]
         except zmq.Again:
             self._look()
             return
+        while frames[-1].more:
+            frames.append(_SOCKET.recv(self._dealer, 0, False))
         self._heard_s = time.monotonic()
-        self.session.receive(frames)
+        self.session.receive([frame.bytes for frame in frames])
 
     def _look(self) -> None:
         now = time.monotonic()

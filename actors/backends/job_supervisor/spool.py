@@ -25,6 +25,7 @@ import re
 import stat
 import time
 from contextlib import suppress
+from functools import lru_cache
 from pathlib import Path
 from typing import Final
 
@@ -67,6 +68,7 @@ _SPARES: Final = 64  # directories kept for use again
 _FILES: Final = 100  # in a directory; more are removed by a process of their own
 
 
+@lru_cache(maxsize=256)  # each frame of an attempt asks
 def directory_name(attempt: str) -> str:
     """Return the name of an attempt's directory. Raises InvalidInput if that is not its key."""
     if not _KEY.fullmatch(attempt):

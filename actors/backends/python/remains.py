@@ -109,6 +109,8 @@ class Remains:
 
     def are_harmless(self) -> bool:
         """Return whether another call may run, and if so, mute the threads that are still busy."""
+        if threading.active_count() == 1:
+            return children() <= self._own_children
         busy = self._settled_threads()
         if not all(thread.daemon for thread in busy) or children() - self._own_children:
             return False

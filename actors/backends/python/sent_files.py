@@ -34,6 +34,8 @@ class SentFiles:
 
     def report_changes(self) -> str:
         """Log and return a warning about the changes since the last report, if there are any."""
+        if not self._versions:
+            return ""
         now = {path: _version(path) for path in self._suspects()}
         if not (changed := [path for path in now if now[path] != self._versions[path]]):
             return ""

@@ -6,6 +6,7 @@ can't go on doesn't respond. It exits as a job without reuse does, and so ends i
 
 from __future__ import annotations
 
+import _signal  # type: ignore[import-not-found]  # `signal` converts each handler to an enum
 import ctypes
 import os
 import resource
@@ -105,7 +106,7 @@ class _Worker:
         """Remember the state in which each call begins. A setup or an import may change it."""
         self._directory = os.getcwd()  # noqa: PTH109
         self._streams = sys.stdout, sys.stderr
-        self._on_term = signal.getsignal(signal.SIGTERM)
+        self._on_term = _signal.getsignal(signal.SIGTERM)
 
     def run(self, call: WorkerCall) -> tuple[int, bool]:
         """Return the exit code of a call, and whether another call may follow."""
@@ -145,7 +146,7 @@ class _Worker:
         sys.stdout, sys.stderr = self._streams
         signal.alarm(0)
         if self._on_term is not None:
-            signal.signal(signal.SIGTERM, self._on_term)
+            _signal.signal(signal.SIGTERM, self._on_term)
         try:
             os.chdir(self._directory)
         except OSError:

@@ -7,6 +7,7 @@ else in UTC. Steps, sub-runs, durable calls, retries and reruns have the date of
 from __future__ import annotations
 
 from datetime import UTC, datetime
+from functools import lru_cache
 from typing import Final
 
 from actors import limits
@@ -47,4 +48,9 @@ def _origin(view: View, record: Job | Run) -> Entry[Job] | Entry[Run] | None:
 def _local_date(view: View, schedule: str, time_s: int) -> str:
     if schedule and (entry := view.get(keys.schedule(schedule))):
         time_s += stretch_at(entry.noun.recurrence.timezone, time_s).offset_s
-    return datetime.fromtimestamp(time_s, UTC).date().isoformat()
+    return _date_of_day(time_s // 86_400)
+
+
+@lru_cache(maxsize=4)
+def _date_of_day(day: int) -> str:
+    return datetime.fromtimestamp(day * 86_400, UTC).date().isoformat()

@@ -6,6 +6,7 @@ An eviction closes a bucket and deletes its jobs, so one node does both for all 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from functools import cache
 
 from actors.core.records.buckets import buckets_of
 
@@ -24,7 +25,7 @@ class EvictionTurns:
         `wait_ms` says how long a bucket's eviction is left to the nodes before this one, None that
         it is left to them forever.
         """
-        going, since_ms = [], {}
+        going, since_ms, wait_ms = [], {}, cache(wait_ms)
         for job_id in job_ids:
             bucket = buckets_of(job_id)[0]
             wait = wait_ms(bucket)

@@ -206,8 +206,9 @@ async def get_job(call: Call[JobGet, None]) -> Reply:
     if call.query.output and detail.tasks == 1 and (output := output_of(view, job_id, 0)):
         with suppress(UnicodeDecodeError):  # the output's own route returns any bytes
             detail = replace(detail, output_json=output.json.decode() if output.json else None)
-    (shown,) = await with_progress(call.gateway, await with_pool_waits(call.gateway, [detail]))
-    return Reply(shown_to(call.principal, shown), etag=shown.revision)
+    if detail.state == "running":
+        (detail,) = await with_progress(call.gateway, await with_pool_waits(call.gateway, [detail]))
+    return Reply(shown_to(call.principal, detail), etag=detail.revision)
 
 
 async def delete_job(call: Call[ChangeQuery, None]) -> Reply:

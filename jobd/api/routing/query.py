@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection
-from functools import cache
+from functools import cache, lru_cache
 from typing import Annotated, Any, Final, Literal, TypeVar
 
 import msgspec
@@ -98,6 +98,7 @@ def parse_query(pairs: Collection[tuple[str, str]], into: type[_Q]) -> _Q:
         raise InvalidInput(_in_words(with_choices(e, into), fields)) from None
 
 
+@lru_cache(maxsize=8)
 def wait_seconds(text: str) -> float:
     """Return the seconds of a `wait`, `30s` or `30`. Raises InvalidInput above WAIT_S."""
     ms = duration_ms(f"{text}s" if text.isdecimal() else text)

@@ -62,7 +62,7 @@ def detail_of(view: View, job_id: str, entry: Entry[Job], *, has_spec: bool = Tr
         checkpoints=[CheckpointView(where, list(tasks)) for where, tasks in kept.items()],
         resumed_by=resumed_by(view, job_id, job) or None,
         commits=job.commits or {},
-        task_states=dict(Counter(states)),
+        task_states=dict(Counter(states)) if states else {},
         failed_task=_failed_task(states) if job.state in ("failed", "expired") else None,
         addresses=addresses_of(ports, node.noun) if node is not None else [],
     )
