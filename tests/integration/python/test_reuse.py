@@ -102,6 +102,11 @@ def test_native_code_finds_each_calls_variables_in_the_same_memory(calls):
     assert len(addresses) == 1
 
 
+def test_a_variable_that_native_code_removes_is_back_for_the_next_call(calls):
+    pid = calls.value("os.unsetenv('JOBD_URL') or os.getpid()")
+    assert calls.value("os.system('printenv JOBD_URL') or os.getpid()") == pid
+
+
 def test_a_call_that_replaces_os_environ_doesnt_mislead_the_next(calls):
     pid = calls.value("setattr(os, 'environ', os.environ.copy()) or os.getpid()")
     assert calls.value("-os.getpid()") == -pid
