@@ -99,7 +99,7 @@ def alerting(data: Path) -> Iterator[tuple[NodeProcess, Callable[[], str]]]:
 
 
 def test_whole_runs_and_triggered_jobs_are_reported_but_steps_are_not(tmp_path: Path) -> None:
-    fails, hangs = ({"type": "command", "shell": each} for each in ("exit 3", "sleep 20"))
+    fails, hangs = ({"type": "command", "shell": each} for each in ("exit 3", "sleep 200"))
     pipelines: dict[str, dict[str, object]] = {
         "tolerant": {"jobs": {"a": fails | {"map": {"over": [1, 2]}, "continue_on_failure": True}}},
         "late": {"timeout": "1s", "jobs": {"a": hangs}},
