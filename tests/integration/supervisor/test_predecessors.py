@@ -6,6 +6,7 @@ import asyncio
 import shutil
 import subprocess
 import sys
+import uuid
 from pathlib import Path
 
 import pytest
@@ -32,7 +33,9 @@ async def leave_job(data: Path, supervisor: str) -> tuple[Node, int]:
         await asyncio.to_thread(until, lambda: serves(data))
     old = await Node(data).connect()
     script = "trap 'sleep 0.3; touch saved; exit' TERM; sleep 60 & touch ready; wait"
-    pid = await old.start(shell(script, cwd=str(data.parent), kill_grace_ms=30_000))
+    # With the usual id, a process that another test left behind would count as part of this job.
+    name = uuid.uuid4().hex
+    pid = await old.start(shell(script, cwd=str(data.parent), kill_grace_ms=30_000), name)
     await asyncio.to_thread(until, (data.parent / "ready").exists)
     await (old.end() if supervisor == "killed" else old.client.close())
     if supervisor == "deaf":  # that release only logged its path
