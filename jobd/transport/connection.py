@@ -23,6 +23,7 @@ import zmq
 from actors import addresses, limits
 from actors.errors import ActorUnavailable, AskTimeout
 from actors.runtime.codec.envelope import BadFrame
+from actors.runtime.transport.socket_calls import LAST, MORE, receive_frame, send_frame
 from jobd.api.base.exchange import ApiItem, ApiReply, ClientRequest
 from jobd.transport.failures import check_listener, not_connected, unreachable
 from jobd.transport.keys import curve_for, key_part, place_of
@@ -34,10 +35,6 @@ CONNECT_S: Final = 2.0
 HELLO_S: Final = float(limits.PEER_TIMEOUT_S)
 SLICE_S: Final = 0.2  # between two looks at the time and at the connection
 _LINGER_MS: Final = 200
-# pyzmq's enums and its methods for several frames would double the cost of a small message.
-_SOCKET: Final = zmq.backend.Socket
-_NOBLOCK: Final = int(zmq.NOBLOCK)
-_SNDMORE: Final = int(zmq.SNDMORE)
 _ENDS: Final = (
     zmq.EVENT_CLOSED  # the connection was refused, and ZeroMQ won't try again
     | zmq.EVENT_DISCONNECTED
@@ -245,8 +242,8 @@ class Connection:
         *first, last = message_of([part])
         try:
             for frame in first:
-                _SOCKET.send(self._dealer, frame, _NOBLOCK | _SNDMORE)
-            _SOCKET.send(self._dealer, last, _NOBLOCK)
+                send_frame(self._dealer, frame, MORE)
+            send_frame(self._dealer, last, LAST)
         except zmq.Again:
             if not self.session.welcome.done and self._monitor.poll(0):
                 raise broken(self.address, self._monitor, self.session) from None
@@ -256,12 +253,12 @@ class Connection:
     def _step(self) -> None:
         """Receive a message, or see after a moment that the link still is one."""
         try:
-            frames = [_SOCKET.recv(self._dealer, 0, False)]
+            frames = [receive_frame(self._dealer, 0, False)]
         except zmq.Again:
             self._look()
             return
         while frames[-1].more:
-            frames.append(_SOCKET.recv(self._dealer, 0, False))
+            frames.append(receive_frame(self._dealer, 0, False))
         self._heard_s = time.monotonic()
         self.session.receive([frame.bytes for frame in frames])
 

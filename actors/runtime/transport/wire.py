@@ -30,6 +30,15 @@ from actors.runtime.transport.callers import CALLER_EVENTS, Callers
 from actors.runtime.transport.curve import Curve
 from actors.runtime.transport.monitor import FAILED, Monitor
 from actors.runtime.transport.origin import UNKNOWN, Origin, origin_of
+from actors.runtime.transport.socket_calls import (
+    EVENTS,
+    LAST,
+    MORE,
+    POLLIN,
+    get_option,
+    receive_frame,
+    send_frame,
+)
 
 Frame: TypeAlias = Any  # bytes; a blob that was received is a zmq.Frame
 Lane: TypeAlias = bytes  # one connection of a ROUTER; of a DEALER a name of our own
@@ -43,14 +52,6 @@ _FRAMES: Final = 2 + limits.BLOBS_PER_MESSAGE
 _QUEUED_MESSAGES: Final = 128  # in the socket, for each lane; the rest waits here
 _LARGE_BYTES: Final = 256 * 1024  # from here on ZeroMQ sends from our memory, and tells when
 _LINGER_MS: Final = 200
-_MORE: Final = zmq.NOBLOCK | zmq.SNDMORE
-# As integers: the arithmetic of enums takes longer than the question.
-_EVENTS: Final = int(zmq.EVENTS)
-_POLLIN: Final = int(zmq.POLLIN)
-# pyzmq's own methods, without the conveniences on top of them: they are half of a small message.
-_send: Final = zmq.backend.Socket.send
-_receive: Final = zmq.backend.Socket.recv
-_option: Final[Callable[[Any, int], Any]] = zmq.backend.Socket.get
 _RETRY_S: Final = 0.02
 _RECONNECT_MS: Final = (100, 1_000)  # first and longest; ZeroMQ adds its own jitter
 
@@ -219,10 +220,10 @@ class Wire:
         self.flush()
         socket, lane = self._socket, self._lane
         for _ in range(_MESSAGES_PER_TURN):
-            if not _option(socket, _EVENTS) & _POLLIN:
+            if not get_option(socket, EVENTS) & POLLIN:
                 return
             if lane is None:
-                source = _receive(socket, 0, False)
+                source = receive_frame(socket, 0, False)
                 given = source.bytes
                 if given[0] or len(given) != _GIVEN_BYTES:
                     given = NOBODY
@@ -239,11 +240,11 @@ class Wire:
         A frame knows whether there are more; to ask the socket takes as long as to receive one.
         """
         socket = self._socket
-        frame = _receive(socket, 0, False)
+        frame = receive_frame(socket, 0, False)
         self._first = frame if lane not in self._known else None
         frames: list[Frame] = [frame.bytes]
         while frame.more:
-            frame = _receive(socket, 0, False)
+            frame = receive_frame(socket, 0, False)
             if len(frames) <= _FRAMES:
                 frames.append(frame.bytes if len(frames) < 2 else frame)
         return frames
@@ -285,15 +286,15 @@ class Wire:
             raise zmq.Again
         socket = self._socket
         if self._lane is None:
-            _send(socket, lane, _MORE)
+            send_frame(socket, lane, MORE)
         last = len(frames) - 1
         for n, frame in enumerate(frames):
-            flags = _MORE if n < last else zmq.NOBLOCK
+            flags = MORE if n < last else LAST
             if is_large and len(frame) >= limits.BLOB_FROM_BYTES:
-                tracker = _send(socket, memoryview(frame), flags, False, True)
+                tracker = send_frame(socket, memoryview(frame), flags, False, True)
                 self._leaving.setdefault(lane, deque()).append((tracker, len(frame)))
             else:
-                _send(socket, frame, flags)
+                send_frame(socket, frame, flags)
 
     def _has_much_leaving(self, lane: Lane) -> bool:
         leaving = self._leaving.get(lane, deque())
