@@ -22,6 +22,7 @@ _FLAG: Final = re.compile(r"--?([A-Za-z][\w.-]*)")
 _ASSIGNMENT: Final = re.compile(r"-{0,2}([A-Za-z][\w.-]*)=(.*)", re.DOTALL)
 _DEPTH: Final = 4  # a deeper object is one value
 _TEXT_CHARS: Final = 60
+_PRIVATE_USE: Final = 0xE000  # Unicode assigns no characters here
 
 
 def parameters_of(spec: dict[str, Any]) -> dict[str, str]:
@@ -102,13 +103,23 @@ def _differing(rows: list[dict[str, str]]) -> list[str]:
     names = [n for n in _names(rows) if not all(n in r and r[n] == rows[0][n] for r in rows)]
     swept = [name for name in names if name.startswith(_SWEPT)]
 
-    def repeats(name: str, source: str) -> bool:
-        is_in_all = all(name in row and source in row for row in rows)
-        return is_in_all and len({row[name].replace(row[source], "\0") for row in rows}) == 1
+    def repeats(name: str, sources: list[str]) -> bool:
+        is_in_all = all(name in row for row in rows)
+        return is_in_all and len({_template(row, name, sources) for row in rows}) == 1
 
-    sources = swept[: limits.COMPARED_COLUMNS]
-    others = [name for name in names if not any(repeats(name, each) for each in sources)]
+    shared = [name for name in swept[: limits.COMPARED_COLUMNS] if all(name in r for r in rows)]
+    choices = [*([name] for name in shared), shared]
+    others = [name for name in names if not any(repeats(name, each) for each in choices)]
     return _names([[name.removeprefix(_SWEPT) for name in (*swept, *others)]])
+
+
+def _template(row: dict[str, str], name: str, sources: list[str]) -> str:
+    """Return a parameter with placeholders instead of the values of the sources."""
+    text = row[name]
+    # Long values come first, because `1` is also a part of `1e-5`.
+    for source in sorted(filter(row.get, sources), key=lambda each: -len(row[each])):
+        text = text.replace(row[source], chr(_PRIVATE_USE + sources.index(source)))
+    return text
 
 
 def _short(text: str) -> str:

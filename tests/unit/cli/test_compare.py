@@ -66,6 +66,14 @@ def test_a_reader_ranks_a_sweep(served, jobctl, monkeypatch):
     assert "duration, lr, loss, test.f1" in jobctl("job", "compare", *label, "--sort", "los").err
 
 
+def test_a_value_that_combines_swept_values_gets_no_column(jobctl):
+    sweep = "run --label sweep=a --sweep lr=1e-5,2e-5 --sweep seed=1,5 -- train --out {lr}/{seed}"
+    jobctl(*sweep.split())
+    assert table(jobctl, "--label", "sweep=a")[0][4:] == ["lr", "seed"]
+    jobctl(*f"{sweep}/again".split())
+    assert table(jobctl, "--label", "sweep=a")[0][4:] == ["lr", "seed", "out"]
+
+
 @pytest.mark.limits("COMPARED_ROWS")
 def test_a_fan_out_has_a_row_for_each_task_up_to_a_limit(jobctl):
     jobctl("job", "create", "j", f"--tasks={limits.COMPARED_ROWS + 1}", "--", "train")
