@@ -50,11 +50,11 @@ def main() -> None:
 
     for epoch in range(done + 1, EPOCHS + 1):
         loss = train_epoch(neurons, inputs, rate)
+        report = {"done": epoch, "total": EPOCHS, "loss": round(loss, 5)}
+        print("::report", json.dumps(report), flush=True)
         draft = checkpoint.with_suffix(".new")
         draft.write_text(json.dumps([epoch, neurons]))
         draft.replace(checkpoint)
-        report = {"done": epoch, "total": EPOCHS, "loss": round(loss, 5)}
-        print("::report", json.dumps(report), flush=True)
         time.sleep(PAUSE_S)
     Path("model.json").write_text(json.dumps(neurons))
 
