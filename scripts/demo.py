@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import os
+import shlex
 import signal
 import subprocess
 import sys
@@ -193,19 +194,19 @@ def show(client: Client, jobs: dict[str, dict[str, Any]], run_id: str) -> None:
 def suggest(client: Client, sweep: str, interrupted: str, run_id: str) -> None:
     """Print commands to try next, and the link to the UI."""
     data = data_directory()
-    found = "" if data == "jobd-data" else f"\n    export JOBD_DATA={data}"
     print(
         f"""
 The node serves {client.url}, its token is in {data}/admin.token. In another terminal:
 
-    source .venv/bin/activate{found}
+    source .venv/bin/activate
+    export JOBD_DATA={shlex.quote(str(Path(data).resolve()))}
     jobctl job list
     jobctl job logs {interrupted}
     jobctl job compare --label sweep={sweep} --sort loss
     jobctl runs graph {run_id}
     jobctl run --cwd "$PWD" -- sha256sum README.md
     jobctl job create hello "echo 'Hello, World!'"
-    curl -H "Authorization: Bearer $(cat {data}/admin.token)" {client.url}/api/v1/status
+    curl -H "Authorization: Bearer $(cat "$JOBD_DATA/admin.token")" {client.url}/api/v1/status
 
 {invitation(client)}
 

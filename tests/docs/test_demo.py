@@ -21,7 +21,8 @@ ENDED = {
 
 
 def test_the_demo(tmp_path: Path) -> None:
-    command = [sys.executable, "scripts/demo.py", "--data", str(tmp_path / "data")]
+    data = os.path.relpath(tmp_path / "my data", ROOT)
+    command = [sys.executable, "scripts/demo.py", "--data", data]
     demo = subprocess.Popen(
         command,
         cwd=ROOT,
@@ -47,8 +48,9 @@ def test_the_demo(tmp_path: Path) -> None:
         assert rates == ["0.01", "0.001", "0.0001"], said
         suggested = re.findall(r"^    (?!source )(.+)$", said, re.MULTILINE)
         assert len(suggested) > 5, said
+        elsewhere = f"cd {tmp_path}; jobctl status"
         tried = subprocess.run(
-            ["bash", "-euo", "pipefail", "-c", "\n".join(suggested)],
+            ["bash", "-euo", "pipefail", "-c", "\n".join([*suggested, elsewhere])],
             cwd=ROOT,
             env=environment(tmp_path),
             capture_output=True,

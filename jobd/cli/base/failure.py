@@ -56,8 +56,8 @@ _IF_LOCAL: Final = {
 }
 _HOW_TO_LOG_IN: Final = (
     "If your token has expired or was revoked, ask for a new token or invite, or repeat `jobctl "
-    "login --sso`. Pass a token with --token or JOBD_TOKEN. The node's admin token is in "
-    "admin.token in its data directory."
+    "login --sso`. Pass a token with --token or JOBD_TOKEN. For a node on this machine, set "
+    "JOBD_DATA to its data directory, which holds admin.token."
 )
 _BY_REASON: Final = {
     "gpu_lost": _LOST,
