@@ -56,6 +56,10 @@ class Jobs:
         self._check = check
         self.specs = KnownSpecs(repeats.state)
 
+    def ordered_ids(self, count: int) -> list[str]:
+        """Return ids for a batch. The queue orders jobs of the same millisecond by their ids."""
+        return sorted(self._new_id() for _ in range(count))
+
     async def submit(
         self,
         spec: JobSpec,
@@ -67,6 +71,7 @@ class Jobs:
         cause: Cause | None = None,
         may_start: bool = True,
         resumes: str = "",
+        new_id: str = "",
     ) -> Submitted:
         """Accept a job durably. With `may_start`, it may be claimed in the same commit.
 
@@ -77,7 +82,7 @@ class Jobs:
         request is still in progress, and Busy, ReadOnly or OutcomeUnknown.
         """
         now_ms = self._clock.now_ms()
-        known_as = await self._identify(idempotency_key, principal, now_ms)
+        known_as = await self._identify(idempotency_key, principal, now_ms, new_id)
         if spec.idempotency_key is not None and not resumes:  # the key would return the old job
             own = KeyUse("spec", hash_key(spec.idempotency_key), spec.idempotency_ttl_ms)
             known_as.uses.append(own)
@@ -211,14 +216,16 @@ class Jobs:
             return done
         return Submitted(known_as.job_id, False, known_as.key, done)
 
-    async def _identify(self, key: str | None, principal: str, now_ms: int) -> _Identity:
+    async def _identify(
+        self, key: str | None, principal: str, now_ms: int, new_id: str = ""
+    ) -> _Identity:
         """Choose the job's id, and the idempotency keys that need a record.
 
         A key that is a recent id, or the id of a job in the store, is used as the job's id and
         needs no record. Any other key gets a record, and the job gets a new id.
         """
         if key is None:
-            minted = self._new_id()
+            minted = new_id or self._new_id()
             return _Identity(minted, minted, [])
         if is_id(key):
             young = is_recent_id(key, now_ms)
@@ -234,7 +241,7 @@ class Jobs:
             if young:
                 return _Identity(key, key, [])
         use = KeyUse(principal, hash_key(key), ttl_s_of(self._state, principal, key, now_ms) * 1000)
-        return _Identity(self._new_id(), key, [use])
+        return _Identity(new_id or self._new_id(), key, [use])
 
     def _replay(self, known_as: _Identity, body_hash: str, now_ms: int) -> Submitted | None:
         """Return the job that a key created earlier. Raises IdempotencyMismatch for another body.

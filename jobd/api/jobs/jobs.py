@@ -145,7 +145,7 @@ async def submit_batch(call: Call[ChangeQuery, BatchBody]) -> Reply:
     specs, warnings = await read_text(lambda: _parse_all(bodies, now_ms), len(call.raw))
     key, cause = call.idempotency_key, await submitter_of(call)
     batch = hashlib.sha256(call.raw).hexdigest()
-    replayed = 0
+    ids, replayed = call.gateway.jobs.ordered_ids(len(specs)), 0
 
     async def submit(i: int) -> BatchItem:
         nonlocal replayed
@@ -157,6 +157,7 @@ async def submit_batch(call: Call[ChangeQuery, BatchBody]) -> Reply:
                 body_hash=batch if key else hashlib.sha256(bodies[i]).hexdigest(),
                 cause=cause,
                 may_start=False,  # a later one of the batch may have to come first
+                new_id=ids[i],
             )
         except JobdError as e:
             if i == 0 and isinstance(e, IdempotencyMismatch):

@@ -258,6 +258,13 @@ def test_explain_names_a_node_that_starts_nothing(served: Facade) -> None:
     assert reason["code"] == "not_ready"
 
 
+def test_a_batch_is_queued_in_its_order(served: Facade, monkeypatch) -> None:
+    monkeypatch.setattr(served.node.order, "numbers", iter(range(10**9, 0, -1)))  # not ascending
+    items = served.api("POST", "/jobs/batch", {"jobs": [SPEC] * 50}).json["items"]
+    ids = [item["id"] for item in items]
+    assert ids == sorted(ids), "the id decides between jobs of the same millisecond"
+
+
 def test_batch_is_valid_as_a_whole_or_refused(served: Facade) -> None:
     good = {"jobs": [SPEC, SPEC | {"name": "b"}]}
     answer = served.api("POST", "/jobs/batch", good, headers={"Idempotency-Key": "b"})
