@@ -107,6 +107,8 @@ def guessed(line: bytes) -> Reading:
         elif separator != " " or (better_end(name) and not number.isdigit()):
             values[name.replace(" ", "_")] = float(number)
     values.pop("v_num", None)  # Lightning's number for the run
+    if values.get("loss") == 0 and math.isnan(values.get("grad_norm", 0)):
+        values["loss"] = math.nan  # by default, Hugging Face's Trainer prints 0 instead
     if bar is None:
         values = values if any(map(better_end, values)) else {}
         return Reading(values, step=step, is_bar=text.startswith(_RICH_COLUMN))

@@ -77,6 +77,9 @@ def test_nothing_is_found_in_other_logs(text):
         ("{'loss': 0.5, 'learning_rate': 5e-05}", {"loss": [0.5], "learning_rate": [5e-5]}),
         ("step 10: train loss 4.2, val loss 4.3", {"train_loss": [4.2], "val_loss": [4.3]}),
         ("09:00:01 INFO Epoch: 1/5 Loss: nan\r\n", {"Loss": ["NaN"]}),
+        ("{'loss': '0', 'grad_norm': 'nan'}", {"loss": ["NaN"], "grad_norm": ["NaN"]}),
+        ("{'loss': '2', 'grad_norm': 'nan'}", {"loss": [2], "grad_norm": ["NaN"]}),  # fp16
+        ("{'loss': '0', 'grad_norm': '0'}", {"loss": [0], "grad_norm": [0]}),
         ("loss=tensor(0.25, grad_fn=<Mean>) acc=91.5%", {"loss": [0.25], "acc": [91.5]}),
     ],
 )
