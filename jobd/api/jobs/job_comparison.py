@@ -38,6 +38,9 @@ from jobd.api.view_builders.metrics import metric_views
 from jobd.api.views.comparison_views import ComparedJob, Comparison
 
 _TOO_MANY: Final = f"only {limits.COMPARED_ROWS} rows were compared (COMPARED_ROWS)"
+_RESUMED_TRAINER: Final = (
+    "Trainer's train_loss covers only the last attempt of a resumed run, so rank by eval_loss"
+)
 
 
 class CompareQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -105,7 +108,11 @@ async def _with_metrics(
         results[name] = metric.last
         if metric.best is not None:
             results[f"{name}.best"] = metric.best
-    return replace(row, results=results | row.results)
+    results |= row.results
+    progress = progress_of(view, row.id, row.task or 0)
+    if "train_runtime" in results and (earlier or (progress and progress.n > 1)):
+        warnings.add(_RESUMED_TRAINER)
+    return replace(row, results=results)
 
 
 def _is_only_item(view: View, row: ComparedJob) -> bool:
@@ -130,7 +137,7 @@ def _rows(view: View, job_id: str, warnings: set[str]) -> Iterator[ComparedJob]:
             name=job.name,
             task=task if job.tasks > 1 else None,
             state=progress.state if progress else unstarted,
-            duration_ms=last[0].ended_ms - last[0].started_ms if last else None,
+            duration_ms=last[0].ended_ms - progress.started_ms if progress and last else None,
             parameters=parameters,
             results=numbers_in(output),
         )

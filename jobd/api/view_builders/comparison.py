@@ -12,6 +12,7 @@ import msgspec
 from msgspec.structs import replace
 
 from actors import limits
+from actors.core.metrics.names import better_end
 from actors.errors import InvalidInput
 from jobd.api.views.comparison_views import ComparedJob, Comparison
 
@@ -75,6 +76,8 @@ def comparison_of(rows: list[ComparedJob], sort: str, warnings: list[str]) -> Co
     if sort and rows:
         rows = _sorted(rows, sort, [*differing, *results])
         results.sort(key=lambda name: name != sort.removeprefix("-"))
+    if any(map(_has_diverged, rows)):
+        warnings = [*warnings, "a run whose loss ends as NaN has diverged, so it ranks last"]
     most = limits.COMPARED_COLUMNS
     if max(len(differing), len(results)) > most:
         warnings = [*warnings, f"only {most} parameters and {most} results fit (COMPARED_COLUMNS)"]
@@ -137,8 +140,9 @@ def _sorted(rows: list[ComparedJob], sort: str, columns: list[str]) -> list[Comp
             f"these jobs have no result or differing parameter called {name!r}",
             remedy=f"Sort by one of these: {', '.join(known[: limits.COMPARED_COLUMNS])}.",
         )
-    # `--loss mse` in all jobs must not hide the result `loss`.
-    is_parameter = len({row.parameters.get(name) for row in rows}) > 1
+    # `--loss mse` must not hide the result `loss`, but `--lr` takes precedence over a logged `lr`.
+    is_score = better_end(name) and any(name in row.results for row in rows)
+    is_parameter = not is_score and len({row.parameters.get(name) for row in rows}) > 1
     ranked, last = [], []
     for row in rows:
         value = row.parameters.get(name) if is_parameter else row.results.get(name)
@@ -147,7 +151,13 @@ def _sorted(rows: list[ComparedJob], sort: str, columns: list[str]) -> list[Comp
         else:
             last.append(row)
     ranked.sort(key=lambda each: each[0], reverse=sort != name)
+    if name in columns and not is_parameter:
+        ranked.sort(key=lambda each: _has_diverged(each[1]))
     return [*(row for _, row in ranked), *last]
+
+
+def _has_diverged(row: ComparedJob) -> bool:
+    return any(value == "NaN" and "loss" in name.lower() for name, value in row.results.items())
 
 
 def _rank(value: float | str | None) -> tuple[float, str] | None:

@@ -130,6 +130,29 @@ def test_a_diverged_run_is_never_the_best(sort, expected):
     assert [each.results["a"] for each in rows] == [*expected, "NaN"]
 
 
+@pytest.mark.parametrize("sort", ["train_loss", "loss.best"])
+def test_a_diverged_run_does_not_win_with_its_other_results(sort):
+    found = comparison_of([row(loss="NaN", **{sort: 1}), row(loss=3, **{sort: 2})], sort, [])
+    assert [each.results["loss"] for each in found.items] == [3, "NaN"]
+    assert "diverged" in found.warnings[0]
+
+
+def test_a_sweep_of_loss_functions_is_sorted_by_the_result():
+    rows = [row({"args": ["--loss", name]}, loss=n) for name, n in (("l1", 2), ("mse", 1))]
+    assert [each.results["loss"] for each in comparison_of(rows, "loss", []).items] == [1, 2]
+
+
+def test_an_interrupted_run_has_its_whole_duration_and_a_warning(served, jobctl):
+    straight, resumed = submit(served), submit(served)
+    served.do(served.node.end, served.do(served.node.start, resumed), Ending("preempted", "held"))
+    for job_id in (straight, resumed):
+        finish(served, job_id, {"train_loss": 0, "train_runtime": 1})
+        ran = jobctl("job", "compare", job_id, "-o", "json")
+        assert ("train_loss" in ran.err) == (job_id == resumed)
+    first, last = served.node.state.get(keys.job(resumed)).noun.last
+    assert json.loads(ran.out)["items"][0]["duration_ms"] == last.ended_ms - first.started_ms
+
+
 @pytest.mark.limits("COMPARED_COLUMNS")
 def test_too_many_columns_are_cut_except_for_the_sorted_column():
     most = limits.COMPARED_COLUMNS
