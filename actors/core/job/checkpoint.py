@@ -38,6 +38,7 @@ from actors.model.spec import JobSpec, NodeLost
 
 CHECKPOINT_GONE: Final = "checkpoint"  # the reason of a failure under K4
 UNDONE_BY_RESTORE: Final = "the cluster was restored from a backup without its result"
+_STARTING_MS: Final = 60_000  # a training script may need this long for its first step
 _UNSAVED_TOLD: Final = 3
 
 
@@ -86,9 +87,15 @@ def unsaved_warning(record: Job | Task) -> str:
     """Return a warning if interruptions keep discarding the work of an unfinished job, or ""."""
     if record.unsaved < _UNSAVED_TOLD or record.state in TERMINAL:
         return ""
+    remedy = "make it save on its stop signal, and allow enough time with `kill_grace`"
+    if all(each.ended_ms - each.started_ms < _STARTING_MS for each in record.last[-_UNSAVED_TOLD:]):
+        remedy = (
+            "it ran for less than a minute each time, so check whether a client polls a server "
+            f"that has `preempt`; otherwise, {remedy}"
+        )
     return (
         f"the job was interrupted {record.unsaved} times in a row without changing its checkpoint; "
-        "make it save on its stop signal, and allow enough time with `kill_grace`"
+        f"{remedy}"
     )
 
 

@@ -211,6 +211,15 @@ def test_a_job_that_never_saves_says_so(node):
     assert _why(node, job_id) == ["unsaved"]
 
 
+@pytest.mark.parametrize(("ran_ms", "is_brief"), [(5_000, True), (600_000, False)])
+def test_the_remedy_depends_on_whether_the_job_had_time_to_start(node, ran_ms, is_brief):
+    job_id = node.submit(**SAVES)
+    for _ in range(3):
+        node.given.now += ran_ms
+        node.end(job_id, "preempted", has_saved=False)
+    assert ("polls a server" in unsaved_warning(node.given.job(job_id))) == is_brief
+
+
 def test_jobctl_can_explain_a_wait_without_a_limit(node):
     holder, _ = node.submit(gpu=WHOLE, **SAVES), node.submit(gpu=WHOLE, **ASKS)
     node.end(holder, "preempted")
