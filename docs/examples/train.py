@@ -41,6 +41,10 @@ class SaveOnStop(TrainerCallback):
         if self.stopping:
             sys.exit(f"stopped after step {state.global_step}")
 
+    def on_train_end(self, args, state, control, **_):
+        """Stop catching the signal, because the last step has been saved."""
+        signal.signal(signal.SIGTERM, signal.SIG_DFL)
+
 
 tokenizer = AutoTokenizer.from_pretrained(MODEL)
 tokenizer.pad_token = tokenizer.eos_token
@@ -51,6 +55,7 @@ texts = texts.map(
     batched=True,
     remove_columns=["text"],
 )
+texts = texts.train_test_split(test_size=0.05, seed=0)  # the same split in every run
 trainer = Trainer(
     model=AutoModelForCausalLM.from_pretrained(MODEL),
     args=TrainingArguments(
@@ -61,12 +66,14 @@ trainer = Trainer(
         save_steps=200,
         save_total_limit=2,
     ),
-    train_dataset=texts,
+    train_dataset=texts["train"],
+    eval_dataset=texts["test"],
     data_collator=DataCollatorForLanguageModeling(tokenizer, mlm=False),
     callbacks=[SaveOnStop()],
 )
 # trainer_state.json is written last, so a checkpoint without it was interrupted.
 whole = sorted(CHECKPOINTS.glob("checkpoint-*/trainer_state.json"), key=os.path.getmtime)
 trainer.train(resume_from_checkpoint=str(whole[-1].parent) if whole else None)
+print(trainer.evaluate())
 trainer.save_model("model")
 tokenizer.save_pretrained("model")

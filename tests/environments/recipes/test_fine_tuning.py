@@ -25,7 +25,7 @@ def test_the_model_is_trained_on_the_node_and_arrives_on_the_laptop(tmp_path):
             log = b"".join(job.communicate()).decode()
         need("models", job.returncode == 0 or "huggingface.co" not in log, log)
         assert (job.returncode, "train_loss" in log) == (0, True), log
-        ranked = laptop("job", "compare", "--sort", "loss", "train")
+        ranked = laptop("job", "compare", "--sort", "eval_loss", "train")
         assert ranked.code == 0, ranked.err
         ran = laptop("job", "download", "train")
         assert ran.code == 0, ran.err

@@ -22,7 +22,7 @@ from tests.integration.servers.servers import Server
 from tests.support.nvml.machine import GIB, RTX_4090, Machine
 
 TEXT = "".join(f"{n} squared is {n * n}.\n" for n in range(800))
-STEPS = 300  # three epochs in batches of eight
+STEPS = 285  # three epochs of 95% of the lines, in batches of eight
 TINY_TRAINING = Path(__file__).with_name("tiny_training.py")
 
 
