@@ -8,6 +8,7 @@ from functools import lru_cache
 from typing import Any, Final
 
 from django.core.exceptions import ImproperlyConfigured
+from django.db import connections
 
 from actors.core.python.inlined import inlined
 from actors.errors import Conflict, InvalidInput, NotFound
@@ -38,16 +39,24 @@ class Backend(BaseTaskBackend):  # type: ignore[misc]
             raise ImproperlyConfigured(f"add the queue {min(unknown)} to the QUEUES of {alias}")
 
     def enqueue(self, task: Any, args: Any, kwargs: Any) -> Any:
-        """Return a task's result once its job is stored. Raises the errors of `Client.submit`."""
+        """Submit a task, or have it wait for a commit. Raises the errors of `Client.submit`."""
         self.validate_task(task)
         call = call_of(task, args, kwargs)
         function = _function(self._keys, name_for(task.func), task.queue_name, task.priority)
         at = task.run_after and task.run_after.astimezone(UTC)
         if at and at > datetime.now(UTC):
             function = function.options(trigger={"at": at})
-        result = ready_result(task, call, function.submit(**call).id)
-        signals.task_enqueued.send(type(self), task_result=result)
+        if inlined.cluster is None and (uncommitted := _uncommitted()):
+            from jobd.django.pending import PendingTask
+
+            waiting = PendingTask(function._definition, task, call)
+            waiting.submit_after(uncommitted, self._announce)
+            return waiting.result
+        self._announce(result := ready_result(task, call, function.submit(**call).id))
         return result if inlined.cluster is None else self.get_result(result.id)
+
+    def _announce(self, result: Any) -> None:
+        signals.task_enqueued.send(type(self), task_result=result)
 
     def get_result(self, result_id: str) -> Any:
         """Return a task's result, for as long as its job is kept. Raises TaskResultDoesNotExist."""
@@ -60,6 +69,12 @@ class Backend(BaseTaskBackend):  # type: ignore[misc]
             return stored_result(blocking_client(None), str(result_id))
         except (NotFound, InvalidInput, Conflict) as error:
             raise TaskResultDoesNotExist(result_id) from error
+
+
+def _uncommitted() -> list[Any]:
+    """Return the connections in atomic blocks. Without autocommit, Django reports no commit."""
+    opened = connections.all(initialized_only=True)
+    return [each for each in opened if each.in_atomic_block and each.commit_on_exit]
 
 
 class _Keys:

@@ -10,9 +10,11 @@ from django.conf import settings
 from django.utils import timezone
 
 from actors.errors import NotFound
-from jobd.client import Client
+from actors.model.ids import is_id
+from jobd.client import Client, JobDetail
 from jobd.django.entry import FUNCTION
 from jobd.django.framework import base
+from jobd.django.pending import RESULT_LABEL, pending
 from jobd.django.task_call import ready_result, task_of, update
 from jobd.functions.call import Call, failure_of, traceback_of
 from jobd.functions.failure import JobFailed
@@ -24,12 +26,13 @@ _STATUSES: Final = {
 }
 
 
-def stored_result(client: Client, job_id: str) -> Any:
-    """Return the result of a job. Raises NotFound unless that is the whole id of a task's job."""
-    job = client.get_job(job_id)
-    is_task = job.spec.get("backend", {}).get("function") == FUNCTION and "input" in job.spec
-    if job.id != job_id or not is_task:
-        raise NotFound(f"job {job_id} is not a Django task")
+def stored_result(client: Client, result_id: str) -> Any:
+    """Return the result with this id. Raises NotFound."""
+    if waiting := pending.get(result_id):
+        return waiting.result
+    job = _job_of(client, result_id)
+    if job.spec.get("backend", {}).get("function") != FUNCTION or "input" not in job.spec:
+        raise NotFound(f"job {job.id} is not a Django task")
     attempts = [each for each in client.attempts(job) if each.attempt <= job.attempt]
     attempts.sort(key=lambda each: each.attempt)
     status = _STATUSES.get(job.state, "READY")
@@ -44,7 +47,7 @@ def stored_result(client: Client, job_id: str) -> Any:
     ]
     if status == "FAILED" and not (job.state == "failed" and failures):
         failures.append(failure_of(client, job))
-    result = ready_result(task_of(job.spec["input"]), job.spec["input"], job.id)
+    result = ready_result(task_of(job.spec["input"]), job.spec["input"], result_id)
     update(
         result,
         status,
@@ -56,6 +59,15 @@ def stored_result(client: Client, job_id: str) -> Any:
         _return_value=Call(job.id, client).result() if job.state == "succeeded" else None,
     )
     return result
+
+
+def _job_of(client: Client, result_id: str) -> JobDetail:
+    if is_id(result_id):
+        with suppress(NotFound):
+            return client.get_job(result_id)
+        for job in client.list_jobs(label=f"{RESULT_LABEL}={result_id}", limit=1):
+            return client.get_job(job)
+    raise NotFound(f"there is no task {result_id}")
 
 
 def inline_result(call: Any) -> Any:

@@ -72,7 +72,8 @@ def update(result: Any, status: str, **fields: Any) -> None:
 def run_call(call: dict[str, Any]) -> Any:
     """Run an attempt of a task, and send Django's signals."""
     task, now = task_of(call), timezone.now()
-    result, sender = ready_result(task, call, os.environ["JOBD_JOB_ID"]), type(task.get_backend())
+    result = ready_result(task, call, call.get("id") or os.environ["JOBD_JOB_ID"])
+    sender = type(task.get_backend())
     workers = [os.environ.get("JOBD_NODE", "")] * int(os.environ["JOBD_ATTEMPT"])
     update(result, "RUNNING", started_at=now, last_attempted_at=now, worker_ids=workers)
     signals.task_started.send(sender, task_result=result)

@@ -175,10 +175,15 @@ def call_of(definition: Definition, job: str | Accepted) -> Call[Any]:
 def submit(definition: Definition, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Call[Any]:
     """Submit a call. Raises TypeError for its arguments, and the errors of `Client.submit`."""
     spec = definition.call_spec(definition.signature.input_of(args, kwargs, definition.form))
+    return submit_spec(definition, spec)
+
+
+def submit_spec(definition: Definition, spec: dict[str, Any], key: str | None = None) -> Call[Any]:
+    """Submit the spec of a call, with an idempotency key if one is given."""
     owner = definition.owner_label(of_attempt=False)
     if owner and definition.is_attached:
         spec["labels"] = {**(spec.get("labels") or {}), **owner}
-    call = call_of(definition, definition.submit(spec))
+    call = call_of(definition, definition.submit(spec, key))
     if owner and not definition.is_attached:
         kept[call.id] = call
     return call

@@ -127,21 +127,21 @@ class Definition:
                 self._last_prepared = (valid, keys), sent
         return sent | own
 
-    def submit(self, spec: dict[str, Any]) -> Accepted:
+    def submit(self, spec: dict[str, Any], key: str | None = None) -> Accepted:
         """Submit a spec of the function, and log the node's warnings."""
         with naming_arguments():
-            accepted = self._send(spec)
+            accepted = self._send(spec, key)
         for warning in accepted.warnings:
             (_warn if accepted.defined else _warn_once)("%s: %s", self.name, warning.message)
         return accepted
 
-    def _send(self, spec: dict[str, Any]) -> Accepted:
+    def _send(self, spec: dict[str, Any], key: str | None) -> Accepted:
         client = self.client
         if self._tries_large_code:
             with suppress(TooLarge):  # as in a cluster with older nodes
                 whole = self.prepared(with_large_code(spec, self.code), client)
-                return client.run(self._repeated.submit(whole))
-        accepted = client.run(self._repeated.submit(self.prepared(spec, client)))
+                return client.run(self._repeated.submit(whole, key))
+        accepted = client.run(self._repeated.submit(self.prepared(spec, client), key))
         self._tries_large_code = False
         return accepted
 

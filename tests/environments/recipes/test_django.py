@@ -18,11 +18,10 @@ from tests.support.postgres import find_pg_ctl, postgres
 
 _PACKAGES = ("django>=6,<6.1", "psycopg[binary]>=3.2,<4")
 _STORY = """
-queued = []
 with transaction.atomic():
     order = Order.objects.create()
-    transaction.on_commit(lambda: queued.append(pay.enqueue(order.id)))
-assert finished(queued[0]).return_value == 1 and Order.objects.get(id=order.id).paid
+    queued = pay.enqueue(order.id)
+assert finished(queued).return_value == 1 and Order.objects.get(id=order.id).paid
 
 def sessions():
     ran = [finished(sql.enqueue("SELECT pg_backend_pid()")) for _ in range(6)]

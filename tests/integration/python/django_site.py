@@ -9,7 +9,7 @@ _SETTINGS = """\
 from pathlib import Path
 BASE_DIR = Path(__file__).resolve().parent.parent
 INSTALLED_APPS = ["orders"]
-DATABASES = {{"default": {database}}}
+DATABASES = {{"default": {database}, "other": {database}}}
 EMAIL_BACKEND = "django.core.mail.backends.locmem.EmailBackend"
 TEMPLATES = [{{"BACKEND": "django.template.backends.django.DjangoTemplates", "APP_DIRS": True}}]
 RETRY = {{"max_attempts": 2, "delay": "1ms"}}
@@ -58,10 +58,14 @@ def sql(text):
 _START = """\
 import asyncio, contextlib, datetime, django, jobd
 django.setup()
+from unittest import mock
+from actors.errors import NotFound
+from actors.model.ids import make_id
 from django.core.management import call_command
 from django.db import transaction
 from django.utils import timezone
 from {framework} import default_task_backend, exceptions
+from jobd.client import Client
 from orders.tasks import *
 call_command("migrate", run_syncdb=True, verbosity=0)
 Order.objects.create()
@@ -72,8 +76,31 @@ def finished(result):
     result.refresh()
     return result
 
-result = greet.enqueue("Ada")
-assert result.status == "READY"
+def is_missing(get, id):
+    with contextlib.suppress(exceptions.TaskResultDoesNotExist, NotFound):
+        return not get(id)
+    return True
+
+client = Client()
+with transaction.atomic():
+    with transaction.atomic("other"):
+        result = greet.enqueue("Ada")
+    promised = result.id
+    assert is_missing(client.get_job, promised), "it waits for every database"
+    assert result.status == greet.get_result(promised).status == "READY"
+    with contextlib.suppress(TypeError):
+        assert not pay.enqueue(object())
+    undone = []
+    for database in "default", "other":
+        with transaction.atomic(database):
+            undone.append(count.enqueue().id)
+            transaction.set_rollback(True, database)
+    with mock.patch("jobd.django.pending.mint_key", return_value=(old := make_id(1, 1))):
+        greet.enqueue("in a long transaction")
+assert result.id == promised and all(is_missing(count.get_result, id) for id in undone)
+client.wait(next(client.list_jobs(label="django.result")))
+assert greet.get_result(old).id == greet.get_result(old).return_value[1] == old
+
 assert finished(result).status == "SUCCESSFUL", result.errors
 assert (result.return_value, result.attempts) == (["Hello Ada", result.id], 2)
 assert result.errors[0].exception_class_path == "orders.models.Order.DoesNotExist"
@@ -88,8 +115,7 @@ assert count.get_result(later.id).task.run_after == later.task.run_after
 jobd.Call(later.id).cancel()
 assert (finished(later).attempts, later.errors[0].exception_class) == (0, jobd.JobFailed)
 for unknown in "", "a/b", "0" * 26, result.id[-8:], result.id[:-1]:
-    with contextlib.suppress(exceptions.TaskResultDoesNotExist):
-        assert not default_task_backend.get_result(unknown)
+    assert is_missing(default_task_backend.get_result, unknown)
 
 with jobd.testing.inline(), transaction.atomic():
     assert pay.enqueue(Order.objects.create().id).return_value == 1

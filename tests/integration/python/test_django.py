@@ -11,10 +11,8 @@ from tests.integration.python.django_site import run_site
 
 _SQLITE = '{"ENGINE": "django.db.backends.sqlite3", "NAME": BASE_DIR / "db.sqlite3"}'
 _STORY = """
-from jobd.client import Client
-with Client() as client:
-    assert "use a database server" in client.wait(pay.enqueue(1)).detail
-    assert (client.get_job(result).name, client.get_job(result).priority) == ("shop-greet", 52)
+assert "use a database server" in client.wait(pay.enqueue(1)).detail
+assert (client.get_job(result).name, client.get_job(result).priority) == ("shop-greet", 52)
 """
 
 
