@@ -10,10 +10,10 @@ from typing import Any, Final
 from django.core.exceptions import ImproperlyConfigured
 from django.db import connections
 
-from actors.core.python.inlined import inlined
 from actors.errors import Conflict, InvalidInput, NotFound
 from jobd.django.entry import entry_function
 from jobd.django.framework import BaseTaskBackend, TaskResultDoesNotExist, signals
+from jobd.django.in_tests import is_testing, run_in_test, test_results
 from jobd.django.task_call import call_of, ready_result
 from jobd.functions.function import JobFunction
 from jobd.functions.spec_keys import name_for
@@ -46,26 +46,31 @@ class Backend(BaseTaskBackend):  # type: ignore[misc]
         at = task.run_after and task.run_after.astimezone(UTC)
         if at and at > datetime.now(UTC):
             function = function.options(trigger={"at": at})
-        if inlined.cluster is None and (uncommitted := _uncommitted()):
+        if is_testing():
+            self._announce(result := run_in_test(function, task, call))
+            return result
+        if uncommitted := _uncommitted():
             from jobd.django.pending import PendingTask
 
             waiting = PendingTask(function._definition, task, call)
             waiting.submit_after(uncommitted, self._announce)
             return waiting.result
         self._announce(result := ready_result(task, call, function.submit(**call).id))
-        return result if inlined.cluster is None else self.get_result(result.id)
+        return result
 
     def _announce(self, result: Any) -> None:
         signals.task_enqueued.send(type(self), task_result=result)
 
     def get_result(self, result_id: str) -> Any:
         """Return a task's result, for as long as its job is kept. Raises TaskResultDoesNotExist."""
-        from jobd.django.results import inline_result, stored_result  # workers need no client
+        from jobd.django.results import stored_result  # workers need no client
         from jobd.functions.clients import blocking_client
 
+        if is_testing():
+            if result_id not in test_results:
+                raise TaskResultDoesNotExist(result_id)
+            return test_results[result_id]
         try:
-            if inlined.cluster is not None:
-                return inline_result(entry_function(self._keys.shared).call(result_id))
             return stored_result(blocking_client(None), str(result_id))
         except (NotFound, InvalidInput, Conflict) as error:
             raise TaskResultDoesNotExist(result_id) from error

@@ -63,6 +63,7 @@ from actors.errors import NotFound
 from actors.model.ids import make_id
 from django.core.management import call_command
 from django.db import transaction
+from django.test.utils import setup_test_environment, teardown_test_environment
 from django.utils import timezone
 from {framework} import default_task_backend, exceptions
 from jobd.client import Client
@@ -121,6 +122,15 @@ with jobd.testing.inline(), transaction.atomic():
     assert pay.enqueue(Order.objects.create().id).return_value == 1
     assert greet.enqueue("Bob").attempts == 2
     assert Order.objects.filter(paid=True).count() == 1
+
+setup_test_environment()  # as `manage.py test` and pytest-django do
+newest = next(client.list_jobs()).id
+with transaction.atomic():
+    assert sql.get_result(sql.enqueue("SELECT 1").id).return_value == [os.getpid(), 1]
+    transaction.on_commit(delegate.enqueue)
+assert count.get_result(later.task.enqueue().id).status == "READY"
+assert next(client.list_jobs()).id == newest and is_missing(greet.get_result, result.id)
+teardown_test_environment()
 """
 
 
