@@ -12,7 +12,7 @@ from importlib.util import module_from_spec, spec_from_loader
 from pathlib import Path
 from typing import Any, Final
 
-import django
+import django.conf
 from django.core.exceptions import ImproperlyConfigured
 
 from jobd.functions.app import App
@@ -59,9 +59,18 @@ def _plain_function(settings: str) -> Any:
     if _MODULE not in sys.modules:  # a job has it already
         file = Path(str(import_module(settings).__file__)).absolute()
         root = file.parents[settings.count(".") + (file.stem == "__init__")]
+        _leave_out_media(root)
         loader = _Loader(_MODULE, str(root / f"{_MODULE}.py"))
         spec = spec_from_loader(_MODULE, loader)
         assert spec is not None
         loader.exec_module(module := module_from_spec(spec))
         sys.modules.setdefault(_MODULE, module)
     return getattr(sys.modules[_MODULE], FUNCTION)
+
+
+def _leave_out_media(root: Path) -> None:
+    from jobd.files.ignore import data_folders
+
+    media = Path(django.conf.settings.MEDIA_ROOT or root).resolve()
+    if not (root.resolve().is_relative_to(media) or (media / "__init__.py").exists()):
+        data_folders.add(media)

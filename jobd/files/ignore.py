@@ -31,6 +31,8 @@ GITIGNORE: Final = ".gitignore"
 IGNORED: Final = "ignored"
 CREDENTIALS: Final = "may contain credentials"
 ENVIRONMENT: Final = "installed packages"
+# The real paths at which this program keeps data that no job needs, such as a site's uploads.
+data_folders: Final[set[Path]] = set()
 
 _HISTORY: Final = re.compile(r"\.git|\.hg|\.svn")
 _NEVER_NEEDED: Final = re.compile(
@@ -94,7 +96,7 @@ class IgnoreRules:
 
     def _default_reason(self, rules: _Rules, path: str, is_folder: bool) -> str:
         name = path.rpartition("/")[2]
-        if _NEVER_NEEDED.fullmatch(name):
+        if _NEVER_NEEDED.fullmatch(name) or (is_folder and self._top / path in data_folders):
             return IGNORED
         if _CREDENTIALS.fullmatch(name) or (is_folder and self._has(path, "admin.token")):
             return CREDENTIALS  # a folder with admin.token is the data directory of a node

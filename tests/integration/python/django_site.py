@@ -8,6 +8,7 @@ import subprocess
 _SETTINGS = """\
 from pathlib import Path
 BASE_DIR = Path(__file__).resolve().parent.parent
+MEDIA_ROOT = BASE_DIR / "media"
 INSTALLED_APPS = ["orders"]
 DATABASES = {{"default": {database}, "other": {database}}}
 EMAIL_BACKEND = "django.core.mail.backends.locmem.EmailBackend"
@@ -26,6 +27,7 @@ class Order(models.Model):
 """
 _TASKS = """\
 import os
+from django.core.files import base, storage
 from django.db import connection
 from django.template.loader import render_to_string
 from {framework} import task
@@ -48,6 +50,11 @@ async def count():
 @task
 def delegate():
     return count.enqueue().id
+
+@task
+def store(folder, method, *args):
+    content = [base.ContentFile(b"a")] if method == "save" else []
+    return bool(getattr(storage.FileSystemStorage(folder), method)(*args, *content))
 
 @task
 def sql(text):
@@ -138,6 +145,7 @@ def run_site(folder, node, python, story, *, requirements="", keys=None, **choic
     """Write the project, run the common checks and then a story in it, and return its stderr."""
     files = {
         "requirements.txt": requirements,
+        "shop/media/photo.jpg": "",
         "shop/.env": "KEY=1",
         "shop/shop/__init__.py": "",
         "shop/shop/settings.py": _SETTINGS.format(keys=keys or {}, **choices),

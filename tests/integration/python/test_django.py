@@ -13,11 +13,19 @@ _SQLITE = '{"ENGINE": "django.db.backends.sqlite3", "NAME": BASE_DIR / "db.sqlit
 _STORY = """
 assert "use a database server" in client.wait(pay.enqueue(1)).detail
 assert (client.get_job(result).name, client.get_job(result).priority) == ("shop-greet", 52)
+
+refused = [store.enqueue(None, method, "photo.jpg") for method in ("save", "delete", "exists")]
+refused += [store.enqueue("shop", method, "story.py") for method in ("save", "delete")]
+for each in [*refused, store.enqueue("shop", "open", "story.py", "w")]:
+    assert "MEDIA_ROOT" in (client.wait(each).detail or ""), each.args
+assert finished(store.enqueue("shop", "open", "story.py")).return_value
+assert not finished(store.enqueue("shop", "exists", "media")).return_value
+assert finished(store.enqueue(str(django.conf.settings.MEDIA_ROOT), "save", "a")).return_value
 """
 
 
 @pytest.mark.slow
-def test_tasks_run_and_never_write_to_a_copy_of_the_database(node, tmp_path):
+def test_tasks_run_and_never_write_to_a_copy_of_the_database_or_media(node, tmp_path):
     framework = "django.tasks" if find_spec("django.tasks") else "django_tasks"
     said = run_site(tmp_path, node, sys.executable, _STORY, database=_SQLITE, framework=framework)
     assert said.count("a copy of the database shop/db.sqlite3") == said.count("shop/.env") == 1
