@@ -109,6 +109,11 @@ class _Imports:
                 changed.append(file)
         return changed
 
+    def files(self) -> frozenset[str]:
+        """Return the files of the loaded modules that have been noted."""
+        known = self._known.copy()
+        return frozenset(each.file for name, each in known.items() if name in sys.modules)
+
     def _is_own(self, name: str, file: str) -> bool:
         package = name.partition(".")[0]
         is_installed = "site-packages" in file or "dist-packages" in file

@@ -25,6 +25,7 @@ from jobd.files.project import code_folder, with_defaults
 from jobd.files.selection import select_folder
 from jobd.files.sizes import some_of
 from jobd.functions.loaded import LoadedModule, imports
+from jobd.functions.unsent_modules import warn_of_unsent
 
 # The keys and variables on which the upload of a project depends.
 _PROJECT_KEYS: Final = ("project", "extras", "groups", "cwd")
@@ -92,6 +93,7 @@ def with_one_version(
     snapshot = latest.snapshot
     changed = _changed_modules(snapshot.keys if snapshot else wanted)
     if not (changed or loaded.has_changed()):
+        warn_of_unsent(_sources(wanted), imports.files() - {loaded.file})
         if client is None:
             return spec
         began_ns = time.time_ns()
@@ -157,9 +159,13 @@ def _changed_modules(keys: dict[str, Any]) -> set[str]:
     """Return the imported files that these keys send, and that have changed."""
     if not (changed := imports.changed_files()):
         return set()
+    return {file for source in _sources(keys) for file in _sent_with(source, changed)}
+
+
+def _sources(keys: dict[str, Any]) -> tuple[Path, ...]:
     sources = [Path(each["source"]) for each in keys["files"]]
     sources += [code_folder(Path(keys["project"]))] if "project" in keys else []
-    return {file for source in sources for file in _sent_with(source.resolve(), changed)}
+    return tuple(source.resolve() for source in sources)
 
 
 def _sent_with(source: Path, files: list[str]) -> list[str]:

@@ -89,7 +89,19 @@ def test_only_new_contents_of_imported_and_sent_modules_count(checkout, caplog):
     checkout.write("other", "DEBUG = True")
     del sys.modules["till.rates"]
     checkout.write("rates", "VERSION = 2")
-    assert checkout.versions() == [1, 2] and not caplog.messages
+    assert checkout.versions() == [1, 2] and "changed" not in caplog.text
+
+
+@pytest.mark.parametrize("checkout", _WAYS[:3], indirect=True)
+def test_an_imported_module_that_is_ignored_gets_one_warning(checkout, caplog):
+    (checkout.folder / "till/.gitignore").write_text("other.py\ntasks.py")
+    checkout.cents().spec()
+    importlib.import_module("till.other")
+    checkout.cents(files=[".", "till/other.py"]).spec()
+    assert "imported" not in caplog.text
+    for _ in range(2):
+        checkout.cents().spec()
+    assert caplog.text.count("other.py, but") == 1
 
 
 def test_the_lock_belongs_to_the_snapshot_but_separate_data_does_not(checkout):

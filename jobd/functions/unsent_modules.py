@@ -1,0 +1,46 @@
+"""Warn of imported modules that jobs don't get, because an optional import would hide the loss."""
+
+from __future__ import annotations
+
+import logging
+import os
+from functools import lru_cache
+from pathlib import Path
+from typing import Final
+
+from actors.errors import InvalidInput, TooLarge
+from jobd.files.selection import select_folder, select_modules
+from jobd.files.sizes import some_of
+
+_LIBRARY: Final = Path(os.__file__).parent.resolve()  # a project may contain its interpreter
+
+
+@lru_cache(maxsize=64)
+def warn_of_unsent(sources: tuple[Path, ...], imported: frozenset[str]) -> None:
+    """Warn once of the imported files that are inside these sources, but sent with none."""
+    files = {Path(file).resolve() for file in imported}
+    inside, sent = set(), set(sources)
+    for folder in filter(Path.is_dir, sources):
+        if own := {file for file in files if file.is_relative_to(folder)}:
+            inside |= own
+            sent |= _sent_from(folder)
+    unsent = [each for each in inside - sent if each.exists() and _LIBRARY not in each.parents]
+    if unsent:
+        _warn_once(some_of(sorted(map(str, unsent))))
+
+
+def _sent_from(folder: Path) -> set[Path]:
+    try:
+        selection = select_folder(folder)
+    except (InvalidInput, TooLarge):  # a function's own package is still sent, without its data
+        selection = select_modules(folder)
+    return {folder / each.path for each in selection.found}
+
+
+@lru_cache(maxsize=64)
+def _warn_once(names: str) -> None:
+    logging.getLogger("jobd.client").warning(
+        "this process imported %s, but jobs don't get ignored files, so they may behave "
+        "differently; to send a file or folder, add `!NAME` to a .jobdignore beside it",
+        names,
+    )
