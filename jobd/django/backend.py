@@ -12,7 +12,7 @@ from django.db import connections
 
 from actors.errors import Conflict, InvalidInput, NotFound
 from jobd.django.entry import entry_function
-from jobd.django.framework import BaseTaskBackend, TaskResultDoesNotExist, signals
+from jobd.django.framework import BaseTaskBackend, missing_result, signals
 from jobd.django.in_tests import is_testing, run_in_test, test_results
 from jobd.django.task_call import call_of, ready_result
 from jobd.functions.function import JobFunction
@@ -68,12 +68,12 @@ class Backend(BaseTaskBackend):  # type: ignore[misc]
 
         if is_testing():
             if result_id not in test_results:
-                raise TaskResultDoesNotExist(result_id)
+                raise missing_result(result_id)
             return test_results[result_id]
         try:
             return stored_result(blocking_client(None), str(result_id))
         except (NotFound, InvalidInput, Conflict) as error:
-            raise TaskResultDoesNotExist(result_id) from error
+            raise missing_result(result_id) from error
 
 
 def _uncommitted() -> list[Any]:

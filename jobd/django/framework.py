@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import sys
+from functools import cache
 from importlib import import_module
 from importlib.util import find_spec
 from typing import Final
@@ -18,4 +20,14 @@ if not find_spec(_PACKAGE):
 base: Final = import_module(f"{_PACKAGE}.base")
 signals: Final = import_module(f"{_PACKAGE}.signals")
 BaseTaskBackend: Final = import_module(f"{_PACKAGE}.backends.base").BaseTaskBackend
-TaskResultDoesNotExist: Final = import_module(f"{_PACKAGE}.exceptions").TaskResultDoesNotExist
+
+
+def missing_result(result_id: str) -> Exception:
+    """Return a TaskResultDoesNotExist of each loaded framework, since a project may use both."""
+    modules = (sys.modules.get(f"{name}.exceptions") for name in ("django.tasks", "django_tasks"))
+    return _joined(*(each.TaskResultDoesNotExist for each in modules if each))(result_id)
+
+
+@cache
+def _joined(first: type[Exception], *others: type[Exception]) -> type[Exception]:
+    return type(first.__name__, (first, *others), {}) if others else first

@@ -16,12 +16,17 @@ from tests.integration.python.django_site import run_site
 from tests.support.parts import need
 from tests.support.postgres import find_pg_ctl, postgres
 
-_PACKAGES = ("django>=6,<6.1", "psycopg[binary]>=3.2,<4")
+_PACKAGES = ("django>=6,<6.1", "django-tasks>=0.12,<0.13", "psycopg[binary]>=3.2,<4")
 _STORY = """
 with transaction.atomic():
     order = Order.objects.create()
     queued = pay.enqueue(order.id)
 assert finished(queued).return_value == 1 and Order.objects.get(id=order.id).paid
+
+import django_tasks
+with contextlib.suppress(django_tasks.exceptions.TaskResultDoesNotExist):
+    assert not django_tasks.default_task_backend.get_result("x")
+assert is_missing(default_task_backend.get_result, "x")
 
 def sessions():
     ran = [finished(sql.enqueue("SELECT pg_backend_pid()")) for _ in range(6)]
