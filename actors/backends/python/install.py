@@ -81,7 +81,15 @@ def _build(path: Path, python: str, requirements: list[str]) -> None:
         if (file := os.environ.get(variable))
     }
     is_own = python == sys.executable
-    _uv("venv", "--no-project", "--python", python if is_own else f"{python},>=3.11", str(path))
+    try:
+        _uv("venv", "--no-project", "--python", python if is_own else f"{python},>=3.11", str(path))
+    except SystemExit as failure:
+        if is_own:
+            raise
+        raise SystemExit(  # the remedy comes first, because a long detail is cut off
+            f"the job needs Python {python}; install it on the node and put it first on the "
+            f"node's PATH, or let uv download it. {failure}"
+        ) from None
     if not is_own:  # the node's compiled packages don't fit another version of Python
         requirements = [*requirements, *_CLIENT.values()]
         _pin_interpreter(path / "bin/python")

@@ -253,6 +253,11 @@ def test_a_failed_installation_has_its_own_reason_and_the_message_of_uv(node, in
     assert job["detail"].startswith("uv failed: ") and "no-such-package" in job["detail"]
 
 
+def test_a_missing_python_has_a_remedy(node):
+    job = run_code(node, "pass", python="3.99", environment={"UV_PYTHON_DOWNLOADS": "never"})
+    assert job["reason"] == "install" and "install it on the node" in job["detail"]
+
+
 def test_an_installation_is_outside_the_timeout_and_ends_when_its_job_is_cancelled(node):
     with socket.create_server(("127.0.0.1", 0)) as silent:
         url = f"http://127.0.0.1:{silent.getsockname()[1]}/simple"
