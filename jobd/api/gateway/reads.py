@@ -144,16 +144,25 @@ class Reads:
 
         Unlike with `wait`, neither the job's log nor its other changes resume the caller.
         """
-        key, reached = keys.job(job_id), asyncio.Event()
+        key, loop = keys.job(job_id), asyncio.get_running_loop()
+        over = loop.create_future()
+
+        def end() -> None:
+            if not over.done():
+                over.set_result(None)
 
         def look() -> None:
             if (entry := self._state.get(key)) is None or entry.noun.state in states:
-                reached.set()
+                end()
 
         look()
-        if not reached.is_set():
-            with self._watching(Watch(job_id, look)):
-                await _until(reached.is_set, reached, timeout_s)
+        if not over.done():
+            timer = loop.call_later(timeout_s, end)
+            try:
+                with self._watching(Watch(job_id, look)):
+                    await over
+            finally:
+                timer.cancel()
 
     async def wait_for_change(self, watched: Sequence[str], timeout_s: float) -> None:
         """Return once one of these jobs or triggers has changed, or at the timeout."""
