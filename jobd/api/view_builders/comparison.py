@@ -72,7 +72,7 @@ def comparison_of(rows: list[ComparedJob], sort: str, warnings: list[str]) -> Co
     """Return the table of these rows. Raises InvalidInput for an unknown `sort`."""
     differing = _differing([row.parameters for row in rows])
     rows = [replace(row, parameters=row.parameters | _swept(row.parameters)) for row in rows]
-    results = _names(row.results for row in rows)
+    results = sorted(_names(row.results for row in rows), key=lambda name: not better_end(name))
     if sort and rows:
         rows = _sorted(rows, sort, [*differing, *results])
         results.sort(key=lambda name: name != sort.removeprefix("-"))

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import shutil
+import sys
 from typing import Any
 
 import click
@@ -12,13 +14,16 @@ from jobd.cli.base.failure import too_old
 from jobd.cli.base.output import (
     Column,
     duration,
+    note,
     number_column,
     output_option,
     print_items,
     state,
+    table_lines,
     warn,
 )
 from jobd.cli.base.session import Session, pass_session
+from jobd.cli.base.shown import unmarked
 from jobd.client.endpoints import Ops
 
 
@@ -56,7 +61,11 @@ def compare(
         if error.message.startswith("unknown query parameter"):  # it took the path for a job's
             raise too_old("comparisons") from None
         raise
-    print_items(form, body, kind="job", columns=_columns(body))
+    columns = _columns(body)
+    shown = _fitting(columns, body) if form == "table" and sys.stdout.isatty() else columns
+    print_items(form, body, kind="job", columns=shown)
+    if shown != columns:
+        note("jobctl: some results don't fit the terminal; `-o wide` shows them all")
     for warning in body["warnings"]:
         warn(warning)
 
@@ -72,6 +81,16 @@ def _columns(body: dict[str, Any]) -> list[Column]:
         ("DURATION", _duration),
         *[_column(kind, name) for kind in ("parameters", "results") for name in body[kind]],
     ]
+
+
+def _fitting(columns: list[Column], body: dict[str, Any]) -> list[Column]:
+    """Drop results from the right until the table fits the terminal, but keep the first result."""
+    width, fewest = shutil.get_terminal_size().columns, len(columns) - len(body["results"]) + 1
+    for count in range(fewest, len(columns)):
+        lines = table_lines(columns[: count + 1], body["items"])
+        if any(len(unmarked(line)) > width for line in lines):
+            return columns[:count]
+    return columns
 
 
 def _column(kind: str, name: str) -> Column:

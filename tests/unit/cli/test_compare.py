@@ -137,6 +137,17 @@ def test_a_diverged_run_does_not_win_with_its_other_results(sort):
     assert "diverged" in found.warnings[0]
 
 
+def test_a_narrow_terminal_shows_the_scores_first(served, jobctl, monkeypatch):
+    finish(served, job_id := submit(served), {"train_samples_per_second": 2, "eval_loss": 1})
+    everything = ["eval_loss", "train_samples_per_second"]
+    monkeypatch.setenv("COLUMNS", "80")
+    assert table(jobctl, job_id)[0][4:] == everything
+    monkeypatch.setattr("jobd.cli.base.stdio._Outlet.isatty", lambda _: True)
+    assert table(jobctl, job_id)[0][4:] == ["eval_loss"]
+    assert "-o wide" in jobctl("job", "compare", job_id).err
+    assert table(jobctl, job_id, "-o", "wide")[0][4:] == everything
+
+
 def test_a_sweep_of_loss_functions_is_sorted_by_the_result():
     rows = [row({"args": ["--loss", name]}, loss=n) for name, n in (("l1", 2), ("mse", 1))]
     assert [each.results["loss"] for each in comparison_of(rows, "loss", []).items] == [1, 2]
