@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import threading
+import time
 from pathlib import Path
 
 import pytest
@@ -156,7 +157,9 @@ def test_wait_returns_when_the_job_ends(served: Facade) -> None:
     job_id = submit(served)
     timer = threading.Timer(0.2, lambda: served.do(served.node.run, job_id, code=3))
     timer.start()
-    got = served.api("GET", f"/jobs/{job_id}?wait=10s").json
+    deadline = time.monotonic() + 20
+    got = served.api("GET", f"/jobs/{job_id}?wait=25s").json
+    assert time.monotonic() < deadline, "the wait lasted until its timeout"
     timer.join()
     assert (got["state"], got["exit_code"], got["reason"]) == ("failed", 3, "exit")
 
