@@ -17,7 +17,7 @@ from actors.core.python.variables import (
     PROJECT_CHOICES,
     PROJECT_ROOT,
 )
-from actors.errors import InvalidInput
+from actors.errors import Forbidden, InvalidInput
 from jobd.files.project import code_folder, nearest_project, take_choices, with_defaults
 from jobd.files.selection import select_modules
 from jobd.functions.clients import blocking_client
@@ -66,7 +66,13 @@ def _check_choices(choices: tuple[str, ...]) -> None:
 @lru_cache(maxsize=1)
 def _project_of_job(job_id: str) -> dict[str, Any]:
     """Return the keys with which a job's children get its project. A job has no lock file."""
-    spec = blocking_client(None).get_job(job_id).spec
+    try:
+        spec = blocking_client(None).get_job(job_id).spec
+    except Forbidden as error:
+        raise Forbidden(
+            f"this job can't pass its project on to another job, because {error.message}; "
+            "submit it with a token that has the scopes `read` and `run`"
+        ) from None
     sent = [each for each in spec.get("files", ()) if each.get("set") and each.get("source")]
     return {
         "dependencies": spec["backend"].get("dependencies"),

@@ -21,6 +21,9 @@ for each in [*refused, store.enqueue("shop", "open", "story.py", "w")]:
 assert finished(store.enqueue("shop", "open", "story.py")).return_value
 assert not finished(store.enqueue("shop", "exists", "media")).return_value
 assert finished(store.enqueue(str(django.conf.settings.MEDIA_ROOT), "save", "a")).return_value
+
+os.environ["JOBD_TOKEN"] = client.tokens.create("site", ["run"]).token
+assert "`read` and `run`" in client.wait(delegate.enqueue()).detail
 """
 
 
