@@ -15,15 +15,14 @@ from pathlib import Path
 from typing import Any
 
 from actors.backends.python.django_storage import protect_storages
-from actors.core.python.variables import DISCARDED, PROJECT
+from actors.core.python.variables import PROJECT
 
 
 def as_request(function: Callable[..., Any]) -> Callable[..., Any]:
     """Return a function that closes broken and expired connections before and after each call."""
     if PROJECT in os.environ:
         import_module("django.db.backends.signals").connection_created.connect(_protect_copy)
-        if DISCARDED in os.environ:
-            protect_storages()
+        protect_storages()
 
     @functools.wraps(function, updated=())
     def call(*args: Any, **kwargs: Any) -> Any:
