@@ -102,7 +102,8 @@ class SupervisorClient(asyncio.Protocol):
         inherits_environment: bool = False,
     ) -> None:
         self._data = data
-        self._hello = Hello(VERSION, node_id, incarnation, answers=True)
+        passed = {name: os.fsencode(value) for name, value in base_environment(os.environ).items()}
+        self._hello = Hello(VERSION, node_id, incarnation, answers=True, environment=passed)
         self._on_frame = on_frame
         self._on_lost = on_lost
         self._open_files = open_files

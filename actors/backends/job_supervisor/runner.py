@@ -69,6 +69,14 @@ class Runner(Protocol):
 
 
 @runtime_checkable
+class InheritingRunner(Runner, Protocol):
+    """A runner whose attempts inherit variables from the node, which may have restarted."""
+
+    def inherit(self, environment: dict[str, str]) -> None:
+        """Replace the variables that new attempts get from their node."""
+
+
+@runtime_checkable
 class PoolRunner(Runner, Protocol):
     """Runs attempts in a pool, where they outlive this process and its node."""
 

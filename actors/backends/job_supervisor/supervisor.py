@@ -33,7 +33,7 @@ from actors.backends.job_supervisor.peer import Peer
 from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.predecessors import MAKE_WAY
 from actors.backends.job_supervisor.removal import spawn_removal
-from actors.backends.job_supervisor.runner import MakeRunner, PoolRunner
+from actors.backends.job_supervisor.runner import InheritingRunner, MakeRunner, PoolRunner
 from actors.backends.job_supervisor.shells.shells import Shells
 from actors.backends.job_supervisor.spool import Spool, directory_name
 from actors.backends.job_supervisor.succession import boot_id, take_over
@@ -84,6 +84,7 @@ class Supervisor:
         self._children = Children()
         runner = make_runner(self._poller, self._children)
         self._pool = runner if isinstance(runner, PoolRunner) else None
+        self._heir = runner if isinstance(runner, InheritingRunner) else None
         self._registry = registry.AttemptRegistry(
             instance=os.urandom(8).hex(),
             boot_id=self._boot_id,
@@ -247,6 +248,12 @@ class Supervisor:
         elif not isinstance(frame, (Hello, ListHeld)):
             directory_name(frame.attempt)  # what is not an attempt's key never becomes a path
         self._do(self._registry.receive(number, frame, time.time_ns() // 1_000_000))
+        if isinstance(frame, Hello) and number == self._registry.owner:
+            self._inherit(frame.environment)
+
+    def _inherit(self, environment: dict[str, bytes] | None) -> None:
+        if self._heir is not None and environment:
+            self._heir.inherit({name: os.fsdecode(value) for name, value in environment.items()})
 
     def _tell(self) -> None:
         """Write what changed to the journal, then send each node its frames, all at once."""

@@ -323,12 +323,14 @@ class Hello(msgspec.Struct, frozen=True, array_like=True, tag=True):
     """The node process introduces itself. `incarnation` is durable, and grows with each start.
 
     The node may be from an earlier release than the supervisor, and then doesn't know `Call`.
+    `environment` has the variables that new jobs inherit. A node or supervisor of 0.3.0 lacks it.
     """
 
     version: int
     node_id: str
     incarnation: int
     answers: bool = False
+    environment: dict[str, bytes] | None = None
 
 
 class Start(msgspec.Struct, frozen=True, array_like=True, tag=True):

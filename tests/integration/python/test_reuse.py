@@ -13,7 +13,7 @@ import pytest
 import jobd
 from actors.backends.job_supervisor.commands.cgroup import Cgroups
 from jobd.client import Client
-from tests.integration.node_process import Refused, until
+from tests.integration.node_process import Refused, running, until
 from tests.integration.python import workflows
 from tests.integration.python.jobs import log_of, submit_code
 from tests.support.parts import need
@@ -280,3 +280,15 @@ def test_a_map_warns_once_of_changed_files(client, tmp_path, caplog):
     files = [{"source": str(notes), "target": "notes"}]
     list(workflows.append.options(client=client, files=files).map("abc"))
     assert caplog.text.count("copy of 'notes'") == 1
+
+
+def test_a_worker_does_not_outlive_the_variables_of_its_node(tmp_path):
+    with running(tmp_path / "data", environment={"TZ": "UTC"}) as node:
+        calls = _Calls(node, "restart")
+        # Otherwise the new port alone would replace the worker.
+        calls.keys["environment"] |= {"JOBD_URL": node.url, "JOBD_TOKEN": "none"}
+        assert calls.value("os.environ['TZ']") == "UTC"
+        node.kill()
+        node.environment["TZ"] = "JST-9"
+        node.start()
+        assert calls.value("time.tzname[0]") == "JST"

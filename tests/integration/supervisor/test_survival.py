@@ -325,3 +325,25 @@ def test_it_starts_small_and_imports_little(tmp_path: Path) -> None:
     )
     done = subprocess.run([sys.executable, "-Ic", code], capture_output=True, check=True)
     assert set(done.stdout.split()) <= {b"threading"}
+
+
+def test_new_jobs_inherit_from_the_new_node(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def scenario(first: Node) -> None:
+        older = await first.start(shell("exec sleep 60"), "older")
+        await first.client.close()
+        monkeypatch.setenv("PATH", "/new:/bin")
+        monkeypatch.setenv("HOME", os.fsdecode(b"/not-utf-8-\xff"))
+        monkeypatch.delenv("TZ")
+        second = await Node(tmp_path, 2).connect()
+        monkeypatch.setenv("PATH", "/refused")
+        with pytest.raises(Conflict):
+            await Node(tmp_path, 1).connect()
+        end = await second.run(shell('[ "${PATH%%:*} ${TZ-unset}" = "/new unset" ]'))
+        await second.client.close()
+        os.kill(older, signal.SIGKILL)
+        assert (second.welcome.pid, end.reason, end.code) == (first.welcome.pid, "exit", 0)
+
+    monkeypatch.setenv("TZ", "UTC")
+    run(scenario, tmp_path)

@@ -28,7 +28,7 @@ from actors.errors import InvalidInput, TooLarge
 def test_the_bytes_are_fixed() -> None:
     """A change here is a change of the protocol: raise VERSION, or append to the arrays."""
     assert VERSION == 1
-    assert encode_frame(Hello(1, "n", 7)).hex() == "0000000c95a548656c6c6f01a16e07c2"
+    assert encode_frame(Hello(1, "n", 7)).hex() == "0000000d96a548656c6c6f01a16e07c2c0"
     assert encode_frame(Ack("a")) == b"\0\0\0\x07\x92\xa3Ack\xa1a"
     start = encode_frame(Start("a", 1, Launch(argv=("x",), log_bytes=9)))
     assert start.hex() == (

@@ -51,7 +51,7 @@ _FOREVER_S: Final = "2147483647"  # not every `sleep` knows `infinity`
 
 
 class Commands:
-    """The `Runner` and `ShellRunner` of command jobs."""
+    """The `InheritingRunner` and `ShellRunner` of command jobs."""
 
     def __init__(self, poller: Poller, children: Children) -> None:
         self._poller = poller
@@ -68,6 +68,10 @@ class Commands:
     def cgroup(self) -> CgroupMode:
         """How memory and CPU are limited."""
         return self._cgroups.mode
+
+    def inherit(self, environment: dict[str, str]) -> None:
+        """Replace the variables that new attempts get from their node."""
+        self._environment = environment
 
     def recover(self, left: Sequence[Left]) -> Collection[str]:
         """Kill the processes that an earlier instance left, because nobody reads their output."""

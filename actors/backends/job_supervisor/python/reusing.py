@@ -16,12 +16,14 @@ from collections.abc import Hashable
 from contextlib import suppress
 from functools import partial
 from resource import struct_rusage
+from typing import Final
 
 from actors.backends.fork_server.failure import Failure
 from actors.backends.job_supervisor.attempt import Attempt
 from actors.backends.job_supervisor.children import Children
 from actors.backends.job_supervisor.commands.process import Process
 from actors.backends.job_supervisor.commands.spawn import Child, Plan, SpawnError
+from actors.backends.job_supervisor.environment import INHERITED
 from actors.backends.job_supervisor.forked.server import Waiting
 from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.python.idle_workers import IdleWorkers
@@ -31,6 +33,8 @@ from actors.backends.job_supervisor.removal import spawn_removal
 from actors.backends.job_supervisor.shells.port import ShellListener
 from actors.core.python.worker_packets import CallEnd
 from actors.core.supervisor.supervisor_protocol import Exec, ExitReason, Python, Reuse, WorkerFiles
+
+_OF_NODE: Final = ("JOBD_URL", "JOBD_ADDRESS", *INHERITED)
 
 
 class ReusingPythons(Pythons):
@@ -244,5 +248,5 @@ def _parts(attempt: Attempt) -> tuple[Python, Reuse]:
 
 
 def _key(reuse: Reuse, plan: Plan) -> Hashable:
-    """A worker doesn't outlive a change of the node's packages, or of its addresses."""
-    return reuse.key, packages_version(), *map(plan.environment.get, ("JOBD_URL", "JOBD_ADDRESS"))
+    """A worker doesn't outlive a change of the node's packages, addresses or variables."""
+    return reuse.key, packages_version(), *map(plan.environment.get, _OF_NODE)
