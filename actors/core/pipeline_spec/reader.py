@@ -39,6 +39,7 @@ from actors.core.spec.document import Document, read_document
 from actors.core.spec.event_warnings import trigger_warnings
 from actors.core.spec.foreign_keys import PIPELINE_HINTS
 from actors.core.spec.form import AS_WRITTEN
+from actors.core.spec.hidden_failures import hidden_failures
 from actors.core.spec.job import job_warnings
 from actors.core.spec.json_schema import schema_problems
 from actors.core.spec.kinds import read_fields
@@ -345,7 +346,10 @@ class _Reader:
             known.pop("trigger")
         self._problems.take(unfilled_problems(known, self._now_ms), path)
         for where, message in chain(
-            job_warnings(known), _relative_volumes(known), unfilled_in_step(known)
+            job_warnings(known),
+            _relative_volumes(known),
+            unfilled_in_step(known),
+            hidden_failures(known),
         ):
             self._warn((*path, *where), message)
         for key in CODE & known.keys():

@@ -14,6 +14,7 @@ from actors.core.security.url_policy import parse_url
 from actors.core.spec.document import read_document
 from actors.core.spec.event_warnings import event_warnings
 from actors.core.spec.form import AS_WRITTEN, SecretName
+from actors.core.spec.hidden_failures import hidden_failures
 from actors.core.spec.job import job_from_mapping, job_warnings, read_job
 from actors.core.spec.kinds import (
     JSON,
@@ -221,7 +222,9 @@ def hook_warnings(written: dict[str, Any]) -> Iterator[tuple[Path, str]]:
         yield from event_warnings(written, "on")
     for action in ("job", "js"):
         if isinstance(job := written.get(action), dict):
-            for path, message in chain(job_warnings(job), unfilled_in_job(job)):
+            for path, message in chain(
+                job_warnings(job), unfilled_in_job(job), hidden_failures(job)
+            ):
                 yield (action, *path), message
 
 

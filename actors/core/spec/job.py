@@ -31,6 +31,7 @@ from actors.core.spec.files import check_files
 from actors.core.spec.foreign_keys import JOB_HINTS
 from actors.core.spec.form import ALSO, AS_WRITTEN, COMMON, REQUIRED, UNREAD_ENV_FILE, SecretName
 from actors.core.spec.gpu_warnings import gpu_variable_warnings
+from actors.core.spec.hidden_failures import hidden_failures
 from actors.core.spec.interactive import check_interactive
 from actors.core.spec.job_types import JOB_TYPES, JobType
 from actors.core.spec.job_types.job_type import Values
@@ -104,7 +105,8 @@ def parse_job(
     if warnings is not None:
         holes = unfilled_in_job(document.value) if may_have_templates(source) else ()
         events = trigger_warnings(document.value.get("trigger"), ("trigger",))
-        found = chain(job_warnings(document.value), events, holes)
+        hidden = hidden_failures(document.value) if spec.trigger.defines else ()
+        found = chain(job_warnings(document.value), events, holes, hidden)
         warnings += placed_warnings(found, reading.place)
     return spec
 
