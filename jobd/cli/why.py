@@ -7,6 +7,7 @@ from typing import Any, NamedTuple
 
 import click
 
+from actors.core.text.unmatched import unmatched_in
 from jobd.cli.base.complete import JOB, RUN
 from jobd.cli.base.output import coloured, note, output_option, print_lines, print_one
 from jobd.cli.base.progress import why_lines
@@ -126,8 +127,10 @@ def _ended(item: dict[str, Any]) -> str:
     why = item.get("detail") or item.get("reason")
     if item.get("exit_code") and not item.get("detail"):
         why = f"exit code {item['exit_code']}"
+    if item["state"] == "succeeded":
+        why = "; ".join(unmatched_in(why))
     shown = coloured(item["state"], COLOURS.get(item["state"]))
-    return f"{shown} ({why})" if why and item["state"] != "succeeded" else shown
+    return f"{shown} ({why})" if why else shown
 
 
 def _said(item: dict[str, Any]) -> str:

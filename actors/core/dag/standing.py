@@ -10,6 +10,7 @@ from collections import Counter
 
 from actors.core.store.txn import ABSENT, Check
 from actors.core.store.view import Entry, View
+from actors.core.text.unmatched import unmatched_in
 from actors.model import keys
 from actors.model.cache import CACHED
 from actors.model.run import STEP_TERMINAL, Step
@@ -24,12 +25,14 @@ class Census:
         self.cached = 0
         self.warned = 0
         self.failed: tuple[int, Step] | None = None  # the first that was seen, to tell why
+        self.unmatched: tuple[int, str] | None = None  # the first that lacks an artifact
 
     def copy(self) -> Census:
         """Return a copy that can be changed independently."""
         other = Census()
         other.states, other.open = self.states.copy(), dict(self.open)
         other.warned, other.failed, other.cached = self.warned, self.failed, self.cached
+        other.unmatched = self.unmatched
         return other
 
     @property
@@ -46,6 +49,9 @@ class Census:
         self.cached += after.reason == CACHED
         if after.state == "failed" and self.failed is None:
             self.failed = index, after
+        if after.state == "succeeded" and (notes := unmatched_in(after.detail)):
+            found = index, notes[0]
+            self.unmatched = min(found, self.unmatched or found)
         if after.state in STEP_TERMINAL:
             self.open.pop(index, None)
         else:

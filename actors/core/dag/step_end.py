@@ -9,6 +9,7 @@ from actors.core.dag.step_start import needed_of
 from actors.core.dag.verdict import why_it_ended
 from actors.core.job.work import brief
 from actors.core.store.view import View
+from actors.core.text.unmatched import unmatched_note
 from actors.model import keys
 from actors.model.cache import CACHED
 from actors.model.job import TERMINAL
@@ -36,7 +37,14 @@ def _by_job(view: View, step: Step, now_ms: int) -> Step | None:
     detail = job.detail
     if state == "failed" and job.reason == "exit" and not detail and job.last:
         detail = f"exit code {job.last[-1].exit_code}"
+    if state == "succeeded" and (job.tasks > 1 or job.reason == CACHED):  # no attempt's detail
+        detail = "; ".join(filter(None, (detail, _first_unmatched(view, step.job))))
     return _finish(step, state, now_ms, job.reason, detail)
+
+
+def _first_unmatched(view: View, job_id: str) -> str:
+    records = (entry.noun for _, entry in view.scan(keys.artifacts_of(job_id)))
+    return next((unmatched_note(each.unmatched) for each in records if each.unmatched), "")
 
 
 def _by_run(view: View, step: Step, now_ms: int) -> Step | None:
@@ -99,6 +107,9 @@ def end_of_map(draft: Draft, name: str, step: Step, *, stopped: bool) -> Step | 
     if state == "failed" and census.failed is not None:
         index, first = census.failed
         detail = f"{detail}; item {index}: {why_it_ended(first)}"
+    if state == "succeeded" and census.unmatched is not None:
+        index, note = census.unmatched
+        detail = f"{detail}; item {index}: {note}"
     if stopped and state == "failed":
         state = "cancelled"
     warned = state == "succeeded" and census.warned > 0

@@ -6,6 +6,7 @@ from collections.abc import Iterable
 
 from actors.core.dag.draft import Draft
 from actors.core.dag.stop import TIMEOUT
+from actors.core.text.unmatched import unmatched_in
 from actors.model.run import RunState, Step
 
 
@@ -33,9 +34,11 @@ def verdict(draft: Draft, names: Iterable[str]) -> tuple[RunState, str, str]:
         first = steps[fatal[0]]
         return "failed", "step", f"{fatal[0]} {first.state} ({why_it_ended(first)})"
     warned = [name for name in names if steps[name].warned or name in broken]
+    notes = [f"{name}: {note}" for name in names for note in unmatched_in(steps[name].detail)][:8]
     if warned:
-        return "succeeded_with_warnings", "step", f"failures ignored: {', '.join(warned[:8])}"
-    return "succeeded", "", ""
+        ignored = f"failures ignored: {', '.join(warned[:8])}"
+        return "succeeded_with_warnings", "step", "; ".join((ignored, *notes))
+    return "succeeded", "", "; ".join(notes)
 
 
 def why_it_ended(step: Step) -> str:

@@ -26,6 +26,7 @@ from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.txn import Txn, at
 from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import ExitRecord
+from actors.core.text.unmatched import unmatched_note
 from actors.model import keys
 from actors.model.job import Attempt
 from actors.model.job_files import ArtifactRecord
@@ -89,7 +90,7 @@ def with_artifacts(ending: Ending, collected: Collected) -> Ending:
         )
     record, notes = collected.artifacts, [ending.detail]
     if record is not None and record.unmatched and ending.outcome == "succeeded":
-        notes.append(f"no artifact matches {', '.join(record.unmatched)}")
+        notes.append(unmatched_note(record.unmatched))
     if collected.links:
         notes.append(f"symbolic links were not uploaded: {', '.join(collected.links)}")
     return replace(ending, detail="; ".join(filter(None, notes)))

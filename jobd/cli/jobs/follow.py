@@ -12,6 +12,7 @@ import sys
 import time
 from typing import Any, BinaryIO, Final
 
+from actors.core.text.unmatched import unmatched_in
 from actors.errors import JobdError
 from actors.limits import LOG_TAIL_LINES
 from jobd.cli.base import failure
@@ -114,6 +115,12 @@ def has_expired(client: Client, job_id: str, task: int, attempt: int | None) -> 
     except JobdError:  # the stream reports an unreachable node, and continues with other attempts
         return False
     return bool(page.get("expired"))
+
+
+def note_unmatched(ended: dict[str, Any]) -> None:
+    """Warn about the artifacts that a job, or the steps of a run, didn't leave."""
+    for each in unmatched_in(ended.get("detail")):
+        note(f"jobctl: warning: {each}")
 
 
 def note_expired() -> None:

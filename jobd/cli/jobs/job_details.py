@@ -13,7 +13,7 @@ from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.options import cursor_option, limit_option, task_option
 from jobd.cli.base.output import Column, age, note, output_option, print_items, write_bytes
 from jobd.cli.base.session import Session, pass_session
-from jobd.cli.jobs.follow import follow_log, has_expired, note_expired, print_log
+from jobd.cli.jobs.follow import follow_log, has_expired, note_expired, note_unmatched, print_log
 from jobd.cli.jobs.leaving import staying_with
 from jobd.cli.triggers.event import print_events, tail_events
 from jobd.client.endpoints import Ops
@@ -79,6 +79,7 @@ def logs(
         ]
         if any(expired):
             note_expired()
+        note_unmatched(job)
         return
     if tail and task is None and job["tasks"] > 1:
         raise Failure(
@@ -87,9 +88,10 @@ def logs(
     with staying_with(job_id):
         if job["finished_at"] and has_expired(session.client, job_id, task or 0, attempt or None):
             note_expired()
-        follow_log(
+        ended = follow_log(
             session.client, job_id, attempt=attempt or 0, task=task, since=since, tail=tail or 0
         )
+    note_unmatched(ended)
 
 
 @click.command()

@@ -11,7 +11,7 @@ from jobd.api.base.exchange import ApiReply
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import CANCELLED, OUT_OF_TIME
 from jobd.cli.base.output import coloured, note
-from jobd.cli.jobs.follow import WAIT_S
+from jobd.cli.jobs.follow import WAIT_S, note_unmatched
 from jobd.cli.jobs.leaving import staying_with
 from jobd.cli.pipelines.run_graph import COLOURS
 from jobd.client.endpoints import Ops
@@ -96,6 +96,7 @@ def exit_as_run(ended: dict[str, Any], noun: str = "run") -> None:
     """Exit as a run or a broadcast did, saying why where it did not succeed."""
     state = ended["state"]
     if state in ("succeeded", "succeeded_with_warnings"):
+        note_unmatched(ended)
         raise SystemExit(0)
     note(f"jobctl: {noun} {ended['id']} {state}: {ended['detail'] or ended['reason']}")
     if state == "cancelled":

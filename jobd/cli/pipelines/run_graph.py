@@ -14,6 +14,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
 
+from actors.core.text.unmatched import unmatched_in
 from jobd.cli.base.output import coloured
 from jobd.cli.base.shown import one_line
 
@@ -129,6 +130,8 @@ def _label(step: dict[str, Any]) -> str:
         words.append(f"— {one_line(note)}")
     elif step["state"] in _EXPLAINED and (why := step["detail"] or step["reason"]):
         words.append(f"— {why}")
+    elif unmatched := unmatched_in(step["detail"]):
+        words.append(f"— {one_line('; '.join(unmatched))}")
     elif description := " ".join(step.get("description", "").split()):
         words.append(f"— {one_line(description)}")
     return " ".join(words)

@@ -6,6 +6,7 @@ import json
 
 import pytest
 
+from tests.integration.doors.conftest import Jobctl
 from tests.integration.job_files.conftest import artifacts, succeeded, upload
 from tests.integration.job_files.pipelines import command, run
 from tests.integration.node_process import Refused, until
@@ -83,3 +84,31 @@ def test_the_jobs_of_a_broadcast_get_its_files(node):
     spec = command("true", files=[upload(node, {"a": b"all"})], artifacts=["a"])
     node.call("POST", "/broadcast", {"name": "everywhere", "broadcast": {}, **spec})
     assert artifacts(node, only_job(node, "everywhere")) == {"a": b"all"}
+
+
+def test_a_run_names_the_artifacts_that_its_steps_did_not_leave(node):
+    typo = command(": > s.sql", artifacts=["s.sql", "x"])
+    run(node, "inner", jobs={"a": typo})
+    jobs = {
+        "fine": command(": > x", artifacts=["x"]),
+        "map": typo | {"map": {"over": [1, 2]}},
+        "one": typo,
+        "sub": {"pipeline": "inner"},
+        "tasks": typo | {"tasks": 2},
+    }
+    run(node, "typos", jobs=jobs)
+    (ended,) = node.call("GET", "/runs?pipeline=typos")["items"]
+    places = ("map: item 0", "one", "sub: a", "tasks")
+    assert ended["state"] == "succeeded"
+    assert ended["detail"].split("; ") == [f"{each}: no artifact matches x" for each in places]
+
+
+@pytest.mark.slow
+def test_jobctl_shows_that_an_artifact_is_missing(node):
+    run(node, "typo", jobs={"a": command("true", artifacts=["x"])})
+    jobctl, note = Jobctl(node.data), "no artifact matches x"
+    waited = jobctl("pipeline", "trigger", "typo", "--wait")
+    assert (waited.code, f"warning: a: {note}" in waited.err) == (0, True)
+    assert f"step a succeeded ({note})" in jobctl("why", "run", "typo").out.decode()
+    assert f"a succeeded — {note}" in jobctl("runs", "graph", "typo").out.decode()
+    assert f"warning: {note}" in jobctl("logs", "typo/a").err
