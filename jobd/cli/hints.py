@@ -87,7 +87,10 @@ def _synonyms(ctx: click.Context, path: str, word: str, rest: Sequence[str]) -> 
     if path in ("", "job") and word in _COMMANDS:
         return [f"jobctl {each}" for each in _COMMANDS[word]]
     if path and isinstance(ctx.command, click.Group):
-        return _with_verb(ctx.command, word, rest, path)
+        found = _with_verb(ctx.command, word, rest, path)
+        if not found and path == "alert" and (hooks := _group("hook")):  # an alert is a hook
+            return _with_verb(hooks, word, rest)
+        return found
     group = _group(rest[0]) if rest else None
     if group and (found := _with_verb(group, word, rest[1:])):
         return found
