@@ -42,7 +42,10 @@ class JobFiles:
         if spec is not None and spec.noun.artifacts is None:
             remedy = "A job keeps files only if its spec has `artifacts`."
         elif job is not None and job.noun.state not in TERMINAL:
-            remedy = "Artifacts are collected when an attempt ends; wait for the job."
+            remedy = (
+                "Wait for the job to finish. Artifacts are collected when an attempt succeeds, "
+                "fails or is cancelled, but not when it is interrupted."
+            )
         elif job is not None and job.noun.reason == "artifacts":
             remedy = (
                 "They could not be collected. While their node keeps them, `jobctl job download "
