@@ -35,3 +35,11 @@ def test_the_phone_and_the_monitor_get_their_messages(tmp_path: Path) -> None:
         node.call("POST", "/jobs", local.encode(), {"Content-Type": "application/yaml"})
         node.call("POST", "/schedules/heartbeat/fire", {})
         until(lambda: receiver.came[-1].path == "/YOUR-CHECK", 30)
+
+        node.call("PUT", "/secrets/db", b"password", {"Content-Type": "application/octet-stream"})
+        nightly = {"trigger": {"cron": "0 0 1 1 *"}, "environment": {"DB": {"secret": "db"}}}
+        node.call("POST", "/jobs", {"name": "dump", "type": "command", "cmd": "true", **nightly})
+        assert jobctl("secret", "delete", "db").code == 0
+        node.call("POST", "/schedules/dump/fire", {})
+        until(lambda: b"dump" in receiver.came[-1].body, 60)
+        assert b"The log" not in receiver.came[-1].body

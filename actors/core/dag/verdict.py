@@ -6,6 +6,7 @@ from collections.abc import Iterable
 
 from actors.core.dag.draft import Draft
 from actors.core.dag.stop import TIMEOUT
+from actors.core.spec.quantity import duration_text
 from actors.core.text.unmatched import unmatched_in
 from actors.model.run import RunState, Step
 
@@ -26,7 +27,7 @@ def verdict(draft: Draft, names: Iterable[str]) -> tuple[RunState, str, str]:
         timeout_ms = draft.plan.spec.timeout_ms
         is_late = 0 < timeout_ms <= run.stop_ms - run.started_ms  # a person may say the same word
         if run.stop_reason == TIMEOUT and is_late:
-            return "failed", TIMEOUT, f"the run exceeded its timeout of {timeout_ms} ms"
+            return "failed", TIMEOUT, f"the run exceeded its timeout of {duration_text(timeout_ms)}"
         return "cancelled", "cancelled", run.stop_reason
     broken = [name for name in names if steps[name].state in ("failed", "cancelled")]
     fatal = [name for name in broken if not nodes[name].spec.continue_on_failure]

@@ -113,8 +113,13 @@ class AlertSender:
                 node = node_of_attempt(view, *attempt)
                 read = partial(self._gateway.reads.log, *attempt, stream=None, node=node)
                 page, _ = await last_lines(read, line_filter("", None), None, count)
+            if not page.records:
+                return []
             spec = view.get(keys.spec(of.job))
-            masker = Masker(list(map(self._vault.open, spec.noun.secret_names if spec else ())))
+            secrets = spec.noun.secret_names if spec else ()
+            if any(self._gateway.view.get(keys.secret(name)) is None for name in secrets):
+                return ["(The log is left out, because a deleted secret can't be masked.)"]
+            masker = Masker(list(map(self._vault.open, secrets)))
         except (JobdError, TimeoutError):
             return ["(The log can't be read at the moment.)"]
         # A job supervisor of 0.3.0 misses a secret that colours have split.

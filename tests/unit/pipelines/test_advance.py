@@ -68,6 +68,7 @@ def test_the_time_of_a_run_is_not_that_of_a_run_within(asked: str) -> None:
     assert (run.run.state, run.run.reason) == (
         ("cancelled", "cancelled") if asked else ("failed", "timeout")
     )
+    assert run.run.detail == (asked or "the run exceeded its timeout of 10s")
 
 
 def test_the_time_of_a_run_is_not_that_of_its_last_steps() -> None:
