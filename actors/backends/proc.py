@@ -56,6 +56,20 @@ def parent_of(pid: int) -> int:
     return int(fields[1]) if fields else 0
 
 
+def lineage(pid: int) -> list[int]:
+    """Return a process and its ancestors."""
+    found = [pid]
+    while pid := parent_of(pid):
+        found.append(pid)
+    return found
+
+
+def catches(pid: int, number: int) -> bool:
+    """Return whether a process has a handler for a signal."""
+    caught = read_proc(f"/proc/{pid}/status").partition(b"SigCgt:")[2].split()
+    return bool(caught and int(caught[0], 16) >> (number - 1) & 1)
+
+
 def mark_of_process(pid: int) -> int | None:
     """Return the mark that a process carries."""
     line = read_proc(f"/proc/{pid}/limits").partition(_LIMIT_LINE)[2].partition(b"\n")[0]

@@ -29,7 +29,7 @@ from actors.backends.job_supervisor.process_tree import (
     survivors,
     variable_of_process,
 )
-from actors.backends.proc import mark_of_process, name_of, parent_of, read_proc
+from actors.backends.proc import catches, lineage, mark_of_process, name_of, read_proc
 from actors.core.supervisor.attempt_mark import mark_of
 
 MAKE_WAY: Final = signal.SIGURG  # supervisors up to release 0.3.0 ignore it
@@ -65,14 +65,14 @@ class Predecessors:
                 awaited.append(pid)
             if has_live_node(spool):
                 continue
-            if _can_make_way(pid):
+            if catches(pid, MAKE_WAY):
                 _send(pid, MAKE_WAY)
                 awaited.append(pid)
             elif own := descendants_of(pid):
                 jobs += own
                 if not is_removed:  # or it could record a stopped job as a success
                     kill_all([pid])
-        jobs += survivors(lambda pid, _: self._is_job(pid) and not spools.keys() & _lineage(pid))
+        jobs += survivors(lambda pid, _: self._is_job(pid) and not spools.keys() & lineage(pid))
         with self._lock:
             return awaited + self._terminate(set(jobs))
 
@@ -81,14 +81,14 @@ class Predecessors:
         return {
             pid: spool
             for pid, spool in supervisor_spools().items()
-            if name_of(pid).startswith("jobd: container") and not _can_make_way(pid)
+            if name_of(pid).startswith("jobd: container") and not catches(pid, MAKE_WAY)
             if self._was_here(spool) and self._sees_directory(pid) and not has_live_node(spool)
         }
 
     def _terminate(self, pids: set[int]) -> list[int]:
         now = time.monotonic()
         # Parents come first, or a shell could exit with its child before its trap has run.
-        ordered = sorted(pids, key=lambda pid: len(_lineage(pid)))
+        ordered = sorted(pids, key=lambda pid: len(lineage(pid)))
         marks = {pid: mark_of_process(pid) for pid in ordered}
         jobs = {pid: mark for pid, mark in marks.items() if mark != mark_of("helper")}
         new = set(jobs.values()).difference(self._kill_at)
@@ -145,19 +145,6 @@ def _home_of(data: Path) -> Path:
         return Path(os.fsdecode(recorded))
     logged = _LOGGED_HOME.findall(read_proc(f"{run}/node.log.1") + read_proc(f"{run}/node.log"))
     return Path(os.fsdecode(logged[-1] if logged else b""))
-
-
-def _lineage(pid: int) -> list[int]:
-    """Return a process and its ancestors."""
-    found = [pid]
-    while pid := parent_of(pid):
-        found.append(pid)
-    return found
-
-
-def _can_make_way(pid: int) -> bool:
-    caught = read_proc(f"/proc/{pid}/status").partition(b"SigCgt:")[2].split()
-    return bool(caught and int(caught[0], 16) >> (MAKE_WAY - 1) & 1)
 
 
 def _send(pid: int, number: int) -> None:

@@ -14,6 +14,8 @@ Invariants
    process gets it when no ancestor is left to forward it, or when the leader is still running
    halfway through the grace period.
 3. An unrelated process that holds a pipe open causes no delay: the pipe is read until it is empty.
+4. As an exception to 2, the helpers (`saving.py`) of a job with a checkpoint get the kill signal
+   only after the programs that need them have exited.
 
 A process gets the kill signal only once, because many programs treat a second signal as a demand to
 exit immediately.
@@ -33,14 +35,16 @@ from typing import Final
 from actors.backends.fork_server.failure import Failure
 from actors.backends.job_supervisor.attempt import NEVER, Attempt
 from actors.backends.job_supervisor.commands.cgroup import Group
+from actors.backends.job_supervisor.commands.saving import TORCHRUN, find_helpers, is_other_worker
 from actors.backends.job_supervisor.commands.spawn import Child, Plan
 from actors.backends.job_supervisor.process_tree import (
     children_of,
     descendants_of,
     group_of,
     kill_all,
+    survivors,
 )
-from actors.backends.proc import name_of
+from actors.backends.proc import lineage, name_of, parent_of
 from actors.core.python.durable import SUSPENSIONS
 from actors.core.supervisor.attempt_mark import mark_of
 from actors.core.supervisor.log_record import STDERR, STDOUT
@@ -50,6 +54,7 @@ from actors.limits import LEFT_RUNNING_S
 _READ_BYTES: Final = 64 * 1024
 _DRAIN_READS: Final = 64  # of a pipe after the end; a stranger may write forever
 _LOOK_S: Final = 0.01  # what was killed, or is ending by itself, is looked at again
+_HELPERS_S: Final = 0.2  # between two checks of whether helpers are still needed
 _NAMED: Final = 5  # processes or files in a sentence
 
 
@@ -91,6 +96,9 @@ class Process:
         self._leave_until = 0.0  # what the leader left may finish until then
         self._pass_on_at = NEVER  # half of the grace is over
         self._told: set[int] = set()  # who got the kill signal by itself
+        self._is_group_told = False
+        self._helpers: dict[int, set[int]] = {}  # each with the programs that still need it
+        self._release_at = NEVER
         self._status = 0
         self._cpu_s = 0.0
         self._max_rss_bytes = 0
@@ -123,18 +131,21 @@ class Process:
 
     def due(self) -> float:
         """Return when `tick` has something to do."""
-        return NEVER if self.ended else min(self._pass_on_at, self._kill_at)
+        return min(self._release_at, self._pass_on_at, NEVER if self.ended else self._kill_at)
 
     def tick(self, now: float) -> None:
         """Take the next step of `terminate`."""
-        if self.ended:
-            return
-        if now >= self._kill_at:
+        if now >= self._release_at:
+            self._release_helpers(now)
+        if not self.ended and now >= self._kill_at:
             self._tell_killed([self._pid, *descendants_of(self._pid)])
             self.kill_tree()
-        elif now >= self._pass_on_at:  # a shell waits for what it started in another group
+        elif now >= self._pass_on_at:
             self._pass_on_at = NEVER
-            self._tell([pid for pid in descendants_of(self._pid) if group_of(pid) == pid])
+            for pid in filter(is_other_worker, self._helpers):  # its program may be waiting for it
+                self._helpers[pid].clear()
+            if not self.ended:  # a shell waits for what it started in another group
+                self._tell([pid for pid in descendants_of(self._pid) if group_of(pid) == pid])
 
     def terminate(self, cause: ExitReason, reason: str, grace_s: float, now: float) -> None:
         """Begin the end: the kill signal now, SIGKILL to the tree when the grace is over.
@@ -147,12 +158,37 @@ class Process:
             self.attempt.blame(cause, reason)
             if grace_s > 0:
                 self._pass_on_at = now + grace_s / 2
-                self.deliver(self._kill_signal)
+                self._ask_to_stop(now)
                 self.deliver(signal.SIGCONT)  # a stopped job could not take it
         if grace_s <= 0:
             self.kill_tree()
         else:
             self._kill_at = min(self._kill_at, now + grace_s)
+
+    def _ask_to_stop(self, now: float) -> None:
+        """Send the kill signal to the leader's group, except for the helpers."""
+        pids = []
+        if self.attempt.launch.checkpoint:
+            pids = survivors(lambda pid, _: group_of(pid) == self._pid)
+            self._helpers = find_helpers(pids, self._kill_signal)
+        if not self._helpers:
+            self._is_group_told = True
+            self.deliver(self._kill_signal)
+            return
+        self._release_at = now + _HELPERS_S
+        launchers = [pid for pid in self._helpers if name_of(pid) == TORCHRUN]
+        pids = [pid for pid in pids if group_of(pid) == self._pid or parent_of(pid) in launchers]
+        # Parents come first, or a shell could outlive its child and go on to its next command.
+        self._tell(sorted(pids, key=lambda pid: len(lineage(pid))))
+
+    def _release_helpers(self, now: float) -> None:
+        """Signal the helpers that were free at the last check, so a filter has time to finish."""
+        living = {pid: programs for pid, programs in self._helpers.items() if name_of(pid)}
+        self._helpers = {
+            pid: set(filter(name_of, programs)) for pid, programs in living.items() if programs
+        }
+        self._tell(living)
+        self._release_at = now + _HELPERS_S if self._helpers else NEVER
 
     def deliver(self, number: int) -> None:
         """Send a signal to the process group."""
@@ -206,8 +242,8 @@ class Process:
             return now + _LOOK_S
         if now < self._leave_until and self._is_at_work(rest):
             return self._leave_until
-        had_it = self.attempt.cause is not None  # the leader's group, with the leader
-        if not had_it and not self._told:
+        had_it = self._is_group_told
+        if self.attempt.cause is None and not self._told:
             names = _names(rest)
             if not names:
                 return now + _LOOK_S
@@ -222,8 +258,10 @@ class Process:
         return bool(self.pipes or self.shells) or any(group_of(pid) == self._pid for pid in rest)
 
     def _tell(self, pids: Iterable[int]) -> None:
-        """Send the kill signal to each that hasn't had it."""
-        for pid in set(pids) - self._told:
+        """Send the kill signal to each that hasn't had it and isn't needed as a helper."""
+        for pid in pids:
+            if pid in self._told or pid in self._helpers:
+                continue
             self._told.add(pid)
             with suppress(OSError):
                 os.kill(pid, self._kill_signal)

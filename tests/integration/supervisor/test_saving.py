@@ -1,0 +1,59 @@
+"""A job with a checkpoint keeps the processes that it needs to save, and still stops promptly."""
+
+from __future__ import annotations
+
+import sys
+from pathlib import Path
+
+import pytest
+
+from actors.core.supervisor.supervisor_protocol import Kill, Output
+from tests.integration.supervisor import trainer
+from tests.integration.supervisor.node import Node, attempt, run, shell, text_of
+
+TRAIN = f"{sys.executable} {trainer.__file__}"
+WRAP = "import subprocess, sys; subprocess.run(sys.argv[1:]); print(1)"
+
+
+def stopped(data: Path, line: str, grace_ms: int = 600_000, *, has_checkpoint: bool = True) -> str:
+    """Stop a job once it is up, and return what it printed after that."""
+    path = str(data / "checkpoints/j/0") if has_checkpoint else ""
+
+    async def scenario(node: Node) -> None:
+        await node.start(shell(line, checkpoint=path, kill_grace_ms=grace_ms))
+        await node.until(lambda: node.of(Output, "j"))
+        node.client.send(Kill(attempt("j"), "cancelled", grace_ms))
+        await node.ended()
+
+    run(scenario, data)
+    return text_of(data, stream=1).decode().removeprefix("up").strip()
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "exec {train} fork",
+        "{train} forkserver; echo next line",
+        "{train} spawn starting",
+        "{train} fork 2>&1 | tee log | cat",
+        "{train} torchrun | tee log",
+        "yes | while read x; do {train} fork; done",
+        "{python} -c '{wrap}' {train} fork",
+    ],
+)
+def test_a_program_keeps_its_helpers_while_it_saves(tmp_path: Path, line: str) -> None:
+    line = line.format(train=TRAIN, python=sys.executable, wrap=WRAP)
+    assert stopped(tmp_path, line) == "signals=1 worker=True"
+
+
+def test_other_workers_get_the_signal_in_time(tmp_path: Path) -> None:
+    assert stopped(tmp_path, f"{TRAIN} spawn awaited", 2000) == "signals=1 worker=False"
+
+
+def test_without_a_checkpoint_the_whole_group_gets_the_signal(tmp_path: Path) -> None:
+    said = stopped(tmp_path, f"{TRAIN} spawn awaited", has_checkpoint=False)
+    assert said == "signals=1 worker=False"
+
+
+def test_helpers_do_not_outlive_the_grace_period(tmp_path: Path) -> None:
+    assert not stopped(tmp_path, "(trap : TERM; echo up; while :; do sleep 1; done) | cat", 200)

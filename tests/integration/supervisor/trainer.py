@@ -1,0 +1,49 @@
+"""A stand-in for a PyTorch script, which needs its worker and its output to save on TERM."""
+
+# ruff: noqa: T201
+
+import mmap
+import multiprocessing
+import os
+import signal
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+
+def load(name: str, ready) -> None:
+    Path("/proc/self/comm").write_text(name)
+    if name == "pt_data_worker":
+        signal.signal(signal.SIGTERM, lambda *_: os._exit(1))
+    ready.send(True)
+    time.sleep(600)
+
+
+def train(method: str, name: str = "pt_data_worker") -> None:
+    ours, theirs = multiprocessing.Pipe()
+    worker = multiprocessing.get_context(method).Process(target=load, args=(name, theirs))
+    worker.start()
+    ours.recv()
+    signals = []
+    signal.signal(signal.SIGTERM, lambda *_: signals.append(1))
+    print("up")
+    while not signals:
+        time.sleep(0.01)
+    worker.join(None if name == "awaited" else 0.2)
+    print(f"signals={len(signals)} worker={worker.is_alive()}")
+    os._exit(0)
+
+
+def torchrun() -> None:
+    Path("/proc/self/comm").write_text("pt_elastic")
+    signal.signal(signal.SIGTERM, lambda *_: (os.killpg(rank.pid, signal.SIGTERM), sys.exit()))
+    rank = subprocess.Popen([sys.executable, __file__, "fork"], start_new_session=True)
+    time.sleep(600)
+
+
+if __name__ == "__main__":
+    library = os.memfd_create("libtorch")
+    os.truncate(library, 1)
+    with mmap.mmap(library, 1):
+        torchrun() if sys.argv[1] == "torchrun" else train(*sys.argv[1:])
