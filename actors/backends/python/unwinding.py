@@ -10,9 +10,12 @@ import _signal  # type: ignore[import-not-found]  # `signal` would slow down eac
 import os
 import sys
 from contextlib import suppress
+from types import FrameType
 
 from actors.backends.python.tracebacks import describe
 from actors.core.python.stop import Stopped, stop
+
+_CHILD = {"run": "process", "call": "p"}  # the variable that holds it in each function
 
 
 class Unwinding:
@@ -44,12 +47,24 @@ def flush_output() -> None:
             stream.flush()
 
 
-def _raise_stopped(number: int, _frame: object) -> None:
+def _raise_stopped(number: int, frame: FrameType | None) -> None:
     # Lightning and others call the handler that they replace, and then stop in their own time.
     if _signal.getsignal(number) is _raise_stopped:
         die_if_stopped()
         stop.is_requested = True
+        _wait_for_subprocess(frame)
         raise Stopped(128 + number)
+
+
+def _wait_for_subprocess(frame: FrameType | None) -> None:
+    """Let the child of `subprocess.run` or `call` save, because they kill it on any exception."""
+    while frame is not None:
+        if frame.f_globals.get("__name__") == "subprocess" and frame.f_code.co_name in _CHILD:
+            with suppress(KeyError, OSError):
+                pid = frame.f_locals[_CHILD[frame.f_code.co_name]].pid
+                if os.getpgid(pid) == os.getpgrp():  # so it gets the signal too
+                    os.waitid(os.P_PID, pid, os.WEXITED | os.WNOWAIT)
+        frame = frame.f_back
 
 
 def _remove_handler() -> None:

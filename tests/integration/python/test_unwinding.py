@@ -8,6 +8,7 @@ import pytest
 
 from tests.integration.node_process import until
 from tests.integration.python.jobs import log_of, submit_code
+from tests.integration.supervisor import trainer
 
 pytestmark = [pytest.mark.slow, pytest.mark.parametrize("reuse", [False, True])]
 
@@ -26,6 +27,9 @@ def swallows():
         sleeps()
     except BaseException:
         return 1
+def trains(script):
+    import subprocess, sys
+    subprocess.run([sys.executable, script, "fork"])
 async def blocks(): sleeps()
 async def awaits():
     try:
@@ -103,3 +107,8 @@ def test_a_durable_function_cleans_up_with_calls_only_after_its_last_timeout(nod
 def test_a_cancelled_durable_function_cleans_up_with_steps_and_calls(node, reuse):
     log = _cancelled(node, function="releases", reuse=reuse, durable=True)
     assert log.splitlines()[1:] == ["released machine", "True"]
+
+
+def test_a_subprocess_saves_with_its_workers(node, reuse) -> None:
+    keys = {"input": {"script": trainer.__file__}, "checkpoint": {"wait": "1m"}}
+    assert "signals=1 worker=True" in _cancelled(node, function="trains", reuse=reuse, **keys)
