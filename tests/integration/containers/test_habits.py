@@ -56,6 +56,26 @@ def test_a_program_behind_a_shell_gets_the_signal_and_the_grace_period(node, tra
     assert cancelled(node, image=trainer, **spec) == ["up", "saved on TERM"]
 
 
+TORCHRUN = """printf pt_elastic >/proc/$$/comm; trap 'kill -TERM -$!; exit' TERM
+setsid train & wait"""
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "yes | train 2>&1 | tee /log | cat\necho next line",
+        "/own/sh /run.sh\necho next line",
+        ["env", "/own/sh", "/run.sh"],
+        ["env", "/own/sh", "-c", TORCHRUN],
+        ["env", "/own/sh", "-c", "rm /bin/sh; exec train"],
+    ],
+    ids=["tee", "wrapper", "wrapper first", "torchrun", "no shell"],
+)
+def test_a_program_with_a_checkpoint_keeps_its_helpers(node, trainer, command) -> None:
+    said = cancelled(node, image=trainer, command=command, checkpoint={"wait": "1m"})
+    assert said == ["up", "saved on TERM"]
+
+
 def test_the_stop_signal_of_the_image_counts_unless_the_job_chooses(engine, node, trainer) -> None:
     image = build(engine, "interrupted", "STOPSIGNAL SIGINT\nCMD train; echo next line", trainer)
     assert cancelled(node, image=image) == ["up", "saved on INT"]

@@ -10,7 +10,8 @@ from tests.integration.node_process import NodeProcess, until
 
 # A copy of busybox stands in for a program that is no shell. It needs its worker to save its state.
 TRAIN = """#!/own/sh
-sleep 600 &
+mkfifo /dev/shm/idle
+{ printf pt_data_worker >/proc/self/comm; read -r _ </dev/shm/idle; } &
 trap 'sleep 0.5; kill -0 $! && echo saved on TERM; kill $!; exit' TERM
 trap 'sleep 0.5; kill -0 $! && echo saved on INT; kill $!; exit' INT
 echo up

@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 
 from actors.backends.job_supervisor.containers.engine import Image
 from actors.backends.job_supervisor.containers.placeholder import PLACEHOLDER
+from actors.backends.job_supervisor.containers.saving import NO_TRAP
 from actors.backends.job_supervisor.containers.shell import (
     is_shell_command,
     runs_line,
@@ -26,7 +27,7 @@ class Program(NamedTuple):
     command: tuple[str, ...] | None
     stop_signal: int
     has_init: bool  # a first process that passes signals on and reaps orphans
-    shell: str = ""  # the shell that has got the trap
+    shell: str = ""  # the shell that has got the trap, or `NO_TRAP`
 
     def argv(self, image: Image) -> tuple[str, ...]:
         """Return the whole command line, with the parts that come from the image."""
@@ -80,4 +81,4 @@ def program_of(launch: Launch, image: Image) -> Program:
     if is_shell_command(command):  # behind an entrypoint that prepares the container
         trapped = with_trap(command, number, launch.kill_grace_ms)
         return program._replace(command=trapped, shell=command[0])
-    return program
+    return program._replace(shell=NO_TRAP) if launch.checkpoint else program

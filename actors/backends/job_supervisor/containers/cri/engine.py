@@ -34,6 +34,7 @@ from actors.backends.job_supervisor.containers.engine import (
 )
 from actors.backends.job_supervisor.containers.images import image_of
 from actors.backends.job_supervisor.containers.problems import NOT_STARTED
+from actors.backends.job_supervisor.containers.saving import stopping
 from actors.backends.job_supervisor.containers.shell import SHELL_LABEL, sending
 from actors.backends.job_supervisor.containers.strays import home_label
 from actors.core.supervisor.supervisor_protocol import Container, Launch
@@ -113,7 +114,7 @@ class CriEngine:
             if (state := self._client.state(container)) is None:
                 return
             number, shell = int(state.labels[SIGNAL_LABEL]), state.labels.get(SHELL_LABEL)
-            if shell and self._client.run_inside(container, sending(shell, number, parent=0)):
+            if shell and self._client.run_inside(container, stopping(shell, number, parent=0)):
                 return
             if OWN_SIGNAL_LABEL in state.labels:
                 self.signal(container, number)

@@ -31,7 +31,8 @@ from actors.backends.job_supervisor.containers.engine import (
     Log,
     OnPause,
 )
-from actors.backends.job_supervisor.containers.shell import SHELL_LABEL, sending, stop_signal
+from actors.backends.job_supervisor.containers.saving import stopping
+from actors.backends.job_supervisor.containers.shell import SHELL_LABEL, stop_signal
 from actors.core.supervisor.supervisor_protocol import Container, Exec, Launch
 
 _AGAIN_S: Final = 1.0
@@ -100,7 +101,7 @@ class DockerEngine:
             chosen = kill_signal if kill_signal != "TERM" else None
             number = stop_signal(chosen, config.get("StopSignal"))
             shell = config["Labels"].get(SHELL_LABEL)
-            if not shell or not _run_inside(client, container, sending(shell, number)):
+            if not shell or not _run_inside(client, container, stopping(shell, number)):
                 client.kill(container, number)
 
     def execute(self, container: str, request: Exec) -> Execution:
