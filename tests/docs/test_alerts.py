@@ -43,3 +43,15 @@ def test_the_phone_and_the_monitor_get_their_messages(tmp_path: Path) -> None:
         node.call("POST", "/schedules/dump/fire", {})
         until(lambda: b"dump" in receiver.came[-1].body, 60)
         assert b"The log" not in receiver.came[-1].body
+
+        node.call("PUT", "/secrets/db", b"password", {"Content-Type": "application/octet-stream"})
+        script = f"echo connected; until [ -e {tmp_path}/end ]; do sleep 0.05; done; exit 1"
+        node.call(
+            "POST", "/jobs", {"name": "export", "type": "command", "shell": script, **nightly}
+        )
+        node.call("POST", "/schedules/export/fire", {})
+        until(lambda: b"connected" in jobctl("logs", "export").out, 60)
+        assert jobctl("secret", "delete", "db").code == 0
+        (tmp_path / "end").touch()
+        until(lambda: b"export" in receiver.came[-1].body, 60)
+        assert b"The log is left out" in receiver.came[-1].body
