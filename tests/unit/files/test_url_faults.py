@@ -1,6 +1,7 @@
 """The download of a URL, from a server that has outages or breaks connections."""
 
 import asyncio
+from contextlib import closing
 
 import pytest
 
@@ -36,11 +37,11 @@ def fetch(*responses):
 
     async def serve(reader, writer):
         text = responses[min(len(requests), len(responses) - 1)]
-        requests.append((await reader.readuntil(b"\r\n\r\n")).decode())
-        writer.write(text.encode())
-        if text in (BROKEN, SILENT):
-            await (has_begun.wait() if text == BROKEN else reader.read())
-        writer.close()
+        with closing(writer):  # even if the client has given up
+            requests.append((await reader.readuntil(b"\r\n\r\n")).decode())
+            writer.write(text.encode())
+            if text in (BROKEN, SILENT):
+                await (has_begun.wait() if text == BROKEN else reader.read())
 
     async def read():
         body, allowed = b"", Allowed(parse_networks(["127.0.0.1/32"]), "")

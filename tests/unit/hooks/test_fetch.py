@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import gzip
 import re
+from contextlib import closing
 from ipaddress import ip_network
 
 from actors.backends.fetch.posts import HttpFetch
@@ -26,11 +27,11 @@ def answered(
         heads: list[bytes] = []
 
         async def receive(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-            heads.append(await reader.readuntil(b"\r\n\r\n"))
-            writer.write(answer)
-            if not hangs_up:
-                await reader.read()
-            writer.close()
+            with closing(writer):  # even if the client has given up
+                heads.append(await reader.readuntil(b"\r\n\r\n"))
+                writer.write(answer)
+                if not hangs_up:
+                    await reader.read()
 
         server = await asyncio.start_server(receive, "127.0.0.1", 0)
         url = f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}{target}"
