@@ -12,7 +12,10 @@ from tests.integration.node_process import NodeProcess, until
 TRAIN = """#!/own/sh
 mkfifo /dev/shm/idle
 { printf pt_data_worker >/proc/self/comm; read -r _ </dev/shm/idle; } &
-trap 'sleep 0.5; kill -0 $! && echo saved on TERM; kill $!; exit' TERM
+check() { # a wrapper dies of a TERM that overtakes its STOP
+    [ "$(grep -Ecs '^State:.T|^ShdPnd:.*4000$' /proc/$PPID/status)" != 2 ] || echo TERM came early
+}
+trap 'sleep 0.5; check; kill -0 $! && echo saved on TERM; kill $!; exit' TERM
 trap 'sleep 0.5; kill -0 $! && echo saved on INT; kill $!; exit' INT
 echo up
 while :; do sleep 0.1; done

@@ -35,7 +35,7 @@ is_shell() {
     [ $exe -ef /proc/$$/exe ] || [ $exe -ef /bin/sh ] || [ $exe -ef /bin/bash ]
 }
 is_torchrun() { [ "$name" = pt_elastic ] || { [ "$name" = uv ] && has_below $1 pt_elastic; }; }
-is_later() { case "$later " in *" $1 "*) ;; *) return 1 ;; esac; }
+is_later() { case " $later " in *" $1 "*) ;; *) return 1 ;; esac; }
 visit() {
     inspect $1 || return
     if is_torchrun $1 && has_below $1 pt_data_worker; then
