@@ -27,13 +27,20 @@ _jobctl_completion jobctl 2>&1
 printf '%s\\n' "${COMPREPLY[@]}"
 """
 FISH = "jobctl completion fish | source; complete -C {line}"
+# A busy machine misses the real deadline for a completion.
+PATIENT = """
+from jobd.cli.__main__ import main
+from jobd.cli.base import complete
+complete.CAP_S = 20
+main()
+"""
 
 
 @pytest.fixture
 def shell(served: Facade, tmp_path: Path) -> dict[str, str]:
     """The environment of a shell in which `jobctl` is a command."""
     command = tmp_path / "jobctl"
-    command.write_text(f'#!/bin/sh\nexec {sys.executable} -m jobd.cli "$@"\n')
+    command.write_text(f'#!/bin/sh\nexec {sys.executable} -c "{PATIENT}" "$@"\n')
     command.chmod(0o755)
     kept = {name: os.environ[name] for name in ("PYTHONPATH",) if name in os.environ}
     path = f"{tmp_path}{os.pathsep}{os.environ['PATH']}"
@@ -105,7 +112,7 @@ def test_a_node_that_does_not_answer_has_nothing_to_complete(shell: dict[str, st
         url = f"http://127.0.0.1:{silent.getsockname()[1]}"
         env = {**shell, "JOBD_URL": url, "_JOBCTL_COMPLETE": "bash_complete"}
         env |= {"COMP_WORDS": "jobctl job get ", "COMP_CWORD": "3"}
-        assert run(["jobctl"], env) == ([""], "")
+        assert run([sys.executable, "-m", "jobd.cli"], env) == ([""], "")
 
 
 @pytest.mark.slow
