@@ -126,6 +126,8 @@ class Namespaces:
     def close(self) -> None:
         """Remove it all; what still runs in a namespace goes on in it, without a network."""
         for name in self._hosts:
+            with suppress(subprocess.CalledProcessError):  # the kernel would free its name later
+                _run("ip", "link", "del", f"{self._tag}{name}")
             with suppress(subprocess.CalledProcessError):
                 _run("ip", "netns", "del", self._space(name))
         with suppress(subprocess.CalledProcessError):
