@@ -407,6 +407,7 @@ def test_an_image_is_pulled_with_a_login(engine: Engine, node: NodeProcess, push
     assert digest.partition("@")[2] in json.dumps(node.logs(job["id"]))
     *_, completed = node.call("GET", f"/jobs/{job['id']}/events")["items"]
     assert completed["data"]["image"] == digest.partition("@")[2]
+    until(lambda: not engine.containers())
     engine.remove_image(pushed)
     assert lines(node, ended(node, **spec | {"image": digest})) == ["image pulled"]
     missing = ended(node, **spec | {"image": pushed + "23"})

@@ -10,7 +10,7 @@ import pytest
 from tests.docs.pages import ROOT
 from tests.integration.containers.engines import Engine
 from tests.integration.doors.conftest import Jobctl, Laptop
-from tests.integration.node_process import NodeProcess
+from tests.integration.node_process import NodeProcess, until
 
 pytestmark = pytest.mark.slow
 
@@ -53,4 +53,5 @@ def test_it_runs_from_a_machine_with_or_without_a_node(
         "validate": True,
         "publish": "published",
     }
+    until(lambda: not engine.containers())  # they are removed after their jobs have ended
     engine.remove_image("transformer:latest")
