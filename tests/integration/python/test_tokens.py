@@ -99,6 +99,27 @@ def test_the_token_survives_a_restart_and_ends_with_that_of_the_submitter(node, 
         node.call("POST", f"/jobs/{job_id}/cancel")
 
 
+def test_a_job_finds_its_node_again_at_another_port(node, tmp_path):
+    code = """
+import os, sys, time
+from jobd.client import Client
+early = Client()
+early.list_nodes()
+print("connected")
+while not os.path.exists(sys.argv[1]):
+    time.sleep(0.05)
+early.list_nodes(), Client().list_nodes()
+os.environ["JOBD_ADDRESS"] = "127.0.0.1:1"
+assert Client()._runner.nodes.places == ["127.0.0.1:1"], "another address takes precedence"
+"""
+    job_id = node.submit(type="python", code=code, args=[str(tmp_path / "restarted")])
+    until(lambda: node.logs(job_id))
+    node.kill()
+    node.start()
+    (tmp_path / "restarted").touch()
+    assert node.ended(job_id)["state"] == "succeeded", node.logs(job_id)
+
+
 def test_a_function_submits_functions_and_uses_the_store(node, monkeypatch):
     monkeypatch.setenv("JOBD_DATA", str(node.data))
     code = "from jobd.client import Client\nClient().kv.put('a', 'seen', b'yes')"

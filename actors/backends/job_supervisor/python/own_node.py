@@ -5,6 +5,7 @@ from __future__ import annotations
 import msgspec
 
 from actors.backends.proc import read_proc
+from actors.core.python.variables import OWN_NODE
 
 
 class _Note(msgspec.Struct):
@@ -21,6 +22,7 @@ def node_variables(data: str) -> dict[str, str] | None:
     except msgspec.DecodeError:
         return None
     variables = {"JOBD_URL": note.url, "JOBD_ADDRESS": note.cluster}
+    variables[OWN_NODE] = f"{note.cluster} {data}"
     if "@" in note.cluster:
         variables["JOBD_KEY_FILE"] = f"{data}/keys/local.curve"
     return variables
