@@ -50,6 +50,7 @@ _CALLER: Final = (
     *("aiohappyeyeballs", "aiohttp", "aiosignal", "attr", "click"),
     *("frozenlist", "idna", "multidict", "propcache", "yarl"),
 )
+_PYTHON_TOO_OLD: Final = re.compile(r"(requires|does not satisfy) Python ?>")
 _WITH_HASHES: Final = ("--requirement", INSTALLER_FILES[HASHES])
 _NEVER: Final = "jobd; sys_platform == 'never'\njobd-cluster; sys_platform == 'never'\n"
 
@@ -228,7 +229,8 @@ def _uv(*arguments: str, variables: dict[str, str] | None = None) -> None:
                 lines.append(line.strip(" \n\u00d7\u2502\u251c\u2570\u2500\u25b6"))
     if uv.returncode:
         message = " ".join(lines).removeprefix("error: ") or f"it exited with code {uv.returncode}"
-        raise SystemExit(f"uv failed: {message}")
+        remedy = "set the job's `python` to a version that its packages support. "
+        raise SystemExit(f"{remedy if _PYTHON_TOO_OLD.search(message) else ''}uv failed: {message}")
 
 
 def _find_uv() -> str:

@@ -7,6 +7,7 @@ import pwd
 import signal
 import socket
 import tempfile
+import zipfile
 from pathlib import Path
 from textwrap import dedent
 
@@ -256,6 +257,15 @@ def test_a_failed_installation_has_its_own_reason_and_the_message_of_uv(node, in
 def test_a_missing_python_has_a_remedy(node):
     job = run_code(node, "pass", python="3.99", environment={"UV_PYTHON_DOWNLOADS": "never"})
     assert job["reason"] == "install" and "install it on the node" in job["detail"]
+
+
+def test_packages_that_need_a_newer_python_have_a_remedy(node, tmp_path):
+    with zipfile.ZipFile(tmp_path / "new-1-py3-none-any.whl", "w") as wheel:
+        about = "Metadata-Version: 2.1\nName: new\nVersion: 1\nRequires-Python: >=3.99\n"
+        wheel.writestr("new-1.dist-info/METADATA", about)
+    offline = {"UV_FIND_LINKS": str(tmp_path), "UV_OFFLINE": "1"}
+    job = run_code(node, "pass", dependencies=["new"], environment=offline)
+    assert job["detail"].startswith("set the job's `python`"), job["detail"]
 
 
 def test_an_installation_is_outside_the_timeout_and_ends_when_its_job_is_cancelled(node):
