@@ -21,22 +21,32 @@ _CHECKS: Final = re.compile(r"\$\{?\?|PIPESTATUS|\bERR\b")
 _NOT_COMMANDS: Final = re.compile(
     r"""
       \\. | '[^']*+'? | "(?:[^"\\]|\\.)*+"? | (?<!\S)\#[^\n]*
-    | (?<=[$=]) \( [^)]*+ \)?
+    | (?<=[$=]) \( [^)]*+ \)? | (?<=\$) \{ [^}]*+ \}?
     | (?<!<) <<-? [ ]? ['"\\]? (?P<end>\w{1,60}+) ['"]? (?P<rest>[^\n]*+)
       .*? (?: \n\t*+(?P=end)(?=\n) | \Z )
     """,
     re.VERBOSE | re.DOTALL,
 )
 _CONTINUED: Final = re.compile(r"(&&|\|)\s+")
+_BETWEEN_COMMANDS: Final = re.compile(r"\n|(?<!;);(?!;)")
+# These programs succeed with an empty or truncated input, which they store as if it were whole.
+_STORING_PIPE: Final = re.compile(
+    r"(?<!\|)\| ?[\w/]{0,40}\b"
+    r"(gzip|pigz|bzip2|xz|zstd|lz4|gpg|age|openssl|tee|ssh|aws|rclone|restic|borg)(?!\S)"
+)
 _CLOSES: Final = re.compile(r"(then|do|else|elif|fi|done|esac)\b|[});]|exit$")
 _HARMLESS: Final = re.compile(
     r"(echo|printf|date|pwd|ls|sleep|mkdir|true|export|local|unset|set|umask|trap|exec|exit|return"
     r"|break|continue|if|for|while|until|case|function)(\s[^|]*)?$"
     r"|(if|while|until)\s|[:\[]|\w+=\S*$|.*(\|\||[&{}();]$)"
 )
-_WARNING: Final = (
+_FAILED_LINE: Final = (
     "the script continues after a line fails, so the job may still succeed; begin it with "
     "`set -e`, or with `set +e` if you intend this"
+)
+_FAILED_PIPE: Final = (
+    "if the command before `|` fails, the job may still succeed with incomplete output; begin the "
+    "script with `#!/bin/bash -euo pipefail`, or with `set +e` if you intend this"
 )
 
 
@@ -44,20 +54,25 @@ def hidden_failures(job: dict[str, Any]) -> Iterator[tuple[Path, str]]:
     """Yield a warning for the script of a command or a container, if it needs one."""
     for key in ("shell", "command"):
         script = job.get(key)
-        if isinstance(script, str) and not job.get("entrypoint") and _hides_failure(script):
-            yield (key,), _WARNING
+        if isinstance(script, str) and not job.get("entrypoint") and (warning := _warning(script)):
+            yield (key,), warning
 
 
-def _hides_failure(script: str) -> bool:
+def _warning(script: str) -> str:
     first = _SHEBANG.match(script)
-    if first and (not _SHELL.search(first[0]) or _EXIT_OPTION.search(first[0])):
-        return False
+    if (first and not _SHELL.search(first[0])) or _CHECKS.search(script):
+        return ""
     code = _CONTINUED.sub(r"\1 ", _NOT_COMMANDS.sub(_placeholder, script))
-    if _CHECKS.search(script) or any(map(_EXIT_OPTION.search, _SET.findall(code))):
-        return False
+    options = " ".join((first[0] if first else "", *_SET.findall(code)))
+    if _STORING_PIPE.search(code) and "pipefail" not in options and "+e" not in options:
+        return _FAILED_PIPE
+    return _FAILED_LINE if not _EXIT_OPTION.search(options) and _continues(code) else ""
+
+
+def _continues(code: str) -> bool:
     if "|| exit" in code.partition("() {")[2]:  # a function checks, as in an imported workflow
         return False
-    lines = filter(None, map(str.strip, code.splitlines()))
+    lines = filter(None, map(str.strip, _BETWEEN_COMMANDS.split(code)))
     return any(
         not (_HARMLESS.match(line) or _CLOSES.match(line) or _CLOSES.match(following))
         for line, following in pairwise(lines)

@@ -24,6 +24,8 @@ from actors.errors import Problem
         "echo select | psql\npack",
         "psql <<'SQL'\nselect 1;\nSQL\npack",
         "for a in 1 2; do\n dump\n pack\ndone",
+        "dump > ${OUT}\npack",
+        "dump > b.sql; pack b.sql",
     ],
 )
 def test_a_line_that_can_fail_unnoticed(script: str) -> None:
@@ -39,7 +41,13 @@ def test_a_line_that_can_fail_unnoticed(script: str) -> None:
         "set -o errexit\ndump\npack",
         "#!/bin/bash -euo pipefail\ndump\npack",
         "#!/usr/bin/env python3\nimport os\nimport sys",
-        "dump \\\n --all |\n gzip && # why\n pack",
+        "dump \\\n --all |\n sort && # why\n pack",
+        "#!/bin/bash -euo pipefail\ndump | gzip > b.gz",
+        "set +e\ndump | gzip > b.gz",
+        "echo select | psql",
+        "dump || gzip b",
+        "if check; then dump; else pack; fi",
+        "case $1 in a) dump ;; *) pack ;; esac",
         "dump || exit 1\npack",
         'dump\nexit "$?"',
         'echo "a | b"\nexport A=1\nB=$(date +%F)\ndump',
@@ -52,6 +60,14 @@ def test_a_line_that_can_fail_unnoticed(script: str) -> None:
 )
 def test_no_false_alarm(script: str) -> None:
     assert not list(hidden_failures({"shell": script}))
+
+
+@pytest.mark.parametrize(
+    "script", ["dump | gzip > b.gz", "set -e\ndump |\n /bin/zstd\npack", "train 2>&1 | tee log"]
+)
+def test_a_pipe_that_stores_the_output_of_a_failed_command(script: str) -> None:
+    [(_, warning)] = hidden_failures({"shell": script})
+    assert "pipefail" in warning
 
 
 def test_only_unattended_work_gets_the_warning() -> None:
