@@ -132,7 +132,10 @@ def check_addresses(
             shown = text if text == host else f"{host} ({text})"
             raise InvalidInput(
                 f"{shown} is {why}, so requests to it are blocked",
-                remedy=f"to allow a network, add it to {key} in the node's configuration",
+                remedy=(
+                    f"to allow a network, add it to {key} in the node's configuration, or start "
+                    f"the node with JOBD_CFG_{key.upper().replace('.', '__')}={text}"
+                ),
             )
 
 

@@ -44,7 +44,8 @@ def send(url: str, *allowed: str) -> str:
 def test_a_network_that_is_not_allowed_gets_no_connection() -> None:
     with receiving() as receiver, receiving_mail() as mailbox:
         for url in (receiver.url.replace("http", "json"), mailbox.url):
-            assert "hooks.allowed_networks" in send(url)
+            assert "hooks.allowed_networks" in (said := send(url))
+            assert "JOBD_CFG_HOOKS__ALLOWED_NETWORKS=" in said
     assert not receiver.came
     assert not mailbox.messages
 
