@@ -12,9 +12,10 @@ from importlib.util import module_from_spec, spec_from_loader
 from pathlib import Path
 from typing import Any, Final
 
-import django.conf
+import django
 from django.core.exceptions import ImproperlyConfigured
 
+from actors.core.python.django_folders import storage_locations
 from jobd.functions.app import App
 from jobd.functions.function import JobFunction
 
@@ -59,7 +60,7 @@ def _plain_function(settings: str) -> Any:
     if _MODULE not in sys.modules:  # a job has it already
         file = Path(str(import_module(settings).__file__)).absolute()
         root = file.parents[settings.count(".") + (file.stem == "__init__")]
-        _leave_out_media(root)
+        _leave_out_uploads(root)
         loader = _Loader(_MODULE, str(root / f"{_MODULE}.py"))
         spec = spec_from_loader(_MODULE, loader)
         assert spec is not None
@@ -68,9 +69,9 @@ def _plain_function(settings: str) -> Any:
     return getattr(sys.modules[_MODULE], FUNCTION)
 
 
-def _leave_out_media(root: Path) -> None:
+def _leave_out_uploads(root: Path) -> None:
     from jobd.files.ignore import data_folders
 
-    media = Path(django.conf.settings.MEDIA_ROOT or root).resolve()
-    if not (root.resolve().is_relative_to(media) or (media / "__init__.py").exists()):
-        data_folders.add(media)
+    for folder in (Path(each).resolve() for each in storage_locations()):
+        if not (root.resolve().is_relative_to(folder) or (folder / "__init__.py").exists()):
+            data_folders.add(folder)

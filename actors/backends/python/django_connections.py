@@ -14,15 +14,21 @@ from importlib import import_module
 from pathlib import Path
 from typing import Any
 
-from actors.backends.python.django_storage import protect_storages
+from actors.backends.python.django_storage import (
+    protect_storages,
+    refuse_stray_files,
+    unsent_folders,
+)
 from actors.core.python.variables import PROJECT
 
 
 def as_request(function: Callable[..., Any]) -> Callable[..., Any]:
     """Return a function that closes broken and expired connections before and after each call."""
+    folders: list[Path] = []
     if PROJECT in os.environ:
         import_module("django.db.backends.signals").connection_created.connect(_protect_copy)
         protect_storages()
+        folders = unsent_folders()
 
     @functools.wraps(function, updated=())
     def call(*args: Any, **kwargs: Any) -> Any:
@@ -31,18 +37,20 @@ def as_request(function: Callable[..., Any]) -> Callable[..., Any]:
             result = function(*args, **kwargs)
         finally:
             _tidy()
-        return _awaited(result) if type(result) is types.CoroutineType else result
+            refuse_stray_files(folders)
+        return _awaited(result, folders) if type(result) is types.CoroutineType else result
 
     return call
 
 
-async def _awaited(result: Awaitable[Any]) -> Any:
+async def _awaited(result: Awaitable[Any], folders: list[Path]) -> Any:
     tidy = sys.modules["asgiref.sync"].sync_to_async(_tidy)  # in the thread that runs queries
     await tidy()
     try:
         return await result
     finally:
         await tidy()
+        refuse_stray_files(folders)
 
 
 def _tidy() -> None:

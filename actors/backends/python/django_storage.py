@@ -5,29 +5,58 @@ from __future__ import annotations
 from functools import cache
 from importlib import import_module
 from pathlib import Path
-from typing import Any
+from typing import Any, NoReturn
+
+from actors.core.python.django_folders import storage_locations
+
+
+@cache
+def unsent_folders() -> list[Path]:
+    """Return the storages' folders that are inside the copy, and had no files at the first call."""
+    return [each for each in _folders() if each.is_relative_to(Path.cwd()) and not _files_in(each)]
+
+
+def refuse_stray_files(folders: list[Path]) -> None:
+    """Fail a call that has written to these folders without a storage, as with `open`."""
+    if files := [file for folder in folders for file in _files_in(folder)]:
+        for file in files:  # or the next call would fail too
+            file.unlink(missing_ok=True)
+        _refuse(files[0])
+
+
+def _folders() -> set[Path]:
+    return {Path(each).resolve() for each in storage_locations()}
+
+
+def _files_in(folder: Path) -> list[Path]:
+    return [each for each in folder.rglob("*") if each.is_file()] if folder.exists() else []
+
+
+def _refuse(file: Path) -> NoReturn:
+    # Not an OSError, which callers take for a missing file.
+    raise import_module("django.core.exceptions").ImproperlyConfigured(
+        f"{file.parent.name}/{file.name} is in the job's temporary copy of your project, not "
+        "among your site's files; set MEDIA_ROOT, or the storage's location, to a fixed "
+        "path that the site and the nodes share (without BASE_DIR), or use remote storage"
+    )
 
 
 @cache
 def protect_storages() -> None:
     """Refuse changes to the copy, and searches for uploads in it. Storages have no signals."""
     storage = import_module("django.core.files.storage").FileSystemStorage
-    settings = import_module("django.conf").settings
     path, save, delete, open_file = storage.path, storage._save, storage.delete, storage._open
-    copy = Path.cwd()
+    copy, folders = Path.cwd(), _folders()
 
     def check(self: Any, name: str) -> None:
         if (file := Path(path(self, name)).resolve()).is_relative_to(copy):
-            # Not an OSError, which callers take for a missing file.
-            raise import_module("django.core.exceptions").ImproperlyConfigured(
-                f"{file.relative_to(copy)} is in the job's temporary copy of your project, not "
-                "among your site's files; set MEDIA_ROOT, or the storage's location, to a fixed "
-                "path that the site and the nodes share (without BASE_DIR), or use remote storage"
-            )
+            _refuse(file)
 
     def checked_path(self: Any, name: str) -> Any:
         found = path(self, name)
-        if self.base_location == settings.MEDIA_ROOT and not Path(found).exists():
+        folder = Path(self.location).resolve()
+        has_uploads = folder in folders or not self.base_location
+        if folder in unsent_folders() or (has_uploads and not Path(found).exists()):
             check(self, name)
         return found
 
