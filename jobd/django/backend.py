@@ -8,13 +8,14 @@ from functools import lru_cache
 from typing import Any, Final
 
 from django.core.exceptions import ImproperlyConfigured
-from django.db import connections
 
 from actors.errors import Conflict, InvalidInput, NotFound
 from jobd.django.entry import entry_function
 from jobd.django.framework import BaseTaskBackend, missing_result, signals
 from jobd.django.in_tests import is_testing, run_in_test, test_results
+from jobd.django.patience import briefly
 from jobd.django.task_call import call_of, ready_result
+from jobd.django.transactions import uncommitted
 from jobd.functions.function import JobFunction
 from jobd.functions.spec_keys import name_for
 
@@ -42,20 +43,21 @@ class Backend(BaseTaskBackend):  # type: ignore[misc]
         """Submit a task, or have it wait for a commit. Raises the errors of `Client.submit`."""
         self.validate_task(task)
         call = call_of(task, args, kwargs)
-        function = _function(self._keys, name_for(task.func), task.queue_name, task.priority)
+        usual = _function(self._keys, name_for(task.func), task.queue_name, task.priority)
         at = task.run_after and task.run_after.astimezone(UTC)
-        if at and at > datetime.now(UTC):
-            function = function.options(trigger={"at": at})
+        function = usual.options(trigger={"at": at}) if at and at > datetime.now(UTC) else usual
         if is_testing():
-            self._announce(result := run_in_test(function, task, call))
-            return result
-        if uncommitted := _uncommitted():
-            from jobd.django.pending import PendingTask
+            return run_in_test(function, task, call, self._announce)
+        with briefly():
+            if awaited := uncommitted():
+                from jobd.django.pending import PendingTask, check_options
 
-            waiting = PendingTask(function._definition, task, call)
-            waiting.submit_after(uncommitted, self._announce)
-            return waiting.result
-        self._announce(result := ready_result(task, call, function.submit(**call).id))
+                check_options(usual._definition)
+                waiting = PendingTask(function._definition, task, call)
+                waiting.submit_after(awaited, self._announce)
+                return waiting.result
+            result = ready_result(task, call, function.submit(**call).id)
+        self._announce(result)
         return result
 
     def _announce(self, result: Any) -> None:
@@ -71,15 +73,10 @@ class Backend(BaseTaskBackend):  # type: ignore[misc]
                 raise missing_result(result_id)
             return test_results[result_id]
         try:
-            return stored_result(blocking_client(None), str(result_id))
+            with briefly():
+                return stored_result(blocking_client(None), str(result_id))
         except (NotFound, InvalidInput, Conflict) as error:
             raise missing_result(result_id) from error
-
-
-def _uncommitted() -> list[Any]:
-    """Return the connections in atomic blocks. Without autocommit, Django reports no commit."""
-    opened = connections.all(initialized_only=True)
-    return [each for each in opened if each.in_atomic_block and each.commit_on_exit]
 
 
 class _Keys:

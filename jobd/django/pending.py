@@ -10,20 +10,35 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 from copy import deepcopy
+from functools import lru_cache
 from typing import Any, Final
 from weakref import WeakValueDictionary
 
-from actors.errors import Conflict
+from actors.errors import ActorUnavailable, Conflict, Forbidden, JobdError, OutcomeUnknown
 from actors.model.ids import id_time_ms
 from jobd.client.operation import mint_key
 from jobd.client.retry import KEY_LIFE_S
+from jobd.django.patience import briefly
 from jobd.django.task_call import ready_result, update
+from jobd.django.transactions import after_commits
 from jobd.functions.call import submit_spec
 from jobd.functions.definition import Definition
+from jobd.functions.local_spec import local_spec
 
 RESULT_LABEL: Final = "django.result"
 # By id. On a rollback, Django drops its callbacks, which are the only other references.
 pending: Final[WeakValueDictionary[str, PendingTask]] = WeakValueDictionary()
+
+
+@lru_cache(maxsize=1024)
+def check_options(definition: Definition) -> None:
+    """Raise InvalidSpec while the transaction can be undone, if every submission would raise it."""
+    if secrets := local_spec(definition).secret_names:
+        # Only an admin may list the secrets, but a pipeline's validation looks them up too.
+        variables = {f"SECRET_{i}": {"secret": name} for i, name in enumerate(secrets)}
+        step = {"type": "command", "cmd": "true", "environment": variables}
+        with suppress(Forbidden):
+            definition.client.pipelines.validate({"name": "django", "jobs": {"task": step}})
 
 
 class PendingTask:
@@ -38,18 +53,26 @@ class PendingTask:
 
     def submit_after(self, connections: list[Any], announce: Callable[[Any], None]) -> None:
         """Submit the task when the last of these connections commits, and announce its result."""
-        left = len(connections)
 
         def committed() -> None:
-            nonlocal left
-            if not (left := left - 1):
-                del pending[self.result.id]
-                self._submit()
-                announce(self.result)
+            with briefly():
+                try:
+                    self._release()
+                except JobdError as error:
+                    error.add_note(
+                        f"The transaction is committed. Its task: {self.result.task.name}"
+                    )
+                    _release_others(connections, error)
+                    raise
 
+        self._awaited, self._announce = connections.copy(), announce
         pending[self.result.id] = self
-        for connection in connections:
-            connection.on_commit(committed)
+        after_commits(self._awaited, committed)
+
+    def _release(self) -> None:
+        del pending[self.result.id]
+        self._submit()
+        self._announce(self.result)
 
     def _submit(self) -> None:
         spec, promised = self._spec, self.result.id
@@ -59,3 +82,17 @@ class PendingTask:
                 update(self.result, "READY", id=submit_spec(self._definition, spec, promised).id)
                 return
         submit_spec(self._definition, spec | {"labels": spec["labels"] | {RESULT_LABEL: promised}})
+
+
+def _release_others(connections: list[Any], error: JobdError) -> None:
+    """Submit the other tasks of a commit, because Django drops its callbacks after an error."""
+    ended = [[each] for each in connections if not each.in_atomic_block]
+    others = (reference() for reference in pending.valuerefs())  # threads add tasks meanwhile
+    for task in [each for each in others if each and each._awaited in ended]:
+        if isinstance(error, ActorUnavailable | OutcomeUnknown):  # each task would wait as long
+            del pending[task.result.id]
+        else:
+            with suppress(JobdError):
+                task._release()
+                continue
+        error.add_note(f"Another task failed to be enqueued too: {task.result.task.name}")

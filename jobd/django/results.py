@@ -9,8 +9,11 @@ from typing import Any, Final
 from django.conf import settings
 from django.utils import timezone
 
+from actors.core.python.tags import FILE, TAG
 from actors.errors import NotFound
 from actors.model.ids import is_id
+from actors.values.tagging import untagged
+from actors.values.value_files import ValueFiles
 from jobd.client import Client, JobDetail
 from jobd.django.entry import FUNCTION
 from jobd.django.framework import base
@@ -47,10 +50,13 @@ def stored_result(client: Client, result_id: str) -> Any:
     ]
     if status == "FAILED" and not (job.state == "failed" and failures):
         failures.append(failure_of(client, job))
-    result = ready_result(task_of(job.spec["input"]), job.spec["input"], result_id)
+    call = job.spec["input"]
+    result = ready_result(task_of(call), call, result_id)
     update(
         result,
         status,
+        args=_as_enqueued(call["args"]),
+        kwargs=_as_enqueued(call["kwargs"]),
         started_at=_time(attempts[0].started_at if attempts else None),
         last_attempted_at=_time(attempts[-1].started_at if attempts else None),
         finished_at=_time(job.finished_at),
@@ -70,15 +76,25 @@ def _job_of(client: Client, result_id: str) -> JobDetail:
     raise NotFound(f"there is no task {result_id}")
 
 
-def inline_result(call: Any) -> Any:
-    """Return the result of a call that `jobd.testing.inline` has run."""
-    result = ready_result(task_of(call.arguments), call.arguments, call.id)
+def _as_enqueued(arguments: Any) -> Any:
+    """Decode a part of a job's input. Only the job can read the parts that have moved to files."""
+    if isinstance(arguments, dict) and TAG in arguments and FILE in arguments:
+        return _TooLarge()
+    return untagged(arguments, "the arguments", ValueFiles())
+
+
+class _TooLarge:
+    def __repr__(self) -> str:
+        return "<too large to read back; pass the id of a row or a file instead>"
+
+
+def take_inline_result(result: Any, call: Any) -> None:
+    """Update a result from a call that `jobd.testing.inline` has run."""
     times = dict.fromkeys(("started_at", "last_attempted_at", "finished_at"), result.enqueued_at)
     workers = [""] * len(call.failures)
     update(result, "FAILED", errors=list(map(_error, call.failures)), worker_ids=workers, **times)
     with suppress(JobFailed):
         update(result, "SUCCESSFUL", _return_value=call.result(), worker_ids=[*workers, ""])
-    return result
 
 
 def _error(failure: JobFailed) -> Any:

@@ -3,29 +3,20 @@
 from __future__ import annotations
 
 import inspect
-import time
 from collections.abc import Generator, Iterable
-from typing import Any, Final
-
-import msgspec
+from typing import Any
 
 from actors.core.python.durable import refuse
-from actors.core.spec import job_from_mapping
 from actors.errors import NotFound
 from actors.model.spec import JobSpec
-from jobd.client.json_value import json_of
 from jobd.functions.failure import JobFailed
 from jobd.functions.function import JobFunction
+from jobd.functions.local_spec import local_spec
 from jobd.testing.inline_call import InlineCall
 from jobd.testing.inline_record import InlineRecord, current_record
 from jobd.testing.inline_server import InlineServer
 
 _Function = JobFunction[..., Any, Any]
-# A client resolves these keys, or they can be checked only together with a call's input.
-_UNCHECKED: Final = (
-    *("code", "files", "project", "extras", "groups"),
-    *("cache", "concurrency", "idempotency", "input_schema"),
-)
 
 
 class InlineCluster:
@@ -44,7 +35,7 @@ class InlineCluster:
         self, function: _Function, args: tuple[Any, ...], kwargs: dict[str, Any]
     ) -> InlineCall:
         """Run a call. Raises TypeError and InvalidSpec."""
-        call = _call_of(function, _spec_of(function), args, kwargs)
+        call = _call_of(function, local_spec(function._definition), args, kwargs)
         self._calls[call._accepted.id] = call
         return self.record.once(function.__name__, call.run) if self.record else call.run()
 
@@ -61,7 +52,7 @@ class InlineCluster:
         """Yield the result for each item."""
         if self.record:
             refuse("map", "call it from a child")
-        spec = _spec_of(function)
+        spec = local_spec(function._definition)
         for index, item in enumerate(items):
             try:
                 result = _call_of(function, spec, (item,), {}).run().result()
@@ -78,12 +69,6 @@ class InlineCluster:
         if name not in self._servers:
             raise NotFound(f"there is no server {name}", remedy="Deploy it inside this block.")
         return self._servers[name]
-
-
-def _spec_of(function: _Function) -> JobSpec:
-    keys = function._definition.keys()
-    given = {key: each for key, each in keys.items() if each is not None and key not in _UNCHECKED}
-    return job_from_mapping(msgspec.json.decode(json_of(given)), now_ms=int(time.time() * 1000))
 
 
 def _call_of(

@@ -9,6 +9,11 @@ _SETTINGS = """\
 from pathlib import Path
 BASE_DIR = Path(__file__).resolve().parent.parent
 MEDIA_ROOT = BASE_DIR / "media"
+LOCAL = "django.core.files.storage.FileSystemStorage"
+STORAGES = {{
+    "default": {{"BACKEND": LOCAL}},
+    "private": {{"BACKEND": LOCAL, "OPTIONS": {{"location": BASE_DIR / "private"}}}},
+}}
 INSTALLED_APPS = ["orders"]
 DATABASES = {{"default": {database}, "other": {database}}}
 EMAIL_BACKEND = "django.core.mail.backends.locmem.EmailBackend"
@@ -21,8 +26,11 @@ TASKS = {{"default": {{
 }}}}
 """
 _MODELS = """\
+from django.conf import settings
+from django.core.files.storage import FileSystemStorage
 from django.db import models
 class Order(models.Model):
+    scan = models.FileField(storage=FileSystemStorage(settings.BASE_DIR / "scans"))
     paid = models.BooleanField(default=False)
 """
 _TASKS = """\
@@ -57,6 +65,11 @@ def store(folder, method, *args):
     return bool(getattr(storage.FileSystemStorage(folder), method)(*args, *content))
 
 @task
+def export(path):
+    os.makedirs(os.path.dirname(path), exist_ok=True)
+    open(path, "w").close()
+
+@task
 def sql(text):
     with connection.cursor() as cursor:
         cursor.execute(text)
@@ -70,6 +83,7 @@ from actors.errors import NotFound
 from actors.model.ids import make_id
 from django.core.management import call_command
 from django.db import transaction
+from django.test import TestCase
 from django.test.utils import setup_test_environment, teardown_test_environment
 from django.utils import timezone
 from {framework} import default_task_backend, exceptions
@@ -125,7 +139,12 @@ assert (finished(later).attempts, later.errors[0].exception_class) == (0, jobd.J
 for unknown in "", "a/b", "0" * 26, result.id[-8:], result.id[:-1]:
     assert is_missing(default_task_backend.get_result, unknown)
 
-with jobd.testing.inline(), transaction.atomic():
+assert repr(count.get_result(count.enqueue(float("nan"), {{"jobd.value": 1}}).id).args) == (
+    "[nan, {{'jobd.value': 1}}]"
+)
+assert "too large" in repr(count.get_result(count.enqueue("x" * 2_000_000).id).args)
+
+with jobd.testing.inline():
     assert pay.enqueue(Order.objects.create().id).return_value == 1
     assert greet.enqueue("Bob").attempts == 2
     assert Order.objects.filter(paid=True).count() == 1
@@ -133,11 +152,23 @@ with jobd.testing.inline(), transaction.atomic():
 setup_test_environment()  # as `manage.py test` and pytest-django do
 newest = next(client.list_jobs()).id
 with transaction.atomic():
-    assert sql.get_result(sql.enqueue("SELECT 1").id).return_value == [os.getpid(), 1]
+    waiting = greet.enqueue("Eve")
+    assert greet.get_result(waiting.id).status == "READY"
+    with transaction.atomic():
+        undone = count.enqueue()
+        transaction.set_rollback(True)
     transaction.on_commit(delegate.enqueue)
+assert greet.get_result(waiting.id).return_value == ["Hello Eve", waiting.id]
+assert undone.status == "READY"
+blocks = TestCase._enter_atomics()  # they never commit
+with transaction.atomic():
+    assert sql.get_result(sql.enqueue("SELECT 1").id).return_value == [os.getpid(), 1]
+TestCase._rollback_atomics(blocks)
 assert count.get_result(later.task.enqueue().id).status == "READY"
 assert next(client.list_jobs()).id == newest and is_missing(greet.get_result, result.id)
 teardown_test_environment()
+with mock.patch("sys.argv", ["manage.py", "testserver"]):
+    assert sql.enqueue("SELECT 1").return_value == [os.getpid(), 1]
 """
 
 
@@ -146,6 +177,8 @@ def run_site(folder, node, python, story, *, requirements="", keys=None, **choic
     files = {
         "requirements.txt": requirements,
         "shop/media/photo.jpg": "",
+        "shop/private/photo.jpg": "",
+        "shop/scans/photo.jpg": "",
         "shop/.env": "KEY=1",
         "shop/shop/__init__.py": "",
         "shop/shop/settings.py": _SETTINGS.format(keys=keys or {}, **choices),

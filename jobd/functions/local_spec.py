@@ -1,0 +1,26 @@
+"""Read the spec of a function as a node would, as far as that is possible without a node."""
+
+from __future__ import annotations
+
+import time
+from typing import Final
+
+import msgspec
+
+from actors.core.spec import job_from_mapping
+from actors.model.spec import JobSpec
+from jobd.client.json_value import json_of
+from jobd.functions.definition import Definition
+
+# A client resolves these keys, or they can be checked only together with a call's input.
+_UNCHECKED: Final = (
+    *("code", "files", "project", "extras", "groups"),
+    *("cache", "concurrency", "idempotency", "input_schema"),
+)
+
+
+def local_spec(definition: Definition) -> JobSpec:
+    """Return the spec without the keys that can't be checked here. Raises InvalidSpec."""
+    keys = definition.keys()
+    given = {key: each for key, each in keys.items() if each is not None and key not in _UNCHECKED}
+    return job_from_mapping(msgspec.json.decode(json_of(given)), now_ms=int(time.time() * 1000))
