@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Iterator
 from functools import partial
-from itertools import islice
+from itertools import islice, pairwise
 from typing import Any, Final
 
 import msgspec
@@ -22,7 +22,7 @@ from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.errors import InvalidInput
 from actors.model import keys
-from actors.model.job import TERMINAL
+from actors.model.job import TERMINAL, Progress
 from actors.model.metric import METRICS_SCHEMA
 from jobd.api.base.reading import beside_loop
 from jobd.api.history.past_jobs import merged_jobs, view_of
@@ -127,7 +127,6 @@ def _rows(view: View, job_id: str, warnings: set[str]) -> Iterator[ComparedJob]:
     parameters = parameters_of(written)
     for task in range(job.tasks):
         progress, stored = progress_of(view, job_id, task), output_of(view, job_id, task)
-        last = progress.last[-1:] if progress and progress.state in TERMINAL else ()
         if stored is not None and stored.json is None:
             warnings.add("large outputs were left out (INLINE_OUTPUT_BYTES)")
         output = _decoded(stored.json, warnings) if stored and stored.json else None
@@ -137,11 +136,19 @@ def _rows(view: View, job_id: str, warnings: set[str]) -> Iterator[ComparedJob]:
             name=job.name,
             task=task if job.tasks > 1 else None,
             state=progress.state if progress else unstarted,
-            duration_ms=last[0].ended_ms - progress.started_ms if progress and last else None,
+            duration_ms=_duration_ms(progress) if progress else None,
             parameters=parameters,
             results=numbers_in(output),
         )
         yield from _items(row, written, output)
+
+
+def _duration_ms(progress: Progress) -> int | None:
+    """Leave out the waits between attempts, as far as the record still has those attempts."""
+    if progress.state not in TERMINAL or not progress.last:
+        return None
+    waits_ms = sum(b.started_ms - a.ended_ms for a, b in pairwise(progress.last))
+    return progress.last[-1].ended_ms - progress.started_ms - waits_ms
 
 
 def _decoded(text: bytes, warnings: set[str]) -> Any:

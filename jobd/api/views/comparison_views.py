@@ -12,7 +12,7 @@ class ComparedJob(msgspec.Struct, frozen=True, kw_only=True):
 
     `results` has the numbers in the output and the last value of each metric in the log. If both
     have a name, the output counts. A metric's best value is called `NAME.best`. A value that JSON
-    lacks is a string, such as `NaN`. `duration_ms` is the time from the first start to the end.
+    lacks is a string, such as `NaN`. `duration_ms` is the time for which a finished job has run.
     """
 
     id: str

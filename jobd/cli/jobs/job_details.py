@@ -73,6 +73,8 @@ def logs(
     if job["reason"] == "cached":
         note(f"jobctl: job {job_id} has no log, because it {job['detail']}")
     if not follow:
+        if attempt is None and job["tasks"] == 1 and (last := job["attempt"]) > 1:
+            note(f"jobctl: this is attempt {last}; add `--attempt {last - 1}` for the one before")
         expired = [
             print_log(session.client, job, one, attempt=attempt, since=since, tail=tail or 0)
             for one in (range(job["tasks"]) if task is None else [task])

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import time
 
 import pytest
 
@@ -156,12 +157,16 @@ def test_a_sweep_of_loss_functions_is_sorted_by_the_result():
 def test_an_interrupted_run_has_its_whole_duration_and_a_warning(served, jobctl):
     straight, resumed = submit(served), submit(served)
     served.do(served.node.end, served.do(served.node.start, resumed), Ending("preempted", "held"))
+    time.sleep(0.01)  # the wait in the queue doesn't count
     for job_id in (straight, resumed):
         finish(served, job_id, {"train_loss": 0, "train_runtime": 1})
         ran = jobctl("job", "compare", job_id, "-o", "json")
         assert ("train_loss" in ran.err) == (job_id == resumed)
     first, last = served.node.state.get(keys.job(resumed)).noun.last
-    assert json.loads(ran.out)["items"][0]["duration_ms"] == last.ended_ms - first.started_ms
+    running_ms = last.ended_ms - first.started_ms - (last.started_ms - first.ended_ms)
+    assert json.loads(ran.out)["items"][0]["duration_ms"] == running_ms
+    assert "attempt 2; add `--attempt 1`" in jobctl("logs", resumed).err
+    assert not jobctl("logs", straight).err and not jobctl("logs", resumed, "--attempt=2").err
 
 
 @pytest.mark.limits("COMPARED_COLUMNS")
