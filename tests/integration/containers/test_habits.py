@@ -56,7 +56,7 @@ def test_a_program_behind_a_shell_gets_the_signal_and_the_grace_period(node, tra
     assert cancelled(node, image=trainer, **spec) == ["up", "saved on TERM"]
 
 
-TORCHRUN = """printf pt_elastic >/proc/$$/comm; trap 'kill -TERM -$!; exit' TERM
+LAUNCHER = """printf $0 >/proc/$$/comm; trap 'kill -TERM -$!; exit' TERM
 setsid train & wait"""
 
 
@@ -66,10 +66,11 @@ setsid train & wait"""
         "yes | train 2>&1 | tee /log | cat\necho next line",
         "/own/sh /run.sh\necho next line",
         ["env", "/own/sh", "/run.sh"],
-        ["env", "/own/sh", "-c", TORCHRUN],
+        ["env", "/own/sh", "-c", LAUNCHER, "pt_elastic"],
+        ["env", "/own/sh", "-c", LAUNCHER, "accelerate"],
         ["env", "/own/sh", "-c", "rm /bin/sh; exec train"],
     ],
-    ids=["tee", "wrapper", "wrapper first", "torchrun", "no shell"],
+    ids=["tee", "wrapper", "wrapper first", "torchrun", "accelerate", "no shell"],
 )
 def test_a_program_with_a_checkpoint_keeps_its_helpers(node, trainer, command) -> None:
     said = cancelled(node, image=trainer, command=command, checkpoint={"wait": "1m"})

@@ -36,7 +36,10 @@ def stopped(data: Path, line: str, grace_ms: int = 600_000, *, has_checkpoint: b
         "{train} forkserver; echo next line",
         "{train} spawn starting",
         "{train} fork 2>&1 | tee log | cat",
-        "{train} torchrun | tee log",
+        "{train} fork manager",
+        "{train} launch pt_elastic fork | tee log",
+        "exec {train} launch pt_elastic fork manager",
+        "{train} launch accelerate fork | tee log",
         "yes | while read x; do {train} fork; done",
         "{python} -c '{wrap}' {train} fork",
     ],
@@ -46,8 +49,9 @@ def test_a_program_keeps_its_helpers_while_it_saves(tmp_path: Path, line: str) -
     assert stopped(tmp_path, line) == "signals=1 worker=True"
 
 
-def test_other_workers_get_the_signal_in_time(tmp_path: Path) -> None:
-    assert stopped(tmp_path, f"{TRAIN} spawn awaited", 2000) == "signals=1 worker=False"
+@pytest.mark.parametrize("method", ["spawn", "fork"])
+def test_other_workers_get_the_signal_in_time(tmp_path: Path, method: str) -> None:
+    assert stopped(tmp_path, f"{TRAIN} {method} awaited", 2000) == "signals=1 worker=False"
 
 
 def test_without_a_checkpoint_the_whole_group_gets_the_signal(tmp_path: Path) -> None:

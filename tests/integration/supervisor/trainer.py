@@ -35,10 +35,10 @@ def train(method: str, name: str = "pt_data_worker") -> None:
     os._exit(0)
 
 
-def torchrun() -> None:
-    Path("/proc/self/comm").write_text("pt_elastic")
-    signal.signal(signal.SIGTERM, lambda *_: (os.killpg(rank.pid, signal.SIGTERM), sys.exit()))
-    rank = subprocess.Popen([sys.executable, __file__, "fork"], start_new_session=True)
+def launch(name: str, *arguments: str) -> None:
+    Path("/proc/self/comm").write_text(name)
+    signal.signal(signal.SIGTERM, lambda *_: (os.killpg(rank.pid, signal.SIGKILL), sys.exit()))
+    rank = subprocess.Popen([sys.executable, __file__, *arguments], start_new_session=True)
     time.sleep(600)
 
 
@@ -46,4 +46,4 @@ if __name__ == "__main__":
     library = os.memfd_create("libtorch")
     os.truncate(library, 1)
     with mmap.mmap(library, 1):
-        torchrun() if sys.argv[1] == "torchrun" else train(*sys.argv[1:])
+        launch(*sys.argv[2:]) if sys.argv[1] == "launch" else train(*sys.argv[1:])

@@ -35,7 +35,7 @@ from typing import Final
 from actors.backends.fork_server.failure import Failure
 from actors.backends.job_supervisor.attempt import NEVER, Attempt
 from actors.backends.job_supervisor.commands.cgroup import Group
-from actors.backends.job_supervisor.commands.saving import TORCHRUN, find_helpers, is_other_worker
+from actors.backends.job_supervisor.commands.saving import LAUNCHERS, find_helpers, is_other_worker
 from actors.backends.job_supervisor.commands.spawn import Child, Plan
 from actors.backends.job_supervisor.process_tree import (
     children_of,
@@ -176,7 +176,7 @@ class Process:
             self.deliver(self._kill_signal)
             return
         self._release_at = now + _HELPERS_S
-        launchers = [pid for pid in self._helpers if name_of(pid) == TORCHRUN]
+        launchers = [pid for pid in self._helpers if name_of(pid) in LAUNCHERS]
         pids = [pid for pid in pids if group_of(pid) == self._pid or parent_of(pid) in launchers]
         # Parents come first, or a shell could outlive its child and go on to its next command.
         self._tell(sorted(pids, key=lambda pid: len(lineage(pid))))

@@ -24,21 +24,21 @@ inspect() {
     [ "$1" != Z ]
 }
 children() { for pair in $family; do [ ${pair%:*} != $1 ] || echo ${pair#*:}; done; }
-has_below() ( # PID NAME
-    for child in $(children $1); do
-        inspect $child && [ "$name" = $2 ] || has_below $child $2 && exit 0
-    done
+is_launcher() ( # PID
+    inspect $1 && case $name in
+    pt_elastic | accelerate | accelerate-laun) exit 0 ;;
+    uv) for child in $(children $1); do is_launcher $child && exit 0; done ;;
+    esac
     exit 1
 )
 is_shell() {
     exe=/proc/$1/exe
     [ $exe -ef /proc/$$/exe ] || [ $exe -ef /bin/sh ] || [ $exe -ef /bin/bash ]
 }
-is_torchrun() { [ "$name" = pt_elastic ] || { [ "$name" = uv ] && has_below $1 pt_elastic; }; }
 is_later() { case " $later " in *" $1 "*) ;; *) return 1 ;; esac; }
 visit() {
     inspect $1 || return
-    if is_torchrun $1 && has_below $1 pt_data_worker; then
+    if is_launcher $1; then
         later="$later $1"
     elif [ $catches = 0 ] || { [ "$has_trap" ] && is_shell $1; }; then
         now="$now $1"
