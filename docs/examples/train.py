@@ -57,7 +57,8 @@ texts = texts.map(
 )
 texts = texts.train_test_split(test_size=0.05, seed=0)  # the same split in every run
 trainer = Trainer(
-    model=AutoModelForCausalLM.from_pretrained(MODEL),
+    # Many models are stored in bfloat16, in which small updates are rounded away.
+    model=AutoModelForCausalLM.from_pretrained(MODEL, dtype="float32"),
     args=TrainingArguments(
         str(CHECKPOINTS),
         learning_rate=LEARNING_RATE,
