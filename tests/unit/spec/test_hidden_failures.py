@@ -70,9 +70,10 @@ def test_a_pipe_that_stores_the_output_of_a_failed_command(script: str) -> None:
     assert "pipefail" in warning
 
 
-def test_only_unattended_work_gets_the_warning() -> None:
+def test_only_unattended_work_and_jobs_with_a_checkpoint_get_the_warning() -> None:
     job = {"type": "command", "shell": "dump\npack"}
-    for more, paths in (({}, []), ({"trigger": {"cron": "0 3 * * *"}}, ["$.shell"])):
+    warned = ({"trigger": {"cron": "0 3 * * *"}}, {"checkpoint": {}})
+    for more, paths in (({}, []), *((each, ["$.shell"]) for each in warned)):
         found: list[Problem] = []
         parse_job(json.dumps({"name": "a", **job, **more}).encode(), now_ms=0, warnings=found)
         assert [each.path for each in found] == paths
