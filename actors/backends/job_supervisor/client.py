@@ -20,7 +20,7 @@ from actors.backends.job_supervisor.endpoint import (
     run_directory,
 )
 from actors.backends.job_supervisor.environment import base_environment
-from actors.backends.job_supervisor.origin import is_from_elsewhere
+from actors.backends.job_supervisor.origin import has_older_code, is_from_elsewhere
 from actors.backends.job_supervisor.predecessors import predecessors_of, record_home
 from actors.core.supervisor.supervisor_protocol import (
     CAPABILITIES,
@@ -120,7 +120,7 @@ class SupervisorClient(asyncio.Protocol):
     async def connect(self) -> Welcome:
         """Connect, starting a supervisor when none serves the data directory.
 
-        One that lacks a capability of this release, runs from another installation, or uses another
+        One that lacks a capability of this release, runs other or older code, or uses another
         engine, is replaced if it holds nothing. Raises Unavailable when none comes up in time,
         Conflict when it refuses this node (a newer incarnation was there, or it speaks another
         version).
@@ -144,7 +144,7 @@ class SupervisorClient(asyncio.Protocol):
                     welcome = await self._greet(connection)
                     can = set(CAPABILITIES).issubset(welcome.capabilities)
                     is_current = can and welcome.engine == self._engine
-                    is_current = is_current and not is_from_elsewhere(pid)
+                    is_current = is_current and not (is_from_elsewhere(pid) or has_older_code(pid))
                     if starts.count or is_current or not pid or not await self._is_idle():
                         record_home(self._data)
                         return welcome

@@ -1,11 +1,17 @@
-"""Find out whether a job supervisor runs from another installation than this process."""
+"""Find out whether a job supervisor runs another installation or older code than the node."""
 
 from __future__ import annotations
 
+import os
+import time
 from contextlib import suppress
 from pathlib import Path
+from typing import Final
 
+from actors.backends.job_supervisor.process_tree import read_stat
 from actors.backends.proc import read_proc
+
+_CODE: Final = Path(__file__).parent
 
 
 def is_from_elsewhere(pid: int) -> bool:
@@ -15,6 +21,14 @@ def is_from_elsewhere(pid: int) -> bool:
     """
     pairs = ((read(str(pid)), read("self")) for read in (_packages, _groups))
     return any(theirs and ours and theirs != ours for theirs, ours in pairs)
+
+
+def has_older_code(pid: int) -> bool:
+    """Return whether a supervisor's files have changed since its start, as after a `git pull`."""
+    if (stat := read_stat(pid)) is None:
+        return False
+    age_s = time.clock_gettime(time.CLOCK_BOOTTIME) - stat.start_ticks / os.sysconf("SC_CLK_TCK")
+    return any(file.stat().st_mtime > time.time() - age_s for file in _CODE.rglob("*.py"))
 
 
 def _groups(process: str) -> bytes:

@@ -36,6 +36,7 @@ def stopped(data: Path, line: str, grace_ms: int = 600_000, *, has_checkpoint: b
         "{train} forkserver; echo next line",
         "{train} spawn starting",
         "{train} fork 2>&1 | tee log | cat",
+        "exec bash -euo pipefail -c '{train} fork 2>&1 | tee log'",
         "{train} fork manager",
         "{train} launch pt_elastic fork | tee log",
         "exec {train} launch pt_elastic fork manager",

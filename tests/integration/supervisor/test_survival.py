@@ -347,3 +347,21 @@ def test_new_jobs_inherit_from_the_new_node(
 
     monkeypatch.setenv("TZ", "UTC")
     run(scenario, tmp_path)
+
+
+def test_an_idle_supervisor_is_replaced_once_its_code_has_changed(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("actors.backends.job_supervisor.origin._CODE", tmp_path / "code")
+
+    async def scenario(first: Node) -> None:
+        await first.client.close()
+        second = await Node(tmp_path, 2).connect()
+        await second.client.close()
+        (tmp_path / "code").mkdir()
+        (tmp_path / "code/runner.py").touch()
+        third = await Node(tmp_path, 3).connect()
+        await third.end()
+        assert first.welcome.pid == second.welcome.pid != third.welcome.pid
+
+    run(scenario, tmp_path)
