@@ -129,10 +129,13 @@ class HistorySql:
             if (cause := self._wait_for_excess(query, ended)) is None:
                 return
             causes.append(cause)
-            with suppress(duckdb.Error):  # it has just ended, and is closed
-                connection.interrupt()
-            if not ended.wait(_HEED_S):
-                self._hung()
+            deadline_s = monotonic() + _HEED_S
+            while monotonic() < deadline_s:  # DuckDB forgets an interrupt between two statements
+                with suppress(duckdb.Error):  # it has just ended, and is closed
+                    connection.interrupt()
+                if ended.wait(_LOOK_S):
+                    return
+            self._hung()
 
         threading.Thread(target=watch, name="query limits", daemon=True).start()
         try:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import copy
 import json
+import time
 from collections.abc import Iterator
 from contextlib import closing
 from pathlib import Path
@@ -116,3 +117,10 @@ def test_the_time_of_sql_is_bounded(sql: HistorySql) -> None:
     with lowered(BROADCAST_QUERY_S=0.05):
         refused("BROADCAST_QUERY_S", lambda: select(sql, endless, 1))
     assert select(sql, "select count(*) from results", 1)
+
+
+def test_the_time_may_run_out_between_two_statements(sql: HistorySql, monkeypatch) -> None:
+    monkeypatch.setattr("actors.backends.history.sql.load_results", lambda *_: time.sleep(0.3))
+    long = "select sum(hash(range)) from range(2000000000)"
+    with lowered(BROADCAST_QUERY_S=0.05):
+        refused("BROADCAST_QUERY_S", lambda: select(sql, long, 1))
