@@ -51,7 +51,7 @@ def test_a_foreign_template_gets_a_warning(warnings_of, template):
     [
         "docker ps --format '{{.Names}} {{json .}} {{range .Mounts}}{{ .Name }}{{ end }}'",
         'echo $(date) $(cat x.txt) ${HOME} \'{"a":{"b":1}}\'',
-        "awk '{{print $1}}'; cat <<END >>log",
+        "awk '{{print $1}}' && cat <<END >>log",
         "printf '{%s}' x",
     ],
 )
