@@ -21,7 +21,6 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from actors.core.python.variables import OWN_NODE
 from actors.errors import ActorUnavailable, ConfigError, InvalidInput, Unauthenticated
 from jobd.discovery.contexts import LOCAL, Context, context_named, read_contexts, saved_contexts
 from jobd.discovery.places import base_url, host_and_port, host_of, is_url, port_address, urls_of
@@ -98,7 +97,7 @@ def find_nodes(
     if given.address and is_url(given.address):
         return discover(Given(given.address, given.token), env)
     found = _choose(given, env)
-    first_address, _, data = env.get(OWN_NODE, "").partition(" ")
+    first_address, _, data = env.get("JOBD_OWN_NODE", "").partition(" ")
     if not address and given.address == first_address:  # a job may outlive its node's port
         node = node_in(Path(data))
         found = found._replace(source=data, addresses=(_of_node(node) if node else found).addresses)

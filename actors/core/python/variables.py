@@ -31,5 +31,3 @@ RESULTS: Final = "JOBD_RESULT_FILES"  # a variable with the folder from which th
 SMALL_OUTPUT: Final = "JOBD_SMALL_OUTPUT"  # a variable that moves large plain JSON there too
 # A variable that is set if changes to a call's files are discarded. It lists the datasets' folders.
 DISCARDED: Final = "JOBD_DISCARDS_FILES"
-# A variable with a job's first JOBD_ADDRESS, a space, and the data directory of that node.
-OWN_NODE: Final = "JOBD_OWN_NODE"

@@ -5,7 +5,6 @@ from __future__ import annotations
 import msgspec
 
 from actors.backends.proc import read_proc
-from actors.core.python.variables import OWN_NODE
 
 
 class _Note(msgspec.Struct):
@@ -22,7 +21,7 @@ def node_variables(data: str) -> dict[str, str] | None:
     except msgspec.DecodeError:
         return None
     variables = {"JOBD_URL": note.url, "JOBD_ADDRESS": note.cluster}
-    variables[OWN_NODE] = f"{note.cluster} {data}"
+    variables["JOBD_OWN_NODE"] = f"{note.cluster} {data}"  # for when that address has changed
     if "@" in note.cluster:
         variables["JOBD_KEY_FILE"] = f"{data}/keys/local.curve"
     return variables
