@@ -59,9 +59,7 @@ class PendingTask:
                 try:
                     self._release()
                 except JobdError as error:
-                    error.add_note(
-                        f"The transaction is committed. Its task: {self.result.task.name}"
-                    )
+                    error.add_note(f"This happened to {self.result.task.name} after the commit.")
                     _release_others(connections, error)
                     raise
 
@@ -95,4 +93,4 @@ def _release_others(connections: list[Any], error: JobdError) -> None:
             with suppress(JobdError):
                 task._release()
                 continue
-        error.add_note(f"Another task failed to be enqueued too: {task.result.task.name}")
+        error.add_note(f"The task {task.result.task.name} wasn't enqueued either.")

@@ -5,9 +5,11 @@ from __future__ import annotations
 from functools import cache
 from importlib import import_module
 from pathlib import Path
-from typing import Any, NoReturn
+from typing import Any, Final, NoReturn
 
 from actors.core.python.django_folders import storage_locations
+
+_reported: Final[set[tuple[Path, int]]] = set()  # so that later calls aren't blamed for these files
 
 
 @cache
@@ -18,10 +20,10 @@ def unsent_folders() -> list[Path]:
 
 def refuse_stray_files(folders: list[Path]) -> None:
     """Fail a call that has written to these folders without a storage, as with `open`."""
-    if files := [file for folder in folders for file in _files_in(folder)]:
-        for file in files:  # or the next call would fail too
-            file.unlink(missing_ok=True)
-        _refuse(files[0])
+    found = {(file, file.stat().st_mtime_ns) for each in folders for file in _files_in(each)}
+    if new := found - _reported:
+        _reported.update(new)
+        _refuse(min(new)[0])
 
 
 def _folders() -> set[Path]:

@@ -27,6 +27,9 @@ assert finished(store.enqueue("shop", "open", "story.py")).return_value
 assert not finished(store.enqueue("shop", "exists", "media/photo.jpg")).return_value
 assert finished(store.enqueue(str(django.conf.settings.MEDIA_ROOT), "save", "a")).return_value
 
+written = [export.enqueue("shop/media/reports/a.csv") for _ in range(3)]
+assert all(finished(each).status == "FAILED" for each in written), "in the same worker too"
+
 for mistake in {"timeout": "5 parsecs"}, {"environment": {"A": {"secret": "parsecs"}}}:
     backend = type(pay.get_backend())("default", {"OPTIONS": mistake})
     with transaction.atomic(), TestCase().assertRaisesRegex(InvalidSpec, "parsecs"):
