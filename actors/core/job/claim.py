@@ -25,7 +25,7 @@ from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
 from actors.core.job import permits
-from actors.core.job.checkpoint import required_node
+from actors.core.job.checkpoint_wait import required_node
 from actors.core.job.finish import Ending
 from actors.core.job.states import move
 from actors.core.job.work import Work, load, put

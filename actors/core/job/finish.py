@@ -32,7 +32,8 @@ from actors.core.cluster.node_names import name_of
 from actors.core.cluster.pool_lease import lease_of, node_of
 from actors.core.job import cache, calls, child_inputs, retry
 from actors.core.job.artifact_records import keep_artifacts
-from actors.core.job.checkpoint import pinned, resumed_on, survives_reboot
+from actors.core.job.checkpoint import resumed_on
+from actors.core.job.checkpoint_wait import pinned, survives_reboot
 from actors.core.job.displace import displacer
 from actors.core.job.output import keep_output
 from actors.core.job.poll import after_check, is_unmet_check

@@ -14,14 +14,8 @@ from typing import Final
 from msgspec.structs import replace
 
 from actors.core.cluster.node_names import name_of
-from actors.core.job.checkpoint import (
-    custody_of,
-    directory_of,
-    is_member,
-    resumed_by,
-    same_custody,
-    saved,
-)
+from actors.core.job.checkpoint import custody_of, directory_of, resumed_by, same_custody, saved
+from actors.core.job.checkpoint_wait import is_member
 from actors.core.job.evict import is_partly_evicted
 from actors.core.job.work import Work, load_job, put
 from actors.core.records.content import Change

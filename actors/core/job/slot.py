@@ -126,7 +126,7 @@ def slot_action(
         kill = work.job.cancel_reason or "stop"
     elif work.interruption:
         kill = EVICTED + work.interruption
-    elif machine_stops and work.spec.checkpoint is not None:  # K6 in `checkpoint.py`
+    elif machine_stops and work.spec.checkpoint is not None:  # K6 in `checkpoint_wait.py`
         kill = EVICTED + "its machine is shutting down"
     elif is_cut_off:
         if held is None or not (gives_way or work.spec.on_isolation == "stop"):

@@ -23,7 +23,7 @@ from actors.core.gpu.outlook import Holder, outlook
 from actors.core.job import permits, rates
 from actors.core.job.accept import first_due_ms, first_state
 from actors.core.job.calls import awaited_child
-from actors.core.job.checkpoint import bound_to, unsaved_warning
+from actors.core.job.checkpoint_wait import bound_to, unsaved_warning
 from actors.core.job.due import due_at
 from actors.core.job.files import holders_for, lacking_bytes
 from actors.core.job.finish import loss_due_at

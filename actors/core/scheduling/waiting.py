@@ -11,7 +11,7 @@ from collections.abc import Callable, Container, Iterator
 from itertools import islice
 from typing import Final
 
-from actors.core.job.checkpoint import bound_to, is_member, placed_there
+from actors.core.job.checkpoint_wait import bound_to, is_member, placed_there
 from actors.core.job.files import Holders, holders_for
 from actors.core.job.permits import first_full, hash_of
 from actors.core.job.priority import URGENT, rank_of

@@ -12,7 +12,8 @@ import msgspec
 from actors.core.cluster.pool_lease import node_of
 from actors.core.history.past_job import PastJob
 from actors.core.job import whole
-from actors.core.job.checkpoint import resumed_by, saved, unsaved_warning
+from actors.core.job.checkpoint import resumed_by, saved
+from actors.core.job.checkpoint_wait import unsaved_warning
 from actors.core.job.finish import adoption_note
 from actors.core.python.unset_fields import without_marks
 from actors.core.spec.job_types import JOB_TYPES

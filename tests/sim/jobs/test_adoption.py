@@ -3,7 +3,7 @@
 import pytest
 
 from actors.core.cluster import adoption, lacked_sets
-from actors.core.job import carryover, checkpoint
+from actors.core.job import carryover, checkpoint_wait
 from tests.sim.jobs.adoption import Worker
 from tests.sim.violation import ViolationError
 
@@ -41,7 +41,7 @@ BUGS = {
     "new tasks repeat numbers": (carryover, "_skip_in_all_tasks", lambda *_: None, "once"),
     "new logs expire": (carryover, "unknown_attempts", lambda *_: (), "logs"),
     "datasets count as lost": (lacked_sets, "awaited_worker", lambda *_: None, "waits"),
-    "a job starts afresh elsewhere": (checkpoint, "UNDONE_BY_RESTORE", "never", "waits"),
+    "a job starts afresh elsewhere": (checkpoint_wait, "UNDONE_BY_RESTORE", "never", "waits"),
     "new datasets expire": (carryover, "keep_files", lambda *_: None, "data"),
     "new checkpoints are swept": (carryover, "unknown_checkpoints", lambda *_: (), "data"),
 }

@@ -5,7 +5,7 @@ import pytest
 from actors.core import job
 from actors.core.cluster import session
 from actors.core.job import steering
-from actors.core.job.checkpoint import unsaved_warning
+from actors.core.job.checkpoint_wait import unsaved_warning
 from actors.core.job.work import load_job
 from actors.core.scheduling.explain import explain
 from actors.core.scheduling.preemption import next_preemption

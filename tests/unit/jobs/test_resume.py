@@ -5,7 +5,8 @@ import pytest
 
 from actors import limits
 from actors.core.cluster import session
-from actors.core.job.checkpoint import bound_to, give_up, is_kept, saved
+from actors.core.job.checkpoint import give_up, is_kept, saved
+from actors.core.job.checkpoint_wait import bound_to
 from actors.core.job.task_set import advance
 from actors.core.retention.kept import Kept
 from actors.core.retention.room import Room

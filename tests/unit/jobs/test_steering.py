@@ -4,7 +4,7 @@ import pytest
 
 from actors.core import job
 from actors.core.job import steering, task_set
-from actors.core.job.checkpoint import bound_to
+from actors.core.job.checkpoint_wait import bound_to
 from actors.core.job.permits import Waiters, key_hash
 from actors.core.store.level import not_yet
 from actors.errors import Conflict

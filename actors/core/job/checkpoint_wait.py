@@ -1,0 +1,108 @@
+"""Where a job with a checkpoint continues, and how long it waits for that node.
+
+Rules (`checkpoint.py` has the others):
+K1  A later attempt waits up to `checkpoint.wait` for the previous attempt's node, which has the
+    checkpoint. Then it starts afresh on any node. It doesn't wait for a lost node, because
+    `node_lost.wait` has covered that.
+K4  A resumed job or task never starts afresh. It waits for its node without a limit, and fails if
+    the directory is gone. If the node is removed, another node claims the job only to fail it.
+K6  A shutdown of the machine evicts the attempt, as a pause does. If the node had no chance to do
+    that, the restart requeues the job, unless it has its own `node_lost`. That counts toward
+    `REQUEUES`, because the job may be what crashes the machine.
+"""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
+
+from actors.core.job.checkpoint import resumed_on
+from actors.core.job.work import waits_since_ms
+from actors.core.store.view import View
+from actors.core.supervisor.supervisor_protocol import MACHINE_RESTARTED
+from actors.model import keys
+from actors.model.job import TERMINAL, Job, Summary, Task
+from actors.model.spec import JobSpec, NodeLost
+
+UNDONE_BY_RESTORE: Final = "the cluster was restored from a backup without its result"
+_STARTING_MS: Final = 60_000  # a training script may need this long for its first step
+_UNSAVED_TOLD: Final = 3
+
+
+class Bound(NamedTuple):
+    """The node that a pending job or task waits for, and until when (None: without a limit)."""
+
+    node: str
+    until_ms: int | None
+
+    def holds(self, now_ms: int) -> bool:
+        """Return whether the wait is still on."""
+        return self.until_ms is None or now_ms < self.until_ms
+
+
+def bound_to(view: View, job: Job, index: int, record: Job | Task, spec: JobSpec) -> Bound | None:
+    """Return which node has the checkpoint of a record that is to start (K1, K4)."""
+    if spec.checkpoint is None:
+        return None
+    if node := required_node(view, job, index):
+        return Bound(node, None)
+    if not record.last or _went_with_its_node(record.last[-1]):
+        return None
+    if record.displaced_by:
+        return Bound(record.last[-1].node, None)
+    return Bound(record.last[-1].node, waits_since_ms(record, job) + spec.checkpoint.wait_ms)
+
+
+def survives_reboot(spec: JobSpec, summary: Summary) -> bool:
+    """Return whether a restart of its machine has ended an attempt, and requeues its job (K6)."""
+    has_default = spec.node_lost == NodeLost.default(idempotent=spec.idempotent)
+    is_restartable = spec.checkpoint is not None and spec.server is None
+    return is_restartable and has_default and _is_reboot(summary)
+
+
+def _went_with_its_node(summary: Summary) -> bool:
+    is_back = _is_reboot(summary) or summary.detail.startswith(UNDONE_BY_RESTORE)
+    return summary.outcome == "lost" and not is_back
+
+
+def _is_reboot(summary: Summary) -> bool:
+    """Return whether an attempt's own node has reported it lost, after its machine restarted."""
+    return summary.outcome == "lost" and summary.detail.startswith(MACHINE_RESTARTED)
+
+
+def unsaved_warning(record: Job | Task) -> str:
+    """Return a warning if interruptions keep discarding the work of an unfinished job, or ""."""
+    if record.unsaved < _UNSAVED_TOLD or record.state in TERMINAL:
+        return ""
+    remedy = "make it save on its stop signal, and allow enough time with `kill_grace`"
+    if all(each.ended_ms - each.started_ms < _STARTING_MS for each in record.last[-_UNSAVED_TOLD:]):
+        remedy = (
+            "it ran for less than a minute each time, so check whether a client polls a server "
+            f"that has `preempt`; otherwise, {remedy}"
+        )
+    return (
+        f"the job was interrupted {record.unsaved} times in a row without changing its checkpoint; "
+        f"{remedy}"
+    )
+
+
+def placed_there(spec: JobSpec, bound: Bound | None, now_ms: int) -> JobSpec:
+    """Return the spec as it is to be placed now."""
+    return pinned(spec, bound.node) if bound is not None and bound.holds(now_ms) else spec
+
+
+def pinned(spec: JobSpec, node: str) -> JobSpec:
+    """Return a spec that runs only on a node, or the same spec for the node ""."""
+    return replace(spec, placement=replace(spec.placement, node=node)) if node else spec
+
+
+def required_node(view: View, job: Job, index: int) -> str:
+    """Return the only node that may claim a resumed job's task, or "" (K4)."""
+    node = resumed_on(view, job, index)
+    return node if node and is_member(view, node) else ""
+
+
+def is_member(view: View, node: str) -> bool:
+    """Return whether a node is still in the cluster, even if it is away."""
+    return view.get(keys.session(node)) is not None or view.get(keys.node(node)) is not None
