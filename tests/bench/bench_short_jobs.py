@@ -1,4 +1,4 @@
-"""The CPU time of short jobs that print a line, beside release 0.3.0.
+"""The CPU time of short jobs that print a line, beside release 0.4.0.
 
 Run: scripts/bench short_jobs [--jobs N]. The two nodes work at the same time on the same core, so
 that the machine's noise affects both alike. The first of six rounds only warms up.
@@ -42,14 +42,14 @@ def main() -> None:
     with tempfile.TemporaryDirectory(prefix="jobd-bench-") as place:
         report = Report("short_jobs", Path(place))
         old, new = (NodeProcess(Path(place, name), "--slots=8") for name in ("old", "new"))
-        old.use_python(checkout_of("0.3.0") / ".venv/bin/python")
+        old.use_python(checkout_of("0.4.0") / ".venv/bin/python")
         os.sched_setaffinity(0, {max(os.sched_getaffinity(0))})
         try:
             old.start()
             new.start()
             for spec in _SPECS:
                 ratios = [_ratio(old, new, spec, count) for _ in range(6)]
-                name = f"{spec['type']}: this version / 0.3.0"
+                name = f"{spec['type']}: this version / 0.4.0"
                 report.add(name, statistics.median(ratios[1:]), "x", at_most=1.02)
         finally:
             old.end()

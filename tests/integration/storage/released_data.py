@@ -31,7 +31,7 @@ from tests.integration.node_process import NodeProcess, until
 from tests.integration.servers.servers import Server
 
 RELEASED: Final = Path(__file__).with_name("released")
-_ALLOWED: Final = "JOBD_CFG_HOOKS__ALLOWED_NETWORKS"
+ALLOWED: Final = "JOBD_CFG_HOOKS__ALLOWED_NETWORKS"
 _BYTES: Final = {"Content-Type": "application/octet-stream"}
 _PIPELINE: Final = """
 name: report
@@ -100,6 +100,26 @@ def ship(size: int) -> list[str]:
 if __name__ == "__main__":
     print(ship.submit(3).id)
 """
+_APP: Final = """
+import os
+
+import jobd
+
+app = jobd.App("shop", environment={"CURRENCY": "EUR"})
+
+@app.job
+def total(prices: list[int]) -> str:
+    return f"{sum(prices)} {os.environ['CURRENCY']}"
+
+if __name__ == "__main__":
+    app.schedule("total", total.spec([3, 4]), cron="0 0 29 2 *")
+    app.deploy()
+"""
+# The first attempt saves a step, and the next attempt returns that step.
+_SAVING: Final = """
+if test -e "$JOBD_CHECKPOINT/step"; then exec cp "$JOBD_CHECKPOINT/step" "$JOBD_OUTPUT"; fi
+echo 40 > "$JOBD_CHECKPOINT/step"; echo saved
+"""
 CACHED: Final = {
     "name": "cached",
     "shell": "sort words/fruit > sorted; od -An -N6 -tu8 /dev/urandom > $JOBD_OUTPUT",
@@ -158,6 +178,11 @@ def _questions(ids: dict[str, str]) -> list[str]:
         *(f"/jobs/{ids['cached']}{part}" for part in ("", "/output")),
         "/triggers/site",
         "/servers/site",
+        *(f"/jobs/{ids[name]}" for name in ("held", "crashed")),
+        *(f"/jobs/{ids[name]}/folder/files?checkpoint=true" for name in ("held", "crashed")),
+        *(f"/jobs/{ids['kept']}{part}" for part in ("/folders", "/folder/files")),
+        "/hooks/phone",
+        "/schedules/shop-total",
     ]
 
 
@@ -295,17 +320,38 @@ def _fill_with_clients(node: NodeProcess, programs: Path) -> dict[str, str]:
     return {"cached": cached, "durable": durable}
 
 
+def _fill_folders(node: NodeProcess, programs: Path) -> dict[str, str]:
+    """Store the checkpoints of a held job and of a failed job, and a kept folder."""
+    held = node.submit(name="held", shell=f"{_SAVING}exec sleep 600", checkpoint={})
+    until(lambda: node.logs(held))
+    _run_client(node, programs / "jobctl", "job", "hold", held)
+    until(lambda: node.job(held)["state"] != "running")
+    crashed = node.submit(name="crashed", shell=f"{_SAVING}exit 1", checkpoint={})
+    kept = node.submit(name="kept", shell="echo half > notes; exit 1")
+    assert [node.ended(job)["state"] for job in (crashed, kept)] == ["failed"] * 2
+    return {"held": held, "crashed": crashed, "kept": kept}
+
+
+def _add_app_and_alert(node: NodeProcess, programs: Path, receiver: str) -> None:
+    (node.data.with_name("laptop") / "billing.py").write_text(_APP)
+    _run_client(node, programs / "python", "billing.py")
+    url = receiver.replace("http", "json")
+    _run_client(node, programs / "jobctl", "alert", "add", "phone", url)
+
+
 def main(name: str) -> None:
     """Write the archive of a release."""
     with tempfile.TemporaryDirectory() as place:
         node = public_node(Path(place) / "data")
         programs = checkout_of(name) / ".venv" / "bin"
         node.use_python(programs / "python")
-        node.environment[_ALLOWED] = "127.0.0.1/32"
+        node.environment[ALLOWED] = "127.0.0.1/32"
         try:
             node.start()
             with receiving() as receiver:
                 ids = _fill(node, receiver.url) | _fill_with_clients(node, programs)
+                ids |= _fill_folders(node, programs)
+                _add_app_and_alert(node, programs, receiver.url)
             answers = {path: node.call("GET", path) for path in _questions(ids)}
             go = Path(place) / "go"
             wait = f"until test -e {go}; do sleep 0.1; done; echo end"

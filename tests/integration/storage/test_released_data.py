@@ -16,10 +16,12 @@ from jobd.dev.free_port import free_port
 from tests.environments.upgrade.releases import COMMITS, unpack
 from tests.integration.access.conftest import public_url
 from tests.integration.access.https import fetch
+from tests.integration.doors.conftest import Jobctl
+from tests.integration.hooks.receiver import receiving
 from tests.integration.job_files.conftest import artifacts, succeeded
 from tests.integration.node_process import NodeProcess, until
 from tests.integration.servers.servers import Server
-from tests.integration.storage.released_data import CACHED, RELEASED, WEIGHTS
+from tests.integration.storage.released_data import ALLOWED, CACHED, RELEASED, WEIGHTS
 
 pytestmark = pytest.mark.slow
 
@@ -61,6 +63,8 @@ def differences(then: Any, now: Any, path: str = "$") -> Iterator[str]:
         for key, value in then.items():
             if key == "message" and ".reasons[" in path:  # text for people, which may be reworded
                 yield from differences(bool(value), bool(now.get(key)), f"{path}.{key}")
+            elif key == "expires_at" and "was_lost" in then:  # a folder gains its node's downtime
+                yield from differences(value, min(value, now[key]), f"{path}.{key}")
             elif key != "lag_seconds":  # it grows with the clock
                 yield from differences(value, now.get(key, "nothing"), f"{path}.{key}")
     elif isinstance(then, list) and isinstance(now, list) and len(then) == len(now):
@@ -195,3 +199,45 @@ def test_its_durable_function_resumes_and_repeats_no_child(opened):
     job = succeeded(node, opened.ids["durable"])
     assert node.call("GET", f"/jobs/{job}/output") == ["4.5 g", "5.5 kg", "6.5 g"]
     assert sorted(outputs(node, "weigh")) == ["4.5 g", "5.5 kg", "6.5 g"]
+
+
+@since("0.4.0")
+def test_its_held_job_continues_from_its_checkpoint(opened):
+    node, held = opened.node, opened.ids["held"]
+    assert Jobctl(node.data)("job", "release", held).code == 0
+    assert node.call("GET", f"/jobs/{succeeded(node, held)}/output") == 40
+
+
+@since("0.4.0")
+def test_its_failed_job_is_resumed_from_its_checkpoint(opened):
+    node = opened.node
+    assert Jobctl(node.data)("job", "retry", opened.ids["crashed"], "--resume").code == 0
+    assert until(lambda: outputs(node, "crashed")) == [40]
+
+
+@since("0.4.0")
+def test_its_kept_folder_can_be_downloaded(opened, tmp_path):
+    download = ("job", "download", opened.ids["kept"], "--folder", "--to", str(tmp_path))
+    ran = Jobctl(opened.node.data)(*download)
+    assert ran.code == 0, ran.err
+    assert (tmp_path / "notes").read_text() == "half\n"
+
+
+@since("0.4.0")
+def test_the_schedule_of_its_app_runs(opened):
+    node = opened.node
+    node.call("POST", "/schedules/shop-total/fire", {})
+    assert until(lambda: outputs(node, "shop-total")) == ["7 EUR"]
+
+
+@since("0.4.0")
+def test_its_alert_sends_messages(opened):
+    node = opened.node
+    node.call("DELETE", "/hooks/tell")  # another program may have its receiver's port by now
+    with receiving() as receiver:
+        url = receiver.url.replace("http", "json").encode()
+        node.call("PUT", "/secrets/alert-phone", url, {"Content-Type": "application/octet-stream"})
+        node.stop()
+        node.environment[ALLOWED] = "127.0.0.1/32"
+        node.start().submit(name="watched", cmd="true", notify=True)
+        until(lambda: any(b"watched succeeded" in came.body for came in receiver.came))
