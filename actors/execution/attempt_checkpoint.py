@@ -8,18 +8,14 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 import msgspec
-from msgspec.structs import replace
 
 from actors import addresses
-from actors.core.job.checkpoint import CHECKPOINT_GONE, resumed_on
-from actors.core.job.finish import Ending
+from actors.core.job.checkpoint import resumed_on
 from actors.core.job.work import load
 from actors.core.store.view import View
 from actors.execution.checkpoints import FindCheckpoint
 from actors.model import keys
 from actors.runtime import Ask, Effect
-
-_GONE = "there is no checkpoint to resume, because it was deleted or the job never saved any files"
 
 
 class CheckpointStep(msgspec.Struct, frozen=True):
@@ -29,18 +25,18 @@ class CheckpointStep(msgspec.Struct, frozen=True):
 
 
 class AttemptCheckpoint:
-    """The checkpoint of one attempt. `refusal` is None until it has been checked."""
+    """The checkpoint of one attempt. `is_ready` is None until it has been checked."""
 
     def __init__(self, view: View, attempt: str) -> None:
         job_id, index, n = keys.attempt_parts(attempt)
         self._attempt = attempt
         self._is_asked = False
-        self.refusal: str | None = ""
+        self.is_ready: bool | None = True
         if (work := load(view, job_id, index)) and resumed_on(view, work.job, index):
             # A task or a step that had saved nothing yet mustn't fail the resume of the others.
             may_be_empty = n > 1 or work.spec.fanned_out or bool(work.job.run)
             self._question = FindCheckpoint(work.job.resumes, index, may_be_empty)
-            self.refusal = None
+            self.is_ready = None
 
     def check(self) -> Iterator[Effect]:
         """Ask for the check, unless it is under way."""
@@ -50,12 +46,4 @@ class AttemptCheckpoint:
 
     def answered(self, is_there: bool | None) -> None:
         """Note the result of the check, or None if its request has failed."""
-        self._is_asked = False
-        if is_there is not None:
-            self.refusal = "" if is_there else _GONE
-
-
-def with_checkpoint_reason(ending: Ending) -> Ending:
-    """Give an attempt that the check has refused its own reason, which is never retried."""
-    is_refused = ending.reason == "spawn" and _GONE in ending.detail
-    return replace(ending, reason=CHECKPOINT_GONE) if is_refused else ending
+        self._is_asked, self.is_ready = False, is_there

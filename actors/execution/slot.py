@@ -27,6 +27,7 @@ from actors.core.job.artifacts import release_gpus
 from actors.core.job.launch import ending, in_pool, late_ending, output_to_file
 from actors.core.job.local_stops import LocalStops
 from actors.core.job.reuse import without_worker_files, worker_files
+from actors.core.job.stop_reasons import NO_CHECKPOINT
 from actors.core.job.value_files import may_have_result_files
 from actors.core.spec.job_types import JOB_TYPES, JobType
 from actors.core.store.txn import Committed, Txn
@@ -41,11 +42,7 @@ from actors.core.supervisor.supervisor_protocol import (
     Start,
 )
 from actors.errors import Unavailable
-from actors.execution.attempt_checkpoint import (
-    AttemptCheckpoint,
-    CheckpointStep,
-    with_checkpoint_reason,
-)
+from actors.execution.attempt_checkpoint import AttemptCheckpoint, CheckpointStep
 from actors.execution.attempt_files import INTERRUPTED, AttemptFiles, FilesStep
 from actors.execution.attempt_launch import LaunchBuilder
 from actors.execution.attempt_secrets import AttemptSecrets
@@ -54,6 +51,7 @@ from actors.execution.run_log import Archive, Archived
 from actors.execution.supervisor_link import Follow, HeldNow, Unfollow
 from actors.execution.workspaces import Workspaces
 from actors.model import keys
+from actors.model.end_cause import Interruption
 from actors.model.gpu import Card, GpuGrant
 from actors.model.job import Attempt
 from actors.model.keys import Key
@@ -273,9 +271,13 @@ class ExecutorSlot(LoopActor):
             epoch=self._epoch,
             is_cut_off=self._is_cut_off,
             machine_stops=self._machine_stops,
-            gives_way=gives_way(gpus, self._cards()) if gpus else "",
+            gives_way=self._gives_way(gpus) if gpus else None,
             local_cancel=self._local_stops().cancels.get(self.attempt),
         )
+
+    def _gives_way(self, gpus: tuple[GpuGrant, ...]) -> Interruption | None:
+        until_ms = self._local_stops().pause_end_ms(self._view, self._node, self.clock.now_ms())
+        return gives_way(gpus, self._cards(), is_paused=until_ms > 0)
 
     def _compare(self) -> Iterator[Effect]:
         if self._exit is not None and not self._archiving and self._archived is None:
@@ -334,8 +336,9 @@ class ExecutorSlot(LoopActor):
                 if fetch := self._input.request():
                     yield Ask(addresses.TOPIC_ROUTER, fetch, _Read(self.attempt))
                 return
-        if self._checkpoint and self._checkpoint.refusal is None and self._held is None:
-            yield from self._checkpoint.check()
+        if self._checkpoint and not self._checkpoint.is_ready and self._held is None:
+            is_checked = self._checkpoint.is_ready is not None
+            yield from self._kill(NO_CHECKPOINT) if is_checked else self._checkpoint.check()
             return
         if self._files is not None and not self._files.is_prepared:
             yield from self._files.prepare(adopts=adopts)
@@ -368,8 +371,6 @@ class ExecutorSlot(LoopActor):
 
     def _launch(self, spec: JobSpec, *, adopts: bool) -> Launch:
         """Return the launch, given the results of the earlier steps. Raises Unavailable."""
-        if self._checkpoint and self._checkpoint.refusal:
-            return Launch(argv=("",), refusal=self._checkpoint.refusal)
         made = self._launches.build(
             self.attempt,
             self._fence,
@@ -440,7 +441,7 @@ class ExecutorSlot(LoopActor):
         assert self._spec is not None, "Begin brought the spec"
         if exit_ is not None and (exit_.left_in or may_have_result_files(self._spec, exit_)):
             self._files = self._files or self._new_files()
-        files, ending_ = self._files, with_checkpoint_reason(ending_)
+        files = self._files
         if self._volumes is not None:
             ending_ = self._volumes.ending(ending_)
         if files is None or exit_ is None:

@@ -67,6 +67,12 @@ _JOB_FIELDS_OF_7: Final = attrgetter(
     "commits",
     "undone_n",
 )
+_CAUSE: Final = attrgetter("cause")
+
+
+def _has_shared_fields_of_8(record: Job | Task) -> bool:
+    return bool(record.last) and any(map(_CAUSE, record.last))
+
 
 # Which schema a noun needs that has fields of a later one than the first, by its type.
 _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
@@ -107,7 +113,15 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     ),
     HealthRecord: lambda _: HEALTH_SCHEMA,
     HookRecord: lambda hook: HEALTH_SCHEMA if hook.alert else 1,
-    Job: lambda job: 7 if any(_JOB_FIELDS_OF_7(job)) else 6 if job.parent or job.awaits else 1,
+    Job: lambda job: (
+        8
+        if job.stop_cause or _has_shared_fields_of_8(job)
+        else 7
+        if any(_JOB_FIELDS_OF_7(job))
+        else 6
+        if job.parent or job.awaits
+        else 1
+    ),
     ArtifactRecord: lambda record: 7 if record.has_result else 5,
     Invite: lambda invite: 6 if invite.only else 5,
     JobSpec: schema_of_spec,
@@ -129,7 +143,9 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Provider: lambda provider: provider.schema,
     RetentionPolicy: lambda _: 6,
     Run: lambda run: (
-        7
+        8
+        if run.stop_cause
+        else 7
         if run.commits or run.date or run.resumes or run.latest
         else 6
         if run.caller or run.datasets or run.no_cache
@@ -138,7 +154,9 @@ _NEEDS: Final[dict[type, Callable[[Any], int]]] = {
         else 1
     ),
     Session: lambda session: FORMER_SCHEMA if session.former else 1,
-    Task: lambda task: 7 if any(_TASK_FIELDS_OF_7(task)) else 1,
+    Task: lambda task: (
+        8 if _has_shared_fields_of_8(task) else 7 if any(_TASK_FIELDS_OF_7(task)) else 1
+    ),
     Token: lambda token: (
         7
         if token.identity and token.identity.needs_trust

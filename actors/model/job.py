@@ -8,6 +8,7 @@ import msgspec
 
 from actors.model.call import ChildInputs
 from actors.model.cause import Cause
+from actors.model.end_cause import EndCause
 from actors.model.gpu import GpuGrant
 from actors.model.metric import Metric
 
@@ -35,6 +36,7 @@ class Summary(msgspec.Struct, frozen=True, array_like=True, gc=False):
     detail: str = ""
     cpu_ms: int = 0
     max_rss_bytes: int = 0
+    cause: EndCause = ""  # read it with `cause_of`
 
 
 class Reservation(msgspec.Struct, frozen=True, array_like=True, gc=False):
@@ -108,6 +110,7 @@ class Job(Progress, frozen=True, array_like=True, kw_only=True):
     metrics: tuple[Metric, ...] = ()  # of its finished attempts
     commits: dict[str, str] | None = None  # like those of a run, if it is no step
     undone_n: int = 0  # a restore has undone attempts up to this number, so new attempts skip them
+    stop_cause: EndCause = ""  # of its cancel
 
 
 class Attempt(msgspec.Struct, frozen=True, array_like=True, gc=False):

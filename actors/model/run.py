@@ -7,6 +7,7 @@ from typing import Any, Final, Literal
 import msgspec
 
 from actors.model.cause import Cause
+from actors.model.end_cause import EndCause
 
 RunState = Literal[
     "pending", "running", "succeeded", "succeeded_with_warnings", "failed", "cancelled"
@@ -57,6 +58,7 @@ class Run(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     latest: bool = False  # a rerun whose definition, inputs and datasets may be new
     commits: dict[str, str] = {}  # of the Git repositories in its `files`, by URL#REF
     date: str = ""  # so that it outlasts the schedule and the earlier runs
+    stop_cause: EndCause = ""
 
 
 class Step(msgspec.Struct, frozen=True, array_like=True, kw_only=True):

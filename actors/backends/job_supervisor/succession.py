@@ -12,7 +12,7 @@ from pathlib import Path
 
 from actors.backends.job_supervisor.runner import Left, Runner
 from actors.backends.job_supervisor.spool import Entry, Spool, logged_seq
-from actors.core.supervisor.supervisor_protocol import MACHINE_RESTARTED, ExitRecord
+from actors.core.supervisor.supervisor_protocol import ExitRecord
 
 
 def boot_id() -> str:
@@ -46,7 +46,7 @@ def take_over(
         if entry.attempt in goes_on:
             yield entry.attempt, entry.fence, None
             continue
-        detail = MACHINE_RESTARTED if was_restarted else "its job supervisor died"
+        detail = "the machine was restarted" if was_restarted else "its job supervisor died"
         if entry.spawned is None:
             detail += " while the attempt was starting"
         lost = ExitRecord(

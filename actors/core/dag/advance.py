@@ -199,11 +199,11 @@ def _end_open(draft: Draft) -> None:
 def _end_work(draft: Draft, step: Step) -> None:
     if draft.is_full:
         return
-    reason = f"run {draft.run_id}: {draft.run.stop_reason}"
+    reason, cause = f"run {draft.run_id}: {draft.run.stop_reason}", draft.run.stop_cause
     if step.job:
-        txn = cancel(draft.view, step.job, reason, draft.now_ms)
+        txn = cancel(draft.view, step.job, reason, draft.now_ms, cause)
     else:
         again = draft.run.stop_finally
-        txn = stop(draft.view, step.run, reason, draft.now_ms, again=again)
+        txn = stop(draft.view, step.run, reason, draft.now_ms, again=again, cause=cause)
     if txn is not None:
         draft.merge(txn)

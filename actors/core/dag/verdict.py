@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 
+from actors.core.dag.definition import Plan
 from actors.core.dag.draft import Draft
 from actors.core.dag.stop import TIMEOUT
 from actors.core.spec.quantity import duration_text
 from actors.core.text.unmatched import unmatched_in
 from actors.model.run import RunState, Step
+
+_BROKEN = ("failed", "cancelled")
 
 
 def so_far(draft: Draft) -> RunState:
@@ -21,7 +24,7 @@ def verdict(draft: Draft, names: Iterable[str]) -> tuple[RunState, str, str]:
 
     A stop counts only if it kept a step from finishing by itself.
     """
-    nodes, steps, run = draft.plan.graph.nodes, draft.steps, draft.run
+    steps, run = draft.steps, draft.run
     names = list(names)
     if run.stop_ms and any(steps[name].state == "cancelled" for name in names):
         timeout_ms = draft.plan.spec.timeout_ms
@@ -29,17 +32,22 @@ def verdict(draft: Draft, names: Iterable[str]) -> tuple[RunState, str, str]:
         if run.stop_reason == TIMEOUT and is_late:
             return "failed", TIMEOUT, f"the run exceeded its timeout of {duration_text(timeout_ms)}"
         return "cancelled", "cancelled", run.stop_reason
-    broken = [name for name in names if steps[name].state in ("failed", "cancelled")]
-    fatal = [name for name in broken if not nodes[name].spec.continue_on_failure]
-    if fatal:
-        first = steps[fatal[0]]
-        return "failed", "step", f"{fatal[0]} {first.state} ({why_it_ended(first)})"
-    warned = [name for name in names if steps[name].warned or name in broken]
+    if fatal := fatal_step(draft.plan, steps, names):
+        first = steps[fatal]
+        return "failed", "step", f"{fatal} {first.state} ({why_it_ended(first)})"
+    warned = [name for name in names if steps[name].warned or steps[name].state in _BROKEN]
     notes = [f"{name}: {note}" for name in names for note in unmatched_in(steps[name].detail)][:8]
     if warned:
         ignored = f"failures ignored: {', '.join(warned[:8])}"
         return "succeeded_with_warnings", "step", "; ".join((ignored, *notes))
     return "succeeded", "", "; ".join(notes)
+
+
+def fatal_step(plan: Plan, steps: Mapping[str, Step], names: Iterable[str]) -> str:
+    """Return the first of these steps that fails its run, or ""."""
+    broken = (name for name in names if name in steps and steps[name].state in _BROKEN)
+    nodes = plan.graph.nodes
+    return next((name for name in broken if not nodes[name].spec.continue_on_failure), "")
 
 
 def why_it_ended(step: Step) -> str:

@@ -10,11 +10,11 @@ E2  After `SELF_EVICTIONS` of those, that program no longer counts while the job
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from collections.abc import Collection, Iterable
 from typing import Final
 
+from actors.model.end_cause import Interruption
 from actors.model.gpu import Card, GpuGrant
 
 SELF_EVICTIONS: Final = 2
@@ -22,18 +22,18 @@ _COUNTS_KEPT: Final = 1_000
 _WITH_THE_JOB_MS: Final = 30_000  # a server may need so long to finish the job's last request
 
 
-def gives_way(grants: Iterable[GpuGrant], cards: Iterable[Card]) -> str:
-    """Return why an attempt with these grants is to end and start again; empty: it goes on."""
+def gives_way(
+    grants: Iterable[GpuGrant], cards: Iterable[Card], *, is_paused: bool = False
+) -> Interruption | None:
+    """Return why an attempt with these grants has to end and start again, if it has to."""
     held = {grant.uuid for grant in grants}
     for card in cards:
         if card.uuid in held and (card.evicts or card.state == "lost"):
-            return f"GPU {card.index} is {card.state}" + (f": {card.reason}" if card.reason else "")
-    return ""
-
-
-def is_gpu_fault(why: str) -> bool:
-    """Return whether the cause of an eviction is a lost GPU, as `gives_way` words it."""
-    return re.match(r"GPU \S+ is lost", why) is not None
+            text = f"GPU {card.index} is {card.state}" + (f": {card.reason}" if card.reason else "")
+            if card.state == "lost":
+                return Interruption("gpu_lost", text)
+            return Interruption("gpu_pause" if is_paused else "gpu_reclaimed", text)
+    return None
 
 
 class SelfEvictions:

@@ -7,8 +7,11 @@ from datetime import timedelta
 from msgspec.structs import replace
 
 from actors.core.cluster.node_names import name_of
+from actors.core.dag.definition import plan_of
+from actors.core.dag.standing import standing_of
+from actors.core.dag.verdict import fatal_step
+from actors.core.job.end_causes import released_cause
 from actors.core.store.view import View
-from actors.core.trigger.start import NEXT_ONE_STARTS
 from actors.model import keys
 from actors.model.health import HealthFinding
 from actors.model.job import Job, Progress
@@ -22,9 +25,9 @@ def result_of(view: View, key: str, work: Job | Run) -> HealthFinding:
     if state == "succeeded":
         took_s = max(0, work.since_ms - (work.started_ms or work.since_ms)) // 1000
         detail = f"it took {timedelta(seconds=took_s)}"
-    elif state == "cancelled" and NEXT_ONE_STARTS in detail:
+    elif state == "cancelled" and (work.stop_cause or released_cause(state, detail)) == "next_run":
         state, detail = "failed", "it was still unfinished when the next run was due"
-    elif isinstance(work, Job) and detail == "exit" and work.last:
+    elif isinstance(work, Job) and work.reason == "exit" and not work.detail and work.last:
         detail = f"exit code {work.last[-1].exit_code}"
     return with_log(view, HealthFinding(state, work.since_ms, detail, key))
 
@@ -61,9 +64,11 @@ def _job_of(view: View, key: str) -> str:
         return keys.last(key)
     if run.noun.state in RUN_SUCCEEDED:
         return ""
-    named = run.noun.detail.partition(" ")[0]
+    fatal = ""
+    if run.noun.reason == "step" and (plan := plan_of(view, run.noun.definition)):
+        fatal = fatal_step(plan, standing_of(view, keys.last(key)).steps, plan.graph.nodes)
     steps = [
-        (keys.step_parts(at)[1] == named, step.state == run.noun.state, step.job, step.run)
+        (keys.step_parts(at)[1] == fatal, step.state == run.noun.state, step.job, step.run)
         for at, entry in view.scan(keys.steps_of(keys.last(key)))
         if (step := entry.noun).state != "succeeded" and (step.job or step.run)
     ]

@@ -82,11 +82,18 @@ def with_artifacts(ending: Ending, collected: Collected) -> Ending:
         detail = "; ".join(filter(None, (collected.problem, ending.detail)))
         if ending.outcome not in ("succeeded", "failed"):
             return replace(ending, detail=detail)
-        failure = LOST if collected.is_lost else Ending("failed", "artifacts")
+        failure = Ending("failed", "artifacts")
+        if collected.is_lost:
+            failure = replace(LOST, cause="vanished")
         if collected.is_cancelled:
             failure = Ending("cancelled", "cancelled")
         return replace(
-            ending, outcome=failure.outcome, reason=failure.reason, detail=detail, output=None
+            ending,
+            outcome=failure.outcome,
+            reason=failure.reason,
+            cause=failure.cause,
+            detail=detail,
+            output=None,
         )
     record, notes = collected.artifacts, [ending.detail]
     if record is not None and record.unmatched and ending.outcome == "succeeded":

@@ -9,21 +9,25 @@ from __future__ import annotations
 
 import msgspec
 
+from actors.core.job.end_causes import storable
 from actors.core.job.states import move
 from actors.core.job.stop_reasons import CANCELLED, cancel_text
 from actors.core.job.work import brief, event, pipeline_of, put
 from actors.core.store.txn import Txn, at
 from actors.core.store.view import View
 from actors.model import keys
+from actors.model.end_cause import EndCause
 from actors.model.job import TERMINAL, Job
 
 
-def cancel(view: View, job_id: str, text: str, now_ms: int) -> Txn | None:
+def cancel(view: View, job_id: str, text: str, now_ms: int, cause: EndCause = "") -> Txn | None:
     """Return the transaction that cancels a job, like `request_stop`. `text` is only for people."""
-    return request_stop(view, job_id, text and CANCELLED + text, now_ms)
+    return request_stop(view, job_id, text and CANCELLED + text, now_ms, cause)
 
 
-def request_stop(view: View, job_id: str, reason: str, now_ms: int) -> Txn | None:
+def request_stop(
+    view: View, job_id: str, reason: str, now_ms: int, cause: EndCause = ""
+) -> Txn | None:
     """Return the transaction that stops a job for one of the `stop_reasons`, if it needs a stop.
 
     A running job is flagged, and the slots end its attempts. Any other job is cancelled at once.
@@ -32,7 +36,7 @@ def request_stop(view: View, job_id: str, reason: str, now_ms: int) -> Txn | Non
     entry = view.get(key)
     if entry is None or entry.noun.state in TERMINAL or entry.noun.cancel_ms:
         return None
-    job = entry.noun
+    job = msgspec.structs.replace(entry.noun, stop_cause=storable(view, cause))
     reason = brief(reason)
     if job.state == "running":
         return flag(job_id, job, entry.revision, reason, now_ms)

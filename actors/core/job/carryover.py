@@ -32,8 +32,8 @@ from actors.core.files import datasets, holders
 from actors.core.files.listing import Summary as SetSummary
 from actors.core.files.references import holders_of, is_referenced
 from actors.core.job.checkpoint import is_kept
-from actors.core.job.checkpoint_wait import UNDONE_BY_RESTORE
-from actors.core.job.finish import LOST, finish
+from actors.core.job.end_causes import cause_of, sentence, storable
+from actors.core.job.finish import LOST, finish, with_cause
 from actors.core.job.work import load, load_job, put
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
@@ -42,7 +42,6 @@ from actors.model.dataset import RECOVERED, Dataset
 from actors.model.job import TERMINAL, Summary
 
 _PAGE: Final = 200
-_UNDONE: Final = replace(LOST, detail=UNDONE_BY_RESTORE)
 
 
 class HeldFiles(msgspec.Struct, frozen=True):
@@ -157,7 +156,7 @@ def _is_known(view: View, node: str, attempt: str) -> bool:
         return running.noun.node == node
     work = load(view, job_id, index)
     ended = work.record.last if work is not None else ()
-    recorded = (each for each in ended if not each.detail.startswith(UNDONE_BY_RESTORE))
+    recorded = (each for each in ended if cause_of(each) != "restore")
     return any((each.n, each.node) == (n, node) for each in recorded)
 
 
@@ -165,7 +164,7 @@ def _losses(view: View, node: str, running: frozenset[str], now_ms: int) -> Iter
     """O1. An attempt in a pool belongs to the pool's current holder."""
     for key, entry in view.scan(keys.ATTEMPTS):
         if entry.noun.node == node and not entry.noun.pool and key not in running:
-            yield finish(view, key, _UNDONE, now_ms=now_ms, rand=0)
+            yield finish(view, key, with_cause(LOST, "restore"), now_ms=now_ms, rand=0)
 
 
 def _skip_to(view: View, node: str, attempt: str, now_ms: int) -> Txn | None:
@@ -176,7 +175,8 @@ def _skip_to(view: View, node: str, attempt: str, now_ms: int) -> Txn | None:
         return None
     if work is None or work.record.state == "running":
         return _skip_in_all_tasks(view, job_id, n, now_ms)
-    undone = Summary(n, "lost", _UNDONE.reason, node, now_ms, now_ms, detail=_UNDONE.detail)
+    detail, cause = sentence("restore"), storable(view, "restore")
+    undone = Summary(n, "lost", LOST.reason, node, now_ms, now_ms, detail=detail, cause=cause)
     last = (*work.record.last, undone)[-limits.ATTEMPT_SUMMARIES :]
     return Txn(work.checks(), (put(work.key, replace(work.record, n=n, last=last)),), (), now_ms)
 

@@ -6,8 +6,8 @@ K1  A later attempt waits up to `checkpoint.wait` for the previous attempt's nod
     `node_lost.wait` has covered that.
 K4  A resumed job or task never starts afresh. It waits for its node without a limit, and fails if
     the directory is gone. If the node is removed, another node claims the job only to fail it.
-K6  A shutdown of the machine evicts the attempt, as a pause does. If the node had no chance to do
-    that, the restart requeues the job, unless it has its own `node_lost`. That counts toward
+K6  A shutdown of the machine evicts the attempt, as a pause does. An attempt that is lost without
+    such a chance requeues its job, unless the job has its own `node_lost`. That counts toward
     `REQUEUES`, because the job may be what crashes the machine.
 """
 
@@ -18,14 +18,13 @@ from typing import Final, NamedTuple
 from msgspec.structs import replace
 
 from actors.core.job.checkpoint import resumed_on
+from actors.core.job.end_causes import cause_of
 from actors.core.job.work import waits_since_ms
 from actors.core.store.view import View
-from actors.core.supervisor.supervisor_protocol import MACHINE_RESTARTED
 from actors.model import keys
 from actors.model.job import TERMINAL, Job, Summary, Task
 from actors.model.spec import JobSpec, NodeLost
 
-UNDONE_BY_RESTORE: Final = "the cluster was restored from a backup without its result"
 _STARTING_MS: Final = 60_000  # a training script may need this long for its first step
 _UNSAVED_TOLD: Final = 3
 
@@ -47,28 +46,18 @@ def bound_to(view: View, job: Job, index: int, record: Job | Task, spec: JobSpec
         return None
     if node := required_node(view, job, index):
         return Bound(node, None)
-    if not record.last or _went_with_its_node(record.last[-1]):
+    if not record.last or cause_of(record.last[-1]) == "node_lost":
         return None
     if record.displaced_by:
         return Bound(record.last[-1].node, None)
     return Bound(record.last[-1].node, waits_since_ms(record, job) + spec.checkpoint.wait_ms)
 
 
-def survives_reboot(spec: JobSpec, summary: Summary) -> bool:
-    """Return whether a restart of its machine has ended an attempt, and requeues its job (K6)."""
+def survives_loss(spec: JobSpec, summary: Summary) -> bool:
+    """Return whether a job is requeued after this attempt because it has a checkpoint (K6)."""
     has_default = spec.node_lost == NodeLost.default(idempotent=spec.idempotent)
     is_restartable = spec.checkpoint is not None and spec.server is None
-    return is_restartable and has_default and _is_reboot(summary)
-
-
-def _went_with_its_node(summary: Summary) -> bool:
-    is_back = _is_reboot(summary) or summary.detail.startswith(UNDONE_BY_RESTORE)
-    return summary.outcome == "lost" and not is_back
-
-
-def _is_reboot(summary: Summary) -> bool:
-    """Return whether an attempt's own node has reported it lost, after its machine restarted."""
-    return summary.outcome == "lost" and summary.detail.startswith(MACHINE_RESTARTED)
+    return is_restartable and has_default and cause_of(summary) in ("vanished", "isolation")
 
 
 def unsaved_warning(record: Job | Task) -> str:

@@ -18,7 +18,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from actors.core.gpu.eviction import is_gpu_fault
+from actors.core.job.end_causes import cause_of
 from actors.core.job.work import Work, put
 from actors.core.store.txn import Txn, at
 from actors.core.store.view import View
@@ -47,7 +47,7 @@ def has_given_way(record: Job | Task) -> bool:
     if record.state != "pending" or not (record.place_ms and record.last):
         return False
     last = record.last[-1]
-    return bool(record.displaced_by) or (last.reason == "evicted" and not is_gpu_fault(last.detail))
+    return bool(record.displaced_by) or (last.reason == "evicted" and cause_of(last) != "gpu_lost")
 
 
 def displacer(view: View, record: Job | Task, spec: JobSpec) -> str:

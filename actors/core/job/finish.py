@@ -33,8 +33,9 @@ from actors.core.cluster.pool_lease import lease_of, node_of
 from actors.core.job import cache, calls, child_inputs, retry
 from actors.core.job.artifact_records import keep_artifacts
 from actors.core.job.checkpoint import resumed_on
-from actors.core.job.checkpoint_wait import pinned, survives_reboot
+from actors.core.job.checkpoint_wait import pinned, survives_loss
 from actors.core.job.displace import displacer
+from actors.core.job.end_causes import sentence, storable
 from actors.core.job.output import keep_output
 from actors.core.job.poll import after_check, is_unmet_check
 from actors.core.job.states import ATTEMPT, move
@@ -56,6 +57,7 @@ from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import NOT_STARTED
 from actors.model import keys
 from actors.model.call import SUSPENDED, ChildInputs
+from actors.model.end_cause import EndCause
 from actors.model.event import EventDraft
 from actors.model.job import QUEUE_SCHEMA, TERMINAL, Attempt, Job, Outcome, Output, Summary, Task
 from actors.model.job_files import ArtifactRecord
@@ -90,9 +92,15 @@ class Ending(msgspec.Struct, frozen=True):
     has_saved: bool | None = None  # whether it changed its checkpoint, if that is known
     metrics: tuple[Metric, ...] = ()
     retry_after_ms: int | None = None  # a function has asked for this delay
+    cause: EndCause = ""
 
 
 LOST = Ending("lost", "node_lost")
+
+
+def with_cause(ending: Ending, cause: EndCause, subject: str = "") -> Ending:
+    """Return an ending with a cause, and with the sentence for that cause."""
+    return replace(ending, cause=cause, detail=sentence(cause, subject))
 
 
 def finish(
@@ -110,7 +118,7 @@ def lost_by_own_node(
     view: View, attempt_key: Key[Attempt], *, now_ms: int, rand: float
 ) -> Txn | None:
     """End a dead job supervisor's attempt as lost, at once. Its processes are already gone."""
-    ending = replace(LOST, detail="its job supervisor died")
+    ending = with_cause(LOST, "vanished", "its job supervisor died")
     return _end(view, attempt_key, ending, (), now_ms=now_ms, rand=rand)
 
 
@@ -128,9 +136,9 @@ def lose(view: View, attempt_key: Key[Attempt], *, now_ms: int, rand: float) -> 
     session_key = keys.session(node)
     session = view.get(session_key)
     if session is None:
-        ending = replace(LOST, detail=f"no node holds pool {attempt.noun.pool} any more")
+        ending = with_cause(LOST, "node_lost", f"no node holds pool {attempt.noun.pool} any more")
         return _end(view, attempt_key, ending, (), now_ms=now_ms, rand=rand)
-    ending = replace(LOST, detail=f"node {name_of(view, node)} was lost")
+    ending = with_cause(LOST, "node_lost", f"node {name_of(view, node)} was lost")
     lost_still = at(session_key, session.revision)
     return _end(view, attempt_key, ending, (lost_still,), now_ms=now_ms, rand=rand)
 
@@ -195,7 +203,7 @@ def after_attempt(
             due_ms = now_ms + _UNSTARTED_PAUSE_MS * 2**earlier
             return move(record, "retry", "scheduled", now_ms=now_ms, due_ms=due_ms, **why)
         why["reason"] = LOST.reason
-    if is_lost and (spec.node_lost.then == "requeue" or survives_reboot(spec, summary)):
+    if is_lost and (spec.node_lost.then == "requeue" or survives_loss(spec, summary)):
         if record.requeues < limits.REQUEUES or spec.batch is not None:
             why |= {"requeues": record.requeues + 1, "eligible_ms": now_ms}
             return move(record, "requeue", "pending", now_ms=now_ms, **why)
@@ -363,6 +371,8 @@ def adoption_note(view: View, attempt: Attempt) -> str:
 
 def _summary(view: View, n: int, attempt: Attempt, ending: Ending, now_ms: int) -> Summary:
     detail = ending.detail
+    if ending.outcome == "preempted" and ending.has_saved is False:
+        detail = "; ".join(filter(None, (detail, "its checkpoint is unchanged")))
     if note := adoption_note(view, attempt):
         detail = f"{detail} ({note})" if detail else note
     return Summary(
@@ -377,6 +387,7 @@ def _summary(view: View, n: int, attempt: Attempt, ending: Ending, now_ms: int) 
         detail=detail,
         cpu_ms=ending.cpu_ms,
         max_rss_bytes=ending.max_rss_bytes,
+        cause=storable(view, ending.cause),
     )
 
 

@@ -53,4 +53,5 @@ def _late(summary: Summary, ending: Ending) -> Summary:
         detail=brief(ending.detail),
         cpu_ms=ending.cpu_ms,
         max_rss_bytes=ending.max_rss_bytes,
+        cause=ending.cause,
     )

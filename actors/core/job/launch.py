@@ -12,9 +12,18 @@ import msgspec
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.job.finish import LOST, Ending
+from actors.core.job.checkpoint import CHECKPOINT_GONE
+from actors.core.job.end_causes import released_cause
+from actors.core.job.finish import LOST, Ending, with_cause
 from actors.core.job.retry import may_retry
-from actors.core.job.stop_reasons import DRAINED, EVICTED, ISOLATED, cancel_text
+from actors.core.job.stop_reasons import (
+    DRAINED,
+    EVICTED,
+    ISOLATED,
+    NO_CHECKPOINT,
+    cancel_text,
+    split_eviction,
+)
 from actors.core.job.work import load, waits_since_ms
 from actors.core.python.durable import RECORDED_CALLS, SUSPENSIONS, TIMEOUT_IS_FINAL
 from actors.core.python.failures import split_reason
@@ -282,13 +291,15 @@ def ending(exit_: ExitRecord, spec: JobSpec, filed: FiledOutput | None) -> Endin
     )
     if exit_.reason == "lost":
         reason = NOT_STARTED if exit_.obstacle == NOT_STARTED else LOST.reason
-        return replace(LOST, reason=reason, detail=exit_.detail)
+        return with_cause(replace(LOST, reason=reason), "vanished", exit_.detail)
     if exit_.kill_reason == NOT_STARTED_IN_TIME and spec.placement.pool is not None:
         detail = f"it did not start in pool {spec.placement.pool} in time"
         detail += f": {exit_.detail}" if exit_.detail not in ("", "killed") else ""
         return Ending("failed", NOT_STARTED_IN_TIME, detail=detail)
     if exit_.reason == "killed":
         return _killed(failed, exit_.kill_reason)
+    if reason == "spawn" and released_cause(reason, exit_.detail) == "no_checkpoint":
+        return _killed(failed, NO_CHECKPOINT)  # before its node was upgraded
     if spec.durable and (number := SUSPENSIONS.get(failed.reason)):
         return replace(failed, outcome="preempted", reason=SUSPENDED, exit_code=None, awaits=number)
     return _with_output(failed, exit_, spec, filed) if _is_success(exit_) else failed
@@ -310,14 +321,16 @@ def late_ending(exit_: ExitRecord | None) -> Ending | None:
 
 
 def _killed(failed: Ending, why: str) -> Ending:
-    """Return the ending of a killed attempt: preempted, lost or cancelled, by the kill's reason."""
+    """Return the ending of a killed attempt, which depends on the kill's reason."""
     if why == DRAINED:
-        return replace(failed, outcome="preempted", reason=why, detail="its node is draining")
+        return with_cause(replace(failed, outcome="preempted", reason=why), "drain")
     if why.startswith(EVICTED):
-        detail = why.removeprefix(EVICTED)
-        return replace(failed, outcome="preempted", reason="evicted", detail=detail)
+        cause, detail = split_eviction(why)
+        return replace(failed, outcome="preempted", reason="evicted", cause=cause, detail=detail)
     if why == ISOLATED:
-        return replace(LOST, detail="its node was cut off from the others")
+        return with_cause(LOST, "isolation")
+    if why == NO_CHECKPOINT:
+        return with_cause(replace(failed, reason=CHECKPOINT_GONE), "no_checkpoint")
     return replace(failed, outcome="cancelled", reason=cancel_text(why) or "cancelled")
 
 

@@ -32,10 +32,11 @@ import msgspec
 from actors.core.cluster.node_state import drain_ends
 from actors.core.cluster.pool_lease import heir, is_adopted, lease_of, node_of
 from actors.core.job.finish import Ending
-from actors.core.job.stop_reasons import CANCELLED, DRAINED, EVICTED, ISOLATED
+from actors.core.job.stop_reasons import CANCELLED, DRAINED, ISOLATED, eviction
 from actors.core.job.work import load
 from actors.core.store.view import View
 from actors.model import keys
+from actors.model.end_cause import Interruption
 from actors.model.job import Attempt
 from actors.model.keys import Key
 
@@ -93,7 +94,7 @@ def slot_action(
     epoch: int = 0,
     is_cut_off: bool = False,
     machine_stops: bool = False,
-    gives_way: str = "",
+    gives_way: Interruption | None = None,
     local_cancel: str | None = None,
 ) -> SlotAction:
     """Return what this node does about an attempt that the store or its supervisor shows.
@@ -125,17 +126,17 @@ def slot_action(
     if work.stopping:
         kill = work.job.cancel_reason or "stop"
     elif work.interruption:
-        kill = EVICTED + work.interruption
+        kill = eviction(work.interruption)
     elif machine_stops and work.spec.checkpoint is not None:  # K6 in `checkpoint_wait.py`
-        kill = EVICTED + "its machine is shutting down"
+        kill = eviction(Interruption("shutdown"))
     elif is_cut_off:
         if held is None or not (gives_way or work.spec.on_isolation == "stop"):
             return Leave()
-        kill = EVICTED + gives_way if gives_way else ISOLATED
+        kill = eviction(gives_way) if gives_way else ISOLATED
     elif drain_ends(view, node_of(view, entry.noun), now_ms) and not (pool and heir(view, pool)):
         kill = DRAINED
     elif gives_way:
-        kill = EVICTED + gives_way
+        kill = eviction(gives_way)
     if kill:
         return SendStart(adopts=True) if pool and is_left else SendKill(kill)
     return SendStart(adopts=is_adopted(view, entry)) if held is None or is_left else Leave()

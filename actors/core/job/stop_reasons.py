@@ -7,6 +7,9 @@ can't be mistaken for a code. Releases before 0.4.0 stored the text of a cancel 
 
 from typing import Final
 
+from actors.core.job.end_causes import SENTENCES, released_cause, sentence
+from actors.model.end_cause import EndCause, Interruption
+
 # These end the job, and are stored as its `cancel_reason`.
 CANCELLED: Final = "cancelled: "
 EXPIRED: Final = "expired"
@@ -18,8 +21,23 @@ SERVER_NOT_READY: Final = "start_timeout: "
 DRAINED: Final = "drained"
 EVICTED: Final = "evicted: "
 ISOLATED: Final = "isolated"
+NO_CHECKPOINT: Final = "no_checkpoint"
 
 
 def cancel_text(reason: str) -> str:
     """Return the text that came with a cancel. Any other reason is returned unchanged."""
     return reason.removeprefix(CANCELLED)
+
+
+def eviction(why: Interruption) -> str:
+    """Return the reason of a kill that interrupts an attempt. Its cause is a second code."""
+    return f"{EVICTED}{why.cause}: {sentence(*why)}"
+
+
+def split_eviction(reason: str) -> tuple[EndCause, str]:
+    """Return the cause and the text of an eviction, which may lack the second code."""
+    text = reason.removeprefix(EVICTED)
+    for cause in SENTENCES:
+        if text.startswith(code := f"{cause}: "):
+            return cause, text.removeprefix(code)
+    return released_cause("evicted", text), text

@@ -14,6 +14,7 @@ from actors.core.store.txn import Check, Op, at
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.codec import encode
+from actors.model.end_cause import Interruption
 from actors.model.event import EventDraft
 from actors.model.job import Job, JobState, Task
 from actors.model.keys import Key
@@ -51,11 +52,12 @@ class Work(msgspec.Struct, frozen=True):
         return self.job.cancel_ms > 0 or self.job.stop
 
     @property
-    def interruption(self) -> str:
-        """Why its running attempt must be interrupted, or ""."""
+    def interruption(self) -> Interruption | None:
+        """Why its running attempt must be interrupted, if it must."""
         if self.job.is_held and self.spec.checkpoint is not None:
-            return "it was put on hold"
-        return self.record.displaced_by and f"it made room for job {self.record.displaced_by}"
+            return Interruption("hold")
+        other = self.record.displaced_by
+        return Interruption("preemption", other) if other else None
 
     @property
     def is_leaving(self) -> bool:

@@ -21,6 +21,7 @@ _CODES: Final = frozenset(
     {
         "outcome",
         "reason",
+        "cause",
         "kill_reason",
         "obstacle",
         "image",

@@ -71,7 +71,6 @@ ExitReason = Literal["exit", "signal", "timeout", "idle_timeout", "oom", "killed
 PoolProblem = Literal["", "unreachable", "credential", "fenced", "unusable"]
 NOT_STARTED_IN_TIME: Final = "schedule_timeout"  # the reason of the kill at `start_within_ms`
 NOT_STARTED: Final = "not_started"  # the obstacle of a lost attempt that is known not to have run
-MACHINE_RESTARTED: Final = "the machine was restarted"  # begins the detail of such a lost attempt
 
 
 class SecretValues(msgspec.Struct, frozen=True, array_like=True):

@@ -20,6 +20,7 @@ import msgspec
 from actors import limits
 from actors.core.dag import NotBegun, stop, trigger
 from actors.core.job import KeyUse, accept, cancel
+from actors.core.job.end_causes import sentence
 from actors.core.job.rates import lack_of_permits
 from actors.core.records.content import lack_of_space
 from actors.core.spec.json_schema import value_problems
@@ -36,7 +37,6 @@ from actors.model.run import RUN_TERMINAL
 from actors.model.spec import JobSpec
 from actors.model.target import Target
 
-NEXT_ONE_STARTS: Final = "the next one starts"  # the reason of `cancel_previous`
 _NOWHERE: Final = (0, 0)
 
 
@@ -146,8 +146,8 @@ def is_open(view: View, target: Target, started: str) -> bool:
 def end(view: View, target: Target, started: str, now_ms: int) -> Txn | None:
     """Return what asks for the end of a job or run that a target started, None when it has."""
     if target.kind == "pipeline":
-        return stop(view, started, NEXT_ONE_STARTS, now_ms)
-    return cancel(view, started, NEXT_ONE_STARTS, now_ms)
+        return stop(view, started, sentence("next_run"), now_ms, cause="next_run")
+    return cancel(view, started, sentence("next_run"), now_ms, cause="next_run")
 
 
 def _with_input(template: JobSpec, given: Any) -> JobSpec | Refused:

@@ -29,7 +29,7 @@ def _finishes_first(view, attempt, held, instance, **facts):
 
 # By name: the story, whether the node restarts, and the code to replace.
 BUGS = {
-    "game_ignored": (outage.game, False, "actors.execution.slot.gives_way", lambda *_: ""),
+    "game_ignored": (outage.game, False, "actors.execution.slot.gives_way", lambda *_, **__: None),
     "kill_needs_session": (
         outage.game,
         True,

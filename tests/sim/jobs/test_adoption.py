@@ -6,6 +6,7 @@ from actors.core.cluster import adoption, lacked_sets
 from actors.core.job import carryover, checkpoint_wait
 from tests.sim.jobs.adoption import Worker
 from tests.sim.violation import ViolationError
+from tests.support.nonsense import garble_details
 
 _losses = carryover._losses
 
@@ -41,14 +42,15 @@ BUGS = {
     "new tasks repeat numbers": (carryover, "_skip_in_all_tasks", lambda *_: None, "once"),
     "new logs expire": (carryover, "unknown_attempts", lambda *_: (), "logs"),
     "datasets count as lost": (lacked_sets, "awaited_worker", lambda *_: None, "waits"),
-    "a job starts afresh elsewhere": (checkpoint_wait, "UNDONE_BY_RESTORE", "never", "waits"),
+    "a job starts afresh elsewhere": (checkpoint_wait, "cause_of", lambda _: "node_lost", "waits"),
     "new datasets expire": (carryover, "keep_files", lambda *_: None, "data"),
     "new checkpoints are swept": (carryover, "unknown_checkpoints", lambda *_: (), "data"),
 }
 
 
 @pytest.mark.parametrize("seeds", [60, pytest.param(500, marks=pytest.mark.slow)])
-def test_an_adoption_is_safe(seeds):
+def test_an_adoption_is_safe(seeds, monkeypatch):
+    garble_details(monkeypatch)
     switches = 0
     for worker in map(Worker, range(seeds)):
         worker.play()

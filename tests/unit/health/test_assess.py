@@ -3,20 +3,26 @@
 from __future__ import annotations
 
 import pytest
+from msgspec.structs import replace
 
 from actors import limits
 from actors.core import job
 from actors.core.cluster.peers import Peers
+from actors.core.dag.stop import stop
 from actors.core.health.assess import assess
 from actors.core.health.nodes import node_problems
+from actors.core.health.results import result_of
 from actors.core.health.work_index import WorkIndex
+from actors.core.job.work import put
 from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.spec import Placement
 from jobd.api.schedules.schedule_views import detail_of
 from jobd.node.telemetry.health_metrics import HealthMetrics
+from tests.support.nonsense import garble_details
 from tests.unit.health.watched import HOUR_MS, Watched
 from tests.unit.jobs.given import NODE
+from tests.unit.jobs.resuming import NEWEST
 from tests.unit.pipelines.world import JOB, World
 from tests.unit.schedule.scheduled import KEY, NAME
 
@@ -94,10 +100,38 @@ def test_a_cancel_repairs_nothing() -> None:
 
 
 @pytest.mark.parametrize(("overlap", "state"), [("skip", "skipped"), ("cancel_previous", "failed")])
-def test_work_that_outlasts_its_period_is_unhealthy(overlap: str, state: str) -> None:
+@pytest.mark.parametrize("stores_causes", [True, False])
+def test_work_that_outlasts_its_period_is_unhealthy(
+    overlap: str, state: str, stores_causes: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
     world = Watched(overlap=overlap)
+    if stores_causes:
+        garble_details(monkeypatch)
+        world.commit(NEWEST)
     assert not world.wait()
     assert world.wait().startswith(state)
+
+
+def test_a_run_that_the_next_run_has_cancelled_has_failed() -> None:
+    world = World({"a": JOB})
+    world.commit(NEWEST)
+    world.commit(stop(world.state, world.run_id, "mimsy", world.now, cause="next_run"))
+    world.go_on()
+    key = keys.run(world.run_id)
+    assert result_of(world.state, key, world.state.get(key).noun).state == "failed"
+
+
+def test_a_failed_run_shows_the_log_of_its_fatal_step_whatever_its_detail() -> None:
+    may_fail = JOB | {"continue_on_failure": True}
+    world = World({"a": may_fail, "b": JOB, "c": may_fail})
+    world.go_on()
+    for step in "abc":
+        world.end_job(step, "failed")
+    world.go_on()
+    key = keys.run(world.run_id)
+    run = replace(world.state.get(key).noun, detail="mimsy")
+    world.commit(Txn((), (put(key, run),)))
+    assert result_of(world.state, key, run).job == world.step("b").job
 
 
 def test_work_that_no_node_can_run_is_stuck() -> None:

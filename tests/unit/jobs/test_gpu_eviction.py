@@ -9,26 +9,30 @@ from actors.core import job
 from actors.core.gpu.eviction import gives_way
 from actors.core.job.launch import ending
 from actors.core.supervisor.supervisor_protocol import ExitRecord
+from actors.model.end_cause import Interruption
 from actors.model.gpu import GpuGrant, GpuRequest
 from actors.model.spec import Retry
 from tests.unit.jobs.given import Given
 from tests.unit.jobs.gpu_node import GIB, card
 
 HELD = (GpuGrant("GPU-0", GIB),)
-WANTED = "GPU 0 is yielding: game.exe uses 6.0 GiB"
+WANTED = Interruption("gpu_reclaimed", "GPU 0 is yielding: game.exe uses 6.0 GiB")
 
 
 @pytest.mark.parametrize(
     ("changes", "why"),
     [
-        ({}, ""),
-        ({"state": "cordoned", "reason": "it is hot"}, ""),
-        ({"state": "yielding", "reason": "game.exe uses 6.0 GiB"}, ""),
+        ({}, None),
+        ({"state": "cordoned", "reason": "it is hot"}, None),
+        ({"state": "yielding", "reason": "game.exe uses 6.0 GiB"}, None),
         ({"state": "yielding", "reason": "game.exe uses 6.0 GiB", "evicts": True}, WANTED),
-        ({"state": "lost", "reason": "GPU is lost"}, "GPU 0 is lost: GPU is lost"),
+        (
+            {"state": "lost", "reason": "GPU is lost"},
+            Interruption("gpu_lost", "GPU 0 is lost: GPU is lost"),
+        ),
     ],
 )
-def test_who_gives_way(changes: dict[str, object], why: str) -> None:
+def test_who_gives_way(changes: dict[str, object], why: Interruption | None) -> None:
     measured = msgspec.structs.replace(card(0, 8), **changes)
     assert gives_way(HELD, [card(1, 8, state="lost"), measured]) == why
 
@@ -53,5 +57,5 @@ def test_what_gives_way_starts_again_and_counts_nothing() -> None:
         "pending",
         0,
         "evicted",
-        WANTED,
+        WANTED.subject,
     )

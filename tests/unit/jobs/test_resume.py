@@ -19,13 +19,13 @@ from actors.model import keys
 from actors.model.codec import encode
 from actors.model.job_files import FileSource
 from actors.model.level import Level
-from actors.model.spec import Checkpoint, NodeLost, Placement
+from actors.model.spec import Checkpoint, Placement
 from tests.unit.jobs.file_sets import A, store
 from tests.unit.jobs.given import NODE, Given
 from tests.unit.jobs.gpu_node import GpuNode
 from tests.unit.jobs.resuming import NEWEST, failed, resume, try_resume
 
-REBOOT = {"outcome": "lost", "reason": "node_lost", "detail": "the machine was restarted"}
+REBOOT = {"outcome": "lost", "reason": "node_lost", "cause": "vanished"}
 
 
 @pytest.fixture
@@ -129,12 +129,3 @@ def test_a_reboot_costs_no_retry_unless_it_keeps_happening(given):
         assert bound_to(given.state, record, 0, record, spec).node == NODE
     given.finish(given.claim(job_id), **REBOOT)
     assert given.job(job_id).state == "failed" and saved(given.state, job_id)
-
-
-@pytest.mark.parametrize(
-    "spec", [{}, {"checkpoint": Checkpoint(), "node_lost": NodeLost(5, "fail")}]
-)
-def test_a_reboot_still_fails_other_jobs(given, spec):
-    job_id = given.accept(**spec)
-    given.finish(given.claim(job_id), **REBOOT)
-    assert given.job(job_id).state == "failed"

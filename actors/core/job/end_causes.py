@@ -1,0 +1,77 @@
+"""The sentence for each cause of an ending, and the cause of an ending that was stored without it.
+
+A detail is only for people: it is shortened and masked, and its wording may change in any version.
+So a decision reads `cause_of`, and never a detail.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from actors.core.store.level import level_of
+from actors.core.store.view import View
+from actors.model.end_cause import END_CAUSE_SCHEMA, EndCause
+from actors.model.job import Summary
+
+SENTENCES: Final[dict[EndCause, str]] = {
+    "hold": "it was put on hold",
+    "preemption": "it made room for job {}",
+    "gpu_pause": "{}",
+    "gpu_reclaimed": "{}",
+    "gpu_lost": "{}",
+    "shutdown": "its machine is shutting down",
+    "drain": "its node is draining",
+    "vanished": "{}",
+    "node_lost": "{}",
+    "isolation": "its node was cut off from the others",
+    "restore": "the cluster was restored from a backup without its result",
+    "no_checkpoint": (
+        "there is no checkpoint to resume, because it was deleted or the job never saved any files"
+    ),
+    "next_run": "the next one starts",
+}
+
+# The wording of the releases up to 0.4.0, by reason. The first match counts.
+_RELEASED: Final[dict[str, dict[EndCause, str]]] = {
+    "evicted": {
+        "hold": "it was put on hold",
+        "shutdown": "its machine is shutting down",
+        "gpu_lost": r"GPU \S+ is lost",
+        "gpu_pause": r"GPU \S+ is yielding: paused until",
+        "gpu_reclaimed": r"GPU \S+ is ",
+        "preemption": "",
+    },
+    "drained": {"drain": ""},
+    "node_lost": {
+        "restore": "the cluster was restored from a backup",
+        "isolation": "its node was cut off",
+        "node_lost": r"^(node .* was lost|no node holds pool|$)",
+        "vanished": "",
+    },
+    "spawn": {"no_checkpoint": "there is no checkpoint to resume"},
+    "cancelled": {"next_run": "the next one starts"},
+}
+
+
+def sentence(cause: EndCause, subject: str = "") -> str:
+    """Return the detail for a cause."""
+    return SENTENCES[cause].format(subject)
+
+
+def cause_of(summary: Summary) -> EndCause:
+    """Return the cause of an attempt's ending, whichever version has recorded it."""
+    if summary.cause or summary.outcome not in ("preempted", "lost"):
+        return summary.cause
+    return released_cause(summary.reason, summary.detail)
+
+
+def released_cause(reason: str, detail: str) -> EndCause:
+    """Derive the cause that an earlier release, or a cluster with such a node, didn't store."""
+    wordings = _RELEASED.get(reason, {}).items()
+    return next((cause for cause, words in wordings if re.search(words, detail)), "")
+
+
+def storable(view: View, cause: EndCause) -> EndCause:
+    """Return a cause, or "" while some node of the cluster couldn't read it."""
+    return cause if cause and level_of(view) >= END_CAUSE_SCHEMA else ""

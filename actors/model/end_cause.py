@@ -1,0 +1,35 @@
+"""Why work has ended, if not by itself. `actors/core/job/end_causes.py` reads and words a cause."""
+
+from __future__ import annotations
+
+from typing import Final, Literal, NamedTuple
+
+END_CAUSE_SCHEMA: Final = 8
+
+EndCause = Literal[
+    "",  # the outcome and the reason say it all, or the record is older than this field
+    # The attempt was interrupted.
+    "hold",
+    "preemption",  # by another job or a server
+    "gpu_pause",
+    "gpu_reclaimed",  # by a program outside JobD, such as a game
+    "gpu_lost",
+    "shutdown",
+    "drain",
+    # The attempt was lost.
+    "vanished",  # its node reports it gone, as after a restart of the machine or of Docker
+    "node_lost",  # the other nodes have given it up
+    "isolation",
+    "restore",
+    # The attempt failed.
+    "no_checkpoint",
+    # The job or the run was cancelled.
+    "next_run",
+]
+
+
+class Interruption(NamedTuple):
+    """Why a running attempt has to stop and start again. `subject` goes into its sentence."""
+
+    cause: EndCause
+    subject: str = ""
