@@ -127,7 +127,8 @@ def _fingerprint(template: JobSpec, wanted: RegistrationSpec, principal: str) ->
     artifacts = template.artifacts and _hashed(asdict(template.artifacts), up_to="uploads")
     files = [_hashed(asdict(source), up_to="sha256") for source in template.files]
     parts = {"trigger": trigger, "placement": placement, "artifacts": artifacts, "files": files}
-    spec = _hashed(asdict(template) | parts, up_to="source")
+    checkpoint = template.checkpoint and _hashed(asdict(template.checkpoint), up_to="wait_ms")
+    spec = _hashed(asdict(template) | parts | {"checkpoint": checkpoint}, up_to="source")
     options = wanted._asdict() | {"job": ""}
     del options["idempotent"], options["retry"]  # the template has these
     asked = _hashed(options, up_to="context")

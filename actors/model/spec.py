@@ -142,10 +142,12 @@ class Checkpoint(msgspec.Struct, frozen=True, array_like=True):
     """A directory on the node in which an attempt saves its progress for the next attempt.
 
     `path` is where a container sees it. The next attempt waits `wait_ms` for the node that has it.
+    With `folder`, the working directory is passed on too.
     """
 
     path: str = "/checkpoint"
     wait_ms: int = 600_000
+    folder: Annotated[bool, Requires(8)] = False
 
 
 def _uncommented(schema: dict[str, Any]) -> dict[str, Any]:
@@ -253,6 +255,11 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
     def local_gpu(self) -> GpuRequest | None:
         """What it needs of its node's GPUs. A job in a pool gets the pool's GPUs instead."""
         return self.gpu if self.placement.pool is None else None
+
+    @property
+    def is_resumable(self) -> bool:
+        """Whether all of its attempts and resumes share one working directory."""
+        return self.checkpoint is not None and self.checkpoint.folder
 
     @property
     def has_rate_limit(self) -> bool:

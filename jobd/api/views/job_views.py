@@ -109,6 +109,23 @@ class CheckpointView(msgspec.Struct, frozen=True):
     tasks: list[int]
 
 
+class LeftFilesView(msgspec.Struct, frozen=True, kw_only=True):
+    """Files that an attempt wrote, that weren't collected, and that its node keeps.
+
+    They are in the job's `folder` or in its `checkpoint`. `paths` are the largest of these `files`.
+    Without `expires_at`, they stay as long as the job. A node that needs room deletes them earlier.
+    """
+
+    task: int
+    attempt: int
+    node: str
+    place: Literal["folder", "checkpoint"]
+    paths: list[str]
+    files: int
+    size_bytes: int
+    expires_at: Stamp | None
+
+
 class JobDetail(JobView, frozen=True, kw_only=True):
     """A job with its normalized spec and, for a fan-out, the number of tasks in each state.
 
@@ -118,6 +135,9 @@ class JobDetail(JobView, frozen=True, kw_only=True):
 
     `checkpoints` are those that no attempt is using. You can download them and, once the job has
     finished, resume it. `resumed_by` is the job that has taken them over.
+
+    `left_files` exist only on the job's nodes, and `file_warnings` name the files that JobD didn't
+    collect or replace although you might expect it. For a fan-out, both cover the first tasks.
 
     `commits` has the commit of each Git URL#REF in `files`. A step's commits are in its run.
 
@@ -131,6 +151,8 @@ class JobDetail(JobView, frozen=True, kw_only=True):
     failed_task: int | None = None
     checkpoints: list[CheckpointView] = []
     resumed_by: str | None = None
+    left_files: list[LeftFilesView] = []
+    file_warnings: list[str] = []
     output_json: str | None = None
     commits: dict[str, str] = {}
     cancelled_locally: bool = False

@@ -30,12 +30,20 @@ _LIMITS: Final = {
 _ULIMITS: Final = {
     name: f"only a container job can set {name}, in `ulimits`" for name in ("memlock", "stack")
 }
-CHECKPOINT: Final = durations(
-    "wait",
-    "wait_ms",
-    "how long the next attempt waits for the node that has the checkpoint",
-    default="10m",
-)
+CHECKPOINT: Final = {
+    "folder": Field(
+        "folder",
+        BOOLEAN,
+        "whether every attempt and every resume continues in the same working directory",
+        "false",
+    ),
+    **durations(
+        "wait",
+        "wait_ms",
+        "how long the next attempt waits for the node that has the checkpoint",
+        default="10m",
+    ),
+}
 USER: Final = r"[A-Za-z0-9_][A-Za-z0-9_.-]{0,31}\$?"
 PROCESS: Final[dict[str, Field]] = {
     "stdin": Field(
