@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Mapping
 
+from actors.backends import machine_size
 from actors.core.placement import NodeCapacity
 
 
-def own_capacity(node: str, name: str, slots: int, labels: Mapping[str, str]) -> NodeCapacity:
-    """Return this machine's capacity, with nothing taken of it."""
-    memory = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES")
-    cpu_milli = len(os.sched_getaffinity(0)) * 1000
+def own_capacity(
+    node: str, name: str, slots: int | None, labels: Mapping[str, str]
+) -> NodeCapacity:
+    """Return this machine's capacity, all of it free. By default, each core is a slot."""
+    memory, cpu_milli = machine_size.memory_bytes(), machine_size.cpu_milli()
+    slots = slots or machine_size.cores()
     return NodeCapacity(
         node=node,
         slots_total=slots,

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import asyncio
 import logging
-import os
 import secrets
 import socket
 from contextlib import suppress
@@ -154,8 +153,9 @@ class Node:
         set_floor(directory.path, config.storage.min_free_bytes)
         self._disk_users: list[DiskUser] = []  # each part adds its own when it starts
         name = config.node.name or socket.gethostname().lower()
-        slots = config.node.slots or len(os.sched_getaffinity(0))
-        self._capacity = own_capacity(directory.node_id, name, slots, config.node.labels)
+        self._capacity = own_capacity(
+            directory.node_id, name, config.node.slots, config.node.labels
+        )
         self._loop = asyncio.get_running_loop()
         self.fatal: asyncio.Future[JobdError] = self._loop.create_future()
         self.arrived: asyncio.Future[None] = self._loop.create_future()  # go on from a snapshot
