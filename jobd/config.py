@@ -288,6 +288,7 @@ class ExecutionSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     s3: S3Section = S3Section()
     download_networks: tuple[str, ...] = ()  # not public, but allowed for the URLs of `files`
     pools: dict[str, PoolSettings] = {}
+    inherit_env: tuple[str, ...] = ()
 
     def check(self) -> None:
         """Raise ConfigError for a value that can't be used."""
@@ -295,6 +296,18 @@ class ExecutionSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
         self.container.check()
         self.s3.check()
         check_pools(self.pools)
+        for entry in self.inherit_env:
+            name = entry.partition("=")[0]
+            if not name.isidentifier() or "\0" in entry:
+                raise ConfigError(
+                    f"execution.inherit_env: {name!r} is not a variable",
+                    remedy="Write each entry as NAME or NAME=VALUE, without wildcards.",
+                )
+            if name.startswith("JOBD_") or name == "CUDA_VISIBLE_DEVICES":
+                raise ConfigError(
+                    f"execution.inherit_env: jobs can't inherit {name}, which JobD manages",
+                    remedy="Remove it from the list.",
+                )
 
 
 class Config(msgspec.Struct, frozen=True, forbid_unknown_fields=True):

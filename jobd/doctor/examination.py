@@ -9,7 +9,18 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import Final
 
 from jobd.api.views.diagnosis_views import Diagnosis, Finding
-from jobd.doctor import containers, extras, gpus, history, host, network, pools, recovery, upgrades
+from jobd.doctor import (
+    containers,
+    extras,
+    gpus,
+    history,
+    host,
+    network,
+    pools,
+    recovery,
+    upgrades,
+    variables,
+)
 from jobd.doctor.subject import Subject, problem
 
 Check = Callable[[Subject], Iterable[Finding]]
@@ -29,6 +40,7 @@ CHECKS: Final[tuple[Check, ...]] = (
     containers.devices,
     extras.extras,
     gpus.gpus,
+    variables.variables,
     pools.pools,
     upgrades.upgrades,
 )

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import os
 import tempfile
 from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple
 
+from actors.core.supervisor.machine_variables import machine_variables
 from jobd import config as configuration
 from jobd.config import Config, NodeSection
 from jobd.doctor.network import listen_failure
@@ -59,6 +61,8 @@ def make_plan(
         shares=shares,
         local_network=local_network,
         acme=acme,
+        # With values, because a service doesn't get the environment of this shell.
+        inherit_env=[f"{name}={value}" for name, value in machine_variables(os.environ).items()],
     )
     written = _config_after(file)
     config = layout.with_data(written)

@@ -65,15 +65,16 @@ def config_file(
     shares: Sequence[Path] = (),
     local_network: bool | None = None,
     acme: str | None = None,
+    inherit_env: Sequence[str] = (),
 ) -> ManagedFile:
     """Return the configuration file: an existing file's settings, plus those of the options.
 
-    `is_free` says whether the node could listen on an address. Raises ConfigError if the options
-    would change a file that was edited.
+    `is_free` says whether the node could listen on an address. Only a new file gets `inherit_env`.
+    Raises ConfigError if the options would change a file that was edited.
     """
     present = layout.load_config()
     exists = layout.config.exists()
-    wanted = {} if exists else _first_settings(present, is_free)
+    wanted = {} if exists else _first_settings(present, is_free, inherit_env)
     if public:
         wanted |= _public_settings(present, public, wanted.get("cluster.bind"), is_free)
     elif joins:
@@ -108,12 +109,16 @@ def config_file(
     return file
 
 
-def _first_settings(defaults: Config, is_free: Callable[[str], bool]) -> Settings:
+def _first_settings(
+    defaults: Config, is_free: Callable[[str], bool], inherit_env: Sequence[str]
+) -> Settings:
     settings: Settings = {
         "node.data": defaults.node.data,
         "node.wait_when_away": "24h",
         "node.keep_awake": True,
     }
+    if inherit_env:
+        settings["execution.inherit_env"] = list(inherit_env)
     usual = {
         "http.bind": defaults.http.bind,
         "cluster.bind": defaults.cluster.bind,

@@ -85,7 +85,7 @@ class SupervisorClient(asyncio.Protocol):
     then connect again (the jobs go on, or a new instance reports them). `open_files` is the soft
     limit for jobs, None this process's own. `arguments` say what a new supervisor runs, `engine`
     which container engine it is to use, if any. It gets only the basic variables of this process's
-    environment, unless it `inherits_environment`.
+    environment, unless it `inherits_environment`. Its jobs also get `job_variables`.
     """
 
     def __init__(
@@ -100,9 +100,11 @@ class SupervisorClient(asyncio.Protocol):
         arguments: Sequence[str] = (),
         engine: str = "",
         inherits_environment: bool = False,
+        job_variables: dict[str, str] | None = None,
     ) -> None:
         self._data = data
-        passed = {name: os.fsencode(value) for name, value in base_environment(os.environ).items()}
+        variables = base_environment(os.environ) | (job_variables or {})
+        passed = {name: os.fsencode(value) for name, value in variables.items()}
         self._hello = Hello(VERSION, node_id, incarnation, answers=True, environment=passed)
         self._on_frame = on_frame
         self._on_lost = on_lost

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 import os
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from importlib.util import find_spec
 from pathlib import Path
@@ -13,6 +13,7 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from actors import addresses
+from actors.backends import machine_size
 from actors.backends.checkpoints import CheckpointDirectories
 from actors.backends.container_engine import engine_sockets
 from actors.backends.devices import find_devices
@@ -27,6 +28,7 @@ from actors.core.placement import NodeCapacity, Offer
 from actors.core.security.sealing import Vault
 from actors.core.spec.job_types import JOB_TYPES, JobType
 from actors.core.store.state import State
+from actors.core.supervisor.machine_variables import named_variables
 from actors.core.supervisor.pools.settings import PoolSettings
 from actors.execution.agent import NodeAgent
 from actors.execution.checkpoints import Checkpoints
@@ -83,7 +85,7 @@ def start_execution(
     start_gpus(actors, state, node, probe, settings.gpu)
     pool_link = partial(PoolLink, view=state, cluster=cluster, open_secret=vault.open)
     _start_links(actors, data, ports, settings.pools, pool_link)
-    job_types, cores = _configured(settings, data), len(os.sched_getaffinity(0))
+    job_types, cores = _configured(settings, data), machine_size.cores()
     offers = {t.name: Offer(t.slots or cores) for t in job_types.values() if t.slots is not None}
     cards = partial(_cards, actors)
     slot = partial(
@@ -196,8 +198,7 @@ def supervisor_ports(
     host: LoopHost, directory: NodeDirectory, settings: ExecutionSection
 ) -> dict[str, ReconnectingPort]:
     """Return the ports to the job supervisors of a data directory, by executor."""
-    sockets = engine_sockets(settings.container.address, os.environ)
-    ports = {name: _port(host, directory, each, sockets) for name, each in JOB_TYPES.items()}
+    ports = {name: _port(host, directory, each, settings) for name, each in JOB_TYPES.items()}
     return ports | {
         pool_executor(name): _pool_port(host, directory, name) for name in settings.pools
     }
@@ -221,10 +222,14 @@ def _pool_port(host: LoopHost, directory: NodeDirectory, name: str) -> Reconnect
 
 
 def _port(
-    host: LoopHost, directory: NodeDirectory, job_type: JobType[Any, Any], sockets: Sequence[str]
+    host: LoopHost,
+    directory: NodeDirectory,
+    job_type: JobType[Any, Any],
+    settings: ExecutionSection,
 ) -> ReconnectingPort:
-    """Return a port whose frames go to the link of a job type. An engine is at one of `sockets`."""
+    """Return a port whose frames go to the link of a job type."""
     link = addresses.supervisor(job_type.name)
+    sockets = engine_sockets(settings.container.address, os.environ)
 
     def client(on_frame: OnFrame, on_lost: OnLost, engine: str = "") -> SupervisorClient:
         arguments = ["--runner", job_type.runner] if job_type.runner else []
@@ -238,6 +243,7 @@ def _port(
             open_files=GIVEN,
             arguments=arguments,
             engine=engine,
+            job_variables=named_variables(settings.inherit_env, os.environ),
         )
 
     def when_possible(on_frame: OnFrame, on_lost: OnLost) -> Client:

@@ -292,3 +292,19 @@ def test_a_worker_does_not_outlive_the_variables_of_its_node(tmp_path):
         node.environment["TZ"] = "JST-9"
         node.start()
         assert calls.value("time.tzname[0]") == "JST"
+
+
+def test_commands_and_calls_get_the_variables_that_their_node_names(tmp_path):
+    setting = "JOBD_CFG_EXECUTION__INHERIT_ENV"
+    machine = {"HF_HOME": "/models", "HF_TOKEN": "t", setting: "HF_HOME,LD_LIBRARY_PATH=/cuda,A=1"}
+    with running(tmp_path / "data", environment=machine) as node:
+        line = 'test "$HF_HOME $LD_LIBRARY_PATH $A $HF_TOKEN" = "/models /cuda 2 "'
+        assert node.ended(node.submit(shell=line, environment={"A": "2"}))["state"] == "succeeded"
+        calls = _Calls(node, "variables")
+        calls.keys["environment"] |= {"JOBD_URL": node.url, "JOBD_TOKEN": "none"}
+        # The dynamic loader reads only the environment with which a process starts.
+        assert "LD_LIBRARY_PATH=/cuda" in calls.value("open('/proc/self/environ').read()")
+        node.kill()
+        node.environment[setting] = "A=1"
+        node.start()
+        assert calls.value("'HF_HOME' in os.environ") is False

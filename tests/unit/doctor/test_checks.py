@@ -18,12 +18,14 @@ import pytest
 from actors.core.placement import PoolRoom
 from actors.core.scheduling.pool_report import PoolReport
 from actors.core.storage.ports import DiskUsage
+from actors.errors import ConfigError
 from jobd import config as configuration
 from jobd.api.views.node_views import Condition
 from jobd.doctor import containers, gpus, history, host, network
 from jobd.doctor.examination import examine
 from jobd.doctor.pools import pools
 from jobd.doctor.subject import Running, Subject
+from jobd.doctor.variables import variables
 from jobd.node.wiring.containers import ContainerClient
 from tests.docs.pages import ROOT
 from tests.integration.gpu.conftest import machine  # noqa: F401 - a fixture
@@ -347,3 +349,17 @@ def test_duckdb_is_tried_on_a_processor_without_avx2(subject, tmp_path, monkeypa
     python.chmod(0o700)
     monkeypatch.setattr("sys.executable", str(python))
     assert "records no history. In a virtual machine" in only(history.history(subject()))
+
+
+def test_variables_that_jobs_lack_or_cannot_use(subject, tmp_path):
+    def found(*entries, **environment):
+        return list(variables(subject({"execution.inherit_env": entries}, environment)))
+
+    assert not found(HF_TOKEN="secret")
+    assert "don't get the node's CUDA_HOME. Add" in only(found(CUDA_HOME="/cuda"))
+    assert "names CUDA_HOME, which the node doesn't have" in only(found("CUDA_HOME"))
+    assert only(found("HF_HOME", HF_HOME=f"{tmp_path}/new/hub")).startswith("ok")
+    assert "can't write to /proc/self/hub (HF_HOME)" in found("HF_HOME=/proc/self/hub")[-1].message
+    for entry in ("NCCL_*", "=1", "A=\0", "JOBD_TOKEN", "CUDA_VISIBLE_DEVICES=0"):
+        with pytest.raises(ConfigError, match="inherit_env"):
+            found(entry)

@@ -184,3 +184,14 @@ def test_the_service_joins_the_cameras_group_only_for_a_gpu(
     layout = Layout(*(tmp_path / f".{each}" if isinstance(each, Path) else each for each in SYSTEM))
     _, unit = make_plan(layout, SimpleNamespace(version=254), "", joins=False).files
     assert f"SupplementaryGroups={joined}" in unit.text.splitlines()
+
+
+def test_only_a_new_installation_takes_over_the_settings_of_a_gpu_image(layout, monkeypatch):
+    for name in ("HF_HOME", "NCCL_P2P_DISABLE", "HF_TOKEN", "CUDA_VISIBLE_DEVICES"):
+        monkeypatch.setenv(name, "image")
+    plan = make_plan(layout, None, "", joins=False)
+    taken = [each for each in plan.config.execution.inherit_env if each.endswith("=image")]
+    assert taken == ["HF_HOME=image", "NCCL_P2P_DISABLE=image"]
+    plan.files[0].write()
+    monkeypatch.setenv("HF_HOME", "later")
+    assert make_plan(layout, None, "", joins=False).config == plan.config

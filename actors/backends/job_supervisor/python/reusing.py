@@ -23,7 +23,6 @@ from actors.backends.job_supervisor.attempt import Attempt
 from actors.backends.job_supervisor.children import Children
 from actors.backends.job_supervisor.commands.process import Process
 from actors.backends.job_supervisor.commands.spawn import Child, Plan, SpawnError
-from actors.backends.job_supervisor.environment import INHERITED
 from actors.backends.job_supervisor.forked.server import Waiting
 from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.python.idle_workers import IdleWorkers
@@ -34,7 +33,7 @@ from actors.backends.job_supervisor.shells.port import ShellListener
 from actors.core.python.worker_packets import CallEnd
 from actors.core.supervisor.supervisor_protocol import Exec, ExitReason, Python, Reuse, WorkerFiles
 
-_OF_NODE: Final = ("JOBD_URL", "JOBD_ADDRESS", *INHERITED)
+_ADDRESSES: Final = ("JOBD_URL", "JOBD_ADDRESS")
 
 
 class ReusingPythons(Pythons):
@@ -69,7 +68,7 @@ class ReusingPythons(Pythons):
     def _place(self, attempt: Attempt, plan: Plan) -> None:
         waiting, (python, reuse) = Waiting(attempt, plan, None), _parts(attempt)
         self._connect(waiting)
-        while worker := self._idle.take(_key(reuse, plan), python):
+        while worker := self._idle.take(self._key(reuse, plan), python):
             try:
                 worker.send(attempt, plan)
             except OSError:
@@ -87,6 +86,11 @@ class ReusingPythons(Pythons):
         else:
             self._start_worker(waiting, "")
 
+    def _key(self, reuse: Reuse, plan: Plan) -> Hashable:
+        """A worker doesn't outlive a change of the node's packages, addresses or variables."""
+        addresses = map(plan.environment.get, _ADDRESSES)
+        return reuse.key, packages_version(), *addresses, *self._environment.items()
+
     def take_files(self, frame: WorkerFiles) -> None:
         """Start the worker for which the node has unpacked files."""
         if frame.attempt in self._without_files:
@@ -102,7 +106,7 @@ class ReusingPythons(Pythons):
         attempt, plan, _ = waiting
         _, reuse = _parts(attempt)
         try:
-            worker = Worker(_key(reuse, plan), attempt, has_cwd=reuse.has_cwd)
+            worker = Worker(self._key(reuse, plan), attempt, has_cwd=reuse.has_cwd)
             self._busy[attempt.key] = worker
             worker.make_folder(plan, files)
             worker.group = self._make_group(attempt.key, attempt.launch)
@@ -245,8 +249,3 @@ def _parts(attempt: Attempt) -> tuple[Python, Reuse]:
     assert python is not None, "only Python jobs come here"
     assert python.reuse is not None, "only calls with reuse have workers"
     return python, python.reuse
-
-
-def _key(reuse: Reuse, plan: Plan) -> Hashable:
-    """A worker doesn't outlive a change of the node's packages, addresses or variables."""
-    return reuse.key, packages_version(), *map(plan.environment.get, _OF_NODE)
