@@ -22,6 +22,7 @@ from actors.core.supervisor.supervisor_protocol import (
     Launch,
     ListHeld,
     Listing,
+    Output,
     Start,
     Started,
     SupervisorFrame,
@@ -108,6 +109,15 @@ class Node:
             if isinstance(frame, kind) and getattr(frame, "attempt", None) == wanted:
                 return frame
         return None
+
+    async def wrote(self, name: str) -> None:
+        """Wait for a job's first output. A silent job gets `Output` frames too."""
+        await self.until(
+            lambda: any(
+                isinstance(frame, Output) and frame.attempt == attempt(name) and frame.next_seq
+                for frame in self.frames
+            )
+        )
 
     async def start(self, launch: Launch, name: str = "j") -> int:
         """Start a job; return its pid."""

@@ -17,7 +17,6 @@ from actors.core.supervisor.supervisor_protocol import (
     ExitRecord,
     Kill,
     Launch,
-    Output,
     Signal,
     Start,
 )
@@ -148,7 +147,7 @@ def test_a_kill_gives_grace_then_takes_the_tree(tmp_path: Path) -> None:
         pid = await node.start(
             shell("trap 'echo bye; exit 0' TERM; echo up; while :; do sleep 0.05; done")
         )
-        await node.until(lambda: node.of(Output, "j"))
+        await node.wrote("j")
         node.client.send(Kill(attempt("j"), "cancelled", 10_000))
         end = await node.ended()
         assert (end.reason, end.code, end.kill_reason) == ("killed", 0, "cancelled")
@@ -157,7 +156,7 @@ def test_a_kill_gives_grace_then_takes_the_tree(tmp_path: Path) -> None:
         await node.start(
             shell("trap '' TERM; echo up; sh -c 'trap \"\" TERM; sleep 60' & sleep 60"), "g"
         )
-        await node.until(lambda: node.of(Output, "g"))
+        await node.wrote("g")
         began = asyncio.get_running_loop().time()
         node.client.send(Kill(attempt("g"), "cancelled", 200))
         end = await node.ended("g")
@@ -176,7 +175,7 @@ def test_a_signal_reaches_the_group(tmp_path: Path) -> None:
         await node.start(
             shell("trap 'echo usr; exit 9' USR1; echo up; while :; do sleep 0.02; done")
         )
-        await node.until(lambda: node.of(Output, "j"))
+        await node.wrote("j")
         node.client.send(Signal(attempt("j"), signal.SIGUSR1))
         assert (await node.ended()).code == 9
         assert text_of(tmp_path, stream=1) == b"up\nusr\n"

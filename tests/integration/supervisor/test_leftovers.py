@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from actors.core.supervisor.supervisor_protocol import ExitRecord, Kill, Launch, Output
+from actors.core.supervisor.supervisor_protocol import ExitRecord, Kill, Launch
 from tests.integration.supervisor.node import (
     Node,
     attempt,
@@ -46,7 +46,7 @@ def test_the_grace_belongs_to_every_process(tmp_path: Path) -> None:
 
     async def ended(node: Node, name: str, script: str) -> ExitRecord:
         await node.start(shell(script), name)
-        await node.until(lambda: node.of(Output, name))
+        await node.wrote(name)
         node.client.send(Kill(attempt(name), "cancelled", 10_000))
         return await node.ended(name)
 
@@ -69,7 +69,7 @@ def test_a_shell_that_waits_for_another_group_does_not_keep_the_signal(tmp_path:
 
     async def scenario(node: Node) -> None:
         await node.start(shell(f"trap 'echo cleaned; exit 7' TERM; timeout 60 {SAVING}"))
-        await node.until(lambda: node.of(Output, "j"))
+        await node.wrote("j")
         node.client.send(Kill(attempt("j"), "cancelled", 8_000))
         assert (await node.ended()).code == 7
         assert text_of(tmp_path, stream=1) == b"up\nsaved\ncleaned\n"
@@ -91,7 +91,7 @@ def test_what_outlives_the_grace_is_killed_and_told(tmp_path: Path) -> None:
     async def scenario(node: Node) -> None:
         stubborn = "(trap '' TERM; echo up; sleep 60; sleep 61); echo end"
         await node.start(shell(stubborn))
-        await node.until(lambda: node.of(Output, "j"))
+        await node.wrote("j")
         node.client.send(Kill(attempt("j"), "cancelled", 300))
         end = await node.ended()
         assert end.reason == "killed"
@@ -149,7 +149,7 @@ def test_a_cancel_does_not_wait_for_what_was_left(tmp_path: Path) -> None:
 
     async def scenario(node: Node) -> None:
         await node.start(shell("trap '' TERM; sleep 60 & echo $!; exit 5", kill_grace_ms=60_000))
-        await node.until(lambda: node.of(Output, "j"))
+        await node.wrote("j")
         node.client.send(Kill(attempt("j"), "cancelled", 0))
         end = await node.ended()
         assert (end.reason, end.code) == ("exit", 5)

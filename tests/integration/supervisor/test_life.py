@@ -16,7 +16,7 @@ import pytest
 
 from actors.backends.job_supervisor.endpoint import run_directory
 from actors.core.supervisor.log_record import SUPERVISOR
-from actors.core.supervisor.supervisor_protocol import Ack, Output, Start
+from actors.core.supervisor.supervisor_protocol import Ack, Start
 from tests.integration.supervisor.node import (
     WAIT_S,
     Node,
@@ -99,9 +99,9 @@ def test_a_full_disk_ends_no_job_and_no_supervisor(small_disk: Path) -> None:
 
     async def scenario(node: Node) -> None:
         await node.start(shell(writer, cwd="/"))
-        await node.until(lambda: node.of(Output, "j"))
+        await node.wrote("j")
         held = await node.start(EXITS_ON_SIGNAL, "k")
-        await node.until(lambda: node.of(Output, "k"))
+        await node.wrote("k")
         ballast = fill(small_disk)
         os.kill(held, signal.SIGUSR1)
         assert (await node.ended("k")).code == 6  # told, though it is not on disk
@@ -113,7 +113,7 @@ def test_a_full_disk_ends_no_job_and_no_supervisor(small_disk: Path) -> None:
         ballast.unlink()
         await eventually(lambda: recorded(small_disk, "k"))
         node.frames.clear()
-        await node.until(lambda: node.of(Output, "j"))  # it writes into the room that is free again
+        await node.wrote("j")  # it writes into the room that is free again
         go.touch()
         end = await node.ended()
         assert end.code == 5
@@ -134,7 +134,7 @@ def test_a_full_disk_ends_no_job_and_no_supervisor(small_disk: Path) -> None:
 def test_an_exit_that_never_fit_is_told_to_the_next_node(small_disk: Path) -> None:
     async def scenario(node: Node) -> None:
         pid = await node.start(EXITS_ON_SIGNAL)
-        await node.until(lambda: node.of(Output, "j"))
+        await node.wrote("j")
         fill(small_disk)
         await node.client.close()
         os.kill(pid, signal.SIGUSR1)

@@ -116,7 +116,7 @@ def test_a_log_can_be_followed(tmp_path: Path) -> None:
         go_on = tmp_path / "go on"
         waits = f"until [ -e '{go_on}' ]; do sleep 0.05; done"
         await node.start(shell(f"echo one; printf prompt; {waits}; echo"))
-        await node.until(lambda: node.of(Output, "j"))
+        await node.wrote("j")
         page = logs.read(attempt("j"))
         assert [r.data for r in page.records] == [b"one\n"]
         assert (page.next_seq, page.end) == (1, False)

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from actors.core.supervisor.supervisor_protocol import Kill, Output
+from actors.core.supervisor.supervisor_protocol import Kill
 from tests.integration.supervisor import trainer
 from tests.integration.supervisor.node import Node, attempt, run, shell, text_of
 
@@ -21,7 +21,7 @@ def stopped(data: Path, line: str, grace_ms: int = 600_000, *, has_checkpoint: b
 
     async def scenario(node: Node) -> None:
         await node.start(shell(line, checkpoint=path, kill_grace_ms=grace_ms))
-        await node.until(lambda: node.of(Output, "j"))
+        await node.wrote("j")
         node.client.send(Kill(attempt("j"), "cancelled", grace_ms))
         await node.ended()
 

@@ -25,7 +25,6 @@ from actors.core.supervisor.supervisor_protocol import (
     Launch,
     ListHeld,
     Listing,
-    Output,
     Refused,
     Start,
     SupervisorFrame,
@@ -118,7 +117,7 @@ def test_kill_nine_the_supervisor(tmp_path: Path, memory_bytes: int) -> None:
         await node.run(shell("echo kept; exit 7"), "done")
         pid = await node.start(daemon("scrub", "stay", memory_bytes=memory_bytes))
         scrubbed = await node.start(Launch(argv=("env", "-i", "/bin/sleep", "60")), "bare")
-        await node.until(lambda: node.of(Output, "j"))
+        await node.wrote("j")
         os.kill(node.welcome.pid, signal.SIGKILL)
         await node.until(lambda: node.lost)
         old = node.welcome

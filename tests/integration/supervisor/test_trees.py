@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from actors.backends.job_supervisor.process_tree import descendants_of
-from actors.core.supervisor.supervisor_protocol import Kill, Launch, Output
+from actors.core.supervisor.supervisor_protocol import Kill, Launch
 from tests.integration.supervisor.daemons import daemon, need_cgroup
 from tests.integration.supervisor.node import (
     Node,
@@ -70,7 +70,7 @@ def test_a_daemon_that_leaves_everything_dies_with_its_job(tmp_path: Path) -> No
 def test_such_a_daemon_of_a_running_job_is_left_alone(tmp_path: Path) -> None:
     async def scenario(node: Node) -> None:
         await node.start(daemon("scrub", "stay"))
-        await node.until(lambda: node.of(Output, "j"))
+        await node.wrote("j")
         assert (await node.run(daemon("scrub"), "other")).code == 0
         escaped = daemon_of_running(tmp_path)
         assert is_alive(escaped)
@@ -98,7 +98,7 @@ def test_a_daemon_without_a_mark_goes_with_the_last_suspect(tmp_path: Path) -> N
 def test_a_kill_takes_daemons_and_groups(tmp_path: Path) -> None:
     async def scenario(node: Node) -> None:
         await node.start(daemon("stay"))
-        await node.until(lambda: node.of(Output, "j"))
+        await node.wrote("j")
         node.client.send(Kill(attempt("j"), "cancelled", 0))
         await node.ended()
         assert not is_alive(int(text_of(tmp_path, stream=1)))
@@ -109,7 +109,7 @@ def test_a_kill_takes_daemons_and_groups(tmp_path: Path) -> None:
 def test_a_running_jobs_daemon_is_left_alone(tmp_path: Path) -> None:
     async def scenario(node: Node) -> None:
         await node.start(daemon("stay"))
-        await node.until(lambda: node.of(Output, "j"))
+        await node.wrote("j")
         await node.run(shell("true"), "other")
         await asyncio.sleep(1.2)  # past a round of looking for daemons
         assert is_alive(daemon_of_running(tmp_path))
