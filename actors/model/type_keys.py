@@ -31,7 +31,7 @@ class ContainerKeys(msgspec.Struct, frozen=True):
     network: Annotated[str, Requires(5, "container_options", lambda name: name == "host")] = (
         "bridge"
     )
-    shm_size: int = 2**30
+    shm_size: int | None = None
     tmpfs: dict[str, int] = {}
     pull: Literal["always", "missing", "never"] = "missing"
     registry_auth: str = ""

@@ -72,6 +72,8 @@ PoolProblem = Literal["", "unreachable", "credential", "fenced", "unusable"]
 NOT_STARTED_IN_TIME: Final = "schedule_timeout"  # the reason of the kill at `start_within_ms`
 NOT_STARTED: Final = "not_started"  # the obstacle of a lost attempt that is known not to have run
 
+LEAST_SHM_BYTES: Final = 2**30  # for a container without `shm_size`
+
 
 class SecretValues(msgspec.Struct, frozen=True, array_like=True):
     """Decrypted secrets by variable name.
@@ -125,7 +127,7 @@ class Container(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     volume_roots: tuple[str, ...] = ()  # paths of volumes must be in one of them
     ports: tuple[str, ...] = ()
     network: str = "bridge"
-    shm_bytes: int = 2**30
+    shm_bytes: int = LEAST_SHM_BYTES
     pull: Literal["always", "missing", "never"] = "missing"
     login: SecretValues = SecretValues()  # `username` and `password` for the image's registry
     name: str = ""  # by which others in its network find it
@@ -140,6 +142,7 @@ class Container(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     data: str = ""  # the node's data directory, which no volume may show
     data_entries: tuple[str, ...] = ()  # patterns of JobD's entries there; others may be mounted
     devices: tuple[str, ...] = ()  # SOURCE[:TARGET][:PERMISSIONS]
+    has_shm_size: bool = True  # the job chose `shm_bytes`, so the machine's memory doesn't count
 
 
 class Script(msgspec.Struct, frozen=True, array_like=True, kw_only=True):

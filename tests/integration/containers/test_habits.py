@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import json
+import shutil
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
+from actors.backends.proc import machine_memory
 from tests.integration.containers.engines import Engine
 from tests.integration.containers.jobs import IMAGE, ended, lines
 from tests.integration.containers.trainer import TRAINER, build, cancelled
@@ -129,6 +131,17 @@ def test_any_user_can_listen_on_a_low_port_and_use_shared_memory(node: NodeProce
     script = "httpd -p 80 && head -c 70000000 /dev/zero > /dev/shm/more-than-64-MiB"
     job = ended(node, script, user="1000:1000")
     assert job["state"] == "succeeded", node.logs(job["id"])
+
+
+def test_a_container_gets_as_much_shared_memory_as_a_command(node: NodeProcess) -> None:
+    (kib,) = lines(node, ended(node, "df -Pk /dev/shm | awk 'NR == 2 {print $2}'"))
+    sizes = machine_memory()[0] / 2, shutil.disk_usage("/dev/shm").total  # containerd shares it
+    assert int(kib) * 1024 in [pytest.approx(size, rel=0.01) for size in sizes]
+
+
+def test_pytorch_without_enough_shared_memory_gets_advice(node: NodeProcess) -> None:
+    job = ended(node, "echo unable to allocate shared memory >&2; exit 1", shm_size="1MiB")
+    assert "increase `shm_size`" in job["detail"]
 
 
 def test_a_container_reaches_its_host_by_name(engine: Engine, node: NodeProcess, tmp_path) -> None:

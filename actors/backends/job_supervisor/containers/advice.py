@@ -18,6 +18,7 @@ _COMPLAINTS: Final = re.compile(
     rb"|(?P<missing>failed to exec pid1: no such file)|(?P<cant_run>failed to exec pid1)"
     rb"|(?P<format>exec \S+: exec format error)"  # without an init process
     rb"|(?P<gpu_share>less than desired gpu memory utilization)"
+    rb"|(?P<shm>unable to allocate shared memory|insufficient shared memory)"  # from PyTorch
     # AppArmor keeps the snap of Docker from starting any program under `no-new-privileges`.
     rb'|(?P<confined>exec (/\S+:|user process caused:?) "?operation not permitted)'
 )
@@ -68,11 +69,9 @@ def advice_on(engine: Engine, container: Container, code: int, complaints: Set[s
             "vLLM needs its whole share of the GPU to be free; add or lower its option"
             " --gpu-memory-utilization"
         )
-    if code == _BUS_ERROR:
-        return Advice(
-            f"the container's /dev/shm ({container.shm_bytes} bytes) may be full; increase "
-            "`shm_size`"
-        )
+    if code == _BUS_ERROR or "shm" in complaints:
+        size = f" ({container.shm_bytes} bytes)" if container.has_shm_size else ""
+        return Advice(f"the container's /dev/shm{size} may be full; increase `shm_size`")
     cant_run = code in _CANT_RUN or "format" in complaints
     if cant_run and (found := _image(engine, image)) is not None:
         own = engine.processor()

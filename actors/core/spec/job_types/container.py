@@ -29,7 +29,13 @@ from actors.core.spec.problems import Path, Problems
 from actors.core.spec.shebang import script_argv, script_in
 from actors.core.supervisor.container_rules import ContainerRules
 from actors.core.supervisor.published_port import published_port
-from actors.core.supervisor.supervisor_protocol import Container, Launch, SecretValues, Volume
+from actors.core.supervisor.supervisor_protocol import (
+    LEAST_SHM_BYTES,
+    Container,
+    Launch,
+    SecretValues,
+    Volume,
+)
 from actors.core.supervisor.volume import volume_of
 from actors.errors import Conflict, InvalidInput
 from actors.model.devices import DEVICE_PATH, NodeDevices
@@ -145,7 +151,9 @@ _FORM: Final = {
     "tmpfs": Field(
         "tmpfs", map_of(ABSOLUTE, SIZE), "in-memory directories, each with its size", "{}"
     ),
-    "shm_size": Field("shm_size", SIZE, "size of the container's /dev/shm", "1GiB"),
+    "shm_size": Field(
+        "shm_size", SIZE, "size of the container's /dev/shm", "half of the node's memory"
+    ),
     "cwd": Field(
         "cwd",
         text(r"/.*", "an absolute path in the container"),
@@ -247,7 +255,8 @@ def _launch(launch: Launch, context: LaunchContext[ContainerKeys, ContainerRules
         ports=keys.ports,
         network=keys.network,
         tmpfs=keys.tmpfs,
-        shm_bytes=keys.shm_size,
+        shm_bytes=LEAST_SHM_BYTES if keys.shm_size is None else keys.shm_size,
+        has_shm_size=keys.shm_size is not None,
         pull=keys.pull,
         login=login,
         name=context.spec.name,

@@ -45,13 +45,12 @@ from actors.backends.job_supervisor.containers.shell import SHELL_LABEL, stop_si
 from actors.backends.job_supervisor.containers.volumes import first_directory, needs_label
 from actors.backends.job_supervisor.containers.work import start_directory
 from actors.core.supervisor.attempt_mark import MARK_MOUNT, mark_of
-from actors.core.supervisor.supervisor_protocol import Container, Launch
+from actors.core.supervisor.supervisor_protocol import LEAST_SHM_BYTES, Container, Launch
 from actors.core.supervisor.volume import is_name
 
 SECRETS_LABEL: Final = "jobd.secrets"  # the container's output may have secrets in it
 SIGNAL_LABEL: Final = "jobd.stop_signal"
 OWN_SIGNAL_LABEL: Final = "jobd.own_stop_signal"  # that signal isn't the one of the image
-_DEFAULT_SHM_BYTES: Final = Container(image="").shm_bytes
 _PUBLISHING: Final = threading.Lock()  # held from the check of ports until they are published
 
 
@@ -125,7 +124,7 @@ def _check(launch: Launch, container: Container, setup: Setup, labels: dict[str,
     refused = list(unsupported(launch, container, setup))
     if OWN_SIGNAL_LABEL in labels and not labels[SHELL_LABEL] and os.geteuid() != 0:
         refused.append("`kill_signal` for a command without a shell, unless the node runs as root")
-    if container.shm_bytes > max(_DEFAULT_SHM_BYTES, shutil.disk_usage(MEMORY).total):
+    if container.shm_bytes > max(LEAST_SHM_BYTES, shutil.disk_usage(MEMORY).total):
         refused.append(f"a `shm_size` larger than the machine's {MEMORY}")
     if refused:
         raise CannotStartError(

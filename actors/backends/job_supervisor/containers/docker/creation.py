@@ -76,6 +76,7 @@ def create(client: APIClient, daemon: Daemon, key: str, launch: Launch, image: I
         proxies=client._proxy_configs.get_environment(),
         gpus=_gpus(client, traits, key, launch, container.gpu_injection),
         devices=_devices(traits, container),
+        memory_bytes=traits.memory_bytes,
     )
     if traits.podman and container.network != "host":  # Docker does this by itself
         request["HostConfig"]["Sysctls"] = {"net.ipv4.ip_unprivileged_port_start": "0"}

@@ -38,11 +38,13 @@ def create_request(
     proxies: Mapping[str, str] | None = None,
     gpus: Gpus = NO_GPUS,
     devices: GivenDevices = NO_DEVICES,
+    memory_bytes: int = 0,
 ) -> dict[str, Any]:
     """Return what makes the container of an attempt. A None is as if it weren't there.
 
     It starts in `directory`. `proxies` are variables of its node's
-    user. `host_address` is where it reaches the node's machine.
+    user. `host_address` is where it reaches the node's machine. `memory_bytes` is the memory
+    of the engine's machine, half of which Linux allows for /dev/shm.
     """
     container = launch.container
     assert container is not None, "a launch of this runner has a container"
@@ -73,6 +75,7 @@ def create_request(
                 for source, target, permissions in devices.files
             ],
             "GroupAdd": list(map(str, devices.groups)),
+            "ShmSize": max(container.shm_bytes, 0 if container.has_shm_size else memory_bytes // 2),
             "Init": program.has_init,
             "ExtraHosts": [":".join(each) for each in extra_hosts(container, host_address)],
         },
@@ -116,7 +119,6 @@ def _host(launch: Launch, container: Container, gpus: Gpus) -> dict[str, Any]:
         "SecurityOpt": [] if container.new_privileges else ["no-new-privileges"],
         "NetworkMode": container.network,
         "PortBindings": bindings,
-        "ShmSize": container.shm_bytes,
         "NanoCpus": launch.cpu_milli * 1_000_000,
         "Memory": launch.memory_bytes,
         "MemorySwap": launch.memory_bytes,
