@@ -22,6 +22,7 @@ from actors.model.trigger import EventSource, ServerJob, ServeSource, StreamSour
 
 __all__ = [
     "KILL_GRACE_MS",
+    "SAVE_GRACE_MS",
     "Backoff",
     "Checkpoint",
     "Concurrency",
@@ -38,6 +39,7 @@ __all__ = [
 ]
 
 KILL_GRACE_MS: Final = 10_000
+SAVE_GRACE_MS: Final = 60_000  # the default of a job with a checkpoint
 _INLINE_CHARACTERS: Final = 2048
 
 Backoff = Literal["constant", "linear", "exponential", "fibonacci"]

@@ -57,7 +57,7 @@ from actors.limits import CODE_BYTES, DURATION_MS, ENV_BYTES, SPEC_BYTES
 from actors.model.codec import encode
 from actors.model.gpu import GpuRequest
 from actors.model.resources import Resources
-from actors.model.spec import Concurrency, JobSpec, NodeLost, Trigger
+from actors.model.spec import SAVE_GRACE_MS, Concurrency, JobSpec, NodeLost, Trigger
 
 _KEYS: Final = {type_: COMMON | own.form for type_, own in JOB_TYPES.items()}
 _ALL: Final = {key: field for keys in _KEYS.values() for key, field in keys.items()}
@@ -245,6 +245,8 @@ def _read_values(obj: Values, problems: Problems, now_ms: int, *, is_stored: boo
     _take_stream(obj, values, problems)
     _take_environment(values, problems)
     _take_resources(values, problems)
+    if values.get("checkpoint") is not None:
+        values.setdefault("kill_grace_ms", SAVE_GRACE_MS)
     values.setdefault("node_lost", NodeLost.default(idempotent=bool(values.get("idempotent"))))
     return values
 

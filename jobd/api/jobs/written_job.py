@@ -9,7 +9,7 @@ from msgspec.structs import asdict, replace
 from actors.core.spec.quantity import UNIT_MS
 from actors.core.spec.shebang import script_in
 from actors.model.job_files import Artifacts
-from actors.model.spec import JobSpec, NodeLost, Trigger
+from actors.model.spec import SAVE_GRACE_MS, JobSpec, NodeLost, Trigger
 from jobd.api.base.stamp import stamp
 from jobd.api.view_builders.jobs import normal_form
 
@@ -46,6 +46,10 @@ def written_job(spec: JobSpec) -> dict[str, Any]:
         fields["idempotency"] = {"key": spec.idempotency_key, "ttl_ms": spec.idempotency_ttl_ms}
     if spec.idempotent or spec.node_lost != NodeLost():
         fields["node_lost"] = asdict(spec.node_lost)
+    if spec.checkpoint is not None:  # it changes the default
+        fields["kill_grace_ms"] = spec.kill_grace_ms
+        if spec.kill_grace_ms == SAVE_GRACE_MS:
+            del fields["kill_grace_ms"]
     if spec.concurrency:
         fields["concurrency"] = list(map(_with_units, fields["concurrency"]))
     if spec.files:

@@ -88,3 +88,12 @@ def test_the_image_and_the_job_decide_whether_python_buffers() -> None:
 def test_the_stop_signal_of_an_image_has_several_forms(name, number) -> None:
     request = create_request(launch_of({}), "k", image=Image(stop_signal=name))
     assert request["StopSignal"] == str(number)
+
+
+@pytest.mark.parametrize(
+    ("keys", "grace_ms"),
+    [({}, 10_000), ({"checkpoint": {}}, 60_000), ({"checkpoint": {}, "kill_grace": "10s"}, 10_000)],
+)
+def test_a_job_with_a_checkpoint_gets_a_minute_to_save(keys, grace_ms) -> None:
+    assert spec_of(keys).kill_grace_ms == grace_ms
+    assert job_from_mapping(written_job(spec_of(keys)), now_ms=0) == spec_of(keys)

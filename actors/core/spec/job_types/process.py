@@ -75,7 +75,7 @@ PROCESS: Final[dict[str, Field]] = {
         "kill_grace_ms",
         "time between the kill signal and KILL",
         least_ms=0,
-        default="10s",
+        default="10s, or 1m with `checkpoint`",
     ),
     "limits": Field(
         "limits",
