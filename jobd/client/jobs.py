@@ -198,12 +198,20 @@ class JobVerbs(Verbs[C]):
         idempotency_key: str | None = None,
         resume: bool = False,
         spec: Spec | None = None,
+        changes: Mapping[str, Any] | None = None,
     ) -> Flow[Accepted]:
         """Submit the spec of a finished job as a new job.
 
-        With `resume`, the new job continues from the checkpoint, and may have another `spec`.
-        Raises Conflict if there is no checkpoint.
+        With `resume`, the new job continues from the checkpoint. `changes` then work like the
+        flags of `jobctl run --resume`, as in `{"timeout": "20h", "files": ["."]}`, whereas a `spec`
+        inherits nothing. Raises Conflict if there is no checkpoint.
         """
+        if changes is not None:
+            from jobd.client.resuming import inherited_spec, with_changes
+
+            if spec is not None or not resume:
+                raise InvalidInput("`changes` needs `resume=True`, and no `spec`")
+            spec = with_changes((yield from inherited_spec(id_of(job))), changes)
         if spec is None:
             again = Ops.retry_job(id_of(job), resume=resume or None)
             accepted: Accepted = yield again.with_key(idempotency_key).into(Accepted)

@@ -184,7 +184,9 @@ class Merge:
         if self._before is None:
             is_original = original is not None and self._has(original)
             return self._overwrite and (is_original or self._received.has(path, version))
-        return self._has(original) if original else self._before.is_unchanged(path, version)
+        if original and not self._received.has(path, version):  # a resume may send nothing
+            return self._has(original)
+        return self._before.is_unchanged(path, version)
 
     def _add_blocked(self, entry: FileEntry) -> None:
         obstacle = self._present.obstacle(entry)

@@ -37,7 +37,7 @@ from jobd.files.locked_packages import (
 _log: Final = logging.getLogger("jobd.client")
 _PYPROJECT: Final = "pyproject.toml"
 _REQUIREMENTS: Final = "requirements.txt"
-_LOCK_LABEL: Final = "the list of its packages"
+LOCK_LABEL: Final = "the list of its packages"
 _CHOSEN_INDEX: Final = frozenset(("UV_INDEX", "UV_DEFAULT_INDEX", "UV_INDEX_URL", "UV_FIND_LINKS"))
 
 
@@ -210,7 +210,7 @@ def _keys_of(
         with TemporaryDirectory() as temporary:
             for name, data in contents.items():
                 Path(temporary, name).write_bytes(data)
-            files.append({"set": send(_LOCK_LABEL, Path(temporary)), "source": _LOCK_LABEL})
+            files.append({"set": send(LOCK_LABEL, Path(temporary)), "source": LOCK_LABEL})
     return {"dependencies": list(packages.requirements), "files": files, "environment": variables}
 
 

@@ -22,7 +22,7 @@ from actors.core.job.child_inputs import add_to_ancestors
 from actors.core.job.files import keep_files
 from actors.core.job.input import keep_input
 from actors.core.job.modules import keep_module
-from actors.core.job.resume import take_checkpoint, with_updates
+from actors.core.job.resume import resumed_spec, take_checkpoint
 from actors.core.job.shared_code import share_code
 from actors.core.job.states import first
 from actors.core.job.work import Work, event, pipeline_of, put
@@ -222,10 +222,10 @@ def retry_job(
             f"job {job_id} belongs to the server {spec.noun.name}, which starts on demand",
             remedy=f"send it a request, for example through `jobctl job forward {spec.noun.name}`",
         )
-    again = msgspec.structs.replace(cache.refreshing(spec.noun), trigger=Trigger())
+    resumed = resumed_spec(view, job_id) if resume else None
     txn = accept(
         view,
-        with_updates(view, job_id, again) if resume else again,
+        resumed or msgspec.structs.replace(cache.refreshing(spec.noun), trigger=Trigger()),
         new_id,
         now_ms=now_ms,
         principal=principal,

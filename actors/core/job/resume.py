@@ -25,7 +25,7 @@ from actors.errors import Conflict, NotFound
 from actors.model import keys
 from actors.model.checkpoint import Custody
 from actors.model.job import TERMINAL
-from actors.model.spec import JobSpec
+from actors.model.spec import JobSpec, Trigger
 
 _AFRESH: Final = "to start from scratch, leave out --resume"
 
@@ -48,6 +48,21 @@ def take_checkpoint(view: View, old_id: str, new_id: str, spec: JobSpec) -> tupl
     if view.get(first_task := keys.task(old_id, 0)) is not None:  # an eviction begins there
         checks += (exists(first_task),)
     return directory, Change(checks, (put(keys.custody(directory), Custody(new_id, tasks)),))
+
+
+def resumed_spec(view: View, old_id: str) -> JobSpec | None:
+    """Return the spec from which every resume of a job starts, or None if the job is gone."""
+    if (old := load_job(view, old_id)) is None:
+        return None
+    return with_updates(view, old_id, replace(old.spec, trigger=Trigger(), source=""))
+
+
+def with_old_inputs(view: View, old_id: str, spec: JobSpec) -> JobSpec:
+    """Return a spec with the artifacts that the resumed job got, even if they have expired."""
+    if (old := load_job(view, old_id)) is None:
+        return spec
+    known = {replace(each, set=""): each for each in old.spec.files if each.job}
+    return replace(spec, files=tuple(known.get(each, each) for each in spec.files))
 
 
 def with_updates(view: View, old_id: str, spec: JobSpec) -> JobSpec:

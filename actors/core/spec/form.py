@@ -46,6 +46,10 @@ AS_WRITTEN: Final = frozenset(
     {"args", "cmd", "command", "cwd", "entrypoint", "environment", "image", "labels"}
     | {"description", "module", "name", "ports", "shell", "user", "umask"}
 )
+# The keys that say what a job runs. A new command replaces all of them.
+PROGRAM_KEYS: Final = frozenset(
+    {"args", "cmd", "code", "command", "function", "image", "module", "shell"}
+)
 UNREAD_ENV_FILE: Final = (
     "a node can't read files on your machine; submit the spec with jobctl or the client library, "
     "or list the variables in `environment`"

@@ -16,8 +16,8 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.consumer.definition import stream_warnings
 from actors.core.history.list_order import Order
-from actors.core.job.checkpoint import saved
 from actors.core.job.output import output_of
+from actors.core.job.resume import with_old_inputs
 from actors.core.records.source_text import with_source
 from actors.core.spec import job_schema, parse_job
 from actors.core.store.view import View
@@ -37,6 +37,7 @@ from jobd.api.jobs.job_filter import SortedJobList, matching_jobs, past_filter
 from jobd.api.jobs.job_metrics import with_progress
 from jobd.api.jobs.maps import Present, folded
 from jobd.api.jobs.pools import with_pool_waits
+from jobd.api.jobs.repeat_warnings import resume_warnings, retry_warnings
 from jobd.api.jobs.replaced_work import replacement_warnings
 from jobd.api.routing.call import Call, Reply, once
 from jobd.api.routing.cursor import make_cursor, read_cursor
@@ -97,7 +98,8 @@ async def submit_job(call: Call[SubmitQuery, bytes]) -> Reply:
 
     If the spec has a recurring, event or webhook trigger, this creates a schedule or a trigger
     instead, and the response is 201. With `resume`, the job continues from the checkpoint of the
-    finished job with that id.
+    finished job with that id. The body is still the whole spec, so start from
+    `GET /jobs/{id}/source?resume=true`. A warning names the old job's keys that the body lacks.
 
     If the response has a `JobD-Base` header, you can submit the same spec again by passing that
     value as `base`, with only `input` in the body. After a 404, send the whole spec.
@@ -113,6 +115,7 @@ async def submit_job(call: Call[SubmitQuery, bytes]) -> Reply:
         return await _define(call, spec, warnings)
     if resumes := call.query.resume or "":
         await check_present(call.gateway, resumes)
+        spec = with_old_inputs(call.gateway.view, resumes, spec)
         body_hash = hashlib.sha256(resumes.encode() + call.body).hexdigest()
     made = await call.gateway.jobs.submit(
         spec,
@@ -122,6 +125,8 @@ async def submit_job(call: Call[SubmitQuery, bytes]) -> Reply:
         resumes=resumes,
         cause=await submitter_of(call),
     )
+    if resumes:
+        warnings += resume_warnings(call.gateway.view, resumes, made.job_id)
     return _accepted(made, warnings, base)
 
 
@@ -261,13 +266,8 @@ async def retry_job(call: Call[RetryQuery, None]) -> Reply:
         cause=await submitter_of(call),
         resume=call.query.resume,
     )
-    if not saved(call.gateway.view, call.path("id")):
-        return _accepted(made)
-    text = (
-        "the new job starts from scratch; to continue from the checkpoint instead, cancel it and "
-        f"run `jobctl job retry {call.path('id')} --resume`"
-    )
-    return _accepted(made, [Place("$.checkpoint", 0, 0, text)])
+    warnings = retry_warnings(call.gateway.view, call.path("id"), resume=call.query.resume)
+    return _accepted(made, list(warnings))
 
 
 def _detail(view: View, job_id: str) -> Reply:

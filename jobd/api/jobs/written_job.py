@@ -92,7 +92,10 @@ def _resources(spec: JobSpec) -> dict[str, Any]:
     if "cpu_milli" in fields:
         fields["cpu"] = fields.pop("cpu_milli") / 1000
     if spec.gpu is not None:
-        gpu = fields["gpu"] = normal_form(spec.gpu) | {"mode": spec.gpu.mode}
+        gpu = fields["gpu"] = {"count": spec.gpu.count} | normal_form(spec.gpu)
+        gpu["mode"] = spec.gpu.mode
+        if spec.gpu.mode == ("shared" if "memory_bytes" in gpu else "exclusive"):
+            del gpu["mode"]  # so that it follows a change of `memory`
         for version in gpu.keys() & {"compute", "driver"}:
             gpu[version] = ".".join(map(str, gpu[version]))
     return fields

@@ -10,12 +10,13 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from actors.core.job import whole
+from actors.core.job.resume import resumed_spec
 from actors.core.job.shared_code import with_shared_code
 from actors.errors import NotFound
 from actors.model import keys
 from actors.model.spec import Trigger
 from jobd.api.base.reading import beside_loop
-from jobd.api.history.past_jobs import view_of
+from jobd.api.history.past_jobs import check_present, view_of
 from jobd.api.jobs.written_job import written_job
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.query import ReadQuery
@@ -29,15 +30,25 @@ _NO_VALUES: Final = (
 )
 
 
-async def get_job_source(call: Call[ReadQuery, None]) -> Reply:
+class JobSourceQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """With `resume`, the spec has the job's last priority and timeout, and no trigger."""
+
+    resume: bool = False
+
+
+async def get_job_source(call: Call[JobSourceQuery, None]) -> Reply:
     """Return the spec of a job as text.
 
-    For a job in the history, the values of its environment variables are missing.
+    For a job in the history, the values of its environment variables are missing. With
+    `resume`, this is the spec from which a resume starts.
     """
+    if call.query.resume:
+        await check_present(call.gateway, call.path("id"))
     view = await view_of(call.gateway, call.path("id"))
     entry = view.get(keys.spec(call.path("id")))
     assert entry is not None, "a job has its spec"
-    spec = with_shared_code(view, entry.noun)
+    resumed = resumed_spec(view, call.path("id")) if call.query.resume else None
+    spec = with_shared_code(view, resumed or entry.noun)
     if spec.source:
         return Reply(Source(spec.source, entry.revision))
     written, note = written_job(whole(view, replace(spec, module_digest=""))), ""
@@ -77,10 +88,20 @@ async def _yaml(spec: dict[str, Any]) -> str:
 
 
 ROUTES: Final = tuple(
-    Route("GET", path, "read", handler, summary, query=ReadQuery, returns=Source)
-    for path, handler, summary in (
-        ("/jobs/{id}/source", get_job_source, "Get a job's spec as text"),
-        ("/schedules/{name}/source", get_schedule_source, "Get a schedule's spec as text"),
-        ("/pipelines/{name}/source", get_pipeline_source, "Get a pipeline's spec as text"),
+    Route("GET", path, "read", handler, summary, query=query, returns=Source)
+    for path, handler, query, summary in (
+        ("/jobs/{id}/source", get_job_source, JobSourceQuery, "Get a job's spec as text"),
+        (
+            "/schedules/{name}/source",
+            get_schedule_source,
+            ReadQuery,
+            "Get a schedule's spec as text",
+        ),
+        (
+            "/pipelines/{name}/source",
+            get_pipeline_source,
+            ReadQuery,
+            "Get a pipeline's spec as text",
+        ),
     )
 )

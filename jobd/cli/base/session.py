@@ -101,7 +101,7 @@ class Session:
         `ended` restricts a name to finished or to unfinished jobs. If several jobs match, they are
         listed and Failure is raised. If none matches, the result is the newest job of that name, so
         that the node can report its state. For a `resume`, older jobs that have succeeded or have
-        been resumed don't count.
+        no checkpoint don't count.
         """
         if "/" in reference:
             return self._job_of_step(reference, partial(self.one_run, ended=ended))
@@ -144,7 +144,7 @@ class Session:
     def _is_settled(self, job: dict[str, Any]) -> bool:
         if job["state"] == "succeeded":
             return True
-        return bool(self.current.call(Ops.get_job(job["id"])).get("resumed_by"))
+        return not self.current.call(Ops.get_job(job["id"])).get("checkpoints")
 
     def _only(
         self, noun: str, ended: bool | None, *, resume: bool = False, **named: str

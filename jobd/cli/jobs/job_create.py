@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
-import re
 import shlex
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack
@@ -15,11 +13,11 @@ import click
 from click.core import ParameterSource
 
 from actors.errors import InvalidSpec, JobdError, TooLarge
+from actors.limits import SPEC_BYTES
 from jobd.api.base.failure import may_be_done
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import JOB
 from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure, too_old
-from jobd.cli.base.namesakes import peek
 from jobd.cli.base.output import (
     note,
     note_warnings,
@@ -29,13 +27,13 @@ from jobd.cli.base.output import (
 )
 from jobd.cli.base.session import Session, without_short_id
 from jobd.cli.base.stdio import outlive_output
-from jobd.cli.commands import ENTRY_POINTS
 from jobd.cli.jobs.follow import exit_as, follow_log, wait_for
 from jobd.cli.jobs.job_batch import submit_sweep
 from jobd.cli.jobs.job_exec import ShellCommand, interact
 from jobd.cli.jobs.job_files import before_get, get_after_end
 from jobd.cli.jobs.job_forward import FORWARD, Forward, check_forwards, forwarding_to, listening
 from jobd.cli.jobs.leaving import advising_on_signal, cancelling_on_interrupt, staying_with
+from jobd.cli.jobs.missing_program import explain_missing_program
 from jobd.cli.specs.documents import (
     Document,
     check,
@@ -48,11 +46,9 @@ from jobd.cli.specs.working_directory import settle, settle_document
 from jobd.client.endpoints import Ops
 from jobd.client.operation import mint_key
 from jobd.client.retry import outlasting
+from jobd.client.spec_changes import changed
 
 _Spec = dict[str, Any] | Document  # from flags alone, or from a file
-
-# Unlike a script, an image has dots only in its registry and its tag.
-_IMAGE: Final = r"([a-z0-9][\w.:-]*/)*[a-z0-9][a-z0-9_-]*([:@][\w.:@-]+)?"
 
 _EXAMPLES: Final = """\b
 Examples:
@@ -91,7 +87,8 @@ _OPTIONS: Final = (
         "--resume",
         type=JOB,
         metavar="JOB",
-        help="Continue from the checkpoint of this finished job. Implies --checkpoint.",
+        help="Continue this finished job with its spec, which other flags or a command change. "
+        "With -f, or with a command for a job that isn't --resumable, no keys are inherited.",
     ),
     click.option(
         "--sweep",
@@ -167,7 +164,9 @@ def create(
     session, request = ctx.ensure_object(Session), _take_request(ctx, options)
     options["node"] = without_short_id(session, options["node"])
     spec: _Spec
-    if request.file is None:
+    if _inherits(session, request, words or ctx.meta[ARGV]):
+        spec = _resumed(ctx, name or first, words, ctx.meta[ARGV], request, options)
+    elif request.file is None:
         name = _name_given(ctx, first if name is None else name)
         spec = _spec_of(name, words, ctx.meta[ARGV], request, options)
     else:
@@ -187,7 +186,7 @@ def run(ctx: click.Context, /, words: Sequence[str], name: str | None, **options
     the dependencies in the script's PEP 723 block are installed first.
 
     Use --send to give the job your files, and --get to download its artifacts when it ends, even
-    if it failed. Without --name, the job is named after its script or program.
+    if it failed. Without --name, the job is named after its script, make target or program.
 
     jobctl exits with the job's exit code. Press Ctrl-C to cancel the job. Press it again to exit
     without waiting for the job to stop.
@@ -198,16 +197,23 @@ def run(ctx: click.Context, /, words: Sequence[str], name: str | None, **options
     if not (request.detach or request.stays or request.sweeps):
         request = request._replace(follow=True)
     options["node"] = without_short_id(session, options["node"])
+    argv = ctx.meta[ARGV]
+    if options["image"] is None and options["type_"] == "container" and words:
+        options["image"], *words = words
+    if words and argv is not None:  # the command had begun, so these dashes are its own
+        words, argv = (*words, "--", *argv), None
     spec: _Spec
-    if request.file is None:
-        spec = _spec_to_run(name, words, ctx.meta[ARGV], request, options)
+    if _inherits(session, request, words or argv):
+        spec = _resumed(ctx, name, words, argv, request, options)
+    elif request.file is None:
+        spec = _spec_to_run(name, words, argv, request, options)
     else:
         spec = _spec_in(request.file, name, request, options)
     if ended := _start(session, request, spec, options["get"], is_run=True):
         try:
             exit_as(ended, was_followed=request.streams)
         finally:
-            _explain_missing_program(session, words, ctx.meta[ARGV], ended)
+            explain_missing_program(session, words or argv or [""], ended)
 
 
 def _take_request(ctx: click.Context, options: dict[str, Any]) -> _Request:
@@ -234,7 +240,12 @@ def _take_request(ctx: click.Context, options: dict[str, Any]) -> _Request:
             remedy="Put the spec in a file.",
             exit_code=USAGE,
         )
-    return request
+    if request.resume is None:
+        return request
+    job_id = ctx.ensure_object(Session).one_job(request.resume, ended=True, resume=True)
+    if job_id != request.resume:
+        note(f"jobctl: resuming job {job_id}")
+    return request._replace(resume=job_id)
 
 
 def _start(
@@ -247,9 +258,6 @@ def _start(
         spec = _refreshing(spec) if request.no_cache else spec
         submit_sweep(session, spec, request.sweeps, request.idempotency_key, request.form)
         return None
-    resumes = (
-        None if request.resume is None else session.one_job(request.resume, ended=True, resume=True)
-    )
     before = before_get(get if request.stays else ())
     with ExitStack() as stack:
         if is_run or request.stays:
@@ -270,7 +278,7 @@ def _start(
             session,
             _refreshing(spec) if request.no_cache else spec,
             request.idempotency_key,
-            resumes,
+            request.resume,
         )
         note_warnings(None, made.get("warnings", ()))
         if made.get("defined") or not request.stays:
@@ -296,18 +304,13 @@ def _spec_to_run(
     options: dict[str, Any],
 ) -> dict[str, Any]:
     """Return the spec that the arguments of `jobctl run` describe. Raises Failure."""
-    image = options["image"]
-    if image is None and options["type_"] == "container" and words:
-        image, *words = words
-    if words and argv is not None:  # the command had begun, so these dashes are its own
-        words, argv = (*words, "--", *argv), None
-    is_named = name is not None
+    guessed = None
     if name is None:
-        source = image or options["module"] or ""
-        name = name_of(words or argv or [source.rpartition("/")[2].partition(":")[0]])
-    spec = _spec_of(name, words, argv, request, options | {"image": image})
+        source = options["image"] or options["module"] or ""
+        name = guessed = name_of(words or argv or [source.rpartition("/")[2].partition(":")[0]])
+    spec = _spec_of(name, words, argv, request, options)
     # A guessed name, such as `python`, could replace an unrelated schedule.
-    if (noun := _noun_of(spec)) != "job" and not is_named:
+    if (noun := _noun_of(spec)) != "job" and spec["name"] == guessed:
         raise Failure(
             f"this creates a {noun}, which needs a name",
             remedy="Begin the command with `jobctl run -d --name NAME`.",
@@ -324,14 +327,46 @@ def _spec_of(
     options: dict[str, Any],
 ) -> dict[str, Any]:
     """Return the spec that a command and its flags describe. Raises Failure."""
-    if request.forwards and (options["image"] is not None or options["type_"] == "container"):
-        ports = options["ports"]
-        options = options | {"ports": [*ports, *_unpublished(ports, request.forwards)]}
-    spec = make_spec(name, words, argv, **options)
-    if request.interactive:
-        spec["interactive"] = True
-    check_forwards(spec, request.forwards)
+    return _completed(make_spec(name, words, argv, **options), request, options)
+
+
+def _inherits(session: Session, request: _Request, command: Sequence[str] | None) -> bool:
+    """Return whether the job starts from the spec of the job that it resumes."""
+    if request.resume is None or request.file is not None:
+        return False
+    if not command:
+        return True
+    old = session.client.call(Ops.get_job(request.resume))["spec"]
+    return bool(old.get("checkpoint", {}).get("folder"))
+
+
+def _resumed(
+    ctx: click.Context,
+    name: str | None,
+    words: Sequence[str],
+    argv: Sequence[str] | None,
+    request: _Request,
+    options: dict[str, Any],
+) -> dict[str, Any]:
+    """Return the old job's spec as the arguments change it, and add its artifacts to --get."""
+    from jobd.cli.specs.resumed_spec import artifact_paths, resumed_spec
+
+    assert request.resume is not None, "only a resume inherits"
+    if ctx.get_parameter_source("type_") is ParameterSource.DEFAULT:
+        options["type_"] = None
+    spec = resumed_spec(ctx.ensure_object(Session).client, request.resume, words, argv, options)
+    spec = _completed(spec | ({"name": name} if name else {}), request, options)
+    options["get"] = artifact_paths(spec)
     return spec
+
+
+def _completed(spec: dict[str, Any], request: _Request, options: dict[str, Any]) -> dict[str, Any]:
+    """Return a spec with the keys that the request needs. Raises Failure."""
+    # Large code has yet to become a file, so only the node can check its spec.
+    if options["settings"] and len(text := json.dumps(spec).encode()) <= SPEC_BYTES:
+        check([Document("--set", 0, text)], warns=False)
+    interactive = {"interactive": True} if request.interactive else {}
+    return changed(spec, interactive | _forwarded_ports(spec, request.forwards))
 
 
 def _spec_in(file: str, name: str | None, request: _Request, options: dict[str, Any]) -> Document:
@@ -341,14 +376,13 @@ def _spec_in(file: str, name: str | None, request: _Request, options: dict[str, 
     document = Document(file, 1, read_spec(file))
     _noun_of(document)  # refuses other kinds of specs
     own = {"name": name, "image": options["image"], "interactive": request.interactive or None}
-    if keys := keys_of(options) | {key: value for key, value in own.items() if value is not None}:
-        document = overridden(document, keys)
+    keys = keys_of(options) | {key: value for key, value in own.items() if value is not None}
+    if keys or options["settings"]:
+        document = overridden(document, keys, options["settings"])
     if request.forwards:
         check([document], warns=False)
-        check_forwards(spec := values_of(document), request.forwards)
-        if spec["type"] == "container" and spec.get("network") != "host":
-            ports = _unpublished(spec.get("ports") or (), request.forwards)
-            document = overridden(document, {"ports": ports})
+        if ports := _forwarded_ports(values_of(document), request.forwards):
+            document = overridden(document, ports)
     return document
 
 
@@ -357,7 +391,7 @@ def _refreshing(spec: _Spec) -> _Spec:
     if (noun := _noun_of(spec)) != "job":
         raise Failure(f"--no-cache applies to one job, but this creates a {noun}", exit_code=USAGE)
     if isinstance(spec, dict):
-        return spec | {"cache": spec["cache"] | {"refresh": True}} if "cache" in spec else spec
+        return changed(spec, {"cache": {"refresh": True}}) if "cache" in spec else spec
     from jobd.cli.specs.overrides import overridden
 
     check([spec], warns=False)  # while its lines are those of the file
@@ -375,43 +409,15 @@ def _check_definition(noun: str, request: _Request, *, is_run: bool) -> None:
         )
 
 
-def _explain_missing_program(
-    session: Session, words: Sequence[str], argv: Sequence[str] | None, ended: dict[str, Any]
-) -> None:
-    """Point to another way to run the first word, if the job's node has no such program."""
-    first, *rest = (*words, "--", *argv) if words and argv else words or argv or [""]
-    problems = (f"{first!r} was not found", f"{first!r} can't be executed")
-    is_missing = any(each in (ended.get("detail") or "") for each in problems)
-    if is_missing and ended["type"] == "command" and (hint := _instead_of(session, first, rest)):
-        note(f"  {hint}")
-
-
-def _instead_of(session: Session, program: str, args: Sequence[str]) -> str:
-    """Return a hint for a missing program that may be a spec, a definition or an image."""
-    from pkgutil import resolve_name
-
-    if program in resolve_name(ENTRY_POINTS["runs"]).commands:
-        return f"Did you mean `jobctl runs {program}`, for pipeline runs?"
-    if program.endswith((".yaml", ".yml", ".json")):
-        return f"To run a spec file, use `jobctl run -f {shlex.quote(program)}`."
-    if args and args[0].partition("=")[0] == "--image":
-        return "Put jobctl's flags before the command: `jobctl run --image IMAGE -- COMMAND`."
-    for noun in ("pipeline", "schedule"):
-        if peek(session.client, noun, name := program.removeprefix(f"{noun}/")):
-            return f"To start the {noun} now, use `jobctl {noun} run {shlex.quote(name)}`."
-    has_flags = bool(args) and args[0].startswith("-") and args[0] != "--"
-    is_program = (has_flags and ":" not in program) or os.path.lexists(program)
-    if is_program or not re.fullmatch(_IMAGE, program):
-        return ""
-    return f"If {program} is a container image, use `jobctl run --image {program} -- COMMAND`."
-
-
-def _unpublished(ports: Sequence[str | int], forwards: Sequence[Forward]) -> list[str]:
-    """Return the forwarded ports that aren't among a container's published ports."""
+def _forwarded_ports(spec: dict[str, Any], forwards: Sequence[Forward]) -> dict[str, list[str]]:
+    """Return the `ports` that a container must add for these forwards. Raises Failure."""
+    check_forwards(spec, forwards)
+    if not forwards or spec["type"] != "container" or spec.get("network") == "host":
+        return {}
     from actors.core.supervisor.published_port import published_port
 
-    published = {published_port(str(each)).inside for each in ports}
-    return sorted({str(f.port) for f in forwards if f"{f.port}/tcp" not in published})
+    published = {published_port(str(each)).inside for each in spec.get("ports") or ()}
+    return {"ports": sorted({str(f.port) for f in forwards if f"{f.port}/tcp" not in published})}
 
 
 def _see_end(client: Client, job_id: str, request: _Request) -> dict[str, Any]:

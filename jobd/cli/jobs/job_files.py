@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+import shlex
 from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -20,6 +22,7 @@ from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.leaving import staying_for_artifacts
 from jobd.cli.specs.job_spec import with_slashes
 from jobd.client.endpoints import Ops
+from jobd.client.spec_changes import sent_paths
 from jobd.files.sizes import files_text
 
 if TYPE_CHECKING:
@@ -246,5 +249,7 @@ def _mention_folder(client: Client, job_id: str) -> None:
 
 def _mention_checkpoint(client: Client, job_id: str) -> None:
     with suppress(JobdError):
-        if client.call(Ops.get_job(job_id)).get("checkpoints"):
-            note(f"jobctl: to continue from the checkpoint: jobctl job retry {job_id} --resume")
+        if (job := client.call(Ops.get_job(job_id))).get("checkpoints"):
+            here = dict.fromkeys(filter(os.path.exists, sent_paths(job["spec"])))
+            flags = "".join(f" --send {shlex.quote(path)}" for path in here)
+            note(f"jobctl: to continue from the checkpoint: jobctl run --resume {job_id}{flags}")

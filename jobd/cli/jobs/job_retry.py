@@ -31,7 +31,8 @@ def retry(session: Session, reference: str, resume: bool, file: str | None, form
     You can give a name if exactly one finished job has that name. If there are several, they are
     listed and nothing is submitted.
 
-    To resume with other flags, such as a longer --timeout, use `jobctl run --resume JOB`.
+    The new job runs the files that were sent with the old job. To resume with your edits, or with
+    other flags, use `jobctl run --resume JOB --send .`.
     """
     if file is not None and not resume:
         remedy = "To run another spec from scratch, use `jobctl job create -f`."

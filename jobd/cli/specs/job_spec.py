@@ -30,6 +30,7 @@ _INTERPRETER: Final = (
     r"python[\d.]*|(ba|z)?sh|node|deno|bun|ruby|perl|julia|Rscript|uv|torchrun|accelerate"
 )
 _SCRIPT: Final = r"(?:[^=]*/)?([\w.-]+\.(?:py|sh|[cm]?[jt]s|rb|pl|jl|R))"
+_TAKES_VALUE: Final = r"-[A-Za-z]*[CfIoW]|--(directory|(make|just)?file|include-dir)"
 _F = TypeVar("_F", bound=Callable[..., Any])
 
 
@@ -143,9 +144,14 @@ _OPTIONS: Final = (
     click.option("--timeout", metavar="DURATION", help="Time limit for each attempt, such as 5m."),
     click.option("--retry", type=int, metavar="N", help="Retry up to N times if the job fails."),
     click.option(
+        "--resumable",
+        is_flag=True,
+        help="Continue in the same working directory after an interruption, a retry or a resume.",
+    ),
+    click.option(
         "--checkpoint",
         is_flag=True,
-        help="Keep a directory, $JOBD_CHECKPOINT, across interruptions and failures.",
+        help="Like --resumable, but keep only the directory $JOBD_CHECKPOINT.",
     ),
     click.option(
         "--priority",
@@ -254,6 +260,14 @@ _OPTIONS: Final = (
     click.option("--tasks", type=int, help="Split the job into this many numbered tasks."),
     click.option("--parallelism", type=int, help="How many tasks may run at the same time."),
     click.option(
+        "--set",
+        "settings",
+        multiple=True,
+        metavar="KEY=VALUE",
+        help="Set any key of the spec, such as kill_grace=5m, retry.delay=1m or 'args=[a, b]'. "
+        "It overrides other flags, and `null` removes the key. Repeatable.",
+    ),
+    click.option(
         "--idempotency-key",
         metavar="KEY",
         help="Repeating the command with the same key within 24 hours doesn't create a second job.",
@@ -332,6 +346,10 @@ def make_spec(
         remedy = "Say how long the result may be reused, for example with --cache 7d."
         raise Failure("--cache-version needs --cache", remedy=remedy, exit_code=USAGE)
     spec |= keys_of(options)
+    if options["settings"]:
+        from jobd.cli.specs.settings import with_settings  # it loads the spec reader
+
+        spec = with_settings(spec, options["settings"])
     if type_ == "python":
         return python_spec(spec, Path((*words, *(argv or ()))[0]))
     return spec
@@ -371,8 +389,8 @@ def keys_of(options: dict[str, Any]) -> dict[str, Any]:
         "parallelism": options["parallelism"],
     }
     keys = {key: value for key, value in wanted.items() if value not in (None, {}, [])}
-    if options["checkpoint"]:
-        keys["checkpoint"] = {}
+    if options["checkpoint"] or options["resumable"]:
+        keys["checkpoint"] = {"folder": True} if options["resumable"] else {}
     if options["input_"] is not None:
         keys["input"] = read_input(options["input_"])
     return keys
@@ -415,11 +433,13 @@ def what_runs(
 
 
 def name_of(words: Sequence[str]) -> str:
-    """Return a name for a command without one: its script's, or else its program's."""
+    """Return a name for a command without one: its script's, its target's or its program's."""
     first, *rest = " ".join(words).split() or [""]
     program = first.rpartition("/")[2]
     if re.fullmatch(_INTERPRETER, program):
         program = _script_in(rest) or program
+    elif program in ("make", "gmake", "just"):
+        program = _target_in(rest) or program
     name = re.sub(r"[^a-z0-9._-]+", "-", program.lower()).strip("-._")
     return name[:63] or "run"
 
@@ -433,6 +453,16 @@ def _script_in(args: Sequence[str]) -> str:
             return word
         if script := re.fullmatch(_SCRIPT, word):
             return script[1]
+    return ""
+
+
+def _target_in(args: Sequence[str]) -> str:
+    """Return the first target in the arguments of `make`, or ""."""
+    for before, word in pairwise(["", *args]):
+        is_value = re.fullmatch(_TAKES_VALUE, before) or re.fullmatch(r"[\d.]+", word)
+        if not (is_value or word.startswith("-") or "=" in word):
+            found = re.fullmatch(r"(?:[\w./-]*/)?(\w[\w.-]*);?", word)
+            return found[1] if found else ""
     return ""
 
 

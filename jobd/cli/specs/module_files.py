@@ -85,6 +85,8 @@ def python_spec(spec: dict[str, Any], file: Path) -> dict[str, Any]:
     """Return the spec to send for the `code` of a Python file. Raises Failure."""
     from jobd.files.project import with_script_lock
 
+    if not isinstance(spec.get("code"), str):  # `--set` has changed it
+        return spec
     try:
         return without_large_code(with_script_lock(spec, file), file)
     except InvalidInput as error:

@@ -147,7 +147,13 @@ def _with_volumes_as_files(spec: dict[str, Any], relative: dict[str, str]) -> di
             f"jobctl: the job won't run on this machine, so it gets a copy of {volume['source']} "
             f"at {volume.get('target')}; changes to the copy don't come back"
         )
-    return spec | {"volumes": volumes, "files": [*files, *(spec.get("files") or ())]}
+    others = [each for each in spec.get("files") or () if not _is_earlier_copy(each, files)]
+    return spec | {"volumes": volumes, "files": [*files, *others]}
+
+
+def _is_earlier_copy(entry: Any, files: list[dict[str, Any]]) -> bool:
+    """Return whether a resume has inherited an entry that one of these files replaces."""
+    return isinstance(entry, dict) and {k: v for k, v in entry.items() if k != "set"} in files
 
 
 def _with_its_program(session: Session, step: dict[str, Any], start: Path) -> dict[str, Any]:

@@ -46,7 +46,7 @@ def test_resumes_hand_a_checkpoint_on(node, client, tmp_path):
     client.download_files(second, to=tmp_path, checkpoint=True)
     assert (tmp_path / "epochs").read_text() == "\n\n"
     assert [f.size_bytes for f in client.list_files(client.wait(afresh), checkpoint=True)] == [1]
-    third = client.wait(client.retry(second, resume=True, spec=spec | {"priority": 7}))
+    third = client.wait(client.retry(second, resume=True, changes={"priority": 7}))
     assert (third.state, third.priority, third.checkpoints) == ("succeeded", 7, [])
     with pytest.raises(NotFound, match="has succeeded"):
         client.download_files(third, to=tmp_path, checkpoint=True)
@@ -82,7 +82,7 @@ def test_jobctl_resumes_after_a_timeout(client, tmp_path):
     assert "epochs" in jobctl("job", "files", first, "--checkpoint").stdout
     assert "--resume" in jobctl("job", "retry", first).stderr
     hint = jobctl("run", "--resume", first, TRAINING, code=1).stderr
-    second = hint.split("job retry ")[1].split()[0]
+    second = hint.split("run --resume ")[-1].split()[0]
     (tmp_path / "job.json").write_text(json.dumps(SPEC))
     third = jobctl("job", "retry", second, "--resume", "-f", tmp_path / "job.json").stdout.strip()
     assert client.wait(third).state == "succeeded"

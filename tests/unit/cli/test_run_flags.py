@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shlex
 from pathlib import Path
 
 import pytest
@@ -12,7 +13,7 @@ from jobd.cli.jobs.job_create import create, run
 from jobd.cli.specs.documents import Document
 from jobd.cli.specs.job_spec import name_of
 from jobd.cli.specs.overrides import overridden
-from tests.unit.cli.jobs import spec_of
+from tests.unit.cli.jobs import newest, spec_of
 
 
 @pytest.fixture(autouse=True)
@@ -149,6 +150,11 @@ def test_run_creates_a_schedule(served, jobctl, flags):
         ("run -f often.yaml", "run -d`"),
         ("run -d --every 1h ls", "run -d --name NAME`"),
         ("run -d --forward 80 ls", "--detach can't be combined"),
+        ("run --set timeout ls", "takes KEY=VALUE"),
+        ("run --set a..b=1 ls", "takes KEY=VALUE"),
+        ("run --set args=[a ls", "is YAML"),
+        ("run --set args.0=a ls b", "args is not a mapping"),
+        ("run -f sub/job.yaml --set files=[a.js]", "`cd sub`"),
         ("run -d --wait ls", "--detach can't be combined"),
         ("job create j -d --follow ls", "--detach can't be combined"),
         ("job create j --every 1h --forward 0:80 ls", "no job to wait for"),
@@ -176,7 +182,40 @@ def test_conflicting_flags_create_nothing(served, jobctl, line, cause):
         ("torchrun --nproc-per-node 2 train.py", "train.py"),
         ("bash -lc cat a.sh", "bash"),
         ("cat train.py", "cat"),
+        ("make train", "train"),
+        ("make -C src -j 4 LR=3 out/model.pt test", "model.pt"),
+        ("make -j && ./train", "make"),
     ],
 )
 def test_a_job_is_named_after_its_script(command, name):
     assert name_of(command.split()) == name_of([command]) == name
+
+
+@pytest.mark.parametrize("program", ["--name j ls", "-f job.yaml"])
+@pytest.mark.parametrize(
+    ("flags", "key", "value"),
+    [
+        ("--set kill_grace=5m", "kill_grace_ms", 300_000),
+        ("--set timeout_secs=2 --timeout 1h", "timeout_ms", 2000),
+        ("--set environment.SHA=1194e5 -e A=b", "environment", {"A": "b", "SHA": "1194e5"}),
+        ("--set 'environment.A=a: b, c=d #e'", "environment", {"A": "a: b, c=d #e"}),
+        ("-e A=b --set environment.A=null --set environment.B=", "environment", {"B": ""}),
+        ("--set labels.app.io/v=1.10", "labels", {"app.io/v": "1.10"}),
+        ("--set 'args=[-l, 007]'", "argv", ["ls", "-l", "007"]),
+        ("--set 'shell=echo a'", "argv", ["/bin/sh", "-c", "echo a"]),
+        ("--get a --set artifacts.keep=1s", "artifacts", {"paths": ["a"], "keep_ms": 1000}),
+        ("--set input.t=1 --set input.t_ms=true", "input", {"t": 1, "t_ms": True}),
+        ("--set checkpoint.wait=null", "checkpoint", None),
+        ("--sweep lr=3 --set environment.LR={lr}", "environment", {"LR": "3"}),
+    ],
+)
+def test_set_reaches_any_key(served, jobctl, program, flags, key, value):
+    ran = jobctl("run", "-d", *shlex.split(f"{flags} {program}"))
+    assert ran.code == 0, ran.err
+    assert spec_of(served, newest(served)).get(key) == value
+
+
+@pytest.mark.parametrize("setting", ["kill_grac=1s", "placement=pc", "files=3", "type=null"])
+def test_a_setting_is_validated(served, jobctl, setting):
+    ran = jobctl("run", "-d", "--cwd", ".", "--set", setting, "ls")
+    assert (ran.code, f"$.{setting.partition('=')[0]}: " in ran.err) == (78, True), ran.err

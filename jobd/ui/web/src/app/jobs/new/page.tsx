@@ -62,7 +62,7 @@ export default function NewJob() {
   const { from, resume } = useParams();
   const original = useApi(
     "/jobs/{id}/source",
-    { id: from },
+    { id: from, resume: resume ? true : undefined },
     { enabled: Boolean(from), live: false },
   );
   if (!from)

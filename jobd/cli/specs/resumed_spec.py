@@ -1,0 +1,64 @@
+"""Apply the flags and the command of `run --resume` to the spec of the old job."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+from actors.core.spec.form import PROGRAM_KEYS
+from jobd.cli.base.client import Client
+from jobd.cli.base.output import note
+from jobd.cli.specs.job_spec import keys_of, what_runs
+from jobd.cli.specs.module_files import python_file, python_spec
+from jobd.cli.specs.settings import with_settings
+from jobd.client.resuming import inherited_spec, with_changes
+from jobd.client.spec_changes import sent_paths
+from jobd.files.project import code_folder
+
+
+def resumed_spec(
+    client: Client,
+    job_id: str,
+    words: Sequence[str],
+    argv: Sequence[str] | None,
+    options: dict[str, Any],
+) -> dict[str, Any]:
+    """Return the spec that resumes a job. `type_` is None without -t. Raises Failure."""
+    old, keys = client.run(inherited_spec(job_id)), keys_of(options)
+    image, command = options["image"], (*words, *(argv or ()))
+    type_ = "container" if image else options["type_"] or old["type"]
+    script = None
+    if command or options["module"] or type_ != old["type"]:
+        if type_ == "container" and (image or not options["type_"]):
+            words = (image or old["image"], *words)
+        program = what_runs(type_, words, argv, options["module"])
+        keys |= dict.fromkeys(PROGRAM_KEYS & old.keys()) | program | {"type": type_}
+        script = Path(command[0]) if type_ == "python" else None
+    elif image:
+        keys["image"] = image
+    elif script := _sent_script(old, options):
+        keys |= python_file(old["module"], script)
+    if sent_paths(old) and not (options["send"] or options["project"]):
+        note("jobctl: the job keeps the files that were sent earlier; --send brings your changes")
+    spec = {k: v for k, v in with_changes(old, keys).items() if v is not None or k == "input"}
+    spec = with_settings(spec, options["settings"])
+    return python_spec(spec, script) if script else spec
+
+
+def artifact_paths(spec: dict[str, Any]) -> list[str]:
+    """Return the artifacts of a valid spec, except for those that go to S3."""
+    given = spec.get("artifacts") or ()
+    paths = given["paths"] if isinstance(given, dict) else given
+    return [each for each in paths if isinstance(each, str)]
+
+
+def _sent_script(old: dict[str, Any], options: dict[str, Any]) -> Path | None:
+    """Return a Python job's script, whose text is in its spec, if a flag sends it again."""
+    if "code" not in old or "module" not in old:
+        return None
+    module = Path(old["module"])
+    places = [module] if any(module.is_relative_to(path) for path in options["send"]) else []
+    if options["project"]:
+        places += [code_folder(Path(options["project"])) / module, module]
+    return next(filter(Path.is_file, places), None)

@@ -1,0 +1,77 @@
+"""Build the spec of a resume from the old job's spec, for both the library and `jobctl`."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from actors.core.python.variables import INSTALLER_FILES, PROJECT, PROJECT_CHOICES
+from actors.errors import InvalidInput
+from jobd.client.endpoints import Ops
+from jobd.client.flow import Flow
+from jobd.client.spec_changes import changed
+from jobd.files.spec_values import read_spec_values
+
+
+def inherited_spec(job_id: str) -> Flow[dict[str, Any]]:
+    """Return the spec from which a resume of a job starts."""
+    try:
+        reply = yield Ops.get_job_source(job_id, resume=True)
+    except InvalidInput:
+        raise InvalidInput(
+            "the node is too old to resume a job with changes",
+            remedy="Upgrade it, or give the whole spec.",
+        ) from None
+    return dict(read_spec_values(reply["source"].encode()))
+
+
+def with_changes(old: dict[str, Any], keys: Mapping[str, Any]) -> dict[str, Any]:
+    """Return an inherited spec with these keys, and without the keys that they make stale."""
+    if old["type"] == "python":
+        if "code" in keys:
+            old = _without_script_needs(old)
+        if "project" in keys:
+            old = _without_project(old)
+    return changed(old, keys)
+
+
+def _without_script_needs(spec: dict[str, Any]) -> dict[str, Any]:
+    """Remove the requirements that the node has copied from the script's own block."""
+    from actors.core.spec.job_types.requirements import script_needs
+
+    needs = script_needs(spec.get("code") or "", spec.get("environment"))
+    own = [each for each in spec.get("dependencies", ()) if each not in needs.dependencies]
+    python = None if spec.get("python") == needs.python else spec.get("python")
+    return spec | {"dependencies": own, "python": python}
+
+
+def _without_project(spec: dict[str, Any]) -> dict[str, Any]:
+    """Remove the pins and the code for which `project` stood (`jobd/files/project.py`)."""
+    from jobd.files.project import LOCK_LABEL
+
+    def is_of_project(entry: dict[str, Any]) -> bool:
+        source = entry.get("source", "")
+        is_code = Path(source).is_absolute() and not os.path.isfile(source)  # noqa: PTH113
+        return "target" not in entry and (is_code or source == LOCK_LABEL)
+
+    variables = spec.get("environment", {})
+    if PROJECT not in variables:
+        return spec
+    chosen: dict[str, list[str]] = {}
+    for option in variables.get(PROJECT_CHOICES, "").split():
+        kind, _, name = option.removeprefix("--").partition("=")
+        chosen.setdefault(f"{kind}s", []).append(name)
+    derived = {PROJECT, PROJECT_CHOICES, *INSTALLER_FILES}
+    return (
+        spec
+        | chosen
+        | {
+            "dependencies": [each for each in spec.get("dependencies", ()) if "==" not in each],
+            "environment": {
+                name: value for name, value in variables.items() if name not in derived
+            },
+            "files": [each for each in spec.get("files", ()) if not is_of_project(each)],
+        }
+    )

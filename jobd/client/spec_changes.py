@@ -1,0 +1,141 @@
+"""Change a job's spec in its written form, for flags and for resumes.
+
+The result is validated like any other spec, so a change that contradicts another key is an error.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping
+from pathlib import PurePath
+from typing import Any, Final, NamedTuple
+
+from actors.core.supervisor.volume import volumes_of
+
+# The key for which a mapping's short form stands: `cache: 7d` is `cache: {ttl: 7d}`.
+_SHORT_FOR: Final = {"artifacts": "paths", "cache": "ttl", "event": "type", "gpu": "count"}
+_WHOLE: Final = ("args", "command", "cron", "entrypoint", "input", "type")
+_USERS_OWN: Final = ("environment", "input", "input_schema", "labels", "modules", "output_schema")
+_RIVALS: Final = {"shell": ("cmd", "args"), "cmd": ("shell",)}
+
+
+class Setting(NamedTuple):
+    """The whole value for a key, which may be inside mappings. None removes the key."""
+
+    path: tuple[str, ...]
+    value: Any
+
+
+def changed(spec: dict[str, Any], keys: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a spec in which `keys` replace single values, and add to mappings and lists."""
+    if "retry" in keys and spec.get("on_failure"):
+        keys = {"on_failure" if key == "retry" else key: value for key, value in keys.items()}
+    result: dict[str, Any] = _merged("", spec, dict(keys))
+    return result
+
+
+def with_setting(
+    mapping: dict[str, Any], setting: Setting, *, is_users_own: bool = False
+) -> dict[str, Any]:
+    """Return a mapping with a setting. Raises ValueError if its path leads into another value."""
+    (key, *rest), value = setting
+    if rest:
+        inner = mapping.get(key)
+        if inner is None and value is None:
+            return mapping
+        inner = {} if inner is None else inner if is_users_own else _long_form(key, inner)
+        if not isinstance(inner, dict):
+            raise ValueError(f"{key} is not a mapping")
+        is_inside = is_users_own or key in _USERS_OWN
+        value = with_setting(inner, Setting(tuple(rest), value), is_users_own=is_inside)
+    kept = dict(mapping) if is_users_own else _without_rivals(mapping, {key: value})
+    kept.pop(key, None)
+    return kept if value is None else kept | {key: value}
+
+
+def sent_paths(spec: Mapping[str, Any]) -> list[str]:
+    """Return the paths from which a stored spec's files were sent."""
+    return [each["source"] for each in spec.get("files", ()) if _is_sent(each)]
+
+
+def _merged(key: str, old: Any, new: Any) -> Any:
+    if old is None or new is None or key in _WHOLE:
+        return new
+    old, new = _long_form(key, old), _long_form(key, new)
+    if isinstance(new, list):
+        return _extended(key, old if isinstance(old, list) else [old], new)
+    if not isinstance(new, dict):
+        return new
+    if not isinstance(old, dict):
+        return old  # a mistake in the file, which validation reports
+    if key in _USERS_OWN:
+        return {k: item for k, item in (old | new).items() if item is not None or k not in new}
+    merged = {name: _merged(name, old.get(name), value) for name, value in new.items()}
+    return _without_rivals(old, new) | merged
+
+
+def _long_form(key: str, value: Any) -> Any:
+    return {_SHORT_FOR[key]: value} if key in _SHORT_FOR and not isinstance(value, dict) else value
+
+
+def _without_rivals(old: dict[str, Any], new: dict[str, Any]) -> dict[str, Any]:
+    """Return a mapping without the keys that set the same things as `new`, in any spelling."""
+    rivals = {each for key in new if new[key] is not None for each in _RIVALS.get(key, ())}
+    for key in new:
+        name = key.removesuffix("_secs").removesuffix("_ms")
+        rivals |= {name, f"{name}_secs", f"{name}_ms"}
+    return {key: value for key, value in old.items() if key not in rivals}
+
+
+def _extended(key: str, old: list[Any], new: list[Any]) -> list[Any]:
+    """Return the entries of both lists. A new entry overrides an old entry for the same thing."""
+    added = []
+    for entry in new:
+        if key == "files" and (again := _sent_again(old, entry)) != old:
+            old = again
+            continue
+        same = [each for each in old if _identity(key, each) == _identity(key, entry)]
+        old = [each for each in old if each not in same]
+        added.append(_merged("", same[0], entry) if same else entry)
+    return [*old, *added]
+
+
+def _identity(key: str, entry: Any) -> Any:
+    """Return the part of an entry that must be unique in its list."""
+    if key == "concurrency" and isinstance(entry, dict):
+        return entry.get("key"), entry.get("per"), entry.get("per_secs"), entry.get("per_ms")
+    if key == "volumes":
+        return volumes_of({key: [entry]})[0].get("target")
+    if key == "files" and isinstance(entry, dict) and "dataset" in entry:
+        return "dataset", entry.get("target") or entry["dataset"]
+    return entry
+
+
+def _sent_again(files: list[Any], path: Any) -> list[Any]:
+    """Return `files` with a local path instead of each set that was sent from that path.
+
+    Later entries win, so the path moves behind sets that have older copies of the same files.
+    """
+    if not isinstance(path, str | os.PathLike):
+        return files
+    result: list[Any] = []
+    local, fresh = PurePath(path), None
+    for entry in files:
+        if _is_sent(entry) and PurePath(entry["source"]) == local:
+            fresh = {"source": os.fspath(path), "target": f"{entry.get('target', '.')}/"}
+            result.append(fresh)
+        elif fresh and _is_sent(entry) and _overlaps(entry, local):
+            result.insert(result.index(fresh), entry)
+        else:
+            result.append(entry)
+    return result
+
+
+def _is_sent(entry: Any) -> bool:
+    return isinstance(entry, dict) and "set" in entry and isinstance(entry.get("source"), str)
+
+
+def _overlaps(entry: dict[str, Any], local: PurePath) -> bool:
+    source, target = PurePath(entry["source"]), PurePath(str(entry.get("target", "")))
+    is_in_place = target in (source, source.parent)  # the target of a file is its folder
+    return is_in_place and (source.is_relative_to(local) or local.is_relative_to(source))

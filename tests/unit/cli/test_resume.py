@@ -1,0 +1,86 @@
+"""`jobctl run --resume` starts from the spec of the old job."""
+
+from __future__ import annotations
+
+import shlex
+from pathlib import Path
+
+import pytest
+
+from tests.unit.cli.jobs import newest, spec_of
+
+SCRIPT = '# /// script\n# dependencies = ["six==%s"]\n# ///\n'
+
+
+@pytest.fixture
+def run(served, jobctl, tmp_path, monkeypatch):
+    """Run a job that fails, and return its spec and the messages."""
+    monkeypatch.chdir(tmp_path)
+    Path("t.py").write_text(SCRIPT % 1)
+
+    def call(line, command="run -d"):
+        ran = jobctl(*shlex.split(f"{command} {line}"))
+        assert ran.code == 0, ran.err
+        job_id = ran.out.decode().strip()
+        served.do(lambda: served.node.run(job_id, code=1))
+        return spec_of(served, job_id), ran.err
+
+    return call
+
+
+@pytest.mark.parametrize(
+    ("first", "then", "meant"),
+    [
+        ("--checkpoint -e A=1 ls", "-e B=2 --retry 0", "--checkpoint -e A=1 -e B=2 --retry 0 ls"),
+        ("--resumable --get m ls -l", "-- du", "--resumable --get m du"),
+        ("--resumable ls -l", "'du -s'", "--resumable 'du -s'"),
+        ("--resumable --input null ls", "", "--resumable --input null ls"),
+        ("--resumable --timeout 1h ls", "--set timeout=null", "--resumable ls"),
+        ("--resumable --image a ls", "--image b", "--resumable --image b ls"),
+        ("--resumable --image a ls", "-- du -s", "--resumable --image a du -s"),
+        ("--resumable -t python t.py 1", "t.py 2", "--resumable -t python t.py 2"),
+        ("--resumable --send . -t python t.py", "--send .", "--resumable --send . -t python t.py"),
+        ("--resumable --send . ls", "--send ./", "--resumable --send ./ ls"),
+        ("--resumable --project . -t python t.py", "--project .", None),
+    ],
+)
+def test_a_resume_equals_the_whole_command(run, first, then, meant):
+    Path("requirements.txt").write_text("idna==1")
+    run(f"--name j {first}")
+    Path("t.py").write_text(SCRIPT % 2)
+    Path("requirements.txt").write_text("idna==2")
+    assert run(f"--resume j {then}")[0] == run(f"--name j {meant or first}")[0]
+
+
+def test_an_older_copy_of_a_file_never_hides_an_edit(run):
+    run("--resumable --send . make train")
+    run("--resume train --send t.py")
+    spec, _ = run("--resume train --send .", "job create")
+    assert [each["source"] for each in spec["files"]] == ["t.py", "."]
+
+
+def test_a_path_keeps_its_target(run):
+    run("--resumable --set 'files=[{source: t.py, target: src/}]' ls")
+    assert [each["target"] for each in run("--resume ls --send t.py")[0]["files"]] == ["src"]
+
+
+def test_a_resume_has_the_last_timeout(served, jobctl, run):
+    jobctl("run", "-d", "--checkpoint", "--timeout", "1s", "ls")
+    jobctl("job", "update", old := newest(served), "--timeout", "1m")
+    served.do(lambda: served.node.run(old, code=1))
+    assert run("--resume ls")[0]["timeout_ms"] == 60_000
+
+
+@pytest.mark.parametrize("whole", ["-- du", "-f job.yaml"])
+def test_a_whole_spec_names_the_keys_that_it_drops(run, whole):
+    Path("job.yaml").write_text("{name: j, type: command, cmd: du}")
+    run("--checkpoint --get model -e LR=3 ls -l")
+    spec, said = run(f"--resume ls {whole}")
+    assert "of the old job: artifacts, environment.LR\n" in said
+    assert "artifacts" not in spec
+
+
+def test_old_files_never_run_in_silence(run):
+    run("--resumable --send . ls")
+    assert "runs the old files" in run("ls --resume", "job retry")[1]
+    assert "--send brings your changes" in run("--resume ls")[1]
