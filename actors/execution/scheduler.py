@@ -61,7 +61,7 @@ from actors.model.devices import NodeDevices
 from actors.model.gpu import Card, GpuGrant
 from actors.model.job import Job, Task
 from actors.model.keys import Key
-from actors.model.spec import JobSpec
+from actors.model.spec import Concurrency, JobSpec
 from actors.runtime import After, Answered, Context, Effect, Effects, PassOn, Reply, Tell, handles
 from actors.store.replica_messages import ExtendTxn, SubmitTxn
 
@@ -345,24 +345,37 @@ class Scheduler(SlotKeeper):
         return self.decide()
 
     def _within_permits(self, placed: list[Placed]) -> list[Placed]:
-        """Leave out work whose permit goes to a claim under way, or to work placed before it.
-
-        It stays pending until the feed shows the result of that claim.
-        """
+        """Leave out work whose permit is promised, or goes to work placed before it."""
         if not any(self._spec(found.job_id).concurrency for found in placed):
             return placed
         within = []
-        records = (holder for holder in self._held if keys.kind(holder) != "attempt")
-        claims = (work_of(key)[0] for key in records if self.view.get(key))  # or made with it
-        taken = Counter(
-            hash_of(each) for job_id in claims for each in self._spec(job_id).concurrency
-        )
+        taken = Counter(map(hash_of, self._promised_permits(placed)))
         for found in placed:
             wanted = self._spec(found.job_id).concurrency
             if all(in_use(self.view, each) + taken[hash_of(each)] < each.max for each in wanted):
                 taken.update(set(map(hash_of, wanted)))
                 within.append(found)
         return within
+
+    def _promised_permits(self, placed: list[Placed]) -> Iterator[Concurrency]:
+        """Yield a limit for each permit that is free in the view, but not for the `placed` work.
+
+        It goes to a claim under way, or to work for which others are being interrupted. And a
+        finished attempt passes its permit on together with its room, which the next job may need.
+        """
+        for key, taken in self._held.taken.items():
+            if (spec := self.view.get(keys.spec(work_of(key)[0]))) is None:
+                continue  # the job is being created, or has been deleted
+            if keys.kind(key) != "attempt":
+                yield from spec.noun.concurrency
+            elif (taken.gpus or taken.resources.kinds) and self.view.get(key) is None:
+                yield from (limit for limit in spec.noun.concurrency if not limit.per_ms)
+        reserving = set(self._about_to_reserve if self.undecided(_PREEMPTION) else ())
+        for node in (self._node, *(room.node for room in self._room.takers())):
+            reserving.update(work.key for work, _ in self._waiting.reserving(node))
+        for work in set(map(work_of, reserving)) - {(e.job_id, e.task_index) for e in placed}:
+            if work in self._waiting.backlog:
+                yield from self._spec(work[0]).concurrency
 
     def _claim(self, entry: Pending, placed: tuple[GpuGrant, ...]) -> Iterator[Effect]:
         """Reserve a slot and submit the claim, or move the entry to the queue where it must wait.
@@ -385,8 +398,9 @@ class Scheduler(SlotKeeper):
         self._waiting.backlog.discard(entry.job_id, entry.task_index)
         if isinstance(txn, job.Wait):
             if txn.reason == "concurrency":
-                self._waiting.block(entry)
-            self._waiting.pass_on(entry.job_id, entry.task_index)
+                self._waiting.set_aside(entry)
+            else:
+                self._waiting.withdraw(entry.job_id, entry.task_index)
             return  # anything else never starts again from this state: its end is asked for
         record = record_of(self.view, entry.job_id, entry.task_index)
         self._held.take(self._held.next_slot, record, taken_by(spec, gpus))

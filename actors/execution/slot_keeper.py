@@ -66,7 +66,7 @@ class SlotKeeper(StoreActor):
 
     @property
     def queue_depth(self) -> int:
-        """The number of attempts that wait for a slot."""
+        """The number of attempts that wait for a slot or a permit."""
         return len(self._waiting)
 
     @property
@@ -98,7 +98,7 @@ class SlotKeeper(StoreActor):
 
     def list_queue(self, limit: int) -> QueueListing:
         """Return the first unfinished jobs, in starting order."""
-        return list_queue(self._state, self._waiting.backlog, self.clock.now_ms(), limit)
+        return list_queue(self._state, self._waiting, self.clock.now_ms(), limit)
 
     def before_new(self, spec: JobSpec) -> int:
         """Return how many would wait for GPUs before a job that is submitted now."""
@@ -136,8 +136,8 @@ class SlotKeeper(StoreActor):
             self._waiting.update(key)
             if (task := self.view.get(key)) is not None and task.noun.displaced_by:
                 yield from self._look_at_slots(work_of(key)[0])
-        elif change.deleted and key.startswith("permit/"):
-            self._waiting.unblock(key.split("/")[1])
+        elif key.startswith("permit/"):
+            self._waiting.permit_changed(key.split("/")[1], is_freed=change.deleted)
         elif key.startswith(_HOLDERS):
             self._waiting.holders_changed()
 
@@ -165,7 +165,6 @@ class SlotKeeper(StoreActor):
         if not is_mine or attempt in self._held:
             return
         self._held.free(record_of(self.view, job_id, index))
-        self._waiting.blocked.end_turn(job_id, index)
         slot = self._held.slot_for(noun.slot)
         self._held.take(slot, attempt, taken, job_id)
         if self._is_cut_off:  # a slot actor that was added since has not been told

@@ -48,7 +48,7 @@ def bound_to(view: View, job: Job, index: int, record: Job | Task, spec: JobSpec
         return Bound(node, None)
     if not record.last or cause_of(record.last[-1]) == "node_lost":
         return None
-    if record.displaced_by:
+    if record.displaced_by or record.state == "waiting":  # its wait hasn't begun
         return Bound(record.last[-1].node, None)
     return Bound(record.last[-1].node, waits_since_ms(record, job) + spec.checkpoint.wait_ms)
 

@@ -14,6 +14,8 @@ C6  A claim that takes the capacity of a finishing attempt checks that this atte
 C7  The transaction that creates a job may also claim it, unless other work may have to go first: a
     waiting job that could start, or a job created in the same transaction.
 C8  A claim for a pool checks `at(pool/<name>)`, so only the pool's holder starts attempts in it.
+C9  The claim of a job that is `waiting` for a key also admits it, so the job doesn't lose its turn
+    to a job that is already `pending`.
 
 Under C6, the finish and the claim stay separate transactions, because cancelling either job would
 otherwise undo the other job's step.
@@ -26,9 +28,10 @@ from typing import NamedTuple
 
 from actors.core.job import permits
 from actors.core.job.checkpoint_wait import required_node
+from actors.core.job.due import as_pending
 from actors.core.job.finish import Ending
 from actors.core.job.states import move
-from actors.core.job.work import Work, load, put
+from actors.core.job.work import Work, is_queued, load, put
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.level import level_of
 from actors.core.store.txn import Txn, absent, at
@@ -77,7 +80,7 @@ def claim(
     n = max(work.record.n, work.job.undone_n) + 1
     attempt = keys.attempt(job_id, work.task_index, n)
     record = move(
-        work.record,
+        as_pending(work, "admit", now_ms) if work.record.state == "waiting" else work.record,
         "claim",
         "running",
         now_ms=now_ms,
@@ -107,7 +110,7 @@ def claim(
 
 
 def _obstacle(view: View, work: Work, node: str, gpus: tuple[GpuGrant, ...]) -> Wait | None:
-    if work.record.state != "pending":
+    if not is_queued(work.record):
         return Wait("state", f"it is {work.record.state}")
     if work.stopping:
         return Wait("stopping", "it was asked to stop")

@@ -271,7 +271,12 @@ def _cancel_oldest(view: View, work: Work, full: Concurrency, now_ms: int) -> Tx
 
 
 def _eligible(work: Work, cause: str, now_ms: int) -> Txn:
-    record = move(
+    return _one(work, as_pending(work, cause, now_ms), now_ms)
+
+
+def as_pending(work: Work, cause: str, now_ms: int) -> Job | Task:
+    """Return a scheduled or waiting record once nothing but room is missing."""
+    return move(
         work.record,
         cause,
         "pending",
@@ -284,7 +289,6 @@ def _eligible(work: Work, cause: str, now_ms: int) -> Txn:
         detail="",
         **({"awaits": 0} if work.job.awaits else {}),
     )
-    return _one(work, record, now_ms)
 
 
 def _end(

@@ -60,12 +60,17 @@ def all_full(view: View, spec: JobSpec) -> Iterator[Concurrency]:
     taken: list[str] = []
     for limit in spec.concurrency:
         if limit.per_ms:
-            if in_use(view, limit) >= limit.max:
+            if is_full(view, limit):
                 yield limit
         elif free := _free(view, limit, taken):
             taken.append(free)
         else:
             yield limit
+
+
+def is_full(view: View, limit: Concurrency) -> bool:
+    """Return whether a limit has no free permit."""
+    return in_use(view, limit) >= limit.max and bool(limit.per_ms or not _free(view, limit, ()))
 
 
 def in_use(view: View, limit: Concurrency) -> int:
@@ -95,10 +100,10 @@ class _Waiter(NamedTuple):
 
 
 class Waiters:
-    """The jobs that wait behind concurrency keys, in the order in which they are let through.
+    """The jobs whose state may have to change when a key becomes free or full, best first.
 
-    An index that the home of a key keeps from the feed, so that a freed permit finds its next job
-    without a walk over all; losing it costs a rescan, never a job.
+    The job controller keeps this index, so that it needn't walk over all jobs. The index doesn't
+    decide which job gets a permit: the scheduler does (`actors/core/scheduling/blocked.py`).
     """
 
     def __init__(self) -> None:

@@ -45,7 +45,7 @@ JOB: Final = rows("""
     scheduled                  due      waiting|pending
     waiting                    admit    pending
     waiting|pending            limit    cancelled|failed
-    pending                    claim    running
+    waiting|pending            claim    running
     pending                    fan_out  running
     pending                    retry    scheduled
     running                    succeed  succeeded

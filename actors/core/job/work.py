@@ -141,6 +141,13 @@ def peek_spec(state: State, key: Key[Job]) -> JobSpec:
     return entry.noun
 
 
+def is_queued(record: Job | Task) -> bool:
+    """Return whether a record can be claimed as soon as there are room and permits for it."""
+    if record.state == "waiting":
+        return isinstance(record, Job) and not record.awaits
+    return record.state == "pending"
+
+
 def waits_since_ms(record: Job | Task, job: Job) -> int:
     """Return the time from which `schedule_timeout` and `checkpoint.wait` count."""
     return max(record.eligible_ms, job.released_ms)

@@ -7,7 +7,7 @@ from itertools import islice
 from typing import Final, NamedTuple
 
 from actors import limits
-from actors.core.scheduling.backlog import Backlog
+from actors.core.scheduling.waiting import WaitingWork
 from actors.core.store.state import State
 from actors.model import keys
 from actors.model.job import TERMINAL, Standing
@@ -22,13 +22,13 @@ class QueueListing(NamedTuple):
     total: int
 
 
-def list_queue(state: State, backlog: Backlog, now_ms: int, limit: int) -> QueueListing:
-    """List the running jobs, the backlog, and then all other unfinished jobs.
+def list_queue(state: State, waiting: WaitingWork, now_ms: int, limit: int) -> QueueListing:
+    """List the running jobs, the backlog, the keys' queues, and then all other unfinished jobs.
 
     The tasks of fan-outs can make the backlog very long, so the list may end before `limit`.
     """
     jobs: dict[str, Standing] = {}
-    for job_id, standing in _with_repeats(state, backlog, now_ms):
+    for job_id, standing in _with_repeats(state, waiting, now_ms):
         if len(jobs) == limit:
             break
         entry = None if job_id in jobs else state.get(keys.job(job_id))
@@ -38,11 +38,15 @@ def list_queue(state: State, backlog: Backlog, now_ms: int, limit: int) -> Queue
     return QueueListing(jobs, sum(counts[each] for each in counts.keys() - TERMINAL))
 
 
-def _with_repeats(state: State, backlog: Backlog, now_ms: int) -> Iterator[tuple[str, Standing]]:
+def _with_repeats(
+    state: State, waiting: WaitingWork, now_ms: int
+) -> Iterator[tuple[str, Standing]]:
     for key, _ in sorted(state.scan(keys.ATTEMPTS), key=lambda each: each[1].noun.started_ms):
         yield keys.attempt_parts(key)[0], "running"
-    for entry in islice(backlog.fitting(lambda _: True, now_ms), _ENTRIES):
+    for entry in islice(waiting.backlog.fitting(lambda _: True, now_ms), _ENTRIES):
         yield entry.job_id, "queued"
-    if len(backlog) <= _ENTRIES:
+    if len(waiting.backlog) <= _ENTRIES:
+        for job_id, _ in islice(waiting.blocked, _ENTRIES):
+            yield job_id, "waiting"
         for job in state.jobs.unfinished():
             yield keys.last(job), "waiting"

@@ -1,6 +1,6 @@
 """All the work that waits to be claimed, sorted by what it waits for.
 
-A pending job or task is in the `backlog` if it waits for capacity, `blocked` if it waits for a
+A queued job or task is in the `backlog` if it waits for capacity, `blocked` if it waits for a
 permit, or set aside until a node that has its files is up. It is nowhere while it is held or
 being claimed.
 """
@@ -11,11 +11,13 @@ from collections.abc import Callable, Container, Iterator
 from itertools import islice
 from typing import Final
 
+from msgspec.structs import replace
+
 from actors.core.job.checkpoint_wait import bound_to, is_member, placed_there
 from actors.core.job.files import Holders, holders_for
-from actors.core.job.permits import first_full, hash_of
+from actors.core.job.permits import first_full, hash_of, is_full
 from actors.core.job.priority import URGENT, rank_of
-from actors.core.job.work import Work, load, open_jobs, peek_spec
+from actors.core.job.work import Work, is_queued, load, open_jobs, peek_spec
 from actors.core.placement import (
     Candidate,
     NodeRoom,
@@ -26,9 +28,9 @@ from actors.core.placement import (
     without_slot,
 )
 from actors.core.scheduling.backlog import Backlog
-from actors.core.scheduling.blocked import Blocked, Line
+from actors.core.scheduling.blocked import Blocked, Contenders, Line
 from actors.core.scheduling.lending import is_child
-from actors.core.scheduling.pending import GPU_PACE, Pending
+from actors.core.scheduling.pending import Pending
 from actors.core.scheduling.unfetchable import Unfetchable
 from actors.core.store.state import State
 from actors.core.store.view import View
@@ -60,6 +62,7 @@ class WaitingWork:
         self.awaited: dict[str, Pending] = {}  # the servers that need no slot
         self.preemptors = Backlog()  # the work with `preempt`, by its declared priority
         self._reserving: dict[str, Pending] = {}
+        self._contenders = Contenders()
         self._view = view
         self._now_ms = now_ms
         self._claiming = claiming
@@ -80,12 +83,12 @@ class WaitingWork:
     # -- changes
 
     def fill(self, state: State) -> None:
-        """Add all pending work, reading each job only once. Nothing may be waiting yet."""
+        """Add all queued work, reading each job only once. Nothing may be waiting yet."""
         for key, job in open_jobs(state):
             if job.tasks > 1:
                 for task, _ in state.scan(keys.tasks_of(keys.last(key))):
                     self.update(task)
-            elif job.state == "pending" and not job.is_held and key not in self._claiming:
+            elif is_queued(job) and not job.is_held and key not in self._claiming:
                 self._add(key, job, job, peek_spec(state, key))
 
     def job_changed(self, key: Key[Job]) -> None:
@@ -99,9 +102,10 @@ class WaitingWork:
                     self.update(task)
 
     def update(self, key: Key[Job | Task]) -> None:
-        """Keep a record waiting exactly while it is pending, and neither held nor claimed."""
+        """Keep a record waiting exactly while it is queued, and neither held nor claimed."""
         job_id, index = work_of(key)
         self.blocked.discard(job_id, index)
+        self.withdraw(job_id, index)
         self._bound.pop(key, None)
         self._pinned.pop(key, None)
         self._unfetchable.discard(job_id, index)
@@ -110,18 +114,19 @@ class WaitingWork:
         self.preemptors.discard(job_id, index)
         self._reserving.pop(key, None)
         entry, job = self._view.get(key), None
-        if entry is not None and entry.noun.state == "pending" and key not in self._claiming:
+        if entry is not None and is_queued(entry.noun) and key not in self._claiming:
             job = self._view.get(keys.job(job_id))
         if entry is None or job is None or job.noun.is_held:
-            self.backlog.discard(job_id, index)
-            if key not in self._claiming:
-                self.pass_on(job_id, index)
-        elif job.noun.tasks == 1 or keys.kind(key) == "task":
+            return
+        if job.noun.tasks == 1 or keys.kind(key) == "task":
             self._add(key, entry.noun, job.noun, spec_of(self._view, job_id))
 
     def _add(self, key: Key[Job | Task], record: Job | Task, job: Job, spec: JobSpec) -> None:
         priority, tie = rank_of(record, job)
-        waits = Pending(*work_of(key), priority, record.place_ms or record.eligible_ms, tie)
+        place_ms = record.place_ms or record.eligible_ms
+        if record.state == "waiting":
+            place_ms = self._now_ms()
+        waits = Pending(*work_of(key), priority, place_ms, tie)
         bound = bound_to(self._view, job, waits.task_index, record, spec)
         if bound is not None and bound.holds(now_ms := self._now_ms()):
             if bound.until_ms is not None:
@@ -131,7 +136,7 @@ class WaitingWork:
             spec = placed_there(spec, bound, now_ms)
         if job.is_awaited:
             self.awaited[key], spec = waits, without_slot(spec)
-        self.backlog.add(waits, spec)
+        self._enter(waits, spec, self._line_for(job, spec))
         if spec.preempt:
             self.preemptors.add(Pending(*work_of(key), URGENT + job.priority, 0, tie), spec)
         if record.reservation is not None:
@@ -184,7 +189,7 @@ class WaitingWork:
         """Yield the work that has reserved room on a node."""
         for entry in list(self._reserving.values()):
             work = load(self._view, entry.job_id, entry.task_index)
-            if work is None or work.record.state != "pending" or work.key in self._claiming:
+            if work is None or not is_queued(work.record) or work.key in self._claiming:
                 continue
             if work.record.reservation is not None and work.record.reservation.node == node:
                 yield work, entry
@@ -203,7 +208,7 @@ class WaitingWork:
         work = load(self._view, entry.job_id, entry.task_index)
         if work is None or (entry.job_id, entry.task_index) not in self.backlog:
             return None
-        if work.record.state != "pending" or work.stopping or work.job.is_held:
+        if not is_queued(work.record) or work.stopping or work.job.is_held:
             return None  # the view is ahead of the backlog
         is_blocked = first_full(self._view, work.spec) or holders_for(self._view, work.spec).away
         return None if is_blocked else work
@@ -214,7 +219,7 @@ class WaitingWork:
         for heads in (shapes, self._unfetchable.heads()):
             for job_id, index in islice(heads, _WINDOW):
                 work = load(self._view, job_id, index)  # the view may be ahead of the queue
-                if work is not None and work.record.state == "pending":
+                if work is not None and is_queued(work.record):
                     yield job_id, self.wanted(job_id, index)
 
     def newest_children(self) -> list[Pending]:
@@ -253,43 +258,65 @@ class WaitingWork:
         if spec_of(self._view, entry.job_id).local_gpu is None:
             return 0
         work = load(self._view, entry.job_id, entry.task_index)
-        waited_ms = self._now_ms() - work.record.eligible_ms if work is not None else 0
+        if work is None or work.record.state == "waiting":
+            return 0
+        waited_ms = self._now_ms() - work.record.eligible_ms
         return (keeps_until_ms(waited_ms) or waited_ms) - waited_ms
 
-    # -- behind concurrency keys
+    # -- behind concurrency keys (the rules are in `blocked.py`)
 
     def set_aside(self, entry: Pending) -> None:
         """Take an entry out of the queue until a permit is free, or a holder of its files is up."""
-        self.backlog.discard(entry.job_id, entry.task_index)
-        if first_full(self._view, spec_of(self._view, entry.job_id)) is not None:
-            self.block(entry)
+        self.withdraw(entry.job_id, entry.task_index)
+        if (work := load(self._view, entry.job_id, entry.task_index)) is None:
+            return  # the view is ahead of the queue
+        if line := self._line_for(work.job, as_placed(self._view, work, self._now_ms())):
+            self.blocked.add(entry, line)
         else:
             self._unfetchable.add(entry.job_id, entry.task_index)
-        self.pass_on(entry.job_id, entry.task_index)
 
-    def block(self, entry: Pending) -> None:
-        """Let an entry wait until a permit of its full key is free."""
-        spec = self.wanted(entry.job_id, entry.task_index)
-        full = first_full(self._view, spec)
-        assert full is not None, "the claim found that key full in this very view"
-        pace = GPU_PACE if spec.local_gpu else 1
-        self.blocked.add(entry, Line(hash_of(full), full.max, shape_of(spec), pace))
+    def withdraw(self, job_id: str, task_index: int) -> None:
+        """Take an entry out of the backlog, and offer the permits that it wanted to others."""
+        self.backlog.discard(job_id, task_index)
+        for limit in self._contenders.pop(job_id, task_index):
+            if not is_full(self._view, limit):
+                self._advance(hash_of(limit))
 
-    def unblock(self, hashed: str) -> None:
-        """Let the best entry in each line of a key try to take a freed permit."""
+    def permit_changed(self, hashed: str, *, is_freed: bool) -> None:
+        """Move work between the backlog and the lines of a key."""
+        if is_freed:
+            self._advance(hashed)
+        for limit, entries in list(self._contenders.of(hashed).items()):
+            if is_full(self._view, limit):
+                for entry in [each for work, each in entries.items() if work in self.backlog]:
+                    self.set_aside(entry)
+
+    def _advance(self, hashed: str) -> None:
+        """Let the first entry of each line of a key into the backlog, unless a key stops it."""
+        now_ms = self._now_ms()
         for line in self.blocked.lines(hashed):
-            self._let_through(line)
+            while (entry := self.blocked.first(line)) is not None:
+                self.blocked.discard(entry.job_id, entry.task_index)
+                work = load(self._view, entry.job_id, entry.task_index)
+                if work is None:
+                    continue
+                spec = as_placed(self._view, work, now_ms)
+                next_line = self._line_for(work.job, spec)
+                self._enter(replace(entry, place_ms=now_ms), spec, next_line)
+                if next_line in (None, line):
+                    break
 
-    def _let_through(self, line: Line) -> None:
-        best = self.blocked.let_through(line, self._now_ms())
-        if best is not None:
-            self.backlog.add(best, self.wanted(best.job_id, best.task_index))
+    def _line_for(self, job: Job, spec: JobSpec) -> Line | None:
+        full = first_full(self._view, spec)
+        return full and Line(hash_of(full), full.max, (shape_of(spec), is_child(job)))
 
-    def pass_on(self, job_id: str, task_index: int) -> None:
-        """Let the next entry try if this one was let through and does not take the permit."""
-        line = self.blocked.end_turn(job_id, task_index)
+    def _enter(self, entry: Pending, spec: JobSpec, line: Line | None) -> None:
         if line is not None:
-            self._let_through(line)
+            self.blocked.add(entry, line)
+            return
+        self.backlog.add(entry, spec)
+        if spec.concurrency:
+            self._contenders.add(entry, spec.concurrency)
 
 
 def as_placed(view: View, work: Work, now_ms: int) -> JobSpec:

@@ -30,7 +30,7 @@ from collections import Counter
 from actors import addresses
 from actors.core import job as jobs
 from actors.core.job.permits import hash_of
-from actors.core.job.work import load
+from actors.core.job.work import is_queued, load
 from actors.core.scheduling.room import cordoned
 from actors.core.store.state import State
 from actors.core.store.txn import Txn
@@ -289,7 +289,7 @@ class Monitor:
             for key, entry in state.scan(kind):
                 work = load(state, *_work_of(key))
                 fanned = kind == "job/" and entry.noun.tasks > 1
-                if entry.noun.state == "pending" and not fanned and work and not work.stopping:
+                if is_queued(entry.noun) and not fanned and work and not work.stopping:
                     wanted.add(_work_of(key))
         queued = set(scheduler._waiting.backlog) | set(scheduler._waiting.blocked)
         queued -= {each for each in queued if (work := load(state, *each)) and work.stopping}

@@ -267,9 +267,9 @@ def a_key_holds_across_nodes_and_its_line_is_kept() -> None:
     for job_id in (*jobs, urgent):
         assert sim.until_ended(job_id, 30).state == "succeeded"
     started = sorted((*jobs, urgent), key=lambda job_id: sim.job(job_id).started_ms)
-    assert started.index(urgent) <= 2, "it waits for who runs, and for who was let through"
+    assert started.index(urgent) <= 1, "it waits only for the running job"
     line = [job_id for job_id in started if job_id != urgent]
-    assert line[2:] == sorted(line[2:]), "submit order"
+    assert line[1:] == sorted(line[1:]), "submit order"
     sim.monitor.derived()
 
 

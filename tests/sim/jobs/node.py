@@ -14,7 +14,7 @@ from actors.core import job as jobs
 from actors.core.cluster import node_state, session
 from actors.core.job import task_set
 from actors.core.job.stop_reasons import DRAINED, EVICTED
-from actors.core.job.work import load, load_job
+from actors.core.job.work import is_queued, load, load_job
 from actors.core.scheduling.room import cordoned
 from actors.core.store.extension import ViewAfter
 from actors.core.store.txn import Committed, Result, SessionRef, Txn, at
@@ -275,9 +275,7 @@ class Node:
             return
         of = view.of
         ready = [k for k, e in of["task"].items() if e.noun.state == "pending"]
-        ready += [
-            k for k, e in of["job"].items() if e.noun.state == "pending" and e.noun.tasks == 1
-        ]
+        ready += [k for k, e in of["job"].items() if is_queued(e.noun) and e.noun.tasks == 1]
         if ready:
             key = sorted(ready)[y % len(ready)]
             parts = key.split("/")
@@ -296,6 +294,9 @@ class Node:
             if isinstance(txn, Txn):
                 n = view.entries[key].noun.n + 1
                 self.followed |= behind
+                self.world.cover(
+                    "claim of a waiting job", view.entries[key].noun.state == "waiting"
+                )
                 self.world.cover("claim for the room of a finish under way", len(used) >= SLOTS)
                 self.submit("claim", keys.attempt(job_id, index, n), txn, f"{job_id}/{index}")
 

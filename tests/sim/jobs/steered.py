@@ -4,6 +4,7 @@ Q-a  a held job is never claimed, and has no attempt unless it has a checkpoint
 Q-b  a requeued job keeps its place
 Q-c  only a running job of a lower priority is displaced, so no two jobs interrupt each other
 Q-d  only one node at a time makes room for a job
+Q-e  a free key is offered to the first job in its order, and a full key to none
 """
 
 from __future__ import annotations
@@ -19,6 +20,7 @@ from msgspec.structs import replace
 
 from actors.core.job import SendKill, SlotAction, steering
 from actors.core.job.displace import MACHINE_OWNER
+from actors.core.job.permits import first_full
 from actors.core.job.stop_reasons import EVICTED
 from actors.core.job.work import load_job
 from actors.core.placement import NodeCapacity, NodeRoom
@@ -50,10 +52,42 @@ _CHANGES = (
 
 
 class _Node(Node):
+    _queue: WaitingWork | None = None
+
+    def _check_key_order(self) -> None:
+        """Q-e, for a queue that learns of the changes in batches, as the scheduler's does."""
+        view = self.view
+        if self._queue is None or self._queue._view is not view:
+            self._queue = WaitingWork(view, lambda: self.world.now, claiming=(), lending=())
+            self._seen: dict[str, int] = {}
+        queue, revisions = self._queue, {key: each.revision for key, each in view.entries.items()}
+        for key in sorted({key for key, _ in revisions.items() ^ self._seen.items()}):
+            if keys.kind(key) == "permit":
+                queue.permit_changed(key.split("/")[1], is_freed=key not in revisions)
+            elif keys.kind(key) == "job":
+                queue.job_changed(key)
+            elif keys.kind(key) == "task":
+                queue.update(key)
+        self._seen = revisions
+        jobs = filter(None, (load_job(view, keys.last(key)) for key in view.of["job"]))
+        line = [
+            work
+            for work in jobs
+            if work.job.state in ("pending", "waiting")
+            and work.spec.concurrency
+            and not (work.job.is_held or work.spec.fanned_out)
+        ]
+        if line:
+            first = max(line, key=lambda work: (work.job.front_ms, work.job.priority))
+            is_free = first_full(view, first.spec) is None
+            self.world.cover(f"first at a {'free' if is_free else 'full'} key: {first.job.state}")
+            need(((first.job_id, 0) in queue.backlog) == is_free, "Q-e", first.key)
+
     def schedule(self, y: int) -> None:
         super().schedule(y)
         if self.number <= 0:
             return
+        self._check_key_order()
         view, now_ms = self.view, self.world.now
         waiting = WaitingWork(view, lambda: now_ms, claiming=(), lending=())
         for key in (*view.of["job"], *view.of["task"]):

@@ -66,6 +66,7 @@ _COVERED = (
     "job failed (concurrency)",
     "job cancelled (concurrency)",
     "task cancelled (fail_fast)",
+    "claim of a waiting job",
     "compact Committed",
     "attempt ended by a drain",
     "late result of an open record",

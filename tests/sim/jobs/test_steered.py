@@ -11,6 +11,7 @@ pytestmark = pytest.mark.slow
 def test_the_invariants_hold():
     swept = sweep(0, 60, model=STEERED_JOBS)
     assert swept.found == []
+    assert all(swept.coverage[f"first at a {key} key: pending"] for key in ("free", "full"))
     assert swept.coverage["hold of a running job"]
     assert swept.coverage["displaced job"] and swept.coverage["displaced task"]
 

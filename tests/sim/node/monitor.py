@@ -25,7 +25,7 @@ from typing import Any
 from actors import addresses
 from actors.core import job as jobs
 from actors.core.job.permits import key_hash
-from actors.core.job.work import load
+from actors.core.job.work import is_queued, load
 from actors.core.store.view import Entry
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.execution.scheduler import Scheduler
@@ -242,7 +242,8 @@ class Monitor:
             for key, entry in node.state.scan(kind):
                 fanned = kind == "job/" and entry.noun.tasks > 1
                 work = load(node.state, *_work_of(key))
-                if entry.noun.state == "pending" and not fanned and work and not work.stopping:
+                may_start = work and not (work.stopping or work.job.is_held)
+                if is_queued(entry.noun) and not fanned and may_start:
                     wanted.add(_work_of(key))
         queued = set(scheduler._waiting.backlog) | set(scheduler._waiting.blocked)
         queued -= {each for each in queued if (work := load(node.state, *each)) and work.stopping}

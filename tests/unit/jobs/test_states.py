@@ -137,6 +137,13 @@ def _fan_outs(given: Given) -> None:
     _advance(given, expired)
 
 
+def _handover(given: Given) -> None:
+    holder = given.claim(given.accept(concurrency=_one_of("card")))
+    waiting = given.accept(concurrency=_one_of("card"))
+    given.finish(holder)
+    given.claim(waiting)
+
+
 def _cache_hit(given: Given) -> None:
     given.finish(given.claim(given.accept(cache=Cache(1))))
     given.accept(cache=Cache(1))
@@ -179,7 +186,7 @@ def test_the_decisions_take_every_row() -> None:
         return result
 
     given.state.apply = watched  # type: ignore[method-assign]
-    for exercise in (_timers, _runs, _keys, _fan_outs, _cache_hit, _suspension):
+    for exercise in (_timers, _runs, _keys, _handover, _fan_outs, _cache_hit, _suspension):
         exercise(given)
     assert {(row.source, row.target) for row in JOB} - taken[Job] == set()
     assert {(row.source, row.target) for row in TASK} - taken[Task] == set()

@@ -2,12 +2,13 @@
 
 import pytest
 
+from actors import addresses
 from actors.core import job
 from actors.core.job import steering, task_set
 from actors.core.job.checkpoint_wait import bound_to
-from actors.core.job.permits import Waiters, key_hash
 from actors.core.store.level import not_yet
 from actors.errors import Conflict
+from actors.execution.slot import SlotFree
 from actors.model import keys
 from actors.model.gpu import GpuRequest
 from actors.model.spec import Checkpoint, Concurrency, Placement, Trigger
@@ -41,12 +42,32 @@ def test_the_latest_move_wins_and_a_priority_undoes_it(node):
 
 
 def test_a_move_counts_behind_a_concurrency_key(node):
-    _, *waiting = (node.submit(concurrency=(Concurrency("k", 1),)) for _ in range(3))
+    holder, *waiting = (node.submit(concurrency=(Concurrency("k", 1),)) for _ in range(3))
     node.steer(waiting[1], steering.move_to_front)
-    waiters = Waiters()
-    for job_id in waiting:
-        waiters.add(job_id, node.given.job(job_id), node.spec(job_id))
-    assert waiters.first(key_hash("k"), 2) == waiting[::-1]
+    assert _order(node) == [holder, *waiting[::-1]]
+    node.end(holder)
+    assert list(node.running()) == [waiting[1]]
+
+
+def test_a_key_passes_on_together_with_the_room_of_its_holder(node):
+    key = (Concurrency("k", 1),)
+    holder, _ = node.submit(concurrency=key, gpu=WHOLE), node.submit(concurrency=key)
+    urgent = node.submit(concurrency=key, gpu=WHOLE, priority=95)
+    node.given.finish(attempt := keys.attempt(holder, 0, 1), "succeeded")
+    node.settle()
+    node.host.tell(addresses.SCHEDULER, SlotFree(0, attempt))
+    node.settle()
+    assert list(node.running()) == [urgent]
+
+
+def test_a_job_keeps_its_turn_at_a_key_while_another_job_makes_room(node):
+    key = (Concurrency("k", 1),)
+    training = node.submit(gpu=WHOLE, checkpoint=Checkpoint())
+    holder, _ = node.submit(concurrency=key), node.submit(concurrency=key)
+    urgent = node.submit(concurrency=key, gpu=WHOLE, priority=95, preempt=True)
+    node.end(holder)
+    node.end(training, "preempted")
+    assert list(node.running()) == [urgent]
 
 
 @pytest.mark.parametrize("tasks", [1, 2])
