@@ -124,7 +124,7 @@ def read_value(tag: dict[str, Any], name: str, files: ValueFiles) -> Any:
 
 def _path(tag: dict[str, Any], files: ValueFiles) -> Path:
     stored: str = tag[FILE]
-    if not (_STORED.fullmatch(stored) and (path := files.folder() / stored).is_file()):
+    if not (_STORED.fullmatch(stored) and (path := files.fetched(stored)).is_file()):
         raise ValueError("its file wasn't sent; pass the value itself instead of a job's output")
     files.names.add(stored)
     files.size_bytes += path.stat().st_size

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 class ValueFiles:
     """A given folder, or else a temporary folder that is deleted with this object.
 
-    `fetch` fills the folder before its first use.
+    `fetch` fills the folder before the first file is read.
     """
 
     def __init__(self, folder: str = "", fetch: Callable[[Path], None] | None = None) -> None:
@@ -25,7 +25,7 @@ class ValueFiles:
         self.lent: set[Path] = set()  # the paths that have become instances of `jobd.File`
 
     def folder(self) -> Path:
-        """Return the folder. Raises OSError, and the errors of `fetch`."""
+        """Return the folder. Raises OSError."""
         import shutil
         import tempfile
         import weakref
@@ -36,10 +36,14 @@ class ValueFiles:
             parent = spool if os.access(spool, os.W_OK) else None
             self._folder = tempfile.mkdtemp(prefix="jobd-values-", dir=parent)
             weakref.finalize(self, _remove, shutil.rmtree, self._folder, os.getpid())
-        if self._fetch is not None:
-            self._fetch(Path(self._folder))
-            self._fetch = None
         return Path(self._folder)
+
+    def fetched(self, name: str) -> Path:
+        """Return the path of a file that was sent. Raises OSError, and the errors of `fetch`."""
+        if self._fetch is not None:
+            self._fetch(self.folder())
+            self._fetch = None
+        return self.folder() / name
 
     def keep(self) -> None:
         """Keep the folder until this process exits."""

@@ -109,3 +109,9 @@ def test_a_map_shares_the_cache_with_single_calls_and_caches_no_failure(client):
     assert (one, failure.index) == (single, 1)
     *results, again = v.stamped.map([DATA[5:], 1, None], return_exceptions=True)
     assert (results, client.get_job(again.job_id).reason) == ([large, one], "exit")
+
+
+def test_a_small_file_comes_back_within_the_output(client, tmp_path):
+    (path := tmp_path / "quiet.txt").write_text("a")
+    assert (call := v.shout.submit(jobd.File(path))).result(60).path.read_text() == "A"
+    assert not list(client.results(call))
