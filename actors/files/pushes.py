@@ -1,11 +1,13 @@
 """Receive the datasets that clients push to this node, directly or through another node.
 
 A client hashes and sends in one pass, so the set has no digest until the end. Meanwhile, a pin that
-is named after the dataset keeps the chunks. That pin is the only state of a push.
+is named after the dataset keeps the chunks. That pin is the only state of a push. The artifacts
+of a fan-out come from their holders instead of a client.
 """
 
 from __future__ import annotations
 
+from contextlib import ExitStack
 from functools import partial
 from typing import ClassVar, Final
 
@@ -13,7 +15,7 @@ import msgspec
 
 from actors import limits
 from actors.core.files.bundle import unbundle
-from actors.core.files.listing import read_listing
+from actors.core.files.listing import FileEntry, check_size, digest_of, read_listing, select
 from actors.core.files.packs import BLOCK_BYTES, totals
 from actors.core.storage.disk_users import DiskItem
 from actors.core.store.view import View
@@ -21,10 +23,12 @@ from actors.core.text.sizes import size_text
 from actors.errors import Corrupt, NotFound, ReadOnly
 from actors.files.node_files import NodeFiles
 from actors.files.threads import Worker
-from actors.files.transfers import Transfer
+from actors.files.transfers import Transfer, Work
+from actors.folders.packing import Packed
 from actors.model import keys
 from actors.runtime import Clock
 
+JOIN_SCHEMA: Final = 8  # of the nodes that know JoinSets
 _CHECK_WAIT_S: Final = 3.0
 
 
@@ -58,6 +62,12 @@ class CheckPush(msgspec.Struct, frozen=True):
     digest: str
 
 
+class JoinSets(msgspec.Struct, frozen=True):
+    """Fetch sets, and hold a set that has each of them in a folder. Answered like CheckPush."""
+
+    by_folder: dict[str, str]
+
+
 class PushChecked(msgspec.Struct, frozen=True):
     """The totals of a dataset that the node holds, unless it is still checking or lacks data."""
 
@@ -65,6 +75,7 @@ class PushChecked(msgspec.Struct, frozen=True):
     is_held: bool = False
     files: int = 0
     size_bytes: int = 0
+    joined: str = ""  # the digest of the set that JoinSets has made
 
 
 class EndPush(msgspec.Struct, frozen=True):
@@ -73,8 +84,8 @@ class EndPush(msgspec.Struct, frozen=True):
     name: str
 
 
-PushStep = BeginPush | OfferChunks | PushChunks | CheckPush | EndPush
-PUSH_TYPES: Final = (BeginPush, CheckPush, EndPush, OfferChunks, PushChecked, PushChunks)
+PushStep = BeginPush | OfferChunks | PushChunks | CheckPush | EndPush | JoinSets
+PUSH_TYPES: Final = (BeginPush, CheckPush, EndPush, JoinSets, OfferChunks, PushChecked, PushChunks)
 
 
 class Pushes:
@@ -99,12 +110,31 @@ class Pushes:
                 await files.threads.run(lambda: store.collect(self._pinned(name), unbundle(bundle)))
                 files.uploaded_bytes += len(bundle)
             case CheckPush(digest):
-                work = partial(self._hold, digest)
-                task = (await files.checks.advance(digest, work, _CHECK_WAIT_S)).task
-                return task.result() if task.done() else PushChecked(is_checking=True)
+                return await self._advance(digest, partial(self._hold, digest))
+            case JoinSets(by_folder):
+                key = digest_of(msgspec.json.encode(by_folder))
+                return await self._advance(key, partial(self._join, by_folder))
             case EndPush(name):
                 await files.threads.run(store.unpin, _pin_of(name))
         return None
+
+    async def _advance(self, key: str, work: Work) -> object:
+        task = (await self._files.checks.advance(key, work, _CHECK_WAIT_S)).task
+        return task.result() if task.done() else PushChecked(is_checking=True)
+
+    async def _join(self, by_folder: dict[str, str], _: Transfer) -> PushChecked:
+        """The new set shares the chunks of its parts, so only its listing takes space."""
+        files = self._files
+        entries: list[FileEntry] = []
+        with ExitStack() as in_use:
+            for folder, digest in by_folder.items():
+                in_use.enter_context(files.using(digest))
+                if not files.holdings.is_held(digest):
+                    await files.fetch(digest)
+                entries += await files.threads.run(select, await files.entries(digest), "", folder)
+                check_size(len(entries), 0)
+            made = (await files.take(lambda _store: Packed(entries, [], {}))).summary
+        return PushChecked(False, True, made.files, made.size_bytes, made.digest)
 
     def _pinned(self, name: str) -> str:
         self._files.store.pin(_pin_of(name), self._clock.now_ms() + _postdated_ms())

@@ -6,6 +6,7 @@ import os
 from pathlib import Path
 from typing import TypeVar
 
+from actors.errors import InvalidInput
 from jobd.api.views.file_views import DatasetPage, DatasetView
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Flow, Items, Work, pages
@@ -45,10 +46,13 @@ class Datasets(Section[C]):
         return pushed
 
     @verb
-    def create(self, name: str, job: JobLike, *, task: int = 0) -> Operation[DatasetView]:
-        """Create or replace a dataset with the artifacts of a job. Raises NotFound."""
-        body = json_of({"job": id_of(job), "task": task})
-        return Ops.put_dataset(name, body=body).into(DatasetView)
+    def create(self, name: str, job: JobLike, *, task: int | None = None) -> Flow[DatasetView]:
+        """Create or replace a dataset with the artifacts of a job, or of one `task`.
+
+        Each task of a fan-out gets a numbered folder. Raises NotFound, and Busy if their files are
+        still on their way to one node after the client's timeout. Call it again in that case.
+        """
+        return create_dataset(name, id_of(job), task)
 
     @verb
     def get(self, name: str) -> Operation[DatasetView]:
@@ -78,6 +82,18 @@ class Datasets(Section[C]):
     def delete(self, name: str) -> Operation[None]:
         """Delete a dataset. Jobs that were already accepted keep its contents. Raises NotFound."""
         return Ops.delete_dataset(name)
+
+
+def create_dataset(name: str, job_id: str, task: int | None) -> Flow[DatasetView]:
+    """Make a dataset from artifacts, for both the library and `jobctl`."""
+    body = json_of({"job": job_id, "task": task})
+    try:
+        made: DatasetView = yield Ops.put_dataset(name, body=body).into(DatasetView)
+    except InvalidInput:  # nodes up to 0.4.0 need a task
+        if task is not None or (yield Ops.list_results(job_id, limit=2))["items"][1:]:
+            raise
+        return (yield from create_dataset(name, job_id, 0))
+    return made
 
 
 def _get(name: str) -> Operation[DatasetView]:

@@ -11,10 +11,12 @@ from actors.core.cluster.node_names import name_of
 from actors.core.files import datasets
 from actors.core.files.references import holders_of
 from actors.core.store.view import View
-from actors.errors import InvalidInput
+from actors.errors import Conflict, InvalidInput
 from actors.model import keys
 from actors.model.dataset import Dataset
 from actors.model.ids import ID_RE, NAME_RE
+from actors.model.job import TERMINAL
+from actors.model.job_files import ArtifactRecord
 from jobd.api.base.stamp import stamp
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
@@ -27,10 +29,10 @@ Digests = Annotated[list[Digest], msgspec.Meta(min_length=1, max_length=limits.F
 
 
 class DatasetBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The job, and its task, whose artifacts become the dataset."""
+    """The job whose artifacts become the dataset. Without a `task`, all tasks count."""
 
     job: Annotated[str, msgspec.Meta(pattern=f"^{ID_RE.pattern}$")]
-    task: Annotated[int, msgspec.Meta(ge=0, lt=limits.TASKS)] = 0
+    task: Annotated[int, msgspec.Meta(ge=0, lt=limits.TASKS)] | None = None
 
 
 class DatasetChunksBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -78,11 +80,32 @@ async def get_dataset(call: Call[ReadQuery, None]) -> Reply:
 
 
 async def put_dataset(call: Call[ChangeQuery, DatasetBody]) -> Reply:
-    """Create or replace a dataset with the artifacts of a job. They stay where they are."""
-    gateway, name = call.gateway, name_in_path(call)
+    """Create or replace a dataset with the artifacts of a job. They stay where they are.
+
+    The tasks of a fan-out each get a numbered folder, and one node gathers their files. Repeat the
+    request while the error is `busy`.
+    """
+    gateway, name, job_id = call.gateway, name_in_path(call), call.body.job
     await gateway.barrier()
-    record = gateway.job_files.record(call.body.job, call.body.task)
-    return Reply(_shown(gateway.view, name, await gateway.datasets.name_artifacts(name, record)))
+    missing = 0
+    if call.body.task is None and (by_task := _of_fan_out(gateway.view, job_id)):
+        missing = next(iter(by_task.values())).tasks - len(by_task)
+        record = await gateway.datasets.join(by_task)
+        await gateway.barrier()  # another node may have recorded the set
+    else:
+        record = gateway.job_files.record(job_id, call.body.task or 0)
+    shown = _shown(gateway.view, name, await gateway.datasets.name_artifacts(name, record))
+    return Reply(msgspec.structs.replace(shown, missing_tasks=missing))
+
+
+def _of_fan_out(view: View, job_id: str) -> dict[int, ArtifactRecord]:
+    """Return the artifacts of each task, or nothing for a single job. Raises Conflict."""
+    job = view.get(keys.job(job_id))
+    if job is not None and job.noun.tasks > 1 and job.noun.state not in TERMINAL:
+        remedy = "Wait for it to finish, or choose a task."
+        raise Conflict(f"job {job_id} has not finished", remedy=remedy)
+    records = view.scan(keys.artifacts_of(job_id))
+    return {int(keys.last(key)): entry.noun for key, entry in records if entry.noun.tasks > 1}
 
 
 async def delete_dataset(call: Call[ChangeQuery, None]) -> Reply:
@@ -126,7 +149,7 @@ ROUTES: Final = (
         "Make a dataset from a job's artifacts",
         body=DatasetBody,
         returns=DatasetView,
-        errors=("conflict",),
+        errors=("conflict", "node_unreachable"),
     ),
     Route("DELETE", "/datasets/{name}", "run", delete_dataset, "Delete a dataset", status=204),
     Route(

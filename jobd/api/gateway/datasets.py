@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from collections import Counter
 from contextlib import suppress
 from typing import Any, Final
 
@@ -10,13 +11,31 @@ from actors import addresses, limits
 from actors.core.cluster.node_names import name_of, with_node_names
 from actors.core.cluster.peers import Peers
 from actors.core.files import datasets
+from actors.core.files.listing import check_size
 from actors.core.files.references import holders_of
-from actors.core.store.level import too_new
+from actors.core.store.level import level_of, too_new
 from actors.core.store.txn import Txn
-from actors.errors import JobdError, NodeUnreachable, NotFound, ReadOnly, TooLarge, Unavailable
+from actors.errors import (
+    Busy,
+    Conflict,
+    JobdError,
+    NodeUnreachable,
+    NotFound,
+    ReadOnly,
+    TooLarge,
+    Unavailable,
+)
 from actors.execution.tree_keeper import FindTreeWait
 from actors.execution.trees import TreeWait
-from actors.files.pushes import BeginPush, CheckPush, EndPush, PushChecked, PushStep
+from actors.files.pushes import (
+    JOIN_SCHEMA,
+    BeginPush,
+    CheckPush,
+    EndPush,
+    JoinSets,
+    PushChecked,
+    PushStep,
+)
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.dataset import Dataset
@@ -77,12 +96,12 @@ class Datasets:
         except AWAY as error:
             cause = f": {error.message}"
         except ReadOnly as error:  # clients would wait for a read-only node, or try another node
-            remedy = f"See `jobctl node disk {name}`, free some space, and push again."
+            remedy = f"See `jobctl node disk {name}`, free some space, and try again."
             raise TooLarge(with_node_names(self._state, error.message), remedy=remedy) from None
         # Clients wait for an unavailable node, which is worthwhile only in the middle of a push.
-        away = (NodeUnreachable if isinstance(step, BeginPush) else Unavailable)(
+        away = (NodeUnreachable if isinstance(step, BeginPush | JoinSets) else Unavailable)(
             f"node {name} can't be reached{cause}",
-            remedy="Check that its machine is awake and online, and push again to continue.",
+            remedy="Check that its machine is awake and online, and try again to continue.",
         )
         if isinstance(away, NodeUnreachable):
             away.node = node
@@ -107,6 +126,42 @@ class Datasets:
         waits = await asyncio.gather(*map(ask, nodes))
         return {node: wait for node, wait in zip(nodes, waits, strict=True) if wait is not None}
 
+    async def join(self, by_task: dict[int, ArtifactRecord]) -> ArtifactRecord:
+        """Put each task's artifacts into a numbered folder of one set. Raises Busy meanwhile.
+
+        The set is on the node that has made the most bytes, or else on a holder of their copies.
+        """
+        if level_of(self._state) < JOIN_SCHEMA:
+            raise Conflict(
+                "a node is too old to make a dataset of several tasks",
+                remedy="Upgrade all nodes, or choose a task.",
+            )
+        records = by_task.values()
+        check_size(sum(each.files for each in records), sum(each.size_bytes for each in records))
+        made_bytes: Counter[str] = Counter()
+        for each in records:
+            holders = self._holders(each)
+            made_bytes[each.node if each.node in holders else holders[0]] += each.size_bytes
+        ((node, _),) = made_bytes.most_common(1)
+        step = JoinSets({str(task): each.set for task, each in by_task.items()})
+        made: PushChecked = await self.ask(node, step)
+        if made.is_checking:
+            raise Busy(
+                f"node {name_of(self._state, node)} is still gathering the artifacts of the tasks",
+                remedy="It continues meanwhile, so repeat the request.",
+            )
+        return ArtifactRecord(
+            set=made.joined, files=made.files, size_bytes=made.size_bytes, node=node
+        )
+
+    def _holders(self, kept: ArtifactRecord) -> tuple[str, ...]:
+        if holders := holders_of(self._state, kept.set):
+            return holders
+        raise NotFound(
+            "the job's artifacts are lost, because no node of the cluster has them",
+            remedy="Run the job again.",
+        )
+
     async def name_artifacts(self, name: str, kept: ArtifactRecord) -> Dataset:
         """Create or replace a dataset with the artifacts of a job. Raises Conflict, NotFound."""
         now_ms = self._clock.now_ms()
@@ -118,11 +173,7 @@ class Datasets:
             )
 
         def decide() -> Txn:
-            if not holders_of(self._state, kept.set):
-                raise NotFound(
-                    "the job's artifacts are lost, because no node of the cluster has them",
-                    remedy="Run the job again.",
-                )
+            self._holders(kept)
             return datasets.put(self._state, name, record)
 
         await self._writer.write(decide)

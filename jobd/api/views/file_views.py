@@ -13,7 +13,8 @@ from jobd.api.views.page import Page
 class DatasetView(msgspec.Struct, frozen=True, kw_only=True):
     """A dataset. `set` is the digest of its contents, and `nodes` are the names of its holders.
 
-    It is `lost` if no node of the cluster has it any more. Push it again to repair it.
+    It is `lost` if no node of the cluster has it any more. Push it again to repair it. When
+    you make it from a fan-out, `missing_tasks` counts the tasks that have no artifacts.
     """
 
     name: str
@@ -23,6 +24,7 @@ class DatasetView(msgspec.Struct, frozen=True, kw_only=True):
     nodes: list[str]
     lost: bool
     updated_at: Stamp
+    missing_tasks: int = 0
 
 
 class DatasetPage(Page[DatasetView], frozen=True):

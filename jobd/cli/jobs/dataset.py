@@ -8,12 +8,13 @@ from typing import Final
 import click
 
 from actors.core.text.sizes import size_text
+from actors.errors import Busy, NodeUnreachable, ReadOnly
 from jobd.cli.base.complete import DATASET, JOB, NODE
-from jobd.cli.base.options import task_option
 from jobd.cli.base.output import Column, age, note, warn
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session, without_short_id
 from jobd.client.endpoints import Ops
+from jobd.client.retry import outlasting
 from jobd.files.sizes import files_text, some_of
 
 _COLUMNS: Final[tuple[Column, ...]] = (
@@ -67,19 +68,28 @@ def push(session: Session, name: str, folder: Path, node: str | None) -> None:
 @dataset.command("create")
 @click.argument("name", type=DATASET)
 @click.option("--job", required=True, type=JOB, help="The job whose artifacts to use.")
-@task_option
+@click.option(
+    "--task",
+    type=click.IntRange(min=0),
+    help="Use only this task's files.  [default: all, each task in a numbered folder]",
+)
 @pass_session
-def create_dataset(session: Session, name: str, job: str, task: int) -> None:
+def create(session: Session, name: str, job: str, task: int | None) -> None:
     """Create or replace a dataset with the artifacts of a job.
 
-    The files stay where they are, and no longer expire.
+    The files no longer expire. They stay where they are, but one node gathers those of a fan-out.
     """
+    from jobd.client.datasets import create_dataset
+
     job_id = session.job_id(job)
-    session.mention_task(job_id)
-    body = {"job": job_id, "task": task}
-    made = session.client.call(Ops.put_dataset(name, body=body))
-    contents = files_text(made["files"], made["size_bytes"])
-    note(f"dataset/{name} has {contents} on {', '.join(made['nodes'])}")
+    try:
+        made = session.client.run(create_dataset(name, job_id, task))
+    except Busy:  # the files of a large fan-out are still on their way
+        with outlasting(unless=(NodeUnreachable, ReadOnly)):
+            made = session.client.run(create_dataset(name, job_id, task))
+    if made.missing_tasks:
+        warn(f"the dataset lacks {made.missing_tasks:,} of the tasks, which have no artifacts")
+    note(f"dataset/{name} has {files_text(made.files, made.size_bytes)} on {', '.join(made.nodes)}")
 
 
 @dataset.command("download")

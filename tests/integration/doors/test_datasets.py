@@ -129,6 +129,13 @@ def test_artifacts_become_a_dataset_for_a_python_job(node, client, tmp_path):
     assert (ran.code, ran.out.strip()) == (0, b"tuned"), ran.err
 
 
+def test_a_dataset_has_every_task_of_a_fan_out(node, client, tmp_path):
+    made = succeeded(node, node.submit(shell="echo $JOBD_TASK_INDEX >n", artifacts=["n"], tasks=2))
+    assert "2 files" in Laptop(node, tmp_path)("dataset", "create", "all", "--job", made).err
+    succeeded(node, node.submit(shell="grep 1 all/1/n", files=[{"dataset": "all"}]))
+    assert client.datasets.create("all", made, task=1).files == 1
+
+
 def test_a_cached_job_runs_again_only_for_other_contents(node, push, tmp_path):
     for text in "aab":
         push(text)

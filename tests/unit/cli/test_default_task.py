@@ -11,7 +11,7 @@ from jobd.client.endpoints import Ops
 from tests.unit.cli.conftest import Jobctl
 from tests.unit.http.facade import Facade
 
-FILES = b'{"files": 0, "size_bytes": 0, "nodes": [], "items": [], "next_cursor": null}'
+FILES = b'{"items": [], "next_cursor": null}'
 
 
 @pytest.fixture(autouse=True)
@@ -21,7 +21,7 @@ def with_files(monkeypatch: pytest.MonkeyPatch) -> None:
 
     def answer(client: Client, asked: Any, *more: Any) -> Any:
         path = asked.request.target
-        if path.partition("?")[0].endswith(("/datasets/d", "/output", "/files")):
+        if path.partition("?")[0].endswith(("/output", "/files")):
             return request(client, Ops.get_status(), *more)._replace(body=FILES)
         return request(client, asked, *more)
 
@@ -30,7 +30,7 @@ def with_files(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.parametrize(
     "line",
-    ["dataset create d --job {}", "job output {}", "job files {}", "job output-files {} output"],
+    ["job output {}", "job files {}", "job output-files {} output"],
 )
 @pytest.mark.parametrize("tasks", [1, 3])
 def test_the_default_task_is_mentioned(
@@ -42,9 +42,3 @@ def test_the_default_task_is_mentioned(
         default, chosen = jobctl(*words), jobctl(*words, "--task", "0")
         assert (default.code, default.out) == (0, chosen.out)
         assert ("--task" in default.err, "--task" in chosen.err) == (tasks > 1, False)
-
-
-def test_the_default_task_is_mentioned_if_it_has_no_artifacts(jobctl: Jobctl) -> None:
-    jobctl("job", "create", "a", "--tasks", "2", "--", "true")
-    code, _, err = jobctl("dataset", "create", "other", "--job", "a")
-    assert (code != 0, "--task chooses" in err) == (True, True)

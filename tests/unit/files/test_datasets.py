@@ -3,6 +3,7 @@
 import asyncio
 import os
 import random
+from contextlib import suppress
 from functools import wraps
 
 import msgspec
@@ -13,7 +14,7 @@ from actors.backends.tree_directories import TreeDirectories
 from actors.core.files import holders, references
 from actors.core.storage.ports import DiskUsage
 from actors.core.store.txn import Txn
-from actors.errors import Conflict, Corrupt, InvalidInput, NodeUnreachable, NotFound, TooLarge
+from actors.errors import Busy, Conflict, Corrupt, InvalidInput, NodeUnreachable, NotFound, TooLarge
 from actors.execution.trees import Trees
 from actors.files.pushes import UnfinishedPushes
 from actors.folders.dataset_reading import LocalPack
@@ -268,6 +269,28 @@ async def test_the_voters_copy_of_named_artifacts_is_spare_once_they_have_expire
     assert not await pc.files.holdings.release(digest, "room")
     assert await voter.files.holdings.release(digest, "room")
     assert not holders.awaits_copy(voter.state, digest, "n2", ["n1"])
+    await world.enter()
+
+
+@on_two_nodes
+async def test_one_node_gathers_the_artifacts_of_a_fan_out(world):
+    voter, photos, world.folder = world.voter, world.folder, world.place / "all"
+    (world.folder / "0").mkdir(parents=True)
+    (world.folder / "0/a").write_text("a")
+    photos.rename(world.folder / "2")
+    for task, node in (0, voter), (2, world.pc):
+        found, key = walk(world.folder / str(task)), keys.artifacts("0" * 26, task)
+        made = (await node.files.take(lambda store, found=found: pack(found, store=store))).summary
+        record = ArtifactRecord(
+            set=made.digest, files=made.files, size_bytes=made.size_bytes, node=node.name, tasks=3
+        )
+        checks, ops = references.gain(voter.state, key, [made.digest])
+        voter.commit(Txn(checks, (*ops, (key, encode(record)))))
+    shown = None
+    while shown is None:
+        with suppress(Busy):
+            shown = (await voter.ask("put_dataset", {"job": "0" * 26}, name="photos")).value
+    assert (shown.nodes, shown.missing_tasks) == (["n2"], 1)
     await world.enter()
 
 
