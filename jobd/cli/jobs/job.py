@@ -50,6 +50,7 @@ from jobd.cli.jobs.job_files import download, files
 from jobd.cli.jobs.job_forward import forward
 from jobd.cli.jobs.job_metrics import last_values, metrics, progress_text
 from jobd.cli.jobs.job_retry import retry
+from jobd.cli.jobs.left_files import note_left_files
 from jobd.cli.jobs.queue import hold, next_, reason_of, release, update
 from jobd.cli.specs.job_spec import TYPES
 from jobd.client.endpoints import Ops
@@ -107,7 +108,8 @@ def _for_people(session: Session, job: dict[str, Any]) -> dict[str, Any]:
     if "gpu" in job.get("spec", ()) and job["node"]:
         uses = session.client.call(Ops.get_usage(job["id"])).get("gpus", ())
         names["gpu"] = "; ".join(map(use_text, uses))
-    return job | names | {"output": shown_output(session.client, job)}
+    shown = {key: each for key, each in job.items() if key not in ("left_files", "file_warnings")}
+    return shown | names | {"output": shown_output(session.client, job)}
 
 
 class _Seconds(click.ParamType[float]):
@@ -246,8 +248,10 @@ def get(session: Session, reference: str, watching: bool, form: str) -> None:
     if form == "wide" and body["state"] not in ENDED:
         body["home"] = session.client.call(Ops.explain_job(job_id))["home"]
     if form in ("table", "wide"):
-        body = _for_people(session, body)
-    print_one(form, body, name=f"job/{job_id}")
+        print_one(form, _for_people(session, body), name=f"job/{job_id}")
+        note_left_files(body)
+    else:
+        print_one(form, body, name=f"job/{job_id}")
 
 
 @job.command()
@@ -280,6 +284,8 @@ def wait(
     elif form != "table":
         print_items(form, {"items": reached}, kind="job", columns=_columns(session), wide=_WIDE)
     if until == "terminal":
+        for each in reached:
+            note_left_files(each)
         exit_as(*reached)
 
 

@@ -2,10 +2,7 @@
 
 from __future__ import annotations
 
-import os
-import shlex
 from collections.abc import Sequence
-from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
@@ -20,9 +17,9 @@ from jobd.cli.base.options import cursor_option, limit_option, task_option
 from jobd.cli.base.output import Column, note, output_option, print_items, warn
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.leaving import staying_for_artifacts
+from jobd.cli.jobs.left_files import mention_folder, mention_leftovers
 from jobd.cli.specs.job_spec import with_slashes
 from jobd.client.endpoints import Ops
-from jobd.client.spec_changes import sent_paths
 from jobd.files.sizes import files_text
 
 if TYPE_CHECKING:
@@ -38,7 +35,7 @@ _folder_option = click.option(
     "--folder",
     "is_kept",
     is_flag=True,
-    help="Read the working directory that the node keeps after a failure or an unmatched pattern.",
+    help="Read the working directory that the job's node has kept.",
 )
 _checkpoint_option = click.option(
     "--checkpoint", is_flag=True, help="Read the checkpoint of a job that isn't running."
@@ -98,7 +95,7 @@ def files(
         note(f"jobctl: there are more files; continue with --cursor {body['next_cursor']}")
     session.mention_task(job_id)
     if not (body["items"] or is_kept or checkpoint):
-        _mention_folder(session.client, job_id)
+        mention_folder(session.client, job_id)
 
 
 @click.command()
@@ -157,7 +154,7 @@ def download(
     if unmatched:
         flag = " --folder" * is_kept + " --checkpoint" * checkpoint
         if not flag:
-            _mention_folder(session.client, job_id)
+            mention_folder(session.client, job_id)
         raise Failure(
             f"the files of job {job_id} contain no {', '.join(unmatched)}",
             remedy=f"`jobctl job files {job_id}{flag}` lists them.",
@@ -182,10 +179,7 @@ def get_after_end(client: Client, job: dict[str, Any], before: Before | None) ->
     if not job["started_at"] and job["reason"] != "cached":
         return
     is_unmatched = before is not None and not _get(client, job, before)
-    if is_unmatched or job["state"] == "failed":
-        _mention_folder(client, job["id"])
-    if job["state"] != "succeeded":
-        _mention_checkpoint(client, job["id"])
+    mention_leftovers(client, job["id"], is_unmatched=is_unmatched)
 
 
 def _get(client: Client, job: dict[str, Any], before: Before) -> bool:
@@ -232,24 +226,3 @@ def _fetch(
     if done.files:
         note(f"jobctl: downloaded {files_text(done.files, done.size_bytes)} to {folder.absolute()}")
     return done.unmatched
-
-
-def _mention_folder(client: Client, job_id: str) -> None:
-    """Print the commands that read a job's folder, if a node keeps it."""
-    with suppress(JobdError):
-        if folders := client.call(Ops.list_job_folders(job_id))["items"]:
-            until = min(each["expires_at"] for each in folders)[:16].replace("T", " ")
-            task = f" --task {folders[0]['task']}" if folders[0]["task"] else ""
-            note(
-                f"jobctl: the job's folder is kept until {until} UTC. To list or fetch its files:",
-                f"  jobctl job files {job_id} --folder{task}",
-                f"  jobctl job download {job_id} --folder",
-            )
-
-
-def _mention_checkpoint(client: Client, job_id: str) -> None:
-    with suppress(JobdError):
-        if (job := client.call(Ops.get_job(job_id))).get("checkpoints"):
-            here = dict.fromkeys(filter(os.path.exists, sent_paths(job["spec"])))
-            flags = "".join(f" --send {shlex.quote(path)}" for path in here)
-            note(f"jobctl: to continue from the checkpoint: jobctl run --resume {job_id}{flags}")

@@ -107,7 +107,7 @@ function ChosenTask({ job, records }: { job: JobDetail; records: ResultView[] })
             : "There are no files yet. They are collected when the attempt ends."}
         </Empty>
       )}
-      {job.finished_at && <KeptFolder id={job.id} />}
+      {job.finished_at && !job.left_files?.length && <KeptFolder id={job.id} />}
     </div>
   );
 }

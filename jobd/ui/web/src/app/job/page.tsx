@@ -26,6 +26,7 @@ import { Calls } from "./calls";
 import { Checkpoint } from "./checkpoint";
 import { Data } from "./data";
 import { Files, hasFiles } from "./files";
+import { LeftFiles } from "./left-files";
 import { Training, useUsage } from "./training";
 
 function Actions({ job }: { job: JobDetail }) {
@@ -155,6 +156,7 @@ export default function Job() {
           <Training job={job} />
           <JobFacts job={job} />
           {!job.finished_at && <WhyItWaits job={job} />}
+          <LeftFiles job={job} />
           <Tabs
             tabs={{
               Log: <Log job={job} />,

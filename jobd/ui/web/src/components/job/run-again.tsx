@@ -26,8 +26,9 @@ export function RunAgain({ job, main }: { job: Job; main?: boolean }) {
   if (job.archived) return <Archived label="Run again" noun="job" />;
   const note = job.run
     ? "This starts a separate job outside the pipeline. To continue the pipeline, open the run and rerun this step there."
-    : "This starts a new job with the same spec.";
+    : "This starts a new job with the same spec, and with any files as they were sent.";
   const canResume = hasCheckpoint(job);
+  const shouldResume = canResume && job.state !== "succeeded";
   return (
     <>
       <Action
@@ -41,7 +42,7 @@ export function RunAgain({ job, main }: { job: Job; main?: boolean }) {
             </p>
           )
         }
-        main={main && !canResume}
+        main={main && !shouldResume}
         scopes={["run"]}
         command={() => verb("job", "retry", job.id)}
         goTo={pageOfNewJob}
@@ -52,7 +53,7 @@ export function RunAgain({ job, main }: { job: Job; main?: boolean }) {
           title={`Resume ${job.name}`}
           note={note}
           context={<p>The new job takes over the checkpoint, and runs on the node that has it.</p>}
-          main={main}
+          main={main && shouldResume}
           scopes={["run"]}
           command={() => resumeJob(job.id)}
           goTo={pageOfNewJob}

@@ -1,0 +1,63 @@
+"""Tell the user about the files that a job has left on its node, and how to use them."""
+
+from __future__ import annotations
+
+import os
+import shlex
+from contextlib import suppress
+from typing import Any
+
+from actors.errors import JobdError
+from jobd.cli.base.client import Client
+from jobd.cli.base.output import note, warn
+from jobd.client.endpoints import Ops
+from jobd.client.spec_changes import sent_paths
+from jobd.files.sizes import files_text
+
+
+def mention_leftovers(client: Client, job_id: str, *, is_unmatched: bool) -> None:
+    """Describe the files, the folder and the checkpoint of a job that has just finished."""
+    with suppress(JobdError):  # the job's exit code matters more
+        note_left_files(job := client.call(Ops.get_job(job_id)))
+        if (is_unmatched or job["state"] == "failed") and not job.get("left_files"):
+            mention_folder(client, job_id)
+        if job["state"] != "succeeded" and job.get("checkpoints"):
+            here = dict.fromkeys(filter(os.path.exists, sent_paths(job["spec"])))
+            flags = "".join(f" --send {shlex.quote(path)}" for path in here)
+            note(f"jobctl: to continue from the checkpoint: jobctl run --resume {job_id}{flags}")
+
+
+def note_left_files(job: dict[str, Any]) -> None:
+    """Print a job's warnings about files, and name the files that only its nodes have."""
+    for warning in job.get("file_warnings", ()):
+        warn(warning)
+    for left in job.get("left_files", ()):
+        flags = f"--{left['place']}" + f" --task {left['task']}" * (job["tasks"] > 1)
+        if left["place"] == "folder" and (job["tasks"] > 1 or left["attempt"] != job["attempt"]):
+            flags += f" --attempt {left['attempt']}"
+        amount = files_text(left["files"], left["size_bytes"])
+        until = f" until {_minute(left['expires_at'])}" if left["expires_at"] else ""
+        others = left["files"] - len(left["paths"])
+        paths = ", ".join(path if path.isprintable() else repr(path) for path in left["paths"])
+        note(
+            f"jobctl: the job's node keeps {amount}{until}: {paths}"
+            + f" and {others:,} more" * (others > 0),
+            f"  jobctl job download {job['id']} {flags}",
+        )
+
+
+def mention_folder(client: Client, job_id: str) -> None:
+    """Print the commands that read a job's folder, if a node keeps it."""
+    with suppress(JobdError):
+        if folders := client.call(Ops.list_job_folders(job_id))["items"]:
+            until = _minute(min(each["expires_at"] for each in folders))
+            task = f" --task {folders[0]['task']}" if folders[0]["task"] else ""
+            note(
+                f"jobctl: the job's folder is kept until {until}. To list or fetch its files:",
+                f"  jobctl job files {job_id} --folder{task}",
+                f"  jobctl job download {job_id} --folder",
+            )
+
+
+def _minute(stamp: str) -> str:
+    return f"{stamp[:16].replace('T', ' ')} UTC"

@@ -1,0 +1,45 @@
+// The files that only a job's node has, and the warnings about its files.
+
+import { Snippet, Time } from "@/components/text";
+import { asJobctl } from "@/lib/command";
+import { bytes, count } from "@/lib/format";
+import type { JobDetail, LeftFilesView } from "@/lib/schema";
+
+function Place({ job, left }: { job: JobDetail; left: LeftFilesView }) {
+  const { task, attempt, place, paths, files, size_bytes, expires_at } = left;
+  const jobctl = ["job", "download", job.id, `--${place}`];
+  if (job.tasks > 1) jobctl.push("--task", `${task}`);
+  if (place === "folder") jobctl.push("--attempt", `${attempt}`);
+  return (
+    <>
+      <p>
+        The job&apos;s node keeps {count(files, "file")} ({bytes(size_bytes)})
+        {expires_at && (
+          <>
+            , to be deleted <Time at={expires_at} />
+          </>
+        )}
+        : {paths.join(", ")}
+        {files > paths.length && ` and ${count(files - paths.length, "other")}`}
+      </p>
+      <Snippet text={asJobctl({ path: "", jobctl })} />
+    </>
+  );
+}
+
+export function LeftFiles({ job }: { job: JobDetail }) {
+  const { left_files = [], file_warnings = [] } = job;
+  if (left_files.length + file_warnings.length === 0) return null;
+  return (
+    <div className="stack">
+      {file_warnings.map((warning) => (
+        <div key={warning} className="notice ask">
+          <p>Warning: {warning}</p>
+        </div>
+      ))}
+      {left_files.map((left) => (
+        <Place key={`${left.task}/${left.attempt}/${left.place}`} job={job} left={left} />
+      ))}
+    </div>
+  );
+}
