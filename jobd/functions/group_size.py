@@ -23,8 +23,8 @@ _GROWTH: Final = 32
 class GroupSize:
     """The size for the next group. The first jobs get one item each."""
 
-    def __init__(self, slots: int) -> None:
-        self._slots = slots
+    def __init__(self) -> None:
+        self.is_probing = False  # the next groups only serve to tell the start-up from an item
         self._size = 1
         self._worthwhile = 1  # the fewest items that justify another start
         self._most_remaining = 0
@@ -36,7 +36,7 @@ class GroupSize:
         """After this time, a job starts no further item."""
         return min(2 * self._target_s, self._longest_s)
 
-    def next(self, remaining: int | None) -> int:
+    def next(self, remaining: int | None, slots: int) -> int:
         """Return a size that leaves work for every slot, if the remaining items can be counted.
 
         Groups shrink toward the end, so that the slots finish together, but only while a group's
@@ -45,8 +45,8 @@ class GroupSize:
         if remaining is None:
             return self._size
         self._most_remaining = max(self._most_remaining, remaining)
-        least = min(self._worthwhile, self._most_remaining / self._slots)
-        return max(1, min(self._size, math.ceil(max(least, remaining / self._slots))))
+        least = min(self._worthwhile, self._most_remaining / slots)
+        return max(1, min(self._size, math.ceil(max(least, remaining / slots))))
 
     def learn(
         self,
@@ -63,7 +63,8 @@ class GroupSize:
         """
         if timeout_ms:
             self._longest_s = min(_LONGEST_S, timeout_ms / 10_000)
-        if items == 1 and load_s < first_s / 2:  # the item may have included more start-up
+        is_unclear = items == 1 and load_s < first_s / 2  # the item may have included more start-up
+        if is_unclear:
             self._target_s = max(self._target_s, first_s)  # enough to start a second item
             fitting = max(2.0, min(_USUAL_S, self._longest_s) / max(first_s, 1e-9))
         else:
@@ -75,3 +76,4 @@ class GroupSize:
             fitting = 1
         most = min(max(self._size, _GROWTH * items), RESULT_BYTES * items / 2 / result_bytes)
         self._size = max(1, int(min(fitting, most, MAP_GROUP_ITEMS)))
+        self.is_probing = is_unclear and self._size > 1

@@ -41,7 +41,7 @@ from actors.core.python.groups import (
 from actors.core.python.map_progress import MAP, RANGE, REPEATS, TOTAL
 from actors.core.python.plain_json import NotJson
 from actors.errors import AskTimeout, Conflict, JobdError, NodeUnreachable, NotFound, TooLarge
-from actors.limits import MAP_JOBS, MAP_WAITING_BYTES, REQUEUES
+from actors.limits import MAP_WAITING_BYTES, REQUEUES
 from actors.model.spec import Retry
 from jobd.client import JobDetail
 from jobd.client.operation import mint_key
@@ -53,6 +53,7 @@ from jobd.functions.failure import JobFailed
 from jobd.functions.group_size import GroupSize
 from jobd.functions.items import Item, Items, input_of_group
 from jobd.functions.key_templates import limits_of_group
+from jobd.functions.map_width import MapWidth
 from jobd.functions.progress import Progress
 from jobd.functions.results import sized_output
 
@@ -128,17 +129,8 @@ class _Map:
         self._waiting_bytes = 0  # of the unsent groups and the finished results
         self._next = 0  # the index of the next result, if they come in order
         self._progress = Progress(definition.name, self._items.total)
-        slots = self._slots(keys.get("placement", {}).get("pool"))
-        self._size = GroupSize(max(1, slots))
-        self._full_width = min(MAP_JOBS, 2 * slots + 2)
-        self._width = min(MAP_JOBS, max(2, slots))  # queued jobs would each start for a single item
-
-    def _slots(self, pool: str | None) -> int:
-        """Return how many jobs may run at once. A pool may grow to take all that wait in it."""
-        if pool is None:
-            return sum(node.slots_total for node in self._client.list_nodes() if node.state == "up")
-        named = (each for each in self._client.pools.list() if each.name == pool)
-        return sum(min(each.slots, each.ahead) for each in named)
+        self._size = GroupSize()
+        self._width = MapWidth(self._client, keys.get("placement", {}).get("pool"))
 
     def results(self, *, ordered: bool) -> Generator[Any, None, None]:
         """Yield the results, and cancel the jobs that are left when the caller stops."""
@@ -151,7 +143,7 @@ class _Map:
                     if not self._window:
                         return
                     self._collect()
-                    self._width = self._full_width
+                    self._width.note_result(is_probing=self._size.is_probing)
                     continue
                 self._next += len(part.values)
                 self._waiting_bytes -= part.size_bytes
@@ -184,15 +176,14 @@ class _Map:
         """Fill the window. The earliest group always gets a job, because the caller needs it."""
         for first in sorted(self._unsent):
             is_earliest = all(first < other for other in self._window)
-            if not is_earliest and (self._is_full or len(self._window) >= self._width):
+            if not is_earliest and (self._is_full or len(self._window) >= self._width.jobs):
                 return
             group = self._unsent.pop(first)
             self._waiting_bytes -= group.size_bytes
             self._submit(group)
-        while len(self._window) < self._width and not self._is_full:
-            first, items = self._items.take(
-                1 if self._is_cached else self._size.next(self._items.remaining)
-            )
+        while len(self._window) < self._width.jobs and not self._is_full:
+            size = self._size.next(self._items.remaining, self._width.slots)
+            first, items = self._items.take(1 if self._is_cached else size)
             if not items:
                 return
             self._submit(_Group(first, items))
@@ -246,13 +237,15 @@ class _Map:
         earliest, poll_s = self._window[min(self._window)], _FIRST_POLL_S
         while True:
             self._progress.show(len(self._window))
-            if self._take(earliest, poll_s):
+            with outlasting(unless=REFUSALS):
+                has_grown = self._width.has_grown(len(self._window))
+            if self._take(earliest, poll_s) or has_grown:
                 return
             others = [] if self._is_full or len(self._window) == 1 else self._ended()
             if sum(not self._is_full and self._take(group, 0) for group in others):
                 return
-            is_narrow = self._width < self._full_width
-            if is_narrow and time.monotonic() > earliest.submitted_s + _NARROW_S:
+            if self._width.is_narrow and time.monotonic() > earliest.submitted_s + _NARROW_S:
+                self._width.is_narrow = False
                 return
             poll_s = min(2 * poll_s, _POLL_S)
 
@@ -329,7 +322,7 @@ class _Map:
             size_bytes = len(together) * item_bytes
             yield from together if is_retried else [_Results(first, together, size_bytes)]
             first += len(together)
-        size = self._size.next(len(group.items) - count)
+        size = self._size.next(len(group.items) - count, self._width.slots)
         for start in range(count, len(group.items), size):
             yield _Group(group.first + start, group.items[start : start + size])
 

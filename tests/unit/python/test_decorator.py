@@ -146,20 +146,20 @@ def test_wrong_arguments_and_keys_are_refused_before_anything_is_sent():
     ],
 )
 def test_groups_settle_at_a_useful_size(start_s, item_s, item_bytes, timeout_ms, least, most):
-    size = GroupSize(slots=4)
+    size = GroupSize()
     for _ in range(6):
-        items = size.next(None)
+        items = size.next(None, 4)
         size.learn(items, start_s + item_s, (items - 1) * item_s, items * item_bytes, timeout_ms)
-    assert least <= size.next(None) <= most
-    assert size.next(remaining=4) == 1
+    assert least <= size.next(None, 4) <= most
+    assert size.next(remaining=4, slots=4) == 1
 
 
 @pytest.mark.parametrize(("load_s", "item_s", "jobs"), [(2, 0.2, 4), (0, 0.2, 10), (2, 100, 26)])
 def test_a_costly_start_keeps_the_last_groups_large(load_s, item_s, jobs):
-    size, groups = GroupSize(slots=4), []
+    size, groups = GroupSize(), []
     size.learn(1, load_s + item_s, 0, 5, 0, load_s)
     while sum(groups) < 26:
-        groups.append(size.next(26 - sum(groups)))
+        groups.append(size.next(26 - sum(groups), 4))
     assert len(groups) == jobs
 
 

@@ -1,0 +1,31 @@
+"""A map in a pool starts narrow, and grows with the jobs that the pool really runs."""
+
+from types import SimpleNamespace
+
+from jobd.functions.group_size import GroupSize
+from jobd.functions.map_width import MapWidth
+
+
+def width_in(running):
+    pools = SimpleNamespace(list=lambda: [SimpleNamespace(name="big", running=running)])
+    return MapWidth(SimpleNamespace(pools=pools), "big")
+
+
+def test_a_model_that_the_first_item_loads_is_loaded_six_times():
+    width, size, groups, done = width_in(running=2), GroupSize(), [], 0
+    while sum(groups) < 60:
+        while len(groups) - done < width.jobs and sum(groups) < 60:
+            groups.append(size.next(60 - sum(groups), width.slots))
+        width.has_grown(len(groups) - done)
+        size.learn(groups[done], 3.01, 0.01 * (groups[done] - 1), 5, 0)
+        width.note_result(is_probing=size.is_probing)
+        done += 1
+    assert len(groups) == 6
+
+
+def test_the_width_doubles_until_jobs_have_to_wait():
+    width, widths = width_in(running=20), []
+    width.note_result(is_probing=False)
+    while width.has_grown(width.jobs):
+        widths.append(width.jobs)
+    assert widths == [14, 30, 42]
